@@ -23,6 +23,9 @@ add_compile_options(
   $<$<CXX_COMPILER_ID:GNU>:-Wlogical-op>
   $<$<CXX_COMPILER_ID:Clang>:-Wimplicit-fallthrough>)
 
+# The standard library checks indexes, and optionals that are read: in the presets dev, asan and tsan.
+add_compile_definitions($<$<CONFIG:Debug>:_GLIBCXX_ASSERTIONS>)
+
 if(ZKRECIPES_SANITIZE)
   # Lines are what a report needs; more would take half as long again to compile.
   add_compile_options(-fsanitize=${ZKRECIPES_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer -O1 -g1)

@@ -19,6 +19,9 @@ concept assertion_result = std::is_class_v<T> && requires(const T& one) {
   { one.failure_message() } -> std::convertible_to<const char*>;
 };
 void print(std::ostream& to, const error* problem);
+/// End the program: a result was asked for what it does not have.
+[[noreturn]] void no_value(const error& why) noexcept;
+[[noreturn]] void no_error() noexcept;
 
 /// What `f` gives, as a result of type `Next`; it may give nothing.
 template <typename Next, typename F, typename... Arguments>
@@ -65,19 +68,19 @@ class [[nodiscard]] result {
   T value() && { return check(), std::move(*std::get_if<0>(&state_)); }
   T value() const&& requires(std::is_copy_constructible_v<T>) { return check(), *std::get_if<0>(&state_); }
 
-  /// The value; undefined where there is none.
-  [[nodiscard]] T& operator*() & noexcept { return *std::get_if<0>(&state_); }
-  [[nodiscard]] const T& operator*() const& noexcept { return *std::get_if<0>(&state_); }
-  [[nodiscard]] T operator*() && noexcept { return std::move(*std::get_if<0>(&state_)); }
-  [[nodiscard]] T operator*() const&& requires(std::is_copy_constructible_v<T>) { return *std::get_if<0>(&state_); }
-  [[nodiscard]] T* operator->() noexcept { return std::get_if<0>(&state_); }
-  [[nodiscard]] const T* operator->() const noexcept { return std::get_if<0>(&state_); }
+  /// The value. Where there is none the program prints the error and aborts, in every build.
+  [[nodiscard]] T& operator*() & noexcept { return *value_in(state_); }
+  [[nodiscard]] const T& operator*() const& noexcept { return *value_in(state_); }
+  [[nodiscard]] T operator*() && noexcept { return std::move(*value_in(state_)); }
+  [[nodiscard]] T operator*() const&& requires(std::is_copy_constructible_v<T>) { return *value_in(state_); }
+  [[nodiscard]] T* operator->() noexcept { return value_in(state_); }
+  [[nodiscard]] const T* operator->() const noexcept { return value_in(state_); }
 
-  /// The error; undefined where there is a value.
-  [[nodiscard]] const zkr::error& error() const& noexcept { return *std::get_if<1>(&state_); }
-  [[nodiscard]] zkr::error& error() & noexcept { return *std::get_if<1>(&state_); }
-  [[nodiscard]] zkr::error error() && noexcept { return std::move(*std::get_if<1>(&state_)); }
-  [[nodiscard]] zkr::error error() const&& { return *std::get_if<1>(&state_); }
+  /// The error. Where there is a value the program aborts.
+  [[nodiscard]] const zkr::error& error() const& noexcept { return *error_in(state_); }
+  [[nodiscard]] zkr::error& error() & noexcept { return *error_in(state_); }
+  [[nodiscard]] zkr::error error() && noexcept { return std::move(*error_in(state_)); }
+  [[nodiscard]] zkr::error error() const&& { return *error_in(state_); }
 
   template <typename U>
   [[nodiscard]] T value_or(U&& fallback) const& {
@@ -127,6 +130,14 @@ class [[nodiscard]] result {
   void check() const {
     if (!has_value()) detail::raise(error());
   }
+  static auto* value_in(auto& state) noexcept {
+    if (state.index() != 0) detail::no_value(*error_in(state));
+    return std::get_if<0>(&state);
+  }
+  static auto* error_in(auto& state) noexcept {
+    if (state.index() != 1) detail::no_error();
+    return std::get_if<1>(&state);
+  }
   std::variant<T, zkr::error> state_;
 };
 
@@ -149,10 +160,10 @@ class [[nodiscard]] result<void> {
   void value() const {
     if (error_) detail::raise(*error_);
   }
-  [[nodiscard]] const zkr::error& error() const& noexcept { return *error_; }
-  [[nodiscard]] zkr::error& error() & noexcept { return *error_; }
-  [[nodiscard]] zkr::error error() && noexcept { return *std::move(error_); }
-  [[nodiscard]] zkr::error error() const&& { return *error_; }
+  [[nodiscard]] const zkr::error& error() const& noexcept { return expect_error(), *error_; }
+  [[nodiscard]] zkr::error& error() & noexcept { return expect_error(), *error_; }
+  [[nodiscard]] zkr::error error() && noexcept { return expect_error(), *std::move(error_); }
+  [[nodiscard]] zkr::error error() const&& { return expect_error(), *error_; }
 
   template <typename F>
   [[nodiscard]] auto transform(F&& f) const {
@@ -176,6 +187,9 @@ class [[nodiscard]] result<void> {
   }
 
  private:
+  void expect_error() const noexcept {
+    if (!error_) detail::no_error();
+  }
   std::optional<zkr::error> error_;
 };
 

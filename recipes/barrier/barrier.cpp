@@ -1,29 +1,14 @@
 #include "zkrecipes/recipes/barrier.hpp"
 
 #include "recipes/barrier/barrier_machine.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/tree.hpp"
 
 namespace zkr {
 namespace {
 
 using recipes::barrier_machine;
-
-class passage final : public recipes::machine_outcome<void> {
- public:
-  passage(handler<void> done, std::string path) : machine_outcome(std::move(done)), path_(std::move(path)) {}
-
-  void on_emit(const recipes::emit& what) override {
-    if (what.what == barrier_machine::emit_passed) return complete({});
-    machine_outcome::on_emit(what);
-  }
-  void on_grant(std::shared_ptr<detail::grant_state>) override {}
-  void on_wait_ended(const error& why) override { complete(error(why.code(), "barrier", path_)); }
-
- private:
-  const std::string path_;
-};
 
 /// The root is always there: nobody would ever pass.
 error no_barrier() { return error(errc::invalid_path, "barrier", "/", "the root cannot be lifted"); }
@@ -33,8 +18,7 @@ void begin_wait(const operations& client, const std::string& path, handler<void>
   if (auto valid = check_path(path); !valid) return done(std::move(valid).error());
   if (path == "/") return done(no_barrier());
   if (client.session().state == session_state::closed) return done(error(errc::closed, "barrier", path));
-  recipes::driver::run(client, std::make_unique<barrier_machine>(path),
-                       std::make_shared<passage>(std::move(done), path), std::move(wait));
+  recipes::run_machine(client, std::make_unique<barrier_machine>(path), std::move(done), std::move(wait));
 }
 
 /// `answer`, unless it only says that all is as it was to become.

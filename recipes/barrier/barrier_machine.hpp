@@ -2,32 +2,28 @@
 
 #include <string>
 
-#include "recipes/common/reply.hpp"
+#include "zkrecipes/recipes/settled_machine.hpp"
 
 namespace zkr::recipes {
 
 /// Waits until a node is not there. PROTOCOL.md has the table that this class follows.
-class barrier_machine final : public machine {
+class barrier_machine final : public settled_machine {
  public:
-  /// There is no barrier.
-  static constexpr int emit_passed = 1;
-
-  explicit barrier_machine(std::string path) : path_(std::move(path)) {}
-
-  void on(const event& what, context& with, actions& out) override;
+  explicit barrier_machine(std::string path) : settled_machine("barrier", std::move(path)) {}
 
  private:
-  enum class state { idle, looking, waiting, between_sessions, ended };
+  /// By a read, whose watch is left only where there is a node. It needs the right to read the node, without which servers
+  /// tell of no change either (CVE-2024-23944).
+  void begin() override {
+    enter("looking");
+    ask(read_node{path(), true}, &barrier_machine::on_looked, &barrier_machine::begin);
+  }
 
-  void on_reply(const reply& answer, actions& out);
-  void look(actions& out);
-  void fail(const error& why, actions& out);
-  void end(emit word, actions& out);
-
-  const std::string path_;
-  tag_source tags_;
-  state state_ = state::idle;
-  tag look_ = 0;  // of the last look: its reply, and its watch
+  void on_looked(settled<node> found) {
+    if (found) return go_on("waiting");
+    if (found.is(errc::no_node)) return succeed();
+    fail(own_error(found.error()));
+  }
 };
 
 }  // namespace zkr::recipes

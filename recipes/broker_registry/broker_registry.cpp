@@ -9,25 +9,25 @@
 #include "recipes/broker_registry/broker_record.hpp"
 #include "recipes/broker_registry/session_file.hpp"
 #include "recipes/common/differences.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/common/registration_keeper.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
 
 using recipes::registration_machine;
 
-constexpr std::string_view recipe = "broker_registry";
+constexpr std::string_view broker_recipe = "broker_registry";
 
 std::string ids_of(const broker_registry_options& options) { return options.root + "/brokers/ids"; }
 
 /// The holder of an id, as whoever wants it too has to know it. Its host and port stand there for everybody to connect to.
 error taken(const std::string& path, const node& holder) {
-  auto by = recipes::held_by(recipe, path, holder);
+  auto by = recipes::held_by(broker_recipe, path, holder);
   const auto info = parse_broker(holder.data);
   if (!info || info->endpoints.empty()) return by;
   const auto& first = info->endpoints.front();
-  return error(by.code(), recipe, path, fmt::format("{}, at {}:{}", by.detail(), first.host, first.port));
+  return error(by.code(), broker_recipe, path, fmt::format("{}, at {}:{}", by.detail(), first.host, first.port));
 }
 
 /// What is known of this process and the one before it.
@@ -39,22 +39,22 @@ struct identity {
   duration rival_timeout;
 
   /// The rules of PROTOCOL.md.
-  [[nodiscard]] recipes::event judge(const node& rival, bool waited) const {
+  [[nodiscard]] std::any judge(const node& rival, bool waited) const {
     const auto owner = rival.stat.ephemeral_owner;
-    if (waited || owner == client.session().id) return registration_machine::give_way(taken(path, rival));
-    if (file && owner != 0 && owner == file->former()) return registration_machine::replace_rival(rival);
+    if (waited || owner == client.session().id) return registration_machine::give_way{taken(path, rival)};
+    if (file && owner != 0 && owner == file->former()) return registration_machine::replace_rival{rival.stat};
     const auto record = recipes::parse_incarnation(rival.data);
-    if (record && recipes::proven_dead(*record, ours)) return registration_machine::replace_rival(rival);
+    if (record && recipes::proven_dead(*record, ours)) return registration_machine::replace_rival{rival.stat};
 
     // A server lets a session live for its time-out and a tick, which is a fifth of it or less by the advice of docs/leases.md.
     const bool known = record && record->session_timeout > std::chrono::milliseconds::zero();
     const duration at_most = known ? duration(record->session_timeout) * 4 / 3 : rival_timeout;
     const auto why = taken(path, rival);
     recipes::report_problem(client,
-                            error(why.code(), recipe, path,
+                            error(why.code(), broker_recipe, path,
                                   fmt::format("{}; waiting up to {} ms for the end of that session", why.detail(),
                                               std::chrono::duration_cast<std::chrono::milliseconds>(at_most).count())));
-    return registration_machine::await_rival(rival, at_most);
+    return registration_machine::await_rival{rival.stat, at_most};
   }
 };
 
@@ -62,13 +62,14 @@ void begin(const operations& client, const broker_registry_options& options, std
            handler<registration> done, const call_options& wait) {
   const auto name = std::to_string(id);
   const auto path = ids_of(options) + "/" + name;
-  if (id < 0) return done(error(errc::invalid_argument, recipe, path, "id: 0 or more"));
-  if (info.endpoints.empty()) return done(error(errc::invalid_argument, recipe, path, "endpoints: at least one"));
+  if (id < 0) return done(error(errc::invalid_argument, broker_recipe, path, "id: 0 or more"));
+  if (info.endpoints.empty())
+    return done(error(errc::invalid_argument, broker_recipe, path, "endpoints: at least one"));
   if (auto why = recipes::unreadable_to_kafka(info); !why.empty()) {
-    return done(error(errc::invalid_argument, recipe, path, std::move(why)));
+    return done(error(errc::invalid_argument, broker_recipe, path, std::move(why)));
   }
   if (options.rival_timeout <= duration::zero()) {
-    return done(error(errc::invalid_argument, recipe, path, "rival_timeout: more than 0"));
+    return done(error(errc::invalid_argument, broker_recipe, path, "rival_timeout: more than 0"));
   }
   identity us{client, path, recipes::this_incarnation(duration::zero()), nullptr, options.rival_timeout};
   if (!options.session_file.empty()) {
@@ -86,7 +87,7 @@ void begin(const operations& client, const broker_registry_options& options, std
     ours.session_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(client.session().timeout);
     return recipes::to_json(info, ours);
   };
-  recipes::registration_settings settings{.recipe = recipe,
+  recipes::registration_settings settings{.recipe = broker_recipe,
                                           .path = path,
                                           .data_in_session = std::move(record),
                                           .acl = options.acl,
@@ -98,7 +99,8 @@ void begin(const operations& client, const broker_registry_options& options, std
     on_present = [client, file = us.file, path] {
       recipes::run_handler(client, [client, file, path] {
         if (!file->write(client.session().id)) {
-          recipes::report_problem(client, error(errc::io_error, recipe, path, "session_file: cannot be written"));
+          recipes::report_problem(client,
+                                  error(errc::io_error, broker_recipe, path, "session_file: cannot be written"));
         }
       });
     };
@@ -118,7 +120,7 @@ std::vector<broker> brokers_of(const operations& client, const std::vector<membe
     auto info = parse_broker(one.data);
     if (problem != std::errc() || stop != end || !info) {
       const auto why = info ? std::string("its name is not a number") : info.error().detail();
-      recipes::report_problem(client, error(errc::data_inconsistency, recipe, one.id, why));
+      recipes::report_problem(client, error(errc::data_inconsistency, broker_recipe, one.id, why));
       continue;
     }
     found.epoch = one.czxid;
@@ -139,8 +141,9 @@ broker_registry::broker_registry(operations client, broker_registry_options opti
     : client_(std::move(client)), options_(std::move(options)) {}
 
 result<registration> broker_registry::register_broker(std::int32_t id, const broker_info& info, call_options wait) {
-  return recipes::block_on<registration>(
-      client_, recipe, [&](handler<registration> done) { begin(client_, options_, id, info, std::move(done), wait); });
+  return recipes::block_on<registration>(client_, broker_recipe, [&](handler<registration> done) {
+    begin(client_, options_, id, info, std::move(done), wait);
+  });
 }
 
 void broker_registry::async_register_broker(std::int32_t id, const broker_info& info, handler<registration> done,

@@ -19,7 +19,7 @@ constexpr std::string_view record_magic = "zkrecipes-broker 1 ";
 constexpr std::size_t digits = 16;
 constexpr std::size_t file_bytes = record_magic.size() + digits + 1;
 
-error failed(const char* what, const std::string& file) {
+error file_failed(const char* what, const std::string& file) {
   return error(errc::io_error, "session_file", {}, file + ": " + what + ": " + std::generic_category().message(errno));
 }
 
@@ -39,11 +39,11 @@ std::int64_t read_session(int descriptor) {
 
 result<std::shared_ptr<session_file>> session_file::lock(const std::string& file) {
   const int descriptor = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (descriptor < 0) return failed("cannot be opened", file);
+  if (descriptor < 0) return file_failed("cannot be opened", file);
   if (::flock(descriptor, LOCK_EX | LOCK_NB) != 0) {
     auto why = errno == EWOULDBLOCK ? error(errc::invalid_state, "session_file", {},
                                             file + ": another broker of this host holds its lock")
-                                    : failed("cannot be locked", file);
+                                    : file_failed("cannot be locked", file);
     ::close(descriptor);
     return why;
   }

@@ -4,33 +4,11 @@
 #include "recipes/change_notifications/publication_machine.hpp"
 #include "recipes/change_notifications/recipe_name.hpp"
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
-
-class publication_outcome final : public recipes::machine_outcome<std::int64_t> {
- public:
-  publication_outcome(handler<std::int64_t> done, std::string path,
-                      std::shared_ptr<recipes::receipted_progress> progress)
-      : machine_outcome(std::move(done)), path_(std::move(path)), progress_(std::move(progress)) {}
-
-  void on_emit(const recipes::emit& what) override {
-    machine_outcome::on_emit(what);
-    if (what.what == recipes::publication_machine::emit_published) complete(what.number);
-  }
-  void on_grant(std::shared_ptr<detail::grant_state>) override {}
-  void on_wait_ended(const error& why) override {
-    error own(why.code(), recipes::change_recipe, path_);
-    if (progress_->sent) own.set_sent(outcome::unknown);
-    complete(std::move(own));
-  }
-
- private:
-  const std::string path_;
-  const std::shared_ptr<recipes::receipted_progress> progress_;
-};
 
 bool is_below(const std::string& path, const std::string& directory) {
   return path == directory || directory == "/" || path.starts_with(directory + "/");
@@ -58,8 +36,6 @@ void begin(const operations& client, const change_notifications_options& at, std
            std::string data, transaction update, handler<std::int64_t> done, call_options wait) {
   if (auto refusal = why_refused(client, at)) return done(*std::move(refusal));
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
-  auto progress = std::make_shared<recipes::receipted_progress>();
-  auto listens = std::make_shared<publication_outcome>(std::move(done), at.path, progress);
   auto machine =
       std::make_unique<recipes::publication_machine>(recipes::publication_settings{.path = at.path,
                                                                                    .prefix = at.prefix,
@@ -68,8 +44,9 @@ void begin(const operations& client, const change_notifications_options& at, std
                                                                                    .update = std::move(update),
                                                                                    .acl = at.acl,
                                                                                    .parent_acl = at.parent_acl},
-                                                     std::move(box), std::move(progress));
-  recipes::driver::run(client, std::move(machine), std::move(listens), std::move(wait));
+                                                     std::move(box));
+  recipes::run_machine(client, std::move(machine), std::move(done), std::move(wait),
+                       [](const recipes::verdict& end) { return end.said.number; });
 }
 
 }  // namespace

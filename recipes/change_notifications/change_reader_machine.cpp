@@ -24,62 +24,36 @@ std::uint32_t twice_creations(const stat_t& of) noexcept {
 
 change_reader_machine::change_reader_machine(change_reader_settings settings,
                                              std::shared_ptr<std::vector<change_report>> reports)
-    : settings_(std::move(settings)), reports_(std::move(reports)) {}
+    : settled_machine(change_recipe, settings.path), settings_(std::move(settings)), reports_(std::move(reports)) {}
 
 bool change_reader_machine::position::before(const position& other) const noexcept {
   return czxid != other.czxid ? czxid < other.czxid : sequence_before(sequence, other.sequence);
 }
 
-void change_reader_machine::on(const event& what, context&, actions& out) {
-  if (ended_) return;
-  if (std::holds_alternative<start>(what) || std::holds_alternative<session_begun>(what)) {
-    list(out);
-  } else if (const auto* answer = std::get_if<reply>(&what)) {
-    on_reply(*answer, out);
-  } else if (const auto* fired = std::get_if<watch_fired>(&what)) {
-    on_watch(*fired, out);
-  } else if (const auto* timer = std::get_if<timer_fired>(&what)) {
-    if (timer->tag == timer_ && std::exchange(timer_, 0) != 0) list(out);
-  } else if (std::holds_alternative<session_over>(what)) {
-    on_session_over(out);
-  } else if (const auto* stop = std::get_if<cancel>(&what)) {
-    end(error(stop->why, change_recipe, settings_.path), out);
-  } else if (std::holds_alternative<release>(what)) {
-    end(error(errc::cancelled, change_recipe, settings_.path), out);
-  } else if (std::holds_alternative<shut_down>(what)) {
-    end(error(errc::closed, change_recipe, settings_.path), out);
-  }
-}
-
-void change_reader_machine::on_reply(const reply& answer, actions& out) {
-  if (answer.tag == 0) return;
-  if (answer.tag == list_) return on_listed(answer, out);
-  if (answer.tag == directory_read_) return on_directory(answer, out);
-  const auto of = std::find_if(listed_.begin(), listed_.end(), [&](const auto& one) {
-    return one.second.reading == answer.tag || one.second.removing == answer.tag;
-  });
-  if (of == listed_.end()) return;
-  if (of->second.reading == answer.tag) return on_read(of, answer, out);
-  on_removed(of->second, answer, out);
+/// All is read again in a new session: its server may show the directory as it was before, or another one.
+void change_reader_machine::begin() {
+  enter("following");
+  reading_ = 0;
+  removal_refused_ = false;
+  listed_.clear();
+  found_.clear();
+  list();
 }
 
 // ---- the directory --------------------------------------------------------------------------------------------------
 
-void change_reader_machine::on_listed(const reply& answer, actions& out) {
-  list_ = 0;
-  if (answer.value) return take_names(value_of<child_list>(answer), out);
-  watch_ = 0;  // a list that fails leaves none
-  const auto& problem = answer.value.error();
-  if (is_refusal(problem, errc::no_node)) return await_directory(out);
-  switch (classify(problem)) {
-    case trouble::over: return;
-    case trouble::in_doubt:
-    case trouble::again: return list(out);
-    case trouble::refused: return refused(problem, out);
-  }
+void change_reader_machine::list() {
+  list_again_ = false;
+  ask(list_children{path(), true}, &change_reader_machine::on_listed, &change_reader_machine::on_watch);
 }
 
-void change_reader_machine::take_names(const child_list& all, actions& out) {
+void change_reader_machine::on_listed(settled<child_list> all) {
+  if (all) return take_names(*all);
+  if (!all.is(errc::no_node)) return refused(all.error());
+  ask(check_exists{path(), true}, &change_reader_machine::on_directory, &change_reader_machine::on_watch);
+}
+
+void change_reader_machine::take_names(const child_list& all) {
   absent_ = problem_told_ = false;
   if (all.stat.czxid != std::exchange(directory_, all.stat.czxid)) {
     creations_.reset();
@@ -94,95 +68,58 @@ void change_reader_machine::take_names(const child_list& all, actions& out) {
     if (!sequence) {
       unknown.push_back(name);
     } else if (listed_.count(name) == 0) {
-      auto& one = listed_[name];
-      one.at.sequence = *sequence;
-      read(name, one, out);
+      listed_[name].at.sequence = *sequence;
+      ++reading_;
+      ask(read_node{join_path(path(), name)}, [this, name](settled<node> seen) { on_read(name, seen); });
     }
   }
-  unknown_.report(std::move(unknown), change_recipe, settings_.path, "is no notification", out);
-  if (reading_ == 0) conclude(out);
+  for (auto& one : unknown_.news(std::move(unknown), change_recipe, path(), "is no notification"))
+    report(std::move(one));
+  if (reading_ == 0) tell_news();
 }
 
-/// Of a directory that is missing.
-void change_reader_machine::on_directory(const reply& answer, actions& out) {
-  const auto which = std::exchange(directory_read_, 0);
-  if (answer.value) return list(out);  // a watch by exists says nothing of a directory's children
-  const auto& problem = answer.value.error();
-  if (is_refusal(problem, errc::no_node)) {
-    watch_ = which;
-    directory_ = 0;
-    creations_.reset();
-    listed_.clear();
-    problem_told_ = false;
-    if (!std::exchange(absent_, true)) report({.may_have_missed = true}, out);
-    if (list_again_) list(out);
-    return;
-  }
-  switch (classify(problem)) {
-    case trouble::over: return;
-    case trouble::in_doubt:
-    case trouble::again: return list(out);
-    case trouble::refused: return refused(problem, out);
-  }
+/// Of a directory that was missing.
+void change_reader_machine::on_directory(settled<stat_t> directory) {
+  if (directory) return begin();  // without this watch, which says nothing of a directory's children
+  if (!directory.is(errc::no_node)) return refused(directory.error());
+  directory_ = 0;
+  creations_.reset();
+  listed_.clear();
+  problem_told_ = false;
+  if (!std::exchange(absent_, true)) tell({.may_have_missed = true});
 }
 
-void change_reader_machine::on_watch(const watch_fired& fired, actions& out) {
-  if (fired.type == watch_event_type::session_lost || fired.type == watch_event_type::closed) return;
-  if (fired.tag != watch_) return;
-  watch_ = 0;
-  if (!busy()) return list(out);
+void change_reader_machine::on_watch() {
   list_again_ = true;
-}
-
-void change_reader_machine::on_session_over(actions& out) {
-  list_ = directory_read_ = watch_ = 0;
-  reading_ = 0;
-  list_again_ = removal_refused_ = false;
-  listed_.clear();  // all is read again: the next server may show the directory as it was before, or another one
-  found_.clear();
-  stop_waiting(out);
+  if (reading_ == 0) list();
 }
 
 // ---- notifications --------------------------------------------------------------------------------------------------
 
-void change_reader_machine::on_read(listed_by_name::iterator of, const reply& answer, actions& out) {
-  auto& [name, one] = *of;
-  one.reading = 0;
-  --reading_;
-  if (answer.value) {
-    const auto& seen = value_of<node>(answer);
-    one.at.czxid = seen.stat.czxid;
-    one.ctime = seen.stat.ctime;
-    if (!last_ || last_->before(one.at)) {
-      found_.push_back({one.at, {name, seen.data, seen.stat.czxid, seen.stat.ctime}});
-    }
+void change_reader_machine::on_read(const std::string& name, settled<node> seen) {
+  if (seen) {
+    auto& one = listed_.at(name);
+    one.at.czxid = seen->stat.czxid;
+    one.ctime = seen->stat.ctime;
+    if (!last_ || last_->before(one.at)) found_.push_back({one.at, {name, seen->data, one.at.czxid, one.ctime}});
+  } else if (seen.is(errc::no_node)) {
+    listed_.erase(name);
   } else {
-    const auto& problem = answer.value.error();
-    switch (classify(problem)) {
-      case trouble::over: return;
-      case trouble::in_doubt:
-      case trouble::again: return read(name, one, out);
-      case trouble::refused: break;
-    }
-    if (problem.code() == errc::no_node) {
-      listed_.erase(of);
-    } else {
-      out.emplace_back(emit{.what = emit_report, .problem = problem});
-    }
+    report(seen.error());
   }
-  if (reading_ == 0) conclude(out);
+  if (--reading_ == 0) tell_news();
 }
 
 /// All that the last list has shown is read.
-void change_reader_machine::conclude(actions& out) {
+void change_reader_machine::tell_news() {
   std::sort(found_.begin(), found_.end(), [](const found& a, const found& b) { return a.at.before(b.at); });
   change_report news{.may_have_missed = missed_some()};
   for (auto& one : found_) news.changes.push_back(std::move(one.what));
   if (!found_.empty()) last_ = found_.back().at;
   found_.clear();
-  if (news.may_have_missed || !news.changes.empty()) report(std::move(news), out);
-  remove_old(out);
-  if (list_again_) list(out);
+  if (news.may_have_missed || !news.changes.empty()) tell(std::move(news));
+  remove_old();
+  if (list_again_) list();
 }
 
 /// Whether others were created in the directory since the last report than those found. Remembers how many by now.
@@ -197,63 +134,41 @@ bool change_reader_machine::missed_some() {
   return static_cast<std::size_t>(twice) != 2 * found_.size();
 }
 
-void change_reader_machine::remove_old(actions& out) {
+void change_reader_machine::remove_old() {
   if (!settings_.retention) return;
   const auto newest = std::max_element(listed_.begin(), listed_.end(),
                                        [](const auto& a, const auto& b) { return a.second.at.before(b.second.at); });
   for (auto it = listed_.begin(); it != listed_.end(); ++it) {
     auto& one = it->second;
-    if (it == newest || one.at.czxid == 0 || one.removing != 0 || one.stays) continue;
+    if (it == newest || one.at.czxid == 0 || one.removing || one.stays) continue;
     if (std::chrono::milliseconds(newest->second.ctime - one.ctime) < *settings_.retention) continue;
-    one.removing = tags_.ask(remove_node{join_path(settings_.path, it->first)}, out);
+    one.removing = true;
+    // Not repeated blindly: the name may be that of a new notification by then, in a new directory.
+    const auto with_the_next_list = [this, name = it->first] {
+      if (const auto still = listed_.find(name); still != listed_.end()) still->second.removing = false;
+    };
+    const auto removed = [this, name = it->first](settled<no_data> gone) { on_removed(name, gone); };
+    write(remove_node{join_path(path(), it->first)}, removed, with_the_next_list);
   }
 }
 
-void change_reader_machine::on_removed(listed& of, const reply& answer, actions& out) {
-  of.removing = 0;
-  if (answer.value || classify(answer.value.error()) != trouble::refused) return;
-  const auto& problem = answer.value.error();
-  if (problem.code() == errc::no_node) return;
-  of.stays = true;
-  if (!std::exchange(removal_refused_, true)) out.emplace_back(emit{.what = emit_report, .problem = problem});
+void change_reader_machine::on_removed(const std::string& name, settled<no_data> gone) {
+  const auto one = listed_.find(name);
+  if (one == listed_.end() || !std::exchange(one->second.removing, false) || gone || gone.is(errc::no_node)) return;
+  one->second.stays = true;
+  if (!std::exchange(removal_refused_, true)) report(gone.error());
 }
 
-// ---- actions --------------------------------------------------------------------------------------------------------
+// ---- reports --------------------------------------------------------------------------------------------------------
 
-void change_reader_machine::list(actions& out) {
-  list_again_ = false;
-  list_ = watch_ = tags_.ask(list_children{settings_.path, true}, out);  // there is no other watch by now
+void change_reader_machine::refused(const error& why) {
+  if (!std::exchange(problem_told_, true)) tell({.problem = why});
+  after(pause, &change_reader_machine::list);
 }
 
-void change_reader_machine::await_directory(actions& out) {
-  directory_read_ = tags_.ask(check_exists{settings_.path, true}, out);
-}
-
-void change_reader_machine::read(const std::string& name, listed& of, actions& out) {
-  of.reading = tags_.ask(read_node{join_path(settings_.path, name)}, out);
-  ++reading_;
-}
-
-void change_reader_machine::refused(const error& why, actions& out) {
-  if (!std::exchange(problem_told_, true)) report({.problem = why}, out);
-  timer_ = tags_.next();
-  out.emplace_back(start_timer{timer_, pause});
-}
-
-void change_reader_machine::report(change_report what, actions& out) {
+void change_reader_machine::tell(change_report what) {
   reports_->push_back(std::move(what));
-  out.emplace_back(emit{.what = emit_report_ready});
-}
-
-void change_reader_machine::stop_waiting(actions& out) {
-  if (const auto running = std::exchange(timer_, 0); running != 0) out.emplace_back(stop_timer{running});
-}
-
-void change_reader_machine::end(error why, actions& out) {
-  ended_ = true;
-  stop_waiting(out);
-  out.emplace_back(emit{.what = emit_failed, .problem = std::move(why)});
-  out.emplace_back(finish{});
+  act(emit{.what = emit_report_ready});
 }
 
 }  // namespace zkr::recipes

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "recipes/common/name_reports.hpp"
-#include "recipes/common/reply.hpp"
 #include "zkrecipes/recipes/change_notifications.hpp"
+#include "zkrecipes/recipes/settled_machine.hpp"
 
 namespace zkr::recipes {
 
@@ -21,7 +21,7 @@ struct change_reader_settings {
 };
 
 /// Follows a directory of notifications, and removes the old ones. PROTOCOL.md has the table that this class follows.
-class change_reader_machine final : public machine {
+class change_reader_machine final : public settled_machine {
  public:
   /// `*reports` has one more.
   static constexpr int emit_report_ready = 1;
@@ -30,8 +30,6 @@ class change_reader_machine final : public machine {
 
   /// @param reports  where the reports go, for the glue to take.
   change_reader_machine(change_reader_settings settings, std::shared_ptr<std::vector<change_report>> reports);
-
-  void on(const event& what, context& with, actions& out) override;
 
  private:
   /// Where a notification stands among all that there ever were.
@@ -43,50 +41,36 @@ class change_reader_machine final : public machine {
   struct listed {
     position at;             ///< czxid 0: it is not read, or must not be.
     std::int64_t ctime = 0;  ///< Milliseconds.
-    tag reading = 0;         ///< The read that is out; 0: none is.
-    tag removing = 0;        ///< The removal that is out; 0: none is.
-    bool stays = false;      ///< The server has refused its removal.
+    bool removing = false;
+    bool stays = false;  ///< The server has refused its removal.
   };
   struct found {
     position at;
     change_notice what;
   };
-  using listed_by_name = std::map<std::string, listed>;
 
-  void on_reply(const reply& answer, actions& out);
-  void on_listed(const reply& answer, actions& out);
-  void on_directory(const reply& answer, actions& out);
-  void on_read(listed_by_name::iterator of, const reply& answer, actions& out);
-  void on_removed(listed& of, const reply& answer, actions& out);
-  void on_watch(const watch_fired& fired, actions& out);
-  void on_session_over(actions& out);
+  void begin() override;
+  void on_listed(settled<child_list> all);
+  void on_directory(settled<stat_t> directory);
+  void on_read(const std::string& name, settled<node> seen);
+  void on_removed(const std::string& name, settled<no_data> gone);
+  void on_watch();
 
-  void list(actions& out);
-  void await_directory(actions& out);
-  void read(const std::string& name, listed& of, actions& out);
-  void take_names(const child_list& all, actions& out);
-  void conclude(actions& out);
+  void list();
+  void take_names(const child_list& all);
+  void tell_news();
   [[nodiscard]] bool missed_some();
-  void remove_old(actions& out);
-  void refused(const error& why, actions& out);
-  void report(change_report what, actions& out);
-  void stop_waiting(actions& out);
-  void end(error why, actions& out);
-  [[nodiscard]] bool busy() const noexcept { return list_ != 0 || directory_read_ != 0 || reading_ != 0; }
+  void remove_old();
+  void refused(const error& why);
+  void tell(change_report what);
 
   const change_reader_settings settings_;
   const std::shared_ptr<std::vector<change_report>> reports_;
-  tag_source tags_;
   name_reports unknown_;
 
-  bool ended_ = false;
-  bool list_again_ = false;  // something came while this was busy
-  tag list_ = 0;             // the list that is out
-  tag directory_read_ = 0;   // the exists of a missing directory that is out
-  tag watch_ = 0;            // what left the watch which has not fired
-  tag timer_ = 0;
-  std::size_t reading_ = 0;  // how many reads are out
-  listed_by_name listed_;    // what stood in the directory by the last list
+  bool list_again_ = false;               // something came while this was reading
+  std::size_t reading_ = 0;               // how many reads are out
+  std::map<std::string, listed> listed_;  // what stood in the directory by the last list
 
   // Of all sessions:
   std::int64_t directory_ = 0;              // its czxid; 0: there is none, or it was never read

@@ -4,7 +4,6 @@
 #include <optional>
 #include <string>
 
-#include "recipes/common/directory_maker.hpp"
 #include "recipes/common/receipted_machine.hpp"
 
 namespace zkr::recipes {
@@ -26,18 +25,14 @@ class publication_machine final : public receipted_machine {
   /// Applied; `number` is the transaction's zxid.
   static constexpr int emit_published = 1;
 
-  publication_machine(publication_settings settings, std::shared_ptr<receipts> box,
-                      std::shared_ptr<receipted_progress> progress);
+  publication_machine(publication_settings settings, std::shared_ptr<receipts> box);
 
  private:
   [[nodiscard]] result<transaction> writes() const override;
-  void on_applied(const std::vector<transaction_result>* results, const stat_t& receipt, actions& out) override;
-  void on_refused(const error& why, std::size_t at, context& with, actions& out) override;
-  bool on_other_reply(const reply& answer) override;
+  void on_applied(const committed& results) override;
+  void on_refused(const error& why, std::size_t at) override;
 
   const publication_settings settings_;
-  directory_maker changes_;
-  directory_maker receipts_;
   bool made_ = false;  // the directories were asked for
 };
 

@@ -2,8 +2,8 @@
 
 #include "recipes/claim_election/claim_election_machine.hpp"
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
@@ -40,24 +40,6 @@ participant leader_of(const claim_election_options& options, std::string id, std
   return {std::move(id), options.path, token, true};
 }
 
-class claim_outcome final : public recipes::machine_outcome<claim_election::claim> {
- public:
-  claim_outcome(handler<claim_election::claim> done, const claim_election_options& options)
-      : machine_outcome(std::move(done)), options_(options) {}
-
-  void on_emit(const recipes::emit& what) override {
-    machine_outcome::on_emit(what);
-    if (what.what != claim_election_machine::emit_other) return;
-    complete(claim_election::claim{std::nullopt, leader_of(options_, what.text, what.number)});
-  }
-  void on_grant(std::shared_ptr<detail::grant_state> state) override {
-    complete(claim_election::claim{leadership(std::move(state)), std::nullopt});
-  }
-
- private:
-  const claim_election_options options_;
-};
-
 }  // namespace
 
 claim_election::claim_election(operations client, claim_election_options options)
@@ -84,8 +66,12 @@ result<claim_election::claim> claim_election::get_or_become_leader(call_options 
   return recipes::block_on<claim>(client_, "get_or_become_leader", [&](handler<claim> done) {
     if (auto why = refuse(client_, options_)) return done(*std::move(why));
     if (!wait.timeout) wait.timeout = recipes::default_timeout;
-    recipes::driver::run(client_, make_machine(client_, options_, claim_patience::once),
-                         std::make_shared<claim_outcome>(std::move(done), options_), wait);
+    auto answer = [options = options_](recipes::verdict end) {
+      if (end.held.valid()) return claim{leadership(std::move(end.held)), std::nullopt};
+      return claim{std::nullopt, leader_of(options, end.said.text, end.said.number)};
+    };
+    recipes::run_machine(client_, make_machine(client_, options_, claim_patience::once), std::move(done), wait,
+                         std::move(answer));
   });
 }
 

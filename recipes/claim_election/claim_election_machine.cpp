@@ -25,492 +25,248 @@ std::optional<std::int64_t> parse_epoch(std::string_view text) {
 
 claim_election_machine::claim_election_machine(claim_election_options options, claim_patience patience,
                                                std::shared_ptr<claim_register> claims)
-    : options_(std::move(options)),
+    : settled_machine(who, options.path),
+      options_(std::move(options)),
       patience_(patience),
-      claims_(std::move(claims)),
-      node_parents_(parent_path(options_.path), create_mode::persistent, options_.parent_acl, tags_),
-      epoch_parents_(parent_path(options_.epoch_path), create_mode::persistent, options_.parent_acl, tags_) {}
+      claims_(std::move(claims)) {}
 
 claim_election_machine::~claim_election_machine() { drop_claim(); }
 
-void claim_election_machine::on(const event& what, context& with, actions& out) {
-  if (state_ == state::ended) return;
-  std::visit([&](const auto& it) { handle(it, with, out); }, what);
+// ---- looking --------------------------------------------------------------------------------------------------------
+
+void claim_election_machine::look() {
+  if (is_over()) return end();
+  enter("looking");
+  ask<operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
+  ask_behind(read_node{path(), patience_ == claim_patience::wait}, &claim_election_machine::on_looked,
+             &claim_election_machine::look);
 }
 
-std::string_view claim_election_machine::state_name() const noexcept {
-  switch (state_) {
-    case state::idle: return "idle";
-    case state::looking: return "looking";
-    case state::preparing: return "preparing";
-    case state::claiming: return "claiming";
-    case state::settling: return "settling";
-    case state::following: return "following";
-    case state::granting: return "granting";
-    case state::held: return "held";
-    case state::resigning: return "resigning";
-    case state::examining: return "examining";
-    case state::repairing: return "repairing";
-    case state::pausing: return "pausing";
-    case state::between_sessions: return "between_sessions";
-    case state::ended: return "ended";
-  }
-  return {};
-}
-
-// ---- events ---------------------------------------------------------------------------------------------------------
-
-void claim_election_machine::handle(const start&, context&, actions& out) {
-  if (state_ == state::idle) look(out);
-}
-
-void claim_election_machine::handle(const reply& what, context& with, actions& out) {
-  if (node_parents_.on_reply(what) || epoch_parents_.on_reply(what)) return;
-  if (what.tag == out_.fence) {
-    // A look without it proves nothing.
-    const bool repeat = !what.value && classify(what.value.error()) == trouble::again;
-    if (repeat && state_ == state::settling) settle(out);
-    if (repeat && state_ == state::examining) examine(out);
-    return;
-  }
-  if (what.tag == out_.epoch) return on_epoch(what);
-  if (what.tag != out_.node && what.tag != out_.write) return;
-  switch (state_) {
-    case state::looking: return on_looked(what, out);
-    case state::preparing: return on_prepared(what, out);
-    case state::claiming: return on_claimed(what, with, out);
-    case state::settling: return on_settled(what, with, out);
-    case state::granting:
-    case state::held: return on_own_node(what, out);
-    case state::resigning: return on_resigned(what, out);
-    case state::examining: return on_examined(what, out);
-    case state::repairing: return on_repaired(what, out);
-    default: return;
-  }
-}
-
-void claim_election_machine::handle(const watch_fired& what, context&, actions& out) {
-  if (what.tag != out_.node) return;
-  if (what.type == watch_event_type::session_lost || what.type == watch_event_type::closed) return;
-  if (state_ == state::following) return look(out);
-  if (state_ != state::granting && state_ != state::held) return;
-  if (what.type == watch_event_type::removed) return displaced(out);
-  watch_own_node(out);
-}
-
-void claim_election_machine::handle(const timer_fired& what, context&, actions& out) {
-  if (state_ == state::pausing && what.tag == out_.timer) examine(out);
-}
-
-void claim_election_machine::handle(const session_over&, context&, actions& out) {
-  if (state_ == state::idle) return;
-  if (was_granted_ && !problem_) {
-    problem_ =
-        error(errc::ownership_lost, who, options_.path, "the session ended before the server confirmed a release");
-  }
-  if (state_ == state::granting) out.emplace_back(end_grant{});
-  // The server removes our node; no reply of that session comes any more.
-  drop_claim();
-  out_ = {};
-  needs_parents_ = false;
-  if (was_granted_ || gave_up_ || problem_) return conclude(out);
-  warm(false, out);
-  state_ = state::between_sessions;
-}
-
-void claim_election_machine::handle(const session_begun&, context&, actions& out) {
-  if (state_ == state::between_sessions) look(out);
-}
-
-void claim_election_machine::handle(const grant_given&, context&, actions&) {
-  if (state_ != state::granting) return;
-  was_granted_ = true;
-  state_ = state::held;
-}
-
-void claim_election_machine::handle(const grant_ended& what, context&, actions& out) {
-  if (state_ == state::granting) {
-    if (!worth_another_try(what.why)) problem_ = what.why;
-    return resign(out);
-  }
-  if (state_ != state::held) return;
-  problem_ = error(errc::ownership_lost, who, options_.path, what.why.message());
-  resign(out);
-}
-
-void claim_election_machine::handle(const cancel& what, context&, actions& out) { give_up(what.why, out); }
-void claim_election_machine::handle(const release&, context&, actions& out) { give_up(errc::cancelled, out); }
-
-void claim_election_machine::handle(const shut_down&, context&, actions& out) {
-  if (!problem_) problem_ = error(errc::closed, who, options_.path);
-  conclude(out);
-}
-
-// ---- replies --------------------------------------------------------------------------------------------------------
-
-void claim_election_machine::on_epoch(const reply& answer) {
+void claim_election_machine::on_epoch(settled<reply_value> found) {
   epoch_.reset();
   epoch_error_.reset();
-  if (!answer.value) {
-    if (!is_refusal(answer.value.error(), errc::no_node)) epoch_error_ = answer.value.error();
-  } else if (const auto* read = std::get_if<node>(&*answer.value)) {
+  if (!found) {
+    if (!found.is(errc::no_node)) epoch_error_ = found.error();
+  } else if (const auto* read = std::get_if<node>(&*found)) {
     epoch_ = epoch{read->stat, parse_epoch(read->data)};
   } else {
-    epoch_ = epoch{value_of<stat_t>(answer), std::nullopt};
+    epoch_ = epoch{std::get<stat_t>(*found), std::nullopt};
   }
 }
 
-void claim_election_machine::on_looked(const reply& answer, actions& out) {
-  if (answer.value) return follow(value_of<node>(answer), out);
-  const auto& problem = answer.value.error();
-  switch (classify(problem)) {
-    case trouble::over: return;
-    case trouble::in_doubt:
-    case trouble::again: return look(out);
-    case trouble::refused: break;
-  }
-  if (problem.code() == errc::no_node) return go_for_it(out);
-  fail(problem, out);
+void claim_election_machine::on_looked(settled<node> found) {
+  if (is_over()) return end();
+  if (found) return follow(*found);
+  if (found.is(errc::no_node)) return go_for_it();
+  fail(found.error());
 }
 
-void claim_election_machine::on_prepared(const reply& answer, actions& out) {
-  if (answer.value) {
-    epoch_ = epoch{value_of<created>(answer).stat, 0};
-    epoch_error_.reset();
-    if (!needs_parents_) return make_claim(out);
-    // The epoch node too was missing: the look below finds both.
-  }
-  const bool needed_parents = std::exchange(needs_parents_, false);
-  if (answer.value || is_refusal(answer.value.error(), errc::node_exists)) {
-    const auto missing = node_parents_.problem();
-    if (needed_parents && missing) return fail(*missing, out);
-    return look(out);
-  }
-  const auto& problem = answer.value.error();
-  switch (classify(problem)) {
-    case trouble::over: return;
-    case trouble::in_doubt:
-    case trouble::again: return look(out);
-    case trouble::refused: break;
-  }
-  if (problem.code() != errc::no_node) return fail(problem, out);
-  if (const auto missing = parents_of_epoch().problem()) return fail(*missing, out);
-  prepare(out);
+void claim_election_machine::follow(const node& other) {
+  keep_warm(false);
+  if (patience_ == claim_patience::wait) return go_on("following");
+  succeed({.what = emit_other, .text = other.data, .number = other.stat.czxid});
 }
 
-void claim_election_machine::on_claimed(const reply& answer, context& with, actions& out) {
-  if (answer.value) {
-    const auto& results = value_of<std::vector<transaction_result>>(answer);
-    const auto& own = results.at(1).stat;
-    if (own.ephemeral_owner != with.session_id || !claims_->take(with.session_id, own.czxid)) {
-      return gave_up_ ? conclude(out) : look(out);
-    }
-    claim_ = claim{with.session_id, own.czxid, results.at(2).stat.version};
-    node_version_ = own.version;
-    return gave_up_ ? resign(out) : ask_for_grant(out);
-  }
-  const auto& problem = answer.value.error();
-  switch (classify(problem)) {
-    case trouble::over: return;
-    case trouble::in_doubt: return settle(out);
-    case trouble::again: return gave_up_ ? conclude(out) : look(out);
-    case trouble::refused: break;
-  }
-  if (gave_up_) return conclude(out);
-  switch (problem.code()) {
-    case errc::node_exists:
-    case errc::bad_version: return look(out);
-    case errc::no_node:
-      if (problem.failed_operation() == 2) return look(out);  // the epoch node
-      needs_parents_ = true;
-      return prepare(out);
-    default: return fail(problem, out);
-  }
-}
-
-void claim_election_machine::on_settled(const reply& answer, context& with, actions& out) {
-  if (!answer.value) {
-    const auto& problem = answer.value.error();
-    switch (classify(problem)) {
-      case trouble::over: return;
-      case trouble::in_doubt:
-      case trouble::again: return settle(out);
-      case trouble::refused: break;
-    }
-    if (problem.code() != errc::no_node) return fail(problem, out);
-    return gave_up_ ? conclude(out) : go_for_it(out);
-  }
-  if (epoch_error_ && classify(*epoch_error_) != trouble::refused) {
-    return classify(*epoch_error_) == trouble::over ? void() : settle(out);
-  }
-  const auto& found = value_of<node>(answer);
-  // A node of our session that no campaign has: only a claim that lost its reply can have made it, ours or that of another
-  // campaign of this client.
-  if (found.stat.ephemeral_owner != with.session_id || !claims_->take(with.session_id, found.stat.czxid)) {
-    return gave_up_ ? conclude(out) : follow(found, out);
-  }
-  claim_ = claim{with.session_id, found.stat.czxid, next_version(attempt_.version)};
-  node_version_ = found.stat.version;
-  // The claim's second operation took the node to version 1, its third wrote the epoch in the same transaction.
-  const bool proven = found.data == options_.id && found.stat.version == 1 && epoch_ &&
-                      epoch_->value == attempt_.value && epoch_->stat.version == claim_->epoch_version &&
-                      epoch_->stat.mzxid == claim_->czxid;
-  if (proven && !gave_up_) return ask_for_grant(out);
-  examine(out);
-}
-
-void claim_election_machine::on_own_node(const reply& answer, actions& out) {
-  if (answer.value) {
-    const auto& now = value_of<stat_t>(answer);
-    if (now.czxid != claim_->czxid) return displaced(out);
-    node_version_ = now.version;  // the leader has set its data
-    return;
-  }
-  const auto& problem = answer.value.error();
-  switch (classify(problem)) {
-    case trouble::in_doubt:
-    case trouble::again: return watch_own_node(out);
-    case trouble::over: return;
-    case trouble::refused:
-      if (problem.code() == errc::no_node) displaced(out);
-      return;
-  }
-}
-
-void claim_election_machine::on_resigned(const reply& answer, actions& out) {
-  if (answer.value) return resigned(out);
-  const auto& problem = answer.value.error();
-  switch (classify(problem)) {
-    case trouble::over: return;
-    case trouble::in_doubt: maybe_resigned_ = true; return examine(out);
-    case trouble::again: return resign(out);
-    case trouble::refused: break;
-  }
-  if (problem.code() == errc::no_node || problem.code() == errc::bad_version) return examine(out);
-  rest(problem, out);
-}
-
-void claim_election_machine::on_examined(const reply& answer, actions& out) {
-  if (!answer.value) {
-    const auto& problem = answer.value.error();
-    switch (classify(problem)) {
-      case trouble::over: return;
-      case trouble::in_doubt:
-      case trouble::again: return examine(out);
-      case trouble::refused: break;
-    }
-    if (problem.code() != errc::no_node) return rest(problem, out);
-  }
-  const auto* stat = answer.value ? &value_of<stat_t>(answer) : nullptr;
-  if (stat == nullptr || stat->czxid != claim_->czxid || stat->ephemeral_owner != claim_->session_id) {
-    if (was_granted_ && !maybe_resigned_ && !problem_) {
-      problem_ = error(errc::ownership_lost, who, options_.path, "somebody else had removed the node");
-    }
-    return resigned(out);
-  }
-  if (epoch_error_) {
-    switch (classify(*epoch_error_)) {
-      case trouble::over: return;
-      case trouble::in_doubt:
-      case trouble::again: return examine(out);
-      case trouble::refused: return rest(*epoch_error_, out);
-    }
-  }
-  if (!epoch_) return repair(out);
-  claim_->epoch_version = epoch_->stat.version;
-  node_version_ = stat->version;
-  resign(out);
-}
-
-void claim_election_machine::on_repaired(const reply& answer, actions& out) {
-  if (answer.value) return examine(out);
-  const auto& problem = answer.value.error();
-  switch (classify(problem)) {
-    case trouble::over: return;
-    case trouble::in_doubt:
-    case trouble::again: return examine(out);
-    case trouble::refused: break;
-  }
-  if (problem.code() == errc::node_exists) return examine(out);
-  if (problem.code() != errc::no_node) return rest(problem, out);
-  if (const auto missing = epoch_parents_.problem()) return rest(*missing, out);
-  repair(out);
-}
-
-// ---- actions --------------------------------------------------------------------------------------------------------
-
-void claim_election_machine::look(actions& out) {
-  state_ = state::looking;
-  out_ = {};
-  out_.epoch = tags_.ask(read_node{options_.epoch_path}, out);
-  out_.node = tags_.ask(read_node{options_.path, patience_ == claim_patience::wait}, out);
-}
+// ---- claiming -------------------------------------------------------------------------------------------------------
 
 /// Nobody leads.
-void claim_election_machine::go_for_it(actions& out) {
-  if (epoch_error_) {
-    switch (classify(*epoch_error_)) {
-      case trouble::over: return;
-      case trouble::in_doubt:
-      case trouble::again: return look(out);
-      case trouble::refused: return fail(*epoch_error_, out);
-    }
-  }
-  if (!epoch_) return prepare(out);
-  if (!epoch_->value) {
-    return fail(error(errc::data_inconsistency, who, options_.epoch_path, "the epoch node holds no usable number"),
-                out);
-  }
-  make_claim(out);
+void claim_election_machine::go_for_it() {
+  if (epoch_error_) return fail(*epoch_error_);
+  if (!epoch_) return prepare();
+  if (epoch_->value) return make_claim();
+  fail(error(errc::data_inconsistency, who, options_.epoch_path, "the epoch node holds no usable number"));
 }
 
-void claim_election_machine::prepare(actions& out) {
-  state_ = state::preparing;
-  out_ = {};
-  node_parents_.request_all(out);
-  if (&parents_of_epoch() == &epoch_parents_) epoch_parents_.request_all(out);
-  out_.write = tags_.ask(create_node{options_.epoch_path, "0", {.acl = options_.parent_acl}}, out);
+void claim_election_machine::prepare() {
+  enter("preparing");
+  make_parents_of(path());
+  if (parent_path(options_.epoch_path) != parent_path(path())) make_parents_of(options_.epoch_path);
+  write(create_node{options_.epoch_path, "0", {.acl = options_.parent_acl}}, &claim_election_machine::on_prepared,
+        &claim_election_machine::look);
 }
 
-void claim_election_machine::make_claim(actions& out) {
-  state_ = state::claiming;
-  out_ = {};
-  warm(true, out);
+void claim_election_machine::make_parents_of(const std::string& node) {
+  make_directory(parent_path(node), {.mode = create_mode::persistent, .acl = options_.parent_acl});
+}
+
+void claim_election_machine::on_prepared(settled<created> made) {
+  const bool needed_parents = std::exchange(needs_parents_, false);
+  if (made && !needed_parents) {
+    epoch_ = epoch{made->stat, 0};
+    return make_claim();
+  }
+  if (made || made.is(errc::node_exists)) {
+    const auto missing = needed_parents ? why_missing(parent_path(path())) : std::nullopt;
+    return missing ? fail(*missing) : look();
+  }
+  const auto why = made.is(errc::no_node) ? why_missing(parent_path(options_.epoch_path)) : made.error();
+  why ? fail(*why) : prepare();
+}
+
+void claim_election_machine::make_claim() {
+  ZKRECIPES_EXPECT(epoch_ && epoch_->value && !claim_);
+  enter("claiming");
+  claiming_ = true;
+  keep_warm(true);
   attempt_ = attempt{*epoch_->value + 1, epoch_->stat.version};
   transaction writes;
-  writes.create(options_.path, options_.id, {.mode = create_mode::ephemeral, .acl = options_.acl});
-  writes.set(options_.path, options_.id, 0);  // for its stat: a create in a transaction gives none
+  writes.create(path(), options_.id, {.mode = create_mode::ephemeral, .acl = options_.acl});
+  writes.set(path(), options_.id, 0);  // for its stat: a create in a transaction gives none
   writes.set(options_.epoch_path, std::to_string(attempt_.value), attempt_.version);
-  out_.write = tags_.ask(commit{std::move(writes)}, out);
+  write(commit{std::move(writes)}, &claim_election_machine::on_claimed, &claim_election_machine::settle);
 }
 
-void claim_election_machine::settle(actions& out) {
-  state_ = state::settling;
-  out_ = {};
-  out_.fence = tags_.ask(fence{options_.path}, out);
-  out_.epoch = tags_.ask(read_node{options_.epoch_path}, out);
-  out_.node = tags_.ask(read_node{options_.path, patience_ == claim_patience::wait}, out);
-}
-
-void claim_election_machine::follow(const node& other, actions& out) {
-  warm(false, out);
-  if (patience_ == claim_patience::wait) {
-    state_ = state::following;
-    return;
+void claim_election_machine::on_claimed(settled<committed> results) {
+  claiming_ = false;
+  if (results) {
+    const auto& own = results->at(1).stat;
+    if (own.ephemeral_owner != session_id() || !claims_->take(session_id(), own.czxid)) return look();
+    claim_ = claim{session_id(), own.czxid, results->at(2).stat.version};
+    node_version_ = own.version;
+    return is_over() ? resign() : lead();
   }
-  out.emplace_back(emit{.what = emit_other, .text = other.data, .number = other.stat.czxid});
-  out.emplace_back(finish{});
-  state_ = state::ended;
+  if (is_over() || results.is(errc::node_exists) || results.is(errc::bad_version)) return look();
+  if (!results.is(errc::no_node)) return fail(results.error());
+  if (results.error().failed_operation() == 2) return look();  // the epoch node
+  needs_parents_ = true;
+  prepare();
 }
 
-void claim_election_machine::ask_for_grant(actions& out) {
-  state_ = state::granting;
-  out.emplace_back(take_grant{options_.path, claim_->czxid, options_.epoch_path, claim_->epoch_version});
-  watch_own_node(out);
+/// Kafka's layout has no place for a receipt: a claim is recognised by its node and the epoch together.
+void claim_election_machine::settle() {
+  enter("settling");
+  fence_off();
+  ask_behind<operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
+  ask_behind(read_node{path(), patience_ == claim_patience::wait}, &claim_election_machine::on_settled,
+             &claim_election_machine::look);
+}
+
+void claim_election_machine::on_settled(settled<node> found) {
+  claiming_ = false;
+  // A node of our session that no campaign has: only a claim that lost its reply can have made it, ours or that of another
+  // campaign of this client.
+  if (!found || found->stat.ephemeral_owner != session_id() || !claims_->take(session_id(), found->stat.czxid)) {
+    return on_looked(found);
+  }
+  claim_ = claim{session_id(), found->stat.czxid, next_version(attempt_.version)};
+  node_version_ = found->stat.version;
+  // The claim's second operation took the node to version 1, its third wrote the epoch in the same transaction.
+  const bool proven = found->data == options_.id && found->stat.version == 1 && epoch_ &&
+                      epoch_->value == attempt_.value && epoch_->stat.version == claim_->epoch_version &&
+                      epoch_->stat.mzxid == claim_->czxid;
+  if (proven && !is_over()) return lead();
+  examine();
+}
+
+// ---- leading --------------------------------------------------------------------------------------------------------
+
+void claim_election_machine::lead() {
+  leading_ = true;
+  ask_for_grant(take_grant{options_.path, claim_->czxid, options_.epoch_path, claim_->epoch_version});
+  watch_own_node();
 }
 
 /// Heartbeats check the epoch only; a node that somebody removes is noticed by its watch.
-void claim_election_machine::watch_own_node(actions& out) {
-  out_ = {};
-  out_.node = tags_.ask(check_exists{options_.path, true}, out);
+void claim_election_machine::watch_own_node() {
+  ask(check_exists{path(), true}, &claim_election_machine::on_own_node,
+      [this](watch_event_type change) { change == watch_event_type::removed ? displaced() : watch_own_node(); });
 }
 
-void claim_election_machine::displaced(actions& out) {
-  out.emplace_back(end_grant{});
-  if (state_ == state::held) {
-    problem_ = error(errc::ownership_lost, who, options_.path, "somebody else has removed the node");
-  }
-  examine(out);
+void claim_election_machine::on_own_node(settled<stat_t> found) {
+  if (found.is(errc::no_node) || (found && found->czxid != claim_->czxid)) return displaced();
+  if (found) node_version_ = found->version;  // the leader has set its data
 }
 
-void claim_election_machine::resign(actions& out) {
-  state_ = state::resigning;
-  out_ = {};
+void claim_election_machine::displaced() {
+  leading_ = false;
+  drop_grant();
+  if (was_granted()) blame(own_error(errc::ownership_lost, "somebody else has removed the node"));
+  examine();
+}
+
+// ---- resigning ------------------------------------------------------------------------------------------------------
+
+void claim_election_machine::on_cancel() {
+  if (leading_) return resign();
+  if (!claiming_ && !claim_) end();  // else what became of the claim decides, or we are leaving already
+}
+
+void claim_election_machine::on_session_over() {
+  drop_claim();
+  claiming_ = leading_ = needs_parents_ = maybe_resigned_ = false;
+  if (is_over()) end();
+}
+
+void claim_election_machine::resign() {
+  ZKRECIPES_EXPECT(claim_.has_value());
+  enter("resigning");
+  leading_ = false;
   transaction writes;
   writes.check(options_.epoch_path, claim_->epoch_version).remove(options_.path, node_version_);
-  out_.write = tags_.ask(commit{std::move(writes)}, out);
+  write(commit{std::move(writes)}, &claim_election_machine::on_resigned, [this] {
+    maybe_resigned_ = true;
+    examine();
+  });
 }
 
-void claim_election_machine::examine(actions& out) {
-  state_ = state::examining;
-  out_ = {};
-  out_.fence = tags_.ask(fence{options_.path}, out);
+void claim_election_machine::on_resigned(settled<committed> results) {
+  if (results) return resigned();
+  if (results.is(errc::no_node) || results.is(errc::bad_version)) return examine();
+  rest(results.error());
+}
+
+void claim_election_machine::examine() {
+  ZKRECIPES_EXPECT(claim_.has_value());
+  enter("examining");
+  fence_off();
   // The epoch first: a claim of another's after that raises it, and the resignation that checks it fails.
-  out_.epoch = tags_.ask(check_exists{options_.epoch_path}, out);
-  out_.node = tags_.ask(check_exists{options_.path}, out);
+  ask_behind<operation>(check_exists{options_.epoch_path}, &claim_election_machine::on_epoch);
+  ask_behind(check_exists{path()}, &claim_election_machine::on_examined);
+}
+
+void claim_election_machine::on_examined(settled<stat_t> found) {
+  if (!found && !found.is(errc::no_node)) return rest(found.error());
+  if (!found || found->czxid != claim_->czxid || found->ephemeral_owner != claim_->session_id) {
+    if (was_granted() && !maybe_resigned_) blame(own_error(errc::ownership_lost, "somebody else had removed the node"));
+    return resigned();
+  }
+  if (epoch_error_) return rest(*epoch_error_);
+  if (!epoch_) return repair();
+  claim_->epoch_version = epoch_->stat.version;
+  node_version_ = found->version;
+  resign();
 }
 
 /// Nothing can be removed under the guard of an epoch that is not there.
-void claim_election_machine::repair(actions& out) {
-  state_ = state::repairing;
-  out_ = {};
-  epoch_parents_.request_all(out);
-  out_.write =
-      tags_.ask(create_node{options_.epoch_path, std::to_string(attempt_.value), {.acl = options_.parent_acl}}, out);
+void claim_election_machine::repair() {
+  enter("repairing");
+  make_parents_of(options_.epoch_path);
+  write(create_node{options_.epoch_path, std::to_string(attempt_.value), {.acl = options_.parent_acl}},
+        &claim_election_machine::on_repaired, &claim_election_machine::examine);
 }
 
-void claim_election_machine::rest(const error& refusal, actions& out) {
-  if (!reported_) out.emplace_back(emit{.what = emit_report, .problem = refusal});
-  reported_ = true;
-  state_ = state::pausing;
-  out_ = {};
-  out_.timer = tags_.next();
-  out.emplace_back(start_timer{out_.timer, pause});
+void claim_election_machine::on_repaired(settled<created> made) {
+  if (made || made.is(errc::node_exists)) return examine();
+  const auto why = made.is(errc::no_node) ? why_missing(parent_path(options_.epoch_path)) : made.error();
+  why ? rest(*why) : repair();
+}
+
+void claim_election_machine::rest(const error& refusal) {
+  if (!std::exchange(reported_, true)) report(refusal);
+  enter("pausing");
+  after(pause, &claim_election_machine::examine);
 }
 
 /// Our node is gone.
-void claim_election_machine::resigned(actions& out) {
+void claim_election_machine::resigned() {
   drop_claim();
   maybe_resigned_ = false;
-  if (was_granted_ || gave_up_ || problem_) return conclude(out);
-  look(out);
-}
-
-/// The caller or holder wants no more: leave nothing behind.
-void claim_election_machine::give_up(errc why, actions& out) {
-  if (gave_up_) return;
-  gave_up_ = true;
-  if (!was_granted_ && !problem_) problem_ = error(why, who, options_.path);
-  switch (state_) {
-    case state::idle:
-    case state::looking:
-    case state::preparing:
-    case state::following:
-    case state::between_sessions: return conclude(out);
-    case state::granting:
-    case state::held: out.emplace_back(end_grant{}); return resign(out);
-    default: return;  // what became of the claim decides, or we are leaving already
-  }
-}
-
-/// Ends where nothing of ours is on the server.
-void claim_election_machine::fail(error why, actions& out) {
-  if (!problem_) problem_ = std::move(why);
-  conclude(out);
-}
-
-void claim_election_machine::conclude(actions& out) {
-  drop_claim();
-  out_ = {};
-  warm(false, out);
-  out.emplace_back(emit{.what = was_granted_ ? emit_released : emit_failed, .problem = problem_});
-  out.emplace_back(finish{});
-  state_ = state::ended;
+  look();
 }
 
 void claim_election_machine::drop_claim() {
   if (claim_) claims_->drop(claim_->session_id, claim_->czxid);
   claim_.reset();
-}
-
-void claim_election_machine::warm(bool on, actions& out) {
-  if (warm_ == on) return;
-  warm_ = on;
-  out.emplace_back(keep_lease_warm{on});
-}
-
-directory_maker& claim_election_machine::parents_of_epoch() {
-  return parent_path(options_.path) == parent_path(options_.epoch_path) ? node_parents_ : epoch_parents_;
 }
 
 }  // namespace zkr::recipes

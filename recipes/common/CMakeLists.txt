@@ -7,20 +7,17 @@ target_sources(
     cached_tree.cpp
     campaign.cpp
     claim_register.cpp
-    directory_maker.cpp
-    fence_machine.cpp
+    kept_node.cpp
     known_tree.cpp
     leadership.cpp
     locking.cpp
     member_watch.cpp
     name_reports.cpp
-    node_remover.cpp
     queue_machine.cpp
     receipted_machine.cpp
     receipts.cpp
     registration_keeper.cpp
     registration_machine.cpp
-    reply.cpp
     sequence.cpp
     survey.cpp
     survey_machine.cpp

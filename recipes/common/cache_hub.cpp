@@ -5,23 +5,10 @@
 
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/fence_machine.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
-namespace {
-
-class fence_outcome final : public machine_outcome<void> {
- public:
-  using machine_outcome::machine_outcome;
-  void on_emit(const emit& what) override {
-    if (what.what == fence_machine::emit_fenced) return complete({});
-    machine_outcome::on_emit(what);
-  }
-  void on_grant(std::shared_ptr<zkr::detail::grant_state>) override {}
-};
-
-}  // namespace
 
 /// A subscriber: at most one report waits, and takes along what is latest by then.
 class cache_hub::observation : public std::enable_shared_from_this<observation> {
@@ -111,8 +98,7 @@ void cache_hub::wait_for(std::int64_t zxid, handler<void> done, call_options wai
       if (!how) return answer(std::move(how));
       self->await(waits_for::settled, std::move(answer));
     };
-    driver::run(self->client_, std::make_unique<fence_machine>(self->settings_.path),
-                std::make_shared<fence_outcome>(std::move(fenced)), wait);
+    run_machine(self->client_, std::make_unique<fence_machine>(self->settings_.path), std::move(fenced), wait);
   });
 }
 

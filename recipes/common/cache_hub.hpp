@@ -36,7 +36,6 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
 
   void on_begin(const std::weak_ptr<driver>& runs) override;
   void on_emit(const emit& what) override;
-  void on_grant(std::shared_ptr<zkr::detail::grant_state>) override {}
   void on_wait_ended(const error& why) override;
   void on_finish() override;
 

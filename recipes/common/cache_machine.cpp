@@ -76,7 +76,7 @@ void cache_machine::end_session() {
 /// A new session may be with a server that lags behind what the last one has shown.
 void cache_machine::fence(actions& out) {
   stage_ = stage::fencing;
-  fence_ = tags_.ask(recipes::fence{settings_.path}, out);
+  out.emplace_back(request{fence_ = ++last_tag_, recipes::fence{settings_.path}});
 }
 
 void cache_machine::on_fence(const reply& answer, actions& out) {
@@ -97,7 +97,7 @@ void cache_machine::follow(actions& out) {
   told_.clear();
   watch_stands_ = watch_by_ != cache_watch::whole_tree;
   if (!watch_stands_) {
-    watch_ = tags_.ask(check_exists{.path = settings_.path, .whole_tree = true}, out);
+    out.emplace_back(request{watch_ = ++last_tag_, check_exists{.path = settings_.path, .whole_tree = true}});
     arm_round(out);
   }
   compare(settings_.path);
@@ -153,7 +153,7 @@ void cache_machine::pump(actions& out) {
 
 void cache_machine::ask(question next, actions& out) {
   if (next.what == kind::read && next.how == reach::itself) told_.erase(next.path);
-  const auto which = tags_.next();
+  const auto which = ++last_tag_;
   next.watch = watch_by_ == cache_watch::one_shots && !watches_by(next.what).contains(next.path);
   switch (next.what) {
     case kind::read: out.emplace_back(request{which, read_node{next.path, next.watch}}); break;
@@ -172,7 +172,7 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   const auto& asked = found.mapped();
   display_.replied();
   const bool asks_whether = asked.what == kind::exists || asked.what == kind::bare;
-  const bool leaves_watch = answer.value || (asks_whether && is_refusal(answer.value.error(), errc::no_node));
+  const bool leaves_watch = answer.value || (asks_whether && answer.value.error().code() == errc::no_node);
   auto& watches = watches_by(asked.what);
   if (asked.watch && leaves_watch) watches[asked.path] = answer.tag;
   if (!answer.value) return on_failure(asked, answer.value.error(), out);
@@ -180,15 +180,15 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
     return want(asked.what, asked.path, asked.how);  // the watch on which it has counted fired meanwhile
   }
   switch (asked.what) {
-    case kind::read: return on_read(asked, value_of<node>(answer), out);
-    case kind::list: return on_listed(asked, value_of<child_list>(answer), out);
-    case kind::exists: return on_exists(asked, value_of<stat_t>(answer));
-    case kind::bare: take(asked.path, {{}, value_of<stat_t>(answer)});
+    case kind::read: return on_read(asked, *settled<node>(answer.value), out);
+    case kind::list: return on_listed(asked, *settled<child_list>(answer.value), out);
+    case kind::exists: return on_exists(asked, *settled<stat_t>(answer.value));
+    case kind::bare: take(asked.path, {{}, *settled<stat_t>(answer.value)});
   }
 }
 
 void cache_machine::on_failure(const question& asked, const error& why, actions& out) {
-  if (is_refusal(why, errc::no_node)) return on_gone(asked.path);
+  if (why.code() == errc::no_node) return on_gone(asked.path);
   switch (classify(why)) {
     case trouble::over:  // session_over or shut_down follows
       connected_ = false;
@@ -282,7 +282,7 @@ void cache_machine::on_watch(const watch_fired& fired) {
 }
 
 void cache_machine::arm_round(actions& out) {
-  if (round_ == 0) out.emplace_back(start_timer{round_ = tags_.next(), round});
+  if (round_ == 0) out.emplace_back(start_timer{round_ = ++last_tag_, round});
 }
 
 void cache_machine::on_round(actions& out) {

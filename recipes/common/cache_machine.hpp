@@ -12,7 +12,7 @@
 
 #include "recipes/common/cache_display.hpp"
 #include "recipes/common/known_tree.hpp"
-#include "recipes/common/reply.hpp"
+#include "zkrecipes/recipes/reaction.hpp"
 
 namespace zkr::recipes {
 
@@ -37,7 +37,8 @@ struct cache_settings {
   bool members = false;
 };
 
-/// Follows a tree; the table is in CACHE.md. Changes nothing on the server.
+/// Follows a tree; the table is in CACHE.md. Changes nothing on the server. No settled_machine: its watch ends with the
+/// connection, and it has to know of each loss.
 class cache_machine final : public machine {
  public:
   static constexpr int emit_changed = cache_display::emit_changed;
@@ -105,7 +106,7 @@ class cache_machine final : public machine {
   const cache_settings settings_;
   cache_watch watch_by_;  ///< One-shots, too, where there is nothing else.
   cache_display display_;
-  tag_source tags_;
+  tag last_tag_ = 0;
   stage stage_ = stage::idle;
   bool connected_ = false;
   tag fence_ = 0;

@@ -2,16 +2,10 @@
 
 #include <algorithm>
 
-#include "recipes/common/machine_outcome.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
 namespace {
-
-class campaign_outcome final : public machine_outcome<leadership> {
- public:
-  using machine_outcome::machine_outcome;
-  void on_grant(std::shared_ptr<zkr::detail::grant_state> state) override { complete(leadership(std::move(state))); }
-};
 
 // A function that returns at once would hold thousands of elections a second. Between terms that were short, one after the
 // other, there is a pause, twice as long each time.
@@ -28,9 +22,10 @@ void rest(const operations& client, duration pause, call_options wait) {
 
 }  // namespace
 
-void start_campaign(const operations& client, std::unique_ptr<machine> algorithm, handler<leadership> done,
+void start_campaign(const operations& client, std::unique_ptr<settled_machine> algorithm, handler<leadership> done,
                     call_options wait) {
-  driver::run(client, std::move(algorithm), std::make_shared<campaign_outcome>(std::move(done)), std::move(wait));
+  run_machine(client, std::move(algorithm), std::move(done), std::move(wait),
+              [](verdict end) { return leadership(std::move(end.held)); });
 }
 
 result<void> campaign_and_lead(const operations& client, unique_function<result<leadership>(call_options)> campaign,

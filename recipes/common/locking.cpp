@@ -1,10 +1,10 @@
 #include "recipes/common/locking.hpp"
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/lock_outcome.hpp"
 #include "recipes/common/per_client.hpp"
 #include "recipes/common/survey.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -20,35 +20,34 @@ std::optional<error> why_refused(const operations& client, const queue_settings&
   return std::nullopt;
 }
 
-/// @tparam Done  takes a result<maybe_lock>.
-template <typename Done>
+/// @tparam Lock  held_lock, or maybe_lock for who may be told that it is taken.
+template <typename Lock, typename Done>
 void begin(const operations& client, queue_settings at, queue_patience patience, Done done, call_options wait) {
   if (auto refusal = why_refused(client, at)) return done(*std::move(refusal));
   at.patience = patience;
   at.ends = per_client<line_ends>(client);
   if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
-  auto listens = make_lock_outcome<held_lock>(std::move(done), at.recipe, at.path,
-                                              [](auto state) { return held_lock(std::move(state)); });
   const auto make = at.make;
   auto contends = make != nullptr ? make(std::move(at)) : std::make_unique<queue_machine>(std::move(at));
-  driver::run(client, std::move(contends), std::move(listens), std::move(wait));
+  run_machine(client, std::move(contends), std::move(done), std::move(wait),
+              [](verdict end) { return end.held.valid() ? Lock(held_lock(std::move(end.held))) : Lock(); });
 }
 
 }  // namespace
 
 void start_acquisition(const operations& client, queue_settings at, queue_patience patience, handler<maybe_lock> done,
                        call_options wait) {
-  begin(client, std::move(at), patience, std::move(done), std::move(wait));
+  begin<maybe_lock>(client, std::move(at), patience, std::move(done), std::move(wait));
 }
 
 result<held_lock> acquire(const operations& client, queue_settings at, call_options wait) {
   return block_on<held_lock>(client, at.recipe, [&](handler<held_lock> done) {
-    start_acquisition(client, std::move(at), queue_patience::wait, certainly(std::move(done)), std::move(wait));
+    begin<held_lock>(client, std::move(at), queue_patience::wait, std::move(done), std::move(wait));
   });
 }
 
 void async_acquire(const operations& client, queue_settings at, handler<held_lock> done, call_options wait) {
-  begin(client, std::move(at), queue_patience::wait, certainly_on_handlers(client, std::move(done)), std::move(wait));
+  begin<held_lock>(client, std::move(at), queue_patience::wait, on_handlers(client, std::move(done)), std::move(wait));
 }
 
 result<maybe_lock> try_acquire(const operations& client, queue_settings at, call_options wait) {

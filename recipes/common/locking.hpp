@@ -9,6 +9,15 @@
 // What the locks that line up in a queue have in common beside their machine. `at` says who lines up, and where.
 namespace zkr::recipes {
 
+/// `done` for whoever waits until there is something to hold.
+template <typename Held>
+[[nodiscard]] handler<std::optional<Held>> certainly(handler<Held> done) {
+  return [done = std::move(done)](result<std::optional<Held>> outcome) mutable {
+    if (!outcome) return done(std::move(outcome).error());
+    done(**std::move(outcome));
+  };
+}
+
 /// `done` on the client's inner strand, or within this call.
 void start_acquisition(const operations& client, queue_settings at, queue_patience patience,
                        handler<std::optional<held_lock>> done, call_options wait);

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "zkrecipes/recipes/machine.hpp"
+#include "zkrecipes/error.hpp"
 
 namespace zkr::recipes {
 
@@ -16,8 +16,9 @@ class name_reports {
   /// @param recipe     for the errors; a literal.
   /// @param directory  where the names stand.
   /// @param meaning    what such a name is to the recipe.
-  void report(std::vector<std::string> names, std::string_view recipe, const std::string& directory,
-              std::string_view meaning, actions& out);
+  /// @return           what is to be reported.
+  [[nodiscard]] std::vector<error> news(std::vector<std::string> names, std::string_view recipe,
+                                        const std::string& directory, std::string_view meaning);
 
  private:
   std::vector<std::string> reported_;

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "recipes/common/machine_outcome.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
 
@@ -40,7 +40,7 @@ void registration_keeper::set_data(std::string data, handler<void> done) {
     if (const auto runs = driver_.lock(); runs && !leaving_) {
       stores_.emplace(++serial_, std::move(done));
       // Within the lock, so that serials come in their order: it only queues.
-      runs->post(registration_machine::new_data(std::move(data), serial_));
+      runs->tell(registration_machine::new_data{std::move(data), serial_});
       return;
     }
   }
@@ -159,7 +159,7 @@ void registration_keeper::judge(bool waited) {
     const std::scoped_lock lock(mutex_);
     runs = driver_.lock();
   }
-  if (runs) runs->post(std::move(verdict));
+  if (runs) runs->tell(std::move(verdict));
 }
 
 void registration_keeper::change(const registration_status& now) {

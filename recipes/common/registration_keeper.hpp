@@ -14,7 +14,7 @@ namespace zkr::recipes {
 
 /// What is done about a node of another: one of registration_machine's verdicts. `waited`: the time that an earlier verdict
 /// gave for this very node is over. Called on the client's inner strand.
-using rival_judge = unique_function<event(const node& rival, bool waited)>;
+using rival_judge = unique_function<std::any(const node& rival, bool waited)>;
 
 /// Called on the client's inner strand whenever our node is there anew.
 using presence_listener = unique_function<void()>;
@@ -42,7 +42,6 @@ class registration_keeper final : public driver::listener, public std::enable_sh
 
   void on_begin(const std::weak_ptr<driver>& runs) override;
   void on_emit(const emit& what) override;
-  void on_grant(std::shared_ptr<zkr::detail::grant_state>) override {}
   void on_wait_ended(const error& why) override;
   void on_finish() override;
 

@@ -1,27 +1,13 @@
 #include "recipes/common/survey.hpp"
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
 namespace {
 
 using participants_result = std::vector<participant>;
-
-class survey_outcome final : public machine_outcome<participants_result> {
- public:
-  survey_outcome(handler<participants_result> done, std::shared_ptr<participants_result> found)
-      : machine_outcome(std::move(done)), found_(std::move(found)) {}
-  void on_emit(const emit& what) override {
-    if (what.what == survey_machine::emit_found) return complete(std::move(*found_));
-    machine_outcome::on_emit(what);
-  }
-  void on_grant(std::shared_ptr<zkr::detail::grant_state>) override {}
-
- private:
-  std::shared_ptr<participants_result> found_;
-};
 
 }  // namespace
 
@@ -31,8 +17,8 @@ result<participants_result> survey(const operations& client, std::string_view wh
     if (auto valid = check_path(path); !valid) return done(std::move(valid).error());
     if (!wait.timeout) wait.timeout = default_timeout;
     auto found = std::make_shared<participants_result>();
-    driver::run(client, std::make_unique<survey_machine>(path, std::move(markers), scope, found),
-                std::make_shared<survey_outcome>(std::move(done), found), wait);
+    run_machine(client, std::make_unique<survey_machine>(path, std::move(markers), scope, found), std::move(done), wait,
+                [found](const verdict&) { return std::move(*found); });
   });
 }
 

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "recipes/common/reply.hpp"
 #include "zkrecipes/recipes/leadership.hpp"
+#include "zkrecipes/recipes/settled_machine.hpp"
 
 namespace zkr::recipes {
 
@@ -12,53 +12,22 @@ namespace zkr::recipes {
 enum class survey_scope { leader, everybody };
 
 /// Lists a directory of contenders and reads them, all in one flight. Changes nothing.
-///
-/// | state   | event                              | actions                                                    |
-/// |---------|------------------------------------|------------------------------------------------------------|
-/// | idle    | start, session_begun               | list; listing                                              |
-/// | listing | reply ok                           | a read of each that is looked for; reading; none: found    |
-/// | listing | reply no_node                      | found (nobody)                                             |
-/// | reading | reply ok, no_node                  | kept, left out; the last of them: found                    |
-/// | reading | the leader alone was looked for and is gone, and there were others | list; listing              |
-/// | any     | reply that is lost                 | the same request again                                     |
-/// | any     | reply that is refused, cancel, shut_down | emit failed, finish                                  |
-/// | any     | session_over                       | idle                                                       |
-///
-/// "found": emit emit_found, finish.
-class survey_machine final : public machine {
+/// A contender that is gone by then is left out; where that is the leader, and others stood behind it, it lists again.
+class survey_machine final : public settled_machine {
  public:
-  static constexpr int emit_found = 1;
-
-  /// @param found  where the result is written, in the order of their turn, before emit_found.
+  /// @param found  has them, in the order of their turn, when the machine succeeds.
   survey_machine(std::string directory, std::vector<std::string> markers, survey_scope scope,
                  std::shared_ptr<std::vector<participant>> found);
 
-  void on(const event& what, context& with, actions& out) override;
-
  private:
-  void list(actions& out);
-  void on_reply(const reply& answer, actions& out);
-  void on_listed(const reply& answer, actions& out);
-  void on_read(const reply& answer, actions& out);
-  void fail(error why, actions& out);
-  void finish_with(std::vector<participant> found, actions& out);
+  void begin() override;
+  void on_listed(settled<child_list> children);
+  void on_read(std::size_t which, settled<node> seen);
 
-  struct reading {
-    tag which = 0;
-    std::string path;
-    std::optional<node> seen;
-    bool answered = false;
-  };
-
-  const std::string directory_;
   const std::vector<std::string> markers_;
   const survey_scope scope_;
   const std::shared_ptr<std::vector<participant>> found_;
-  tag_source tags_;
-  bool idle_ = true;
-  bool ended_ = false;
-  tag list_ = 0;
-  std::vector<reading> reads_;
+  std::size_t unread_ = 0;
   bool others_ = false;  // the leader is read, and somebody stands behind it
 };
 

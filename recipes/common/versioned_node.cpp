@@ -1,41 +1,16 @@
 #include "recipes/common/versioned_node.hpp"
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/common/update_loop.hpp"
 #include "recipes/common/write_machine.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/tree.hpp"
 
 namespace zkr::recipes {
 namespace {
 
 using maybe_stat = std::optional<stat_t>;
-
-class write_outcome final : public machine_outcome<maybe_stat> {
- public:
-  write_outcome(handler<maybe_stat> done, const versioned_node_settings& of, std::shared_ptr<write_progress> progress)
-      : machine_outcome(std::move(done)), recipe_(of.recipe), path_(of.path), progress_(std::move(progress)) {}
-
-  void on_emit(const emit& what) override {
-    switch (what.what) {
-      case write_machine::emit_written: return complete(maybe_stat(progress_->written));
-      case write_machine::emit_beaten: return complete(maybe_stat());
-      default: return machine_outcome::on_emit(what);
-    }
-  }
-  void on_grant(std::shared_ptr<zkr::detail::grant_state>) override {}
-  void on_wait_ended(const error& why) override {
-    error own(why.code(), recipe_, path_);
-    if (progress_->sent) own.set_sent(outcome::unknown);
-    complete(std::move(own));
-  }
-
- private:
-  const std::string_view recipe_;
-  const std::string path_;
-  const std::shared_ptr<write_progress> progress_;
-};
 
 }  // namespace
 
@@ -67,11 +42,13 @@ void versioned_node::begin_write(std::string data, const stat_t& seen, handler<m
   if (auto refusal = why_refused()) return done(*std::move(refusal));
   if (!wait.timeout) wait.timeout = default_timeout;
   auto progress = std::make_shared<write_progress>();
-  auto listens = std::make_shared<write_outcome>(std::move(done), settings_, progress);
   write_settings what{
       .recipe = settings_.recipe, .path = settings_.path, .data = std::move(data), .seen = seen, .acl = settings_.acl};
-  driver::run(client_, std::make_unique<write_machine>(std::move(what), receipts_, std::move(progress)),
-              std::move(listens), std::move(wait));
+  auto written = [progress](const verdict& end) {
+    return end.said.what == write_machine::emit_written ? progress->written : maybe_stat();
+  };
+  run_machine(client_, std::make_unique<write_machine>(std::move(what), receipts_, progress), std::move(done),
+              std::move(wait), std::move(written));
 }
 
 result<maybe_stat> versioned_node::try_write(std::string data, const stat_t& seen, call_options wait) {

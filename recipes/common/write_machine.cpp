@@ -11,7 +11,7 @@ constexpr std::size_t value_at = 0;  // of the transaction's operations
 
 write_machine::write_machine(write_settings settings, std::shared_ptr<receipts> box,
                              std::shared_ptr<write_progress> progress)
-    : receipted_machine({settings.recipe, settings.path, settings.path, settings.acl}, std::move(box), progress),
+    : receipted_machine({settings.recipe, settings.path, settings.path, settings.acl}, std::move(box)),
       settings_(std::move(settings)),
       progress_(std::move(progress)) {}
 
@@ -24,10 +24,10 @@ result<transaction> write_machine::writes() const {
   return all;
 }
 
-void write_machine::on_applied(const std::vector<transaction_result>* results, const stat_t& receipt, actions& out) {
-  if (results != nullptr) {
-    progress_->written = (*results)[value_at].stat;
-  } else {
+void write_machine::on_applied(const committed& results) {
+  progress_->written = results[value_at].stat;
+  if (progress_->written == stat_t{}) {  // the reply was lost
+    const auto& receipt = results.back().stat;
     // Others may have written since. This is what the value's own metadata were after our transaction.
     progress_->written = settings_.seen;
     progress_->written.version = next_version(settings_.seen.version);
@@ -35,18 +35,13 @@ void write_machine::on_applied(const std::vector<transaction_result>* results, c
     progress_->written.mtime = receipt.mtime;
     progress_->written.data_length = static_cast<std::int32_t>(settings_.data.size());
   }
-  out.emplace_back(emit{.what = emit_written});
+  succeed({emit_written});
 }
 
-void write_machine::on_refused(const error& why, std::size_t at, context&, actions& out) {
-  if (at == value_at && why.code() == errc::bad_version) {
-    out.emplace_back(emit{.what = emit_beaten});
-    return end(out);
-  }
-  if (why.code() == errc::no_node && was_in_doubt()) {
-    return fail_unknown(errc::no_node, "it was removed, and a receipt with it, if there was one", out);
-  }
-  fail(error(why.code(), settings_.recipe, settings_.path, why.detail()), out);
+void write_machine::on_refused(const error& why, std::size_t at) {
+  if (at == value_at && why.code() == errc::bad_version) return succeed({emit_beaten});
+  if (why.outcome() == outcome::not_applied) return fail(own_error(why));
+  fail(interruption(why.code(), "it was removed, and a receipt with it, if there was one"));
 }
 
 }  // namespace zkr::recipes

@@ -18,7 +18,7 @@ struct write_settings {
   acl_list acl = {};  ///< Of a receipt that has to be made.
 };
 
-struct write_progress : receipted_progress {
+struct write_progress {
   stat_t written;  ///< Of the node after the write, once it was applied.
 };
 
@@ -34,8 +34,8 @@ class write_machine final : public receipted_machine {
 
  private:
   [[nodiscard]] result<transaction> writes() const override;
-  void on_applied(const std::vector<transaction_result>* results, const stat_t& receipt, actions& out) override;
-  void on_refused(const error& why, std::size_t at, context& with, actions& out) override;
+  void on_applied(const committed& results) override;
+  void on_refused(const error& why, std::size_t at) override;
 
   const write_settings settings_;
   const std::shared_ptr<write_progress> progress_;

@@ -7,7 +7,6 @@ target_sources(
     config_store.cpp
     config_text.cpp
     last_known_good.cpp
-    load_machine.cpp
     publish_machine.cpp)
 
 zkr_public_headers(

@@ -1,28 +1,12 @@
 #include "recipes/config_store/config_follower.hpp"
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/config_store/load_machine.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
 namespace {
-
-class load_outcome final : public machine_outcome<config_content> {
- public:
-  load_outcome(handler<config_content> done, config_entry which, std::shared_ptr<std::vector<std::string>> parts)
-      : machine_outcome(std::move(done)), which_(std::move(which)), parts_(std::move(parts)) {}
-
-  void on_emit(const emit& what) override {
-    if (what.what == load_machine::emit_loaded) return complete(assemble(*parts_, which_));
-    machine_outcome::on_emit(what);
-  }
-  void on_grant(std::shared_ptr<zkr::detail::grant_state>) override {}
-
- private:
-  const config_entry which_;
-  const std::shared_ptr<std::vector<std::string>> parts_;
-};
 
 error invalid(std::string why) { return error(errc::invalid_argument, "config_store", {}, std::move(why)); }
 
@@ -31,8 +15,8 @@ error invalid(std::string why) { return error(errc::invalid_argument, "config_st
 void load_generation(const operations& client, const std::string& path, const config_entry& which,
                      handler<config_content> done, call_options wait) {
   auto parts = std::make_shared<std::vector<std::string>>();
-  driver::run(client, std::make_unique<load_machine>(part_paths(path, which), parts),
-              std::make_shared<load_outcome>(std::move(done), which, parts), std::move(wait));
+  run_machine(client, std::make_unique<load_machine>(part_paths(path, which), parts), std::move(done), std::move(wait),
+              [parts, which](const verdict&) { return assemble(*parts, which); });
 }
 
 /// A subscriber: at most one report waits, and takes along what is latest by then.

@@ -1,40 +1,11 @@
 #include "recipes/config_store/config_publication.hpp"
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/tree.hpp"
 
 namespace zkr::recipes {
 namespace {
-
-/// Unset: it was published.
-using verdict = std::optional<error>;
-
-class publish_outcome final : public machine_outcome<verdict> {
- public:
-  publish_outcome(handler<verdict> done, std::string path, std::shared_ptr<publish_progress> progress)
-      : machine_outcome(std::move(done)), path_(std::move(path)), progress_(std::move(progress)) {}
-
-  void on_emit(const emit& what) override {
-    switch (what.what) {
-      case publish_machine::emit_published: return complete(verdict());
-      case publish_machine::emit_beaten: return complete(verdict(error(errc::bad_version, "config_store", path_)));
-      // At once, not when the machine has cleared away.
-      case emit_failed: return complete(verdict(what.problem));
-      default: return;
-    }
-  }
-  void on_grant(std::shared_ptr<zkr::detail::grant_state>) override {}
-  void on_wait_ended(const error& why) override {
-    error own(why.code(), "config_store", path_);
-    if (progress_->sent) own.set_sent(outcome::unknown);
-    complete(verdict(std::move(own)));
-  }
-
- private:
-  const std::string path_;
-  const std::shared_ptr<publish_progress> progress_;
-};
 
 config_content with_changes(config_content content, const config_changes& changes) {
   for (const auto& [key, value] : changes) {
@@ -169,14 +140,17 @@ void config_publication::offer(config_content next) {
                                                                     .history = options.history,
                                                                     .acl = options.acl},
                                                    progress_);
-  auto offered = [self = shared_from_this(), next = std::move(next)](result<verdict> how) mutable {
-    auto failed = how ? *std::move(how) : verdict(std::move(how).error());
+  auto offered = [self = shared_from_this(), next = std::move(next)](const result<void>& how) mutable {
+    auto failed = how ? std::nullopt : std::optional(how.error());
     run_handler(self->of_->client(), [self, next = std::move(next), failed = std::move(failed)]() mutable {
       self->on_offered(std::move(next), std::move(failed));
     });
   };
-  driver::run(of_->client(), std::move(machine),
-              std::make_shared<publish_outcome>(std::move(offered), path(), progress_), step_options());
+  auto unless_beaten = [path = path()](const verdict& end) {
+    return end.said.what == publish_machine::emit_beaten ? error(errc::bad_version, "config_store", path)
+                                                         : result<void>();
+  };
+  run_machine(of_->client(), std::move(machine), std::move(offered), step_options(), std::move(unless_beaten));
 }
 
 void config_publication::on_offered(config_content next, std::optional<error> failed) {

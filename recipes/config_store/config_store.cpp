@@ -1,8 +1,8 @@
 #include "zkrecipes/recipes/config_store.hpp"
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/config_store/config_publication.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {

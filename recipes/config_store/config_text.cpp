@@ -21,7 +21,7 @@ void append_escaped(std::string& to, std::string_view value) {
 }
 
 /// Unset where it holds an escape that means nothing.
-std::optional<std::string> unescaped(std::string_view text) {
+std::optional<std::string> without_escapes(std::string_view text) {
   std::string value;
   value.reserve(text.size());
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -64,7 +64,7 @@ result<config_content> parse_config(std::string_view text) {
     if (equals == std::string_view::npos) return wrong(number, "not KEY=VALUE");
     const auto key = line.substr(0, equals);
     if (!recipes::is_config_key(key)) return wrong(number, recipes::no_config_key);
-    auto value = unescaped(line.substr(equals + 1));
+    auto value = without_escapes(line.substr(equals + 1));
     if (!value) return wrong(number, "a backslash that is followed by none of \\, n and r");
     if (!all.emplace(key, *std::move(value)).second) return wrong(number, "the key stands there twice");
   }

@@ -1,38 +1,40 @@
 #pragma once
 
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "recipes/common/reply.hpp"
+#include "zkrecipes/recipes/settled_machine.hpp"
 
 namespace zkr::recipes {
 
 /// Reads nodes that never change, however many sessions it takes. PROTOCOL.md has its table.
-class load_machine final : public machine {
+class load_machine final : public settled_machine {
  public:
-  /// All were read, into what the constructor was given, in its order.
-  static constexpr int emit_loaded = 1;
-
+  /// @param into  has their data, in their order, when the machine succeeds.
   load_machine(std::vector<std::string> paths, std::shared_ptr<std::vector<std::string>> into)
-      : paths_(std::move(paths)), into_(std::move(into)) {
+      : settled_machine("config_store", {}), paths_(std::move(paths)), into_(std::move(into)) {
     into_->resize(paths_.size());
   }
 
-  void on(const event& what, context& with, actions& out) override;
-  [[nodiscard]] std::string_view state_name() const noexcept override;
-
  private:
-  void on_reply(const reply& answer, actions& out);
-  void ask(std::size_t which, actions& out);
-  void fail(error why, actions& out);
+  void begin() override {
+    enter("reading");
+    missing_ = paths_.size();
+    for (std::size_t i = 0; i < paths_.size(); ++i) {
+      ask(read_node{paths_[i]}, [this, i](settled<node> found) { on_read(i, found); });
+    }
+  }
+
+  void on_read(std::size_t which, settled<node> found) {
+    if (!found) return fail(error(found.error().code(), "config_store", paths_[which], found.error().detail()));
+    into_->at(which) = found->data;
+    if (--missing_ == 0) succeed();
+  }
 
   const std::vector<std::string> paths_;
   const std::shared_ptr<std::vector<std::string>> into_;
-  tag_source tags_;
-  std::map<tag, std::size_t> asked_;
-  bool reading_ = false;
+  std::size_t missing_ = 0;
 };
 
 }  // namespace zkr::recipes

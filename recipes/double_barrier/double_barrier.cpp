@@ -1,50 +1,17 @@
 #include "zkrecipes/recipes/double_barrier.hpp"
 
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/double_barrier/enter_machine.hpp"
 #include "recipes/double_barrier/leave_machine.hpp"
 #include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
 
 using recipes::enter_machine;
 using recipes::leave_machine;
-using recipes::machine_outcome;
 using recipes::member_node;
-
-class entrance final : public machine_outcome<member_node> {
- public:
-  entrance(handler<member_node> done, std::string path, std::shared_ptr<member_node> own)
-      : machine_outcome(std::move(done)), path_(std::move(path)), own_(std::move(own)) {}
-
-  void on_emit(const recipes::emit& what) override {
-    if (what.what == enter_machine::emit_entered) return complete(*own_);
-    machine_outcome::on_emit(what);
-  }
-  void on_grant(std::shared_ptr<detail::grant_state>) override {}
-  void on_wait_ended(const error& why) override { complete(error(why.code(), "double_barrier", path_)); }
-
- private:
-  const std::string path_;
-  const std::shared_ptr<member_node> own_;
-};
-
-class departure final : public machine_outcome<void> {
- public:
-  departure(handler<void> done, std::string path) : machine_outcome(std::move(done)), path_(std::move(path)) {}
-
-  void on_emit(const recipes::emit& what) override {
-    if (what.what == leave_machine::emit_left) return complete({});
-    machine_outcome::on_emit(what);
-  }
-  void on_grant(std::shared_ptr<detail::grant_state>) override {}
-  void on_wait_ended(const error& why) override { complete(error(why.code(), "double_barrier", path_)); }
-
- private:
-  const std::string path_;
-};
 
 std::optional<error> refuse(const operations& client, const double_barrier_options& options) {
   if (auto valid = check_path(options.path); !valid) return std::move(valid).error();
@@ -60,8 +27,8 @@ void begin_enter(const operations& client, const double_barrier_options& options
                  call_options wait) {
   if (auto why = refuse(client, options)) return done(*std::move(why));
   auto own = std::make_shared<member_node>();
-  recipes::driver::run(client, std::make_unique<enter_machine>(options, own),
-                       std::make_shared<entrance>(std::move(done), options.path, own), std::move(wait));
+  recipes::run_machine(client, std::make_unique<enter_machine>(options, own), std::move(done), std::move(wait),
+                       [own](const recipes::verdict&) { return *own; });
 }
 
 /// Removes a member's node in the background: nobody has to wait for it.
@@ -77,8 +44,8 @@ void begin_leave(const operations& client, const member_node& own, handler<void>
     if (!answer) abandon(client, own);
     done(std::move(answer));
   };
-  recipes::driver::run(client, std::make_unique<leave_machine>(own.path, own.stat.ephemeral_owner),
-                       std::make_shared<departure>(std::move(left), own.path), std::move(wait));
+  recipes::run_machine(client, std::make_unique<leave_machine>(own.path, own.stat.ephemeral_owner), std::move(left),
+                       std::move(wait));
 }
 
 }  // namespace

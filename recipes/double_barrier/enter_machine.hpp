@@ -5,10 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "recipes/common/directory_maker.hpp"
-#include "recipes/common/node_remover.hpp"
-#include "recipes/common/reply.hpp"
 #include "zkrecipes/recipes/double_barrier.hpp"
+#include "zkrecipes/recipes/settled_machine.hpp"
 
 namespace zkr::recipes {
 
@@ -23,67 +21,38 @@ struct member_node {
 
 /// Enters a double barrier: from the creation of a member's node until all are in, or until the node is gone again.
 /// PROTOCOL.md has the table that this class follows.
-class enter_machine final : public machine {
+class enter_machine final : public settled_machine {
  public:
-  /// All are in; `own` has our node, which stays.
-  static constexpr int emit_entered = 1;
-
+  /// @param own  has our node, which stays, when the machine succeeds: all are in.
   enter_machine(double_barrier_options options, std::shared_ptr<member_node> own);
 
-  void on(const event& what, context& with, actions& out) override;
-
  private:
-  enum class state {
-    idle,
-    joining,  // the create is out
-    looking,  // a look is out: see look()
-    judging,  // reads of the other members' nodes are out
-    opening,  // the create or write of ready is out
-    waiting,  // there is a watch on ready
-    leaving,  // removals are out, then finish
-    between_sessions,
-    ended,
-  };
-  /// Tags of what is out; 0: nothing.
-  struct outstanding {
-    tag create = 0, fence = 0, own = 0, ready = 0, list = 0, open = 0;
-    std::vector<tag> others = {};
-  };
+  void begin() override;
+  void on_cancel() override;
 
-  void on_reply(const reply& answer, context& with, actions& out);
-  void on_created(const reply& answer, actions& out);
-  void on_looked(const reply& answer, context& with, actions& out);
-  void on_opened(const reply& answer, actions& out);
-  void on_other(const reply& answer, actions& out);
+  void on_created(settled<created> made);
+  void on_ready(settled<stat_t> ready);
+  void on_ready_changed();
+  void on_listed(settled<child_list> children);
+  void on_opened(settled<committed> opened);
+  void on_other(settled<stat_t> other);
 
-  void join(context& with, actions& out);
-  void create(actions& out);
-  enum class how { plain, settled };
-  void look(how look_how, actions& out);
-  void take_look(actions& out);
-  void decide(actions& out);
-  void judge(actions& out);
-  void open(actions& out);
-  void enter(actions& out);
-  void give_up(const error& why, actions& out);
-  void conclude(actions& out);
+  void create();
+  void look();
+  void look_behind();
+  void judge(const std::vector<std::string>& others);
+  void open(const std::vector<std::string>& members);
+  void wait();
+  void give_up(const error& why);
   [[nodiscard]] std::string ready_path() const;
 
   const double_barrier_options options_;
-  const std::shared_ptr<member_node> own_;  // czxid 0: not known to be there
-  tag_source tags_;
-  node_remover remover_;
-  directory_maker directory_;
-
-  state state_ = state::idle;
-  outstanding out_;
-  bool make_directory_ = false;       // the next create needs the directory first
-  tag ready_watch_ = 0;               // of the last watch on ready
-  bool look_again_ = false;           // ready has changed since it was looked at
-  std::optional<stat_t> ready_;       // as the last look saw it
-  std::vector<std::string> members_;  // names, as the last look saw them
-  bool entered_ = false;
-  std::optional<error> problem_;  // why it ends without having entered
+  const std::shared_ptr<member_node> own_;
+  bool is_in_ = false;           // our node may be there, and it is for this class to remove it
+  bool waiting_ = false;         // for the watch on ready alone
+  bool look_again_ = false;      // ready has changed since it was looked at
+  std::optional<stat_t> ready_;  // as the last look saw it
+  std::size_t unjudged_ = 0;     // other members
 };
 
 }  // namespace zkr::recipes

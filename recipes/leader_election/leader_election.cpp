@@ -1,12 +1,12 @@
 #include "zkrecipes/recipes/leader_election.hpp"
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/common/per_client.hpp"
 #include "recipes/common/survey.hpp"
 #include "recipes/leader_election/leader_election_machine.hpp"
 #include "recipes/leader_election/leader_observation.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {

@@ -5,7 +5,8 @@
 
 #include "recipes/common/acquisitions.hpp"
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/lock_outcome.hpp"
+#include "recipes/common/locking.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
@@ -162,8 +163,8 @@ result<held_locks> multi_lock::acquire(call_options wait) const {
 }
 
 void multi_lock::async_acquire(handler<held_locks> done, call_options wait) const {
-  acquisition::run(*this, queue_patience::wait, recipes::certainly(recipes::on_handlers(client_, std::move(done))),
-                   std::move(wait));
+  acquisition::run(*this, queue_patience::wait,
+                   recipes::certainly<held_locks>(recipes::on_handlers(client_, std::move(done))), std::move(wait));
 }
 
 result<maybe_locks> multi_lock::try_acquire(call_options wait) const {

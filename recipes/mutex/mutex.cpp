@@ -1,12 +1,11 @@
 #include "zkrecipes/recipes/mutex.hpp"
 
 #include "recipes/common/acquisitions.hpp"
-#include "recipes/common/lock_outcome.hpp"
 #include "recipes/common/locking.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/mutex/cohort.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "recipes/mutex/revocation_machine.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 
@@ -51,7 +50,7 @@ void mutex::async_acquire(handler<held_lock> done, call_options wait) {
     return recipes::async_acquire(client_, mutex_queue(options_), std::move(done), std::move(wait));
   }
   begin(client_, options_, cohort_, queue_patience::wait,
-        recipes::certainly(recipes::on_handlers(client_, std::move(done))), std::move(wait));
+        recipes::certainly<held_lock>(recipes::on_handlers(client_, std::move(done))), std::move(wait));
 }
 
 result<maybe_lock> mutex::try_acquire(call_options wait) {

@@ -1,24 +1,13 @@
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/mutex/revocation_machine.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
 
 constexpr std::string_view name = "request_revocation";
-
-class revocation_outcome final : public recipes::machine_outcome<void> {
- public:
-  using machine_outcome::machine_outcome;
-  void on_emit(const recipes::emit& what) override {
-    if (what.what == recipes::revocation_machine::emit_asked) return complete({});
-    machine_outcome::on_emit(what);
-  }
-  void on_grant(std::shared_ptr<detail::grant_state>) override {}
-  void on_wait_ended(const error&) override {}  // the machine says whether it may have been asked
-};
 
 void ask(const operations& client, const mutex_options& at, const lock_contender& whom, handler<void> done,
          call_options wait) {
@@ -27,8 +16,8 @@ void ask(const operations& client, const mutex_options& at, const lock_contender
   }
   if (client.session().state == session_state::closed) return done(error(errc::closed, name, whom.path));
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
-  recipes::driver::run(client, std::make_unique<recipes::revocation_machine>(whom.path, whom.fencing_token),
-                       std::make_shared<revocation_outcome>(std::move(done)), std::move(wait));
+  recipes::run_machine(client, std::make_unique<recipes::revocation_machine>(whom.path, whom.fencing_token),
+                       std::move(done), std::move(wait));
 }
 
 }  // namespace

@@ -3,5 +3,3 @@ target_sources(zkrecipes PRIVATE persistent_node.cpp)
 zkr_public_headers(
   zkrecipes
   recipes/persistent_node.hpp)
-
-zkr_compile_alone(zkrecipes persistent_node.cpp)

@@ -1,7 +1,7 @@
 #include "zkrecipes/recipes/persistent_node.hpp"
 
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/common/registration_keeper.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
@@ -9,21 +9,22 @@ namespace {
 using recipes::registration_machine;
 using recipes::registration_settings;
 
-constexpr std::string_view recipe = "persistent_node";
+constexpr std::string_view node_recipe = "persistent_node";
 
 void begin(const operations& client, const persistent_node_options& options, handler<registration> done,
            const call_options& wait) {
   if (options.mode != create_mode::ephemeral && options.mode != create_mode::persistent) {
-    return done(error(errc::invalid_argument, recipe, options.path, "mode: ephemeral or persistent"));
+    return done(error(errc::invalid_argument, node_recipe, options.path, "mode: ephemeral or persistent"));
   }
-  recipes::rival_judge judge = [rival_policy = options.rival, path = options.path](const node& rival, bool) {
+  recipes::rival_judge judge = [rival_policy = options.rival, path = options.path](const node& rival,
+                                                                                   bool) -> std::any {
     if (rival_policy == rival_node::fail) {
-      return registration_machine::give_way(recipes::held_by(recipe, path, rival));
+      return registration_machine::give_way{recipes::held_by(node_recipe, path, rival)};
     }
-    return registration_machine::await_rival(rival, duration::zero());
+    return registration_machine::await_rival{rival.stat, duration::zero()};
   };
   recipes::start_registration(client,
-                              registration_settings{.recipe = recipe,
+                              registration_settings{.recipe = node_recipe,
                                                     .path = options.path,
                                                     .data = options.data,
                                                     .mode = options.mode,
@@ -39,7 +40,7 @@ persistent_node::persistent_node(operations client, persistent_node_options opti
 
 result<registration> persistent_node::start(call_options wait) {
   return recipes::block_on<registration>(
-      client_, recipe, [&](handler<registration> done) { begin(client_, options_, std::move(done), wait); });
+      client_, node_recipe, [&](handler<registration> done) { begin(client_, options_, std::move(done), wait); });
 }
 
 void persistent_node::async_start(handler<registration> done, call_options wait) {

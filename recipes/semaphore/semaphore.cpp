@@ -2,10 +2,11 @@
 
 #include "recipes/common/acquisitions.hpp"
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/lock_outcome.hpp"
+#include "recipes/common/locking.hpp"
 #include "recipes/common/survey.hpp"
 #include "recipes/semaphore/semaphore_machine.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
@@ -17,7 +18,7 @@ using recipes::start_permits;
 
 constexpr std::string_view semaphore_name = "semaphore";
 
-std::optional<error> why_refused(const operations& client, const semaphore_options& at) {
+std::optional<error> why_no_permits(const operations& client, const semaphore_options& at) {
   if (auto valid = check_path(at.path); !valid) return std::move(valid).error();
   if (at.permits < 1)
     return error(errc::invalid_argument, semaphore_name, at.path, "a semaphore has at least one permit");
@@ -29,14 +30,13 @@ std::optional<error> why_refused(const operations& client, const semaphore_optio
 
 void recipes::start_permits(const operations& client, const semaphore_options& at, std::int32_t count,
                             queue_patience patience, handler<maybe_permit> done, call_options wait) {
-  if (auto refusal = why_refused(client, at)) return done(*std::move(refusal));
+  if (auto refusal = why_no_permits(client, at)) return done(*std::move(refusal));
   if (count < 1 || count > at.permits) {
     return done(error(errc::invalid_argument, semaphore_name, at.path, "that many permits can never be had"));
   }
   if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
-  auto listens = recipes::make_lock_outcome<permit>(std::move(done), semaphore_name, at.path,
-                                                    [count](auto state) { return permit(std::move(state), count); });
-  driver::run(client, std::make_unique<semaphore_machine>(at, count, patience), std::move(listens), std::move(wait));
+  run_machine(client, std::make_unique<semaphore_machine>(at, count, patience), std::move(done), std::move(wait),
+              [count](verdict end) { return end.held.valid() ? permit(std::move(end.held), count) : maybe_permit(); });
 }
 
 semaphore::semaphore(operations client, semaphore_options options)
@@ -50,7 +50,7 @@ result<permit> semaphore::acquire(call_options wait, std::int32_t count) {
 
 void semaphore::async_acquire(handler<permit> done, call_options wait, std::int32_t count) {
   start_permits(client_, options_, count, queue_patience::wait,
-                recipes::certainly_on_handlers(client_, std::move(done)), std::move(wait));
+                recipes::certainly<permit>(recipes::on_handlers(client_, std::move(done))), std::move(wait));
 }
 
 result<maybe_permit> semaphore::try_acquire(call_options wait, std::int32_t count) {
@@ -65,7 +65,7 @@ void semaphore::async_try_acquire(handler<maybe_permit> done, call_options wait,
 }
 
 result<std::vector<lock_contender>> semaphore::contenders(call_options wait) {
-  if (auto refusal = why_refused(client_, options_)) return *std::move(refusal);
+  if (auto refusal = why_no_permits(client_, options_)) return *std::move(refusal);
   auto found = recipes::survey(client_, semaphore_name, semaphore_machine::leases_of(options_.path),
                                {std::string(semaphore_machine::lease_marker)}, recipes::survey_scope::everybody,
                                std::move(wait));

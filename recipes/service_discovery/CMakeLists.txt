@@ -13,5 +13,3 @@ zkr_public_headers(
   recipes/service_discovery.hpp
   recipes/service_instance.hpp
   recipes/service_provider.hpp)
-
-zkr_compile_alone(zkrecipes service_discovery.cpp service_json.cpp)

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "recipes/common/campaign.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/service_discovery/instance_reader.hpp"
 #include "recipes/service_discovery/service_watch.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
@@ -16,15 +16,16 @@ namespace {
 using instance_vector = std::vector<discovered_instance>;
 using name_vector = std::vector<std::string>;
 
-constexpr auto recipe = recipes::service_recipe;
+constexpr auto discovery_recipe = recipes::service_recipe;
 
 /// The path of a node of this name; or why there cannot be one.
 result<std::string> child_of(const std::string& directory, const std::string& name) {
   if (directory.empty())
-    return error(errc::invalid_path, recipe, {}, "service_discovery_options::base_path is not set");
+    return error(errc::invalid_path, discovery_recipe, {}, "service_discovery_options::base_path is not set");
   auto path = join_path(directory, name);
   if (name.empty() || name.find('/') != std::string::npos) {
-    return error(errc::invalid_path, recipe, directory, "a name or id is that of a node: not empty, without '/'");
+    return error(errc::invalid_path, discovery_recipe, directory,
+                 "a name or id is that of a node: not empty, without '/'");
   }
   if (auto valid = check_path(path); !valid) return std::move(valid).error();
   return path;
@@ -49,7 +50,7 @@ result<persistent_node_options> node_of(const operations& client, const service_
   auto path = path_of(options, instance.name, instance.id);
   if (!path) return std::move(path).error();
   if (instance.type == service_type::dynamic_sequential) {
-    return error(errc::invalid_argument, recipe, *path, "type: dynamic_sequential is only read");
+    return error(errc::invalid_argument, discovery_recipe, *path, "type: dynamic_sequential is only read");
   }
   auto text = to_json(instance);
   if (!text) return std::move(text).error();
@@ -86,7 +87,7 @@ result<discovered_instance> one_of(const std::string& directory, const std::stri
 }
 
 std::optional<error> why_refuse(const service_provider_options& options) {
-  const auto wrong = [](const char* what) { return error(errc::invalid_argument, recipe, {}, what); };
+  const auto wrong = [](const char* what) { return error(errc::invalid_argument, discovery_recipe, {}, what); };
   if (options.failure_threshold < 1) return wrong("failure_threshold: at least 1");
   if (options.down_time < duration::zero()) return wrong("down_time: 0 or more");
   return std::nullopt;
@@ -103,7 +104,7 @@ void begin_provider(const operations& client, const result<std::string>& directo
     if (!read) return done(read.error());
     done(service_provider(std::move(state)));
   };
-  recipes::limit(client, recipe, std::move(answer), wait,
+  recipes::limit(client, discovery_recipe, std::move(answer), wait,
                  [state](handler<void> read) { state->watch.when_read(std::move(read)); });
 }
 
@@ -208,7 +209,7 @@ service_view service_discovery::observe(const std::string& service,
 
 result<service_provider> service_discovery::provide(const std::string& service, service_provider_options options,
                                                     call_options wait) {
-  return recipes::block_on<service_provider>(client_, recipe, [&](handler<service_provider> done) {
+  return recipes::block_on<service_provider>(client_, discovery_recipe, [&](handler<service_provider> done) {
     begin_provider(client_, child_of(options_.base_path, service), options, std::move(done), std::move(wait));
   });
 }

@@ -11,7 +11,7 @@
 namespace zkr {
 namespace {
 
-using json = nlohmann::ordered_json;  // as Jackson writes it; a payload's @class stays where it was
+using ordered_json = nlohmann::ordered_json;  // as Jackson writes it; a payload's @class stays where it was
 
 constexpr int deepest = 200;
 
@@ -42,9 +42,9 @@ bool too_deep(std::string_view text) {
 }
 
 /// Unset: no JSON.
-std::optional<json> parse(std::string_view text) {
+std::optional<ordered_json> parse(std::string_view text) {
   if (too_deep(text)) return std::nullopt;
-  auto all = json::parse(text, nullptr, false);
+  auto all = ordered_json::parse(text, nullptr, false);
   if (all.is_discarded()) return std::nullopt;
   return all;
 }
@@ -65,14 +65,16 @@ bool for_each_part(std::string_view spec, Part part) {
 }
 
 template <typename T>
-json or_null(const std::optional<T>& value) {
-  return value ? json(*value) : json(nullptr);
+ordered_json or_null(const std::optional<T>& value) {
+  return value ? ordered_json(*value) : ordered_json(nullptr);
 }
 
-json text_or_null(const std::string& text) { return text.empty() ? json(nullptr) : json(text); }
+ordered_json text_or_null(const std::string& text) { return text.empty() ? ordered_json(nullptr) : ordered_json(text); }
 
 /// Text that is not UTF-8 is written with the characters that stand for that, rather than thrown at the caller.
-std::string dump(const json& what) { return what.dump(-1, ' ', false, json::error_handler_t::replace); }
+std::string as_text(const ordered_json& what) {
+  return what.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
+}
 
 error no_instance(std::string_view why) {
   return error(errc::data_inconsistency, "parse_service_instance", {},
@@ -80,13 +82,13 @@ error no_instance(std::string_view why) {
 }
 
 /// A member that is there and not null.
-const json* present(const json& of, const char* name) {
+const ordered_json* present(const ordered_json& of, const char* name) {
   const auto found = of.find(name);
   return found == of.end() || found->is_null() ? nullptr : &*found;
 }
 
 /// Takes a member over where it is present. False: it is of another kind.
-bool take(const json& of, const char* name, std::string& into) {
+bool take(const ordered_json& of, const char* name, std::string& into) {
   const auto* found = present(of, name);
   if (found == nullptr) return true;
   if (!found->is_string()) return false;
@@ -94,7 +96,7 @@ bool take(const json& of, const char* name, std::string& into) {
   return true;
 }
 
-bool take(const json& of, const char* name, std::optional<std::int32_t>& into) {
+bool take(const ordered_json& of, const char* name, std::optional<std::int32_t>& into) {
   const auto* found = present(of, name);
   if (found == nullptr) return true;
   if (!found->is_number_integer()) return false;
@@ -106,7 +108,7 @@ bool take(const json& of, const char* name, std::optional<std::int32_t>& into) {
   return true;
 }
 
-bool take_type(const json& of, service_type& into) {
+bool take_type(const ordered_json& of, service_type& into) {
   std::string word = "DYNAMIC";
   if (!take(of, "serviceType", word)) return false;
   for (const auto& [type, name] : types) {
@@ -117,7 +119,7 @@ bool take_type(const json& of, service_type& into) {
   return false;
 }
 
-bool take_uri_spec(const json& of, std::string& into) {
+bool take_uri_spec(const ordered_json& of, std::string& into) {
   const auto* spec = present(of, "uriSpec");
   if (spec == nullptr) return true;
   const auto* parts = spec->is_object() ? present(*spec, "parts") : nullptr;
@@ -131,7 +133,7 @@ bool take_uri_spec(const json& of, std::string& into) {
   return for_each_part(into, [](std::string_view, bool) {});
 }
 
-bool take_enabled(const json& of, bool& into) {
+bool take_enabled(const ordered_json& of, bool& into) {
   const auto found = of.find("enabled");
   if (found == of.end()) return true;
   if (!found->is_boolean() && !found->is_null()) return false;
@@ -170,30 +172,30 @@ std::string_view to_string(service_type type) noexcept {
 
 result<std::string> to_json(const service_instance& of) {
   const auto wrong = [](const char* what) { return error(errc::invalid_argument, "service_instance", {}, what); };
-  json all = {{"name", of.name},
-              {"id", of.id},
-              {"address", text_or_null(of.address)},
-              {"port", or_null(of.port)},
-              {"sslPort", or_null(of.ssl_port)},
-              {"payload", nullptr},
-              {"registrationTimeUTC", of.registration_time},
-              {"serviceType", to_string(of.type)},
-              {"uriSpec", nullptr},
-              {"enabled", of.enabled}};
+  ordered_json all = {{"name", of.name},
+                      {"id", of.id},
+                      {"address", text_or_null(of.address)},
+                      {"port", or_null(of.port)},
+                      {"sslPort", or_null(of.ssl_port)},
+                      {"payload", nullptr},
+                      {"registrationTimeUTC", of.registration_time},
+                      {"serviceType", to_string(of.type)},
+                      {"uriSpec", nullptr},
+                      {"enabled", of.enabled}};
   if (!of.payload.empty()) {
     auto payload = parse(of.payload);
     if (!payload) return wrong("payload: JSON, nested at most 200 deep");
     all["payload"] = *std::move(payload);
   }
   if (!of.uri_spec.empty()) {
-    auto parts = json::array();
+    auto parts = ordered_json::array();
     const bool matched = for_each_part(of.uri_spec, [&](std::string_view value, bool is_variable) {
       parts.push_back({{"value", value}, {"variable", is_variable}});
     });
     if (!matched) return wrong("uri_spec: each { has its }, and none within");
     all["uriSpec"] = {{"parts", std::move(parts)}};
   }
-  return dump(all);
+  return as_text(all);
 }
 
 result<service_instance> parse_service_instance(std::string_view text) {
@@ -205,7 +207,7 @@ result<service_instance> parse_service_instance(std::string_view text) {
   if (!take(*all, "address", found.address)) return no_instance("the address is no text");
   if (!take(*all, "port", found.port)) return no_instance("the port is no number of 32 bits");
   if (!take(*all, "sslPort", found.ssl_port)) return no_instance("the sslPort is no number of 32 bits");
-  if (const auto* payload = present(*all, "payload")) found.payload = dump(*payload);
+  if (const auto* payload = present(*all, "payload")) found.payload = as_text(*payload);
   if (const auto* time = present(*all, "registrationTimeUTC")) {
     if (!time->is_number_integer()) return no_instance("the registrationTimeUTC is no number");
     found.registration_time = time->get<std::int64_t>();

@@ -3,9 +3,9 @@
 #include "recipes/common/acquisitions.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/locking.hpp"
-#include "recipes/common/machine_outcome.hpp"
 #include "recipes/shared_mutex/shared_mutex_queue.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {

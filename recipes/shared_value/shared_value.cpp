@@ -18,7 +18,7 @@ error no_change(const std::string& path) {
   return error(errc::invalid_argument, "shared_value", path, "how: there is no function");
 }
 
-versioned_node::change nothing() {
+versioned_node::change no_change() {
   return [](const node&) { return result<std::optional<std::string>>(std::nullopt); };
 }
 
@@ -38,11 +38,11 @@ shared_value::shared_value(operations client, shared_value_options options)
                                                               .parent_acl = std::move(options.parent_acl)})) {}
 
 result<node> shared_value::get(call_options wait) {
-  return node_->update(nothing(), when_unknown::fail, std::move(wait));
+  return node_->update(no_change(), when_unknown::fail, std::move(wait));
 }
 
 void shared_value::async_get(handler<node> done, call_options wait) {
-  node_->async_update(nothing(), when_unknown::fail, std::move(done), std::move(wait));
+  node_->async_update(no_change(), when_unknown::fail, std::move(done), std::move(wait));
 }
 
 result<std::optional<stat_t>> shared_value::try_set(std::string value, const stat_t& seen, call_options wait) {

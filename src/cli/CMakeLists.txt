@@ -111,8 +111,7 @@ target_sources(
     data_text.cpp)
 
 # Half of the time that a command's file takes to compile goes to the parser's headers: few large pieces, then.
-set_target_properties(zkr_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 16)
-zkr_compile_alone(zkr_cli fault_json.cpp fault_port.cpp)
+set_target_properties(zkr_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 48)
 
 add_executable(zkr)
 set_target_properties(zkr PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)

@@ -35,7 +35,7 @@ Examples:
 /// What the guidelines call a status, from the best to the worst.
 enum class level { ok, unknown, warning, critical };
 
-int exit_status_of(level worst) {
+int plugin_status_of(level worst) {
   switch (worst) {
     case level::ok: return 0;
     case level::warning: return 1;
@@ -108,7 +108,7 @@ class outcome {
     std::string line = fmt::format("ZOOKEEPER {} - {}", to_string(worst_), printable(text_));
     std::replace(line.begin(), line.end(), '|', '/');  // figures stand behind the first one
     print_raw(line + figures_ + '\n');
-    return exit_status_of(worst_);
+    return plugin_status_of(worst_);
   }
 
   /// Digits and a point only, whatever the number.

@@ -38,7 +38,7 @@ class output {
 
   void add(const json& object) {
     if (status_ != exit_status::ok) return;
-    text_ += json_text_ ? object.dump(-1, ' ', false, json::error_handler_t::replace) : line_of(object);
+    text_ += json_text_ ? object.dump(-1, ' ', false, json::error_handler_t::replace) : object_line(object);
     text_ += '\n';
     if (text_.size() >= piece_bytes) flush();
   }
@@ -183,10 +183,10 @@ void add_zxid(CLI::App& command, const char* name, std::int64_t& into, const cha
       ->check(is_zxid);
 }
 
-using action = int (*)(const folder_request&);
+using folder_action = int (*)(const folder_request&);
 
 CLI::App* add(CLI::App& to, command_line& line, const char* name, const char* meaning,
-              const std::shared_ptr<folder_request>& asked, action what) {
+              const std::shared_ptr<folder_request>& asked, folder_action what) {
   auto* command = to.add_subcommand(name, meaning);
   command->add_option("DIR", asked->data_dir, "The folder")->required()->type_name("");
   command->add_option("--data-log", asked->log_dir, "Folder of the transaction logs (default: DIR)")->type_name("DIR");

@@ -121,7 +121,7 @@ std::string value_text(const std::string& name, const json& value) {
     std::string list;
     for (const json& one : value) {
       list += list.empty() ? "" : one.is_object() ? "; " : ",";
-      list += one.is_object() ? line_of(one) : value_text("", one);
+      list += one.is_object() ? object_line(one) : value_text("", one);
     }
     return "[" + list + "]";
   }
@@ -159,14 +159,14 @@ json session_json(const database& of, std::int64_t id) {
   return {{"session", id}, {"timeout_ms", of.sessions().at(id)}, {"ephemerals", std::move(ephemerals)}};
 }
 
-std::string line_of(const json& object) {
+std::string object_line(const json& object) {
   std::string line;
   for (const auto& [name, value] : object.items()) {
     const bool begins = line.empty();
     if (!begins) line += ' ';
     const bool is_time = name == "time_ms" || name == "ctime_ms" || name == "mtime_ms";
     if (value.is_object()) {
-      line += line_of(value);
+      line += object_line(value);
     } else if (is_time) {
       line += fmt::format("{}={}", name.substr(0, name.size() - 3), utc(value.get<std::int64_t>()));
     } else if (name == "type" || (begins && (name == "path" || name == "zxid"))) {

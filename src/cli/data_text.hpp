@@ -18,7 +18,7 @@ enum class data_of_nodes { left_out, shown };
 
 /// The members of an object as "name=value", in one line without its end: zxids and sessions in hexadecimal, times in
 /// UTC, text fit for a terminal. What a line is about, the path or zxid that it begins with, stands without a name.
-[[nodiscard]] std::string line_of(const nlohmann::ordered_json& object);
+[[nodiscard]] std::string object_line(const nlohmann::ordered_json& object);
 
 /// Whether a transaction has to do with a node or what is below it.
 [[nodiscard]] bool concerns(const backend::transaction& what, std::string_view path);

@@ -7,8 +7,6 @@ namespace zkr::cli {
 
 namespace {
 
-using nlohmann::json;
-
 // In the order of the enumerations.
 constexpr std::array points = {
     "any_request", "create",    "remove",         "exists",        "get",        "set",         "get_acl",
@@ -24,7 +22,7 @@ error bad(const std::string& member, const char* what) {
 }
 
 template <typename Enum, std::size_t Size>
-bool take_name(const json& from, const std::array<const char*, Size>& names, Enum& into) {
+bool take_name(const nlohmann::json& from, const std::array<const char*, Size>& names, Enum& into) {
   if (!from.is_string()) return false;
   const auto found = std::find(names.begin(), names.end(), from.get_ref<const std::string&>());
   if (found == names.end()) return false;
@@ -32,19 +30,19 @@ bool take_name(const json& from, const std::array<const char*, Size>& names, Enu
   return true;
 }
 
-bool take_count(const json& from, std::uint64_t& into) {
+bool take_count(const nlohmann::json& from, std::uint64_t& into) {
   if (from.is_number_unsigned()) into = from.get<std::uint64_t>();
   return from.is_number_unsigned();
 }
 
-bool take_text(const json& from, std::string& into) {
+bool take_text(const nlohmann::json& from, std::string& into) {
   if (from.is_string()) into = from.get<std::string>();
   return from.is_string();
 }
 
 }  // namespace
 
-result<fault_rule> rule_from(const json& object) {
+result<fault_rule> rule_from(const nlohmann::json& object) {
   if (!object.is_object()) return error(errc::invalid_argument, "fault rule", {}, "must be a JSON object");
   fault_rule rule;
   for (const auto& [member, value] : object.items()) {
@@ -80,15 +78,15 @@ result<fault_rule> rule_from(const json& object) {
   return rule;
 }
 
-json to_json(const fault_report& report) {
+nlohmann::json to_json(const fault_report& report) {
   const fault_rule& rule = report.rule;
-  json made = {{"id", report.id},
-               {"at", points.at(static_cast<std::size_t>(rule.at))},
-               {"action", actions.at(static_cast<std::size_t>(rule.action))},
-               {"skip", rule.skip},
-               {"matched", report.matched},
-               {"fired", report.fired}};
-  made["times"] = rule.times == fault_rule::always ? json("always") : json(rule.times);
+  nlohmann::json made = {{"id", report.id},
+                         {"at", points.at(static_cast<std::size_t>(rule.at))},
+                         {"action", actions.at(static_cast<std::size_t>(rule.action))},
+                         {"skip", rule.skip},
+                         {"matched", report.matched},
+                         {"fired", report.fired}};
+  made["times"] = rule.times == fault_rule::always ? nlohmann::json("always") : nlohmann::json(rule.times);
   if (!rule.path.empty()) made["path"] = rule.path;
   if (!rule.path_prefix.empty()) made["path_prefix"] = rule.path_prefix;
   if (rule.session_id != 0) made["session_id"] = rule.session_id;
@@ -96,8 +94,8 @@ json to_json(const fault_report& report) {
   return made;
 }
 
-json to_json(const server_statistics& counted) {
-  json requests = json::object();
+nlohmann::json to_json(const server_statistics& counted) {
+  nlohmann::json requests = nlohmann::json::object();
   for (const auto& [opcode, count] : counted.requests) requests[std::to_string(opcode)] = count;
   return {{"requests", requests},
           {"packets_received", counted.packets_received},

@@ -12,8 +12,6 @@ namespace zkr::cli {
 
 namespace {
 
-using nlohmann::json;
-
 constexpr std::uint64_t longest_wait_ms = 60'000;
 
 std::string random_token() {
@@ -34,7 +32,7 @@ bool same(const std::string& one, const std::string& other) {
 
 /// One whole number as the only member of the body.
 std::optional<std::int64_t> number_of(const http_request& from, const char* member) {
-  const json body = json::parse(from.body, nullptr, false);
+  const nlohmann::json body = nlohmann::json::parse(from.body, nullptr, false);
   if (!body.is_object() || body.size() != 1 || !body.contains(member) || !body[member].is_number_integer()) return {};
   if (body[member].is_number_unsigned() && body[member].get<std::uint64_t>() > INT64_MAX) return {};
   return body[member].get<std::int64_t>();
@@ -92,7 +90,7 @@ struct fault_port::impl {
       const auto rule = count_of(id);
       if (rule && wait && from.method == "GET") return wait_for(*rule, from);
       if (rule && !wait && from.method == "DELETE") {
-        return faults.remove(*rule) ? say(json::object()) : refuse(404, "there is no such rule");
+        return faults.remove(*rule) ? say(nlohmann::json::object()) : refuse(404, "there is no such rule");
       }
     }
     return refuse(404, "no such request; see docs/tool.md");
@@ -113,37 +111,37 @@ struct fault_port::impl {
 
   // NOLINTNEXTLINE(readability-make-member-function-const): all of them stand in one table
   http_answer list_rules(const http_request&) {
-    json all = json::array();
+    nlohmann::json all = nlohmann::json::array();
     for (const fault_report& one : faults.rules()) all.push_back(to_json(one));
     return say(all);
   }
 
   http_answer add_rule(const http_request& from) {
-    const auto rule = rule_from(json::parse(from.body, nullptr, false));
+    const auto rule = rule_from(nlohmann::json::parse(from.body, nullptr, false));
     const auto id = rule ? faults.add(*rule) : result<fault_id>(rule.error());
     return id ? say({{"id", *id}}) : refuse(400, id.error().message());
   }
 
   http_answer clear_rules(const http_request&) {
     faults.clear();
-    return say(json::object());
+    return say(nlohmann::json::object());
   }
 
   template <void (server::*Function)()>
   http_answer plain(const http_request&) {
     (zookeeper.*Function)();
-    return say(json::object());
+    return say(nlohmann::json::object());
   }
 
   http_answer expire_session(const http_request& from) {
     const auto session = number_of(from, "session_id");
     if (!session) return refuse(400, "the body must be {\"session_id\": NUMBER}");
     if (!zookeeper.expire_session(*session)) return refuse(404, "there is no such session");
-    return say(json::object());
+    return say(nlohmann::json::object());
   }
 
   http_answer set_next_sequence(const http_request& from) {
-    const json body = json::parse(from.body, nullptr, false);
+    const nlohmann::json body = nlohmann::json::parse(from.body, nullptr, false);
     const bool fits = body.is_object() && body.size() == 2 && body.contains("path") && body["path"].is_string() &&
                       body.contains("number") && body["number"].is_number_integer() && body["number"] >= INT32_MIN &&
                       body["number"] <= INT32_MAX;
@@ -151,14 +149,14 @@ struct fault_port::impl {
     if (!zookeeper.set_next_sequence(body["path"], body["number"].get<std::int32_t>())) {
       return refuse(404, "there is no such node");
     }
-    return say(json::object());
+    return say(nlohmann::json::object());
   }
 
   http_answer step_clock(const http_request& from) {
     const auto ms = number_of(from, "ms");
     if (!ms || *ms < 0) return refuse(400, "the body must be {\"ms\": NUMBER}, 0 or more");
     zookeeper.step_clock(std::chrono::milliseconds(*ms));
-    return say(json::object());
+    return say(nlohmann::json::object());
   }
 
   // NOLINTNEXTLINE(readability-make-member-function-const)

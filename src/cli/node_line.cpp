@@ -54,14 +54,14 @@ void put_readable(json& into, const std::string& data) {
   into["data_base64"] = base64(data);
 }
 
-error wrong(std::string what) { return error(errc::invalid_argument, {}, {}, std::move(what)); }
+error wrong_line(std::string what) { return error(errc::invalid_argument, {}, {}, std::move(what)); }
 
 result<void> take_acl(const json& from, exported_node& into) {
-  if (!from.is_array()) return wrong("'acl' must be a list");
+  if (!from.is_array()) return wrong_line("'acl' must be a list");
   for (const json& text : from) {
     const auto one = text.is_string() ? parse_acl(text.get_ref<const std::string&>()) : std::nullopt;
-    if (!one) return wrong(text.dump() + " is no entry of an access list, like \"world:anyone:cdrwa\"");
-    if (hides_its_hash(*one)) return wrong(text.dump() + " hides the hash of a password");
+    if (!one) return wrong_line(text.dump() + " is no entry of an access list, like \"world:anyone:cdrwa\"");
+    if (hides_its_hash(*one)) return wrong_line(text.dump() + " hides the hash of a password");
     into.acl.push_back(*one);
   }
   return {};
@@ -70,26 +70,27 @@ result<void> take_acl(const json& from, exported_node& into) {
 result<void> take_member(const std::string& name, const json& value, exported_node& into) {
   if (name == "acl") return take_acl(value, into);
   if (name == "ttl_ms") {
-    if (!value.is_number_integer() || value.get<std::int64_t>() <= 0) return wrong("'ttl_ms' must be a whole number");
+    if (!value.is_number_integer() || value.get<std::int64_t>() <= 0)
+      return wrong_line("'ttl_ms' must be a whole number");
     into.ttl_ms = value.get<std::int64_t>();
     return {};
   }
   if (name != "path" && name != "kind" && name != "data" && name != "data_base64") {
-    return wrong(fmt::format("there is no member '{}'", name));
+    return wrong_line(fmt::format("there is no member '{}'", name));
   }
-  if (!value.is_string()) return wrong(fmt::format("'{}' must be a string", name));
+  if (!value.is_string()) return wrong_line(fmt::format("'{}' must be a string", name));
   const auto& text = value.get_ref<const std::string&>();
   if (name == "path") into.path = text;
   if (name == "data") into.data = text;
   if (name == "data_base64") {
     auto bytes = from_base64(text);
-    if (!bytes) return wrong("'data_base64' is no base64");
+    if (!bytes) return wrong_line("'data_base64' is no base64");
     into.data = *std::move(bytes);
   }
   if (name == "kind") {
     const auto found = std::find_if(kind_names.begin(), kind_names.end(),
                                     [&text](const kind_name& known) { return known.name == text; });
-    if (found == kind_names.end()) return wrong("'kind' must be persistent, ephemeral, container or ttl");
+    if (found == kind_names.end()) return wrong_line("'kind' must be persistent, ephemeral, container or ttl");
     into.kind = found->kind;
   }
   return {};
@@ -133,15 +134,16 @@ result<std::string> to_line(const exported_node& which) {
 
 result<exported_node> parse_line(std::string_view line) {
   const json object = json::parse(line, nullptr, false);
-  if (!object.is_object()) return wrong("this is no JSON object");
+  if (!object.is_object()) return wrong_line("this is no JSON object");
   exported_node node;
   for (const auto& [name, value] : object.items()) {
     if (auto taken = take_member(name, value, node); !taken) return std::move(taken).error();
   }
-  if (object.contains("data") && object.contains("data_base64")) return wrong("it has 'data' and 'data_base64'");
-  if (!object.contains("path")) return wrong("'path' is missing");
-  if (auto good = check_path(node.path); !good) return wrong("'path': " + good.error().message());
-  if ((node.kind == create_mode::ttl) != object.contains("ttl_ms")) return wrong("kind ttl and 'ttl_ms' go together");
+  if (object.contains("data") && object.contains("data_base64")) return wrong_line("it has 'data' and 'data_base64'");
+  if (!object.contains("path")) return wrong_line("'path' is missing");
+  if (auto good = check_path(node.path); !good) return wrong_line("'path': " + good.error().message());
+  if ((node.kind == create_mode::ttl) != object.contains("ttl_ms"))
+    return wrong_line("kind ttl and 'ttl_ms' go together");
   if (node.acl.empty()) node.acl = open_acl();
   return node;
 }

@@ -28,7 +28,7 @@ Examples:
   zkr sessions
   zkr sessions zk1,zk2,zk3 --json)";
 
-std::string milliseconds(std::optional<std::int64_t> span) {
+std::string milliseconds_text(std::optional<std::int64_t> span) {
   return span ? format_duration(std::chrono::milliseconds(std::clamp<std::int64_t>(*span, 0, 1'000'000'000'000))) : "-";
 }
 
@@ -41,7 +41,7 @@ std::string table_of(const session_survey& all) {
     if (one.server.empty()) ++gone;
     const auto& since = one.connection.since_ms;
     table.add({hex(one.id), or_dash(one.server), or_dash(printable(one.connection.client)),
-               milliseconds(one.connection.timeout_ms ? one.connection.timeout_ms : one.known.timeout_ms),
+               milliseconds_text(one.connection.timeout_ms ? one.connection.timeout_ms : one.known.timeout_ms),
                since ? utc(*since) : "-", or_dash(printable(one.known.expires)),
                all.told_owners ? std::to_string(one.known.ephemerals) : "-"});
   }

@@ -99,7 +99,7 @@ void add_create(CLI::App& app, command_line& line) {
   });
 }
 
-void add_set(CLI::App& app, command_line& line) {
+void add_set_data(CLI::App& app, command_line& line) {
   struct arguments {
     std::string path;
     data_source data;
@@ -190,7 +190,7 @@ void add_rm(CLI::App& app, command_line& line) {
 
 void add_write_commands(CLI::App& app, command_line& line) {
   add_create(app, line);
-  add_set(app, line);
+  add_set_data(app, line);
   add_rm(app, line);
 }
 

@@ -1,6 +1,7 @@
 target_sources(
   zkrecipes
   PRIVATE
+    call_queue.cpp
     client.cpp
     client_core.cpp
     core_calls.cpp
@@ -15,7 +16,7 @@ target_sources(
     host_list.cpp
     idempotent.cpp
     inner_calls.cpp
-    inner_turns.cpp
+    deferred_work.cpp
     lease.cpp
     lease_keeper.cpp
     lease_proof.cpp
@@ -28,6 +29,9 @@ target_sources(
     server_follower.cpp
     session_machine.cpp
     session_ticket.cpp
+    settled_machine.cpp
+    settled_requests.cpp
+    settled_write.cpp
     stderr_observer.cpp
     strand.cpp
     subscription.cpp
@@ -54,6 +58,9 @@ zkr_public_headers(
   observer.hpp
   operations.hpp
   recipes/machine.hpp
+  recipes/reaction.hpp
+  recipes/run_machine.hpp
+  recipes/settled_machine.hpp
   runtime.hpp
   session.hpp
   session_ticket.hpp
@@ -63,5 +70,3 @@ zkr_public_headers(
   tree.hpp
   turn.hpp
   watch_stream.hpp)
-
-zkr_compile_alone(zkrecipes core_chroot.cpp)

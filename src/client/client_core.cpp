@@ -6,9 +6,9 @@
 #include "client/access.hpp"
 #include "client/call_context.hpp"
 #include "client/core_section.hpp"
+#include "client/deferred_work.hpp"
 #include "client/gate.hpp"
 #include "client/inner_calls.hpp"
-#include "client/inner_turns.hpp"
 #include "client/runtime_here.hpp"
 #include "client/server_follower.hpp"
 #include "client/session_link.hpp"
@@ -54,7 +54,7 @@ void client_core::tell_load() {
   load now;
   {
     const std::scoped_lock lock(mutex_);
-    now = {in_flight_.users(), waiting_users_};
+    now = {in_flight_.users(), queue_.users()};
   }
   if (now == told_) return;
   told_ = now;
@@ -148,7 +148,7 @@ result<void> client_core::start() {
   {
     section held(*this);
     if (machine_.info().state == session_state::closed) return error(errc::closed, "connect");
-    ++turn_;
+    queue_.transport_changed();
     link_ = link;
     can_ = link->wire().what_it_can();
     newer = hosts_;
@@ -288,7 +288,7 @@ void client_core::log(log_level level, std::string_view line) const { observer()
 void client_core::submit_auth(const auth_entry& entry) {
   auto one = std::make_shared<auth_call>(weak_from_this(), entry);
   one->generation = machine_.info().generation;
-  enqueue(std::move(one));
+  queue_.add(std::move(one));
 }
 
 void client_core::add_auth(const auth_entry& entry) {

@@ -6,7 +6,7 @@
 #include <mutex>
 #include <vector>
 
-#include "client/in_flight.hpp"
+#include "client/call_queue.hpp"
 #include "client/lease_keeper.hpp"
 #include "client/session_machine.hpp"
 #include "client/watch_budget.hpp"
@@ -90,7 +90,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] bool closed() const;
   /// The strand of an executor on this client; nullptr: the client's own.
   [[nodiscard]] std::shared_ptr<strand> strand_of(executor* where);
-  /// The library's own strand (inner_turns.hpp).
+  /// The library's own strand (deferred_work.hpp).
   [[nodiscard]] const std::shared_ptr<strand>& inner_strand() const noexcept { return inner_strand_; }
   [[nodiscard]] executor* inner_executor() const noexcept { return inner_executor_.get(); }
   /// Where the steps of users' compound operations are answered: likewise, but not from the reserve.
@@ -174,7 +174,6 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void finish(section& held, const std::shared_ptr<call>& one, error why);
   void deliver(section& held, const std::shared_ptr<call>& one);
   void announce(section& held, errc cause);
-  void enqueue(std::shared_ptr<call> one);
   void poll_keeper(effects& todo);
   void submit_auth(const auth_entry& entry);
   void rearm_watches();
@@ -231,13 +230,9 @@ class client_core : public std::enable_shared_from_this<client_core> {
   std::string hosts_;
   std::shared_ptr<session_link> link_;
   transport::capabilities can_;
-  std::deque<std::shared_ptr<call>> urgent_;
-  std::deque<std::shared_ptr<call>> waiting_;
-  std::size_t waiting_users_ = 0;  ///< Calls of users in waiting_ that have not ended.
+  call_queue queue_;
   in_flight_table in_flight_;
   bool pumping_ = false;
-  std::uint64_t turn_ = 1;        ///< Counts what may make a transport take requests again: session events, new links.
-  std::uint64_t refused_in_ = 0;  ///< The turn in which the transport last took nothing: it will not until the next.
   watch_table watches_;
   /// Roots that the present connection watches with all below them, and who is told.
   std::map<std::string, std::vector<std::shared_ptr<call>>, std::less<>> trees_;

@@ -7,8 +7,6 @@
 namespace zkr::detail {
 namespace {
 
-constexpr std::size_t reserve = 2048;  // requests in flight beside max_in_flight: heartbeats, recipes, subscriptions
-
 /// Codes that a transport or the C library makes: the request may have been lost at any point.
 bool lost_on_the_way(errc code) noexcept {
   switch (code) {
@@ -56,7 +54,7 @@ void client_core::submit(const std::shared_ptr<call>& one, const call_options& w
                (info.state == session_state::lost &&
                 (one->generation != 0 || options_.on_session_loss == session_loss::stay_closed))) {
       fail(held, one, errc::session_lost);
-    } else if (!one->internal && !one->blocking && in_flight_.users() + waiting_users_ >= options_.max_in_flight) {
+    } else if (!one->internal && !one->blocking && in_flight_.users() + queue_.users() >= options_.max_in_flight) {
       fail(held, one, errc::overloaded);
     } else {
       if (!one->internal || wait.timeout) {
@@ -64,24 +62,13 @@ void client_core::submit(const std::shared_ptr<call>& one, const call_options& w
         if (one->deadline <= one->submitted) return fail(held, one, errc::timed_out);
         arm_deadline(one->deadline);
       }
-      enqueue(one);
+      queue_.add(one);
     }
   }
 }
 
-void client_core::enqueue(std::shared_ptr<call> one) {
-  one->at = call::stage::queued;
-  if (one->urgent) {
-    urgent_.push_back(std::move(one));
-    return;
-  }
-  if (!one->internal) ++waiting_users_;
-  waiting_.push_back(std::move(one));
-}
-
 bool client_core::has_to_send() const noexcept {
-  return !pumping_ && refused_in_ != turn_ && link_ && machine_.info().state == session_state::connected &&
-         !(urgent_.empty() && waiting_.empty());
+  return !pumping_ && link_ && machine_.info().state == session_state::connected && queue_.has_to_send();
 }
 
 void client_core::poll_keeper(effects& todo) {
@@ -92,38 +79,13 @@ void client_core::poll_keeper(effects& todo) {
     auto one = std::make_shared<heartbeat_call>(std::move(*beat));
     one->generation = machine_.info().generation;
     one->submitted = runtime().clock().now();
-    enqueue(std::move(one));
+    queue_.add(std::move(one));
   }
 }
 
 std::shared_ptr<call> client_core::next_to_send(std::vector<std::shared_ptr<call>>& dropped) {
-  if (machine_.info().state != session_state::connected || refused_in_ == turn_ || !link_) return nullptr;
-  const auto room = [this](const call& one) {
-    return one.internal ? in_flight_.internal() < reserve : in_flight_.users() < options_.max_in_flight;
-  };
-  for (auto* queue : {&urgent_, &waiting_}) {
-    for (auto next = queue->begin(); next != queue->end();) {
-      auto one = *next;
-      if (one->at == call::stage::done) {
-        dropped.push_back(std::move(one));
-        next = queue->erase(next);
-      } else if (room(*one)) {
-        if (next == queue->begin()) {
-          queue->pop_front();
-        } else {
-          queue->erase(next);
-        }
-        if (!one->internal) --waiting_users_;
-        return one;
-      } else if (!one->internal) {
-        // Blocking callers wait for room; what the library itself sends need not.
-        next = std::find_if(next, queue->end(), [](const auto& other) { return other->internal; });
-      } else {
-        break;
-      }
-    }
-  }
-  return nullptr;
+  if (machine_.info().state != session_state::connected || !link_) return nullptr;
+  return queue_.next(in_flight_, options_.max_in_flight, dropped);
 }
 
 void client_core::pump(std::unique_lock<spinning_mutex> from) {
@@ -135,7 +97,7 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
   while (auto one = next_to_send(dropped)) {
     auto link = link_;
     const auto sent_before = one->sent;
-    const auto turn = turn_;
+    const auto epoch = queue_.epoch();
     one->at = call::stage::in_flight;
     one->sent = true;
     const auto id = in_flight_.add(one);
@@ -154,12 +116,10 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
     if (!in_flight_.take(id) || one->at == call::stage::done) continue;  // the session has ended meanwhile
     one->sent = sent_before;
     if (not_now(taken)) {
-      refused_in_ = turn;  // it knows more than we do; its next event says what, and may have come already
+      queue_.refused_in(epoch);  // it knows more than we do; its next event says what, and may have come already
       if (one->whole_tree && !one->has_watch)
         continue;  // on another connection it would take what others ask for there
-      one->at = call::stage::queued;
-      if (!one->internal) ++waiting_users_;
-      waiting_.push_front(std::move(one));
+      queue_.put_back(std::move(one));
       continue;
     }
     lock.unlock();
@@ -190,7 +150,7 @@ void client_core::fail(section& held, const std::shared_ptr<call>& one, errc cod
 
 void client_core::finish(section& held, const std::shared_ptr<call>& one, error why) {
   if (one->at == call::stage::done) return;
-  if (one->at == call::stage::queued && !one->internal) --waiting_users_;
+  if (one->at == call::stage::queued) queue_.ends(*one);
   one->at = call::stage::done;
   if (one->whole_tree && one->has_watch) on_tree_refused(one->path);
   if (one->heartbeat != 0) return keeper_.heartbeat_done(one->heartbeat, nullptr, {});
@@ -234,7 +194,7 @@ void client_core::on_deadline() {
     }
   };
   in_flight_.for_each(look);
-  std::for_each(waiting_.begin(), waiting_.end(), look);
+  queue_.for_each(look);
   for (const auto& one : due) fail(held, one, errc::timed_out);
   if (next != no_deadline) arm_deadline(next);
 }
@@ -284,7 +244,7 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
     if (code != errc::ok) {
       if (lost_on_the_way(code) && repeatable(one->type) && code != errc::auth_failed &&
           machine_.info().state != session_state::closed) {
-        enqueue(std::move(one));
+        queue_.add(std::move(one));
         return;
       }
       const bool lost = lost_on_the_way(code);

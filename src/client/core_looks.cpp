@@ -24,7 +24,7 @@ void client_core::go_on_looking() {
     ++looking_;
     auto one = std::make_shared<look_call>(weak_from_this(), std::move(next));
     one->generation = machine_.info().generation;
-    enqueue(std::move(one));
+    queue_.add(std::move(one));
   }
 }
 

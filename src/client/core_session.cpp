@@ -30,7 +30,7 @@ void client_core::take_session_event(section& held, const transport::session_eve
   auto cause = errc::ok;
   switch (event.what) {
     case kind::connected: {
-      ++turn_;
+      queue_.transport_changed();
       trouble_.clear();
       refusal_.clear();
       machine_.connected(event);
@@ -50,7 +50,7 @@ void client_core::take_session_event(section& held, const transport::session_eve
       break;
     }
     case kind::disconnected:
-      ++turn_;
+      queue_.transport_changed();
       machine_.disconnected(event.at);
       keeper_.disconnected();
       drop_trees(held);
@@ -129,13 +129,9 @@ void client_core::on_given_up_session(section& held, const transport::session_ev
 
 // Ends the calls that were meant for this session and no other; none has been sent.
 void client_core::fail_pinned(section& held, errc code) {
-  for (auto* queue : {&urgent_, &waiting_}) {
-    const auto end =
-        std::stable_partition(queue->begin(), queue->end(), [](const auto& one) { return one->generation == 0; });
-    std::vector<std::shared_ptr<call>> pinned(end, queue->end());
-    queue->erase(end, queue->end());
-    for (const auto& one : pinned) fail(held, one, code);
-    std::move(pinned.begin(), pinned.end(), std::back_inserter(held.todo.dropped));
+  for (auto& one : queue_.take_if([](const call& it) { return it.generation != 0; })) {
+    fail(held, one, code);
+    held.todo.dropped.push_back(std::move(one));
   }
 }
 
@@ -145,10 +141,7 @@ void client_core::fail_all(section& held, errc code, watch_event_type event) {
   std::stable_sort(sent.begin(), sent.end(), [](const auto& a, const auto& b) { return a->submitted < b->submitted; });
   auto& all = held.todo.dropped;
   std::move(sent.begin(), sent.end(), std::back_inserter(all));
-  for (auto* queue : {&urgent_, &waiting_}) {
-    std::move(queue->begin(), queue->end(), std::back_inserter(all));
-    queue->clear();
-  }
+  for (auto& one : queue_.take_if([](const call&) { return true; })) all.push_back(std::move(one));
   for (const auto& one : all) fail(held, one, code);
   drop_trees(held);
   for (auto& [path, one] : watches_.take_all()) {

@@ -55,7 +55,7 @@ void client_core::tell_trees(section& held, const transport::watch_event& event)
       auto one = std::make_shared<leave_tree_call>(weak_from_this(), found->first);
       one->generation = machine_.info().generation;
       one->connection = machine_.info().connection;
-      enqueue(std::move(one));
+      queue_.add(std::move(one));
     }
   }
 }
@@ -87,7 +87,7 @@ void client_core::rearm_watches_of(const std::string& path) {
   auto one = std::make_shared<set_watches_call>(weak_from_this(), last_zxid_, std::move(ours));
   one->generation = info.generation;
   one->connection = info.connection;
-  enqueue(std::move(one));
+  queue_.add(std::move(one));
 }
 
 void client_core::drop_trees(section& held) {
@@ -96,7 +96,7 @@ void client_core::drop_trees(section& held) {
   }
   trees_.clear();
   // On another connection it would take what others ask for there.
-  std::erase_if(waiting_, [](const auto& one) { return one->whole_tree && !one->has_watch; });
+  queue_.take_if([](const call& one) { return one.whole_tree && !one.has_watch; });
 }
 
 }  // namespace zkr::detail

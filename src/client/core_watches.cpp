@@ -58,9 +58,7 @@ void client_core::tell(section& held, waiting_watch one, wire::event_type what, 
 
 // Registers the one-shot watches of an earlier connection anew, for a transport that does not do so by itself.
 void client_core::rearm_watches() {
-  const auto of_before = [](const std::shared_ptr<call>& one) { return one->type == wire::opcode::set_watches; };
-  std::erase_if(urgent_, of_before);
-  std::erase_if(waiting_, of_before);
+  queue_.take_if([](const call& one) { return one.type == wire::opcode::set_watches; });
   const auto& info = machine_.info();
   // Where not all were registered on the last connection, what some have missed began before it.
   if (registering_.generation != info.generation || registering_.unanswered == 0) {
@@ -72,7 +70,7 @@ void client_core::rearm_watches() {
     auto one = std::make_shared<set_watches_call>(weak_from_this(), registering_.since, std::move(piece));
     one->generation = info.generation;
     one->connection = info.connection;
-    enqueue(std::move(one));
+    queue_.add(std::move(one));
   }
 }
 
@@ -93,7 +91,7 @@ bool client_core::is_asked_for(const std::string& path) const {
     asked_for = asked_for || (one->has_watch && one->at != call::stage::done && one->path == path);
   };
   in_flight_.for_each(look);
-  std::for_each(waiting_.begin(), waiting_.end(), look);
+  queue_.for_each(look);
   return asked_for;
 }
 
@@ -106,7 +104,7 @@ void client_core::drop_unwanted_watches(section& held, const std::string& path) 
     if (!unwanted.nobody_left || asked_for || trees_.contains(path)) return;
     auto one = std::make_shared<remove_watches_call>(weak_from_this(), path, which);
     one->generation = machine_.info().generation;
-    enqueue(std::move(one));
+    queue_.add(std::move(one));
   };
   drop({watch_kind::data, watch_kind::exist}, remove_watches_call::kind::data);
   drop({watch_kind::child}, remove_watches_call::kind::children);

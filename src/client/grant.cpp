@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "client/deferred_work.hpp"
 #include "client/grant_state.hpp"
-#include "client/inner_turns.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr {
@@ -74,7 +74,7 @@ operations grant::client() const { return state_ ? state_->client() : operations
 
 result<void> grant::release() noexcept {
   if (!state_) return error(errc::ownership_lost, "release");
-  const detail::inner_turns here;  // the next holder waits for it
+  const detail::deferred_work here;  // the next holder waits for it
   return state_->release({});
 }
 

@@ -1,215 +1,151 @@
 #include "zkrecipes/idempotent.hpp"
 
-#include <algorithm>
-
 #include "client/compound.hpp"
 #include "client/fence.hpp"
-#include "client/uuid.hpp"
+#include "client/settled_write.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr {
 namespace {
 
-using detail::compound;
-
-/// A write that is repeated: attempt, and where its reply is lost: look, and again.
-template <typename T>
-class repeated_write : public compound<T> {
+/// A machine of one settled write.
+class single_write final : public recipes::settled_machine {
  public:
-  using compound<T>::compound;
+  single_write(std::string_view name, recipes::operation what, const stat_t& seen)
+      : settled_machine(name, "/"), what_(std::move(what)), seen_(seen) {}
 
- protected:
-  virtual void attempt() = 0;
+  std::optional<result<recipes::reply_value>> answer;
 
+ private:
   void begin() override {
+    const auto keep = [this](auto value) {
+      answer = value ? result<recipes::reply_value>(*value) : result<recipes::reply_value>(value.error());
+    };
+    if (auto* made = std::get_if<recipes::create_node>(&what_)) create_once(std::move(*made), keep);
+    if (auto* set = std::get_if<recipes::set_data>(&what_)) set_once(set->path, std::move(set->data), seen_, keep);
+    if (auto* removed = std::get_if<recipes::remove_node>(&what_)) remove_once(removed->path, seen_, keep);
+  }
+
+  recipes::operation what_;
+  const stat_t seen_;
+};
+
+/// Sends that machine's requests as the steps of a user's operation: within max_in_flight, one deadline and one session.
+template <typename T>
+class repeated_write final : public detail::compound<T> {
+ public:
+  repeated_write(const operations& client, std::string_view name, std::string path, recipes::operation what,
+                 const stat_t& seen, call_options wait)
+      : detail::compound<T>(client, name, std::move(path), std::move(wait)),
+        machine_(name, std::move(what), seen),
+        lacks_stat_(!std::is_same_v<T, created> && seen.czxid == 0) {}
+
+ private:
+  void begin() override {
+    if (lacks_stat_) return this->fail(error(errc::invalid_argument, {}, {}, "seen: not a node's stat"));
     // What is found later says something only if the session is the one in which the write was sent.
-    if (this->core().session().state != session_state::lost) return pin_and_attempt();
-    this->steps().async_sync("/", this->template step<void>([this](const result<void>& answer) {
-      if (!answer) return this->fail(answer.error());
-      pin_and_attempt();
-    }),
-                             this->rest());
+    const auto pin_and_start = [this](const result<void>& connected) {
+      if (!connected) return this->fail(connected.error());
+      this->steps() = this->steps().pinned();
+      feed(recipes::start{});
+    };
+    if (this->core().session().state != session_state::lost) return pin_and_start({});
+    this->steps().async_sync("/", this->template step<void>(pin_and_start), this->rest());
   }
 
-  /// Runs `read` once what was sent is settled: the read shows it, or it will never come.
-  template <typename Read>
-  void settle_and(Read read) {
-    detail::async_fence(this->steps(), "/", this->template step<void>([this, read](const result<void>& answer) {
-      if (answer) return read();
-      if (!this->worth_repeating(answer.error())) return this->fail(answer.error());
-      settle_and(read);
-    }),
-                        this->rest());
+  void feed(const recipes::event& what) {
+    const auto now = this->core().session();
+    if (now.generation == recipe_access::generation(this->steps()) && now.id != 0) around_.session_id = now.id;
+    const auto* const answer = std::get_if<recipes::reply>(&what);
+    const bool shows_owner = answer != nullptr && answer->value && std::holds_alternative<node>(*answer->value);
+    if (shows_owner && around_.session_id == 0) return this->fail(error(errc::session_lost));
+    recipes::actions wanted;
+    machine_.on(what, around_, wanted);
+    if (machine_.answer) return conclude(*machine_.answer);
+    for (auto& one : wanted) send(std::get<recipes::request>(one));
   }
 
-  /// What was sent was not applied, and will not be.
-  void again() {
-    this->nothing_was_applied();
-    attempt();
-  }
-  void fail_not_applied(errc code) {
-    this->nothing_was_applied();
-    this->fail(error(code, this->name(), this->path()));
-  }
-  /// With outcome::unknown: a write was sent, and is not proved to be without effect.
-  void fail_unknown(errc code, std::string detail) {
-    this->fail(error(code, this->name(), this->path(), std::move(detail)));
+  void conclude(const result<recipes::reply_value>& answer) {
+    const bool unknown = !answer && answer.error().outcome() == outcome::unknown;
+    if constexpr (std::is_same_v<T, removal>) {
+      if (answer) return this->succeed(removal::ours);
+      if (unknown && answer.error().code() == errc::no_node) return this->succeed(removal::unclear);
+    } else {
+      if (answer) return this->succeed(std::get<T>(*answer));
+    }
+    if (!unknown) this->nothing_was_applied();
+    this->fail(answer.error());
   }
 
- private:
-  void pin_and_attempt() {
-    this->steps() = this->steps().pinned();
-    attempt();
+  void send(recipes::request& asked) {
+    auto& [which, what] = asked;
+    auto& by = this->steps();
+    const auto rest = this->rest();
+    if (auto* made = std::get_if<recipes::create_node>(&what)) {
+      by.async_create(made->path, std::move(made->data), made->options, written<created>(which), rest);
+    } else if (auto* set = std::get_if<recipes::set_data>(&what)) {
+      by.async_set(set->path, std::move(set->data), set->version, written<stat_t>(which), rest);
+    } else if (auto* removed = std::get_if<recipes::remove_node>(&what)) {
+      by.async_remove(removed->path, removed->version, written<void>(which), rest);
+    } else if (auto* read = std::get_if<recipes::read_node>(&what)) {
+      by.async_get(read->path, answered<node>(which), {}, rest);
+    } else if (auto* exists = std::get_if<recipes::check_exists>(&what)) {
+      by.async_exists(exists->path, answered<stat_t>(which), {}, rest);
+    } else if (auto* list = std::get_if<recipes::list_children>(&what)) {
+      by.async_children(list->path, answered<child_list>(which), {}, rest);
+    } else {
+      detail::async_fence(by, std::get<recipes::fence>(what).path, answered<void>(which), rest);
+    }
   }
+
+  template <typename Answer>
+  handler<Answer> written(recipes::tag which) {
+    this->nothing_was_applied();  // or it would not be sent again
+    return this->template write_step<Answer>([this, which](const result<Answer>& answer) { take(which, answer); });
+  }
+  template <typename Answer>
+  handler<Answer> answered(recipes::tag which) {
+    return this->template step<Answer>([this, which](const result<Answer>& answer) { take(which, answer); });
+  }
+  /// Only a lost connection is got over; what else is no answer of the server's is the caller's to know.
+  template <typename Answer>
+  void take(recipes::tag which, const result<Answer>& answer) {
+    if (!answer) {
+      const auto& why = answer.error();
+      const bool goes_on = this->worth_repeating(why) || recipes::classify(why) == recipes::trouble::refused;
+      return goes_on ? feed(recipes::reply{which, why}) : this->fail(why);
+    }
+    recipes::reply_value value;
+    if constexpr (!std::is_void_v<Answer>) value = *answer;
+    feed(recipes::reply{which, std::move(value)});
+  }
+
+  single_write machine_;
+  recipes::context around_;
+  const bool lacks_stat_;
 };
 
-bool is_ephemeral(create_mode mode) noexcept {
-  return mode == create_mode::ephemeral || mode == create_mode::ephemeral_sequential;
+auto repeated_create(const operations& client, std::string path, std::string data, create_options options,
+                     call_options wait) {
+  recipes::create_node what{path, std::move(data), std::move(options)};
+  if (recipes::is_sequential(what.options.mode) && check_path(path, path_kind::sequential_stem)) {
+    what.path.insert(path.rfind('/') + 1, recipes::protected_name(recipes::random_uuid(client), ""));
+  }
+  return std::make_shared<repeated_write<created>>(client, "idempotent_create", std::move(path), std::move(what),
+                                                   stat_t{}, std::move(wait));
 }
 
-bool is_sequential(create_mode mode) noexcept {
-  return mode == create_mode::persistent_sequential || mode == create_mode::ephemeral_sequential ||
-         mode == create_mode::ttl_sequential;
+auto repeated_set(const operations& client, std::string path, std::string data, const stat_t& seen, call_options wait) {
+  recipes::set_data what{path, std::move(data)};
+  return std::make_shared<repeated_write<stat_t>>(client, "idempotent_set", std::move(path), std::move(what), seen,
+                                                  std::move(wait));
 }
 
-class repeated_create final : public repeated_write<created> {
- public:
-  repeated_create(const operations& client, std::string path, std::string data, create_options options,
-                  call_options wait)
-      : repeated_write(client, "idempotent_create", std::move(path), std::move(wait)),
-        data_(std::move(data)),
-        options_(std::move(options)),
-        target_(this->path()) {
-    if (!is_sequential(options_.mode) || !check_path(target_, path_kind::sequential_stem)) return;
-    const auto name_at = target_.rfind('/') + 1;
-    prefix_ = recipes::protected_name(detail::make_uuid(core().runtime()), "");
-    target_.insert(name_at, prefix_);
-  }
-
- private:
-  void attempt() override {
-    steps().async_create(target_, data_, options_, write_step<created>([this](result<created> answer) {
-                           if (answer) return succeed(*std::move(answer));
-                           if (!worth_repeating(answer.error())) return fail(answer.error());
-                           if (prefix_.empty()) {
-                             settle_and([this] { look_at_node(); });
-                           } else {
-                             settle_and([this] { look_for_prefix(); });
-                           }
-                         }),
-                         rest());
-  }
-
-  void look_at_node() {
-    auto react = step<node>([this](const result<node>& answer) {
-      if (!answer) return answer.error().code() == errc::no_node ? again() : fail(answer.error());
-      const auto& stat = answer->stat;
-      if (stat.version != 0) return fail_unknown(errc::node_exists, "somebody has changed it since it was created");
-      const auto session = core().session();
-      if (session.generation != recipe_access::generation(steps())) {
-        return fail_unknown(errc::session_lost, "the session has ended since");
-      }
-      const auto owner = is_ephemeral(options_.mode) ? session.id : 0;
-      if (stat.ephemeral_owner != owner || answer->data != data_) return fail_not_applied(errc::node_exists);
-      succeed(created{target_, stat});
-    });
-    steps().async_get(target_, std::move(react), {}, rest());
-  }
-
-  void look_for_prefix() {
-    const std::string directory(parent_path(target_));
-    auto react = step<child_list>([this, directory](const result<child_list>& answer) {
-      if (!answer) return answer.error().code() == errc::no_node ? again() : fail(answer.error());
-      const auto ours = std::find_if(answer->names.begin(), answer->names.end(),
-                                     [this](const std::string& name) { return name.starts_with(prefix_); });
-      if (ours == answer->names.end()) return again();
-      take(join_path(directory, *ours));
-    });
-    steps().async_children(directory, std::move(react), {}, rest());
-  }
-
-  void take(const std::string& found) {
-    steps().async_exists(found, step<stat_t>([this, found](const result<stat_t>& answer) {
-                           if (answer) return succeed(created{found, *answer});
-                           fail(answer.error());  // no_node: removed this very moment
-                         }),
-                         {}, rest());
-  }
-
-  const std::string data_;
-  const create_options options_;
-  std::string target_;
-  std::string prefix_;  ///< Of the name of a sequential node.
-};
-
-/// Whether a stat is one that a server gave.
-bool is_real(const stat_t& seen) noexcept { return seen.czxid != 0; }
-
-class repeated_set final : public repeated_write<stat_t> {
- public:
-  repeated_set(const operations& client, std::string path, std::string data, const stat_t& seen, call_options wait)
-      : repeated_write(client, "idempotent_set", std::move(path), std::move(wait)),
-        data_(std::move(data)),
-        seen_(seen) {}
-
- private:
-  void attempt() override {
-    if (!is_real(seen_)) return fail(error(errc::invalid_argument, name(), path(), "seen: not a node's stat"));
-    steps().async_set(path(), data_, seen_.version, write_step<stat_t>([this](const result<stat_t>& answer) {
-                        if (answer) return succeed(*answer);
-                        if (!worth_repeating(answer.error())) return fail(answer.error());
-                        settle_and([this] { look_at_node(); });
-                      }),
-                      rest());
-  }
-
-  void look_at_node() {
-    auto react = step<node>([this](const result<node>& answer) {
-      if (!answer) return fail(answer.error());  // no_node too: it may have been ours before it was removed
-      const auto& now = answer->stat;
-      if (now.czxid != seen_.czxid) return fail_unknown(errc::no_node, "it was removed, and created anew");
-      if (now.mzxid == seen_.mzxid) return again();
-      // Unsigned: the number of writes is right across the overflow of versions.
-      const auto writes = static_cast<std::uint32_t>(now.version) - static_cast<std::uint32_t>(seen_.version);
-      if (writes != 1) return fail_unknown(errc::bad_version, "others have written since");
-      if (answer->data != data_) return fail_not_applied(errc::bad_version);
-      succeed(now);
-    });
-    steps().async_get(path(), std::move(react), {}, rest());
-  }
-
-  const std::string data_;
-  const stat_t seen_;
-};
-
-class repeated_remove final : public repeated_write<removal> {
- public:
-  repeated_remove(const operations& client, std::string path, const stat_t& seen, call_options wait)
-      : repeated_write(client, "idempotent_remove", std::move(path), std::move(wait)), seen_(seen) {}
-
- private:
-  void attempt() override {
-    if (!is_real(seen_)) return fail(error(errc::invalid_argument, name(), path(), "seen: not a node's stat"));
-    steps().async_remove(path(), seen_.version, write_step<void>([this](const result<void>& answer) {
-                           if (answer) return succeed(removal::ours);
-                           if (!worth_repeating(answer.error())) return fail(answer.error());
-                           settle_and([this] { look_at_node(); });
-                         }),
-                         rest());
-  }
-
-  void look_at_node() {
-    auto react = step<stat_t>([this](const result<stat_t>& answer) {
-      if (!answer && answer.error().code() != errc::no_node) return fail(answer.error());
-      if (!answer || answer->czxid != seen_.czxid) return succeed(removal::unclear);
-      if (answer->version != seen_.version) return fail_not_applied(errc::bad_version);
-      again();
-    });
-    steps().async_exists(path(), std::move(react), {}, rest());
-  }
-
-  const stat_t seen_;
-};
+auto repeated_remove(const operations& client, std::string path, const stat_t& seen, call_options wait) {
+  recipes::remove_node what{path};
+  return std::make_shared<repeated_write<removal>>(client, "idempotent_remove", std::move(path), std::move(what), seen,
+                                                   std::move(wait));
+}
 
 /// Looks and removes until the node is gone. Kept alive by the handlers of its requests, on the core's inner strand.
 class background_remover final : public std::enable_shared_from_this<background_remover> {
@@ -270,44 +206,40 @@ class background_remover final : public std::enable_shared_from_this<background_
 result<created> idempotent_create(const operations& client, std::string path, std::string data, create_options options,
                                   call_options wait) {
   return detail::block_on_compound<created>(client, "idempotent_create", [&] {
-    return std::make_shared<repeated_create>(client, std::move(path), std::move(data), std::move(options),
-                                             std::move(wait));
+    return repeated_create(client, std::move(path), std::move(data), std::move(options), std::move(wait));
   });
 }
 
 void async_idempotent_create(const operations& client, std::string path, std::string data, create_options options,
                              handler<created> done, call_options wait) {
   detail::start_compound<created>(client, "idempotent_create", std::move(done), [&] {
-    return std::make_shared<repeated_create>(client, std::move(path), std::move(data), std::move(options),
-                                             std::move(wait));
+    return repeated_create(client, std::move(path), std::move(data), std::move(options), std::move(wait));
   });
 }
 
 result<stat_t> idempotent_set(const operations& client, std::string path, std::string data, const stat_t& seen,
                               call_options wait) {
   return detail::block_on_compound<stat_t>(client, "idempotent_set", [&] {
-    return std::make_shared<repeated_set>(client, std::move(path), std::move(data), seen, std::move(wait));
+    return repeated_set(client, std::move(path), std::move(data), seen, std::move(wait));
   });
 }
 
 void async_idempotent_set(const operations& client, std::string path, std::string data, const stat_t& seen,
                           handler<stat_t> done, call_options wait) {
   detail::start_compound<stat_t>(client, "idempotent_set", std::move(done), [&] {
-    return std::make_shared<repeated_set>(client, std::move(path), std::move(data), seen, std::move(wait));
+    return repeated_set(client, std::move(path), std::move(data), seen, std::move(wait));
   });
 }
 
 result<removal> idempotent_remove(const operations& client, std::string path, const stat_t& seen, call_options wait) {
-  return detail::block_on_compound<removal>(client, "idempotent_remove", [&] {
-    return std::make_shared<repeated_remove>(client, std::move(path), seen, std::move(wait));
-  });
+  return detail::block_on_compound<removal>(
+      client, "idempotent_remove", [&] { return repeated_remove(client, std::move(path), seen, std::move(wait)); });
 }
 
 void async_idempotent_remove(const operations& client, std::string path, const stat_t& seen, handler<removal> done,
                              call_options wait) {
-  detail::start_compound<removal>(client, "idempotent_remove", std::move(done), [&] {
-    return std::make_shared<repeated_remove>(client, std::move(path), seen, std::move(wait));
-  });
+  detail::start_compound<removal>(client, "idempotent_remove", std::move(done),
+                                  [&] { return repeated_remove(client, std::move(path), seen, std::move(wait)); });
 }
 
 void guaranteed_remove(const operations& client, std::string path, const stat_t& seen) {

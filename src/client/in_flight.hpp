@@ -28,16 +28,16 @@ class in_flight_table {
     place.internal = one->internal;
     place.used = true;
     place.what = std::move(one);
-    return std::uint64_t{place.turn} << 32U | index;
+    return std::uint64_t{place.use} << 32U | index;
   }
 
   /// Ends a number's use. @return the call, or nothing where the number is not in use.
   std::shared_ptr<call> take(std::uint64_t id) {
     const auto index = static_cast<std::uint32_t>(id);
-    if (index >= slots_.size() || !slots_[index].used || slots_[index].turn != id >> 32U) return nullptr;
+    if (index >= slots_.size() || !slots_[index].used || slots_[index].use != id >> 32U) return nullptr;
     auto& place = slots_[index];
     place.used = false;
-    ++place.turn;
+    ++place.use;
     free_.push_back(index);
     --(place.internal ? internal_ : users_);
     return std::move(place.what);
@@ -47,7 +47,7 @@ class in_flight_table {
   std::vector<std::shared_ptr<call>> take_all() {
     std::vector<std::shared_ptr<call>> all;
     for (std::uint32_t index = 0; index < slots_.size(); ++index) {
-      if (slots_[index].used) all.push_back(take(std::uint64_t{slots_[index].turn} << 32U | index));
+      if (slots_[index].used) all.push_back(take(std::uint64_t{slots_[index].use} << 32U | index));
     }
     return all;
   }
@@ -65,7 +65,7 @@ class in_flight_table {
  private:
   struct slot {
     std::shared_ptr<call> what;
-    std::uint32_t turn = 1;
+    std::uint32_t use = 1;
     bool used = false;
     bool internal = false;
   };

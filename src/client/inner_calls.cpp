@@ -50,7 +50,7 @@ void client_core::repeat_later(const std::shared_ptr<inner_call>& one) {
     const auto self = weak.lock();
     if (!self) return;
     const section held(*self);
-    if (self->is_of_use(*one)) self->enqueue(one);
+    if (self->is_of_use(*one)) self->queue_.add(one);
   });
 }
 

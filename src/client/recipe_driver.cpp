@@ -13,7 +13,7 @@ namespace {
 using detail::client_core;
 using detail::grant_state;
 
-/// The one driver (C3). Everything but post() and the stop token's callback happens on the core's inner strand.
+/// The one driver. Everything but post() and the stop token's callback happens on the core's inner strand.
 class machine_driver final : public driver,
                              public detail::session_listener,
                              public detail::grant_watcher,
@@ -31,14 +31,20 @@ class machine_driver final : public driver,
     auto& clock = core_->runtime().clock();
     if (wait.timeout) {
       wait_timer_ = clock.schedule(deadline_after(clock.now(), *wait.timeout), [self = weak_from_this()] {
-        if (const auto one = self.lock()) one->in_turn([one] { one->end_wait(errc::timed_out); });
+        if (const auto one = self.lock()) one->on_strand([one] { one->end_wait(errc::timed_out); });
       });
     }
     if (wait.stop.stop_possible()) on_stop_.emplace(wait.stop, stopper{weak_from_this()});
   }
 
   void post(event what) override {
-    in_turn([self = shared_from_this(), what = std::move(what)] { self->feed(what); });
+    on_strand([self = shared_from_this(), what = std::move(what)] { self->feed(what); });
+  }
+
+  void tell(std::any&& what) override {
+    on_strand([self = shared_from_this(), what = std::move(what)] {
+      self->step([&](context& around, actions& wanted) { self->machine_->on_message(what, around, wanted); });
+    });
   }
 
   // ---- what the client tells ----
@@ -96,7 +102,7 @@ class machine_driver final : public driver,
   }
 
   void on_ended(const error& why) override {
-    in_turn([self = shared_from_this(), why] {
+    on_strand([self = shared_from_this(), why] {
       if (!self->grant_ || self->finished_) return;
       self->forget_grant();
       self->feed(grant_ended{why});
@@ -107,7 +113,7 @@ class machine_driver final : public driver,
   struct stopper {
     std::weak_ptr<machine_driver> target;
     void operator()() const {
-      if (const auto one = target.lock()) one->in_turn([one] { one->end_wait(errc::cancelled); });
+      if (const auto one = target.lock()) one->on_strand([one] { one->end_wait(errc::cancelled); });
     }
   };
 
@@ -129,7 +135,7 @@ class machine_driver final : public driver,
   /// On the inner strand, bound to the session of `generation_`.
   [[nodiscard]] operations bound() const { return {core_, core_->inner_executor(), generation_}; }
 
-  void in_turn(unique_function<void()> work) {
+  void on_strand(unique_function<void()> work) {
     if (!core_->forked()) core_->inner_strand()->run(std::move(work));
   }
 
@@ -148,15 +154,23 @@ class machine_driver final : public driver,
 
   /// @param answered  of a reply: the name of the operation.
   void feed(const event& what, std::string_view answered = {}) {
+    step([&](context& around, actions& wanted) {
+      const auto before = machine_->state_name();
+      machine_->on(what, around, wanted);
+      const auto after = machine_->state_name();
+      if (!after.empty()) core_->observer().on_machine_step({before, what, answered, after});
+    });
+  }
+
+  /// Performs the actions that `run` gets of the machine.
+  template <typename Run>
+  void step(Run run) {
     if (finished_) return;
     unique_function<std::string()> make_uuid = [this] { return detail::make_uuid(core_->runtime()); };
     context around{.session_id = session_id_, .make_uuid = &make_uuid};
     actions wanted;
-    const auto before = machine_->state_name();
     reads_of_others_ = reads_.size();
-    machine_->on(what, around, wanted);
-    const auto after = machine_->state_name();
-    if (!after.empty()) core_->observer().on_machine_step({before, what, answered, after});
+    run(around, wanted);
     for (auto& one : wanted) {
       if (finished_) return;
       std::visit([this](auto& action) { perform(action); }, one);
@@ -286,7 +300,7 @@ class machine_driver final : public driver,
     auto work = [self = weak_from_this(), which = asked.tag] {
       const auto one = self.lock();
       if (!one) return;
-      one->in_turn([one, which] {
+      one->on_strand([one, which] {
         const auto has_fired = [which](const running_timer& timer) { return timer.tag == which; };
         if (std::erase_if(one->timers_, has_fired) != 0) one->feed(timer_fired{which});
       });
@@ -308,7 +322,7 @@ class machine_driver final : public driver,
         core_->runtime().clock(), core_->lease_of(generation_), generation_,
         [self = weak_from_this(), client = client_, path = asked.path](release_of what, handler<void> done) {
           if (const auto one = self.lock()) {
-            one->in_turn([one, what, done = std::move(done)]() mutable { one->on_release(what, std::move(done)); });
+            one->on_strand([one, what, done = std::move(done)]() mutable { one->on_release(what, std::move(done)); });
           } else if (done) {
             run_handler(client, [done = std::move(done), path]() mutable {
               done(error(errc::ownership_lost, "release", path));

@@ -2,11 +2,12 @@
 
 #include "client/access.hpp"
 #include "client/call_context.hpp"
+#include "client/deferred_work.hpp"
 #include "client/gate.hpp"
-#include "client/inner_turns.hpp"
+#include "client/settled_write.hpp"
 #include "client/subscription_state.hpp"
 #include "client/uuid.hpp"
-#include "zkrecipes/recipes/machine.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace detail {
@@ -16,7 +17,7 @@ void open_gate(gate& which) { which.open(); }
 void await_gate(gate& which) { which.wait(); }
 
 void start_here(unique_function<void()> start) {
-  const inner_turns here;
+  const deferred_work here;
   start();
 }
 
@@ -47,7 +48,7 @@ class limited : public std::enable_shared_from_this<limited> {
     if (wait.timeout) {
       const std::scoped_lock lock(mutex_);  // it may go off before its number stands there
       timer_ = clock.schedule(deadline_after(clock.now(), *wait.timeout),
-                              [self = shared_from_this()] { self->end_in_turn(errc::timed_out); });
+                              [self = shared_from_this()] { self->end_on_strand(errc::timed_out); });
     }
     if (wait.stop.stop_possible()) on_stop_.emplace(wait.stop, stopper{weak_from_this()});
   }
@@ -70,12 +71,12 @@ class limited : public std::enable_shared_from_this<limited> {
   struct stopper {
     std::weak_ptr<limited> target;
     void operator()() const {
-      if (const auto self = target.lock()) self->end_in_turn(errc::cancelled);
+      if (const auto self = target.lock()) self->end_on_strand(errc::cancelled);
     }
   };
 
   /// Not here: the handler may share with what runs on the strand, and whoever stops may hold locks that it needs.
-  void end_in_turn(errc why) {
+  void end_on_strand(errc why) {
     core_->inner_strand()->run([self = shared_from_this(), why] { self->end(error(why, self->what_)); });
   }
 
@@ -88,6 +89,41 @@ class limited : public std::enable_shared_from_this<limited> {
 };
 
 }  // namespace
+
+trouble classify(const error& problem) noexcept {
+  switch (problem.code()) {
+    case errc::session_expired:
+    case errc::session_lost:
+    case errc::session_closed_require_auth:
+    case errc::closing:
+    case errc::closed: return trouble::over;
+    default: break;
+  }
+  if (problem.outcome() == outcome::unknown) return trouble::in_doubt;
+  switch (problem.code()) {
+    case errc::connection_loss:
+    case errc::session_moved:
+    case errc::operation_timeout:
+    case errc::request_timeout:
+    case errc::throttled: return trouble::again;
+    default: return trouble::refused;
+  }
+}
+
+bool worth_another_try(const error& grant_ended) noexcept {
+  switch (grant_ended.code()) {
+    case errc::ownership_lost:
+    case errc::no_node:
+    case errc::bad_version: return true;
+    default: return classify(grant_ended) != trouble::refused;
+  }
+}
+
+void run_machine(const operations& client, std::unique_ptr<settled_machine> algorithm, handler<void> done,
+                 call_options wait) {
+  run_machine(client, std::move(algorithm), std::move(done), std::move(wait),
+              [](const verdict&) { return result<void>(); });
+}
 
 void run_handler(const operations& client, unique_function<void()> work) {
   const auto& core = recipe_access::core(client);

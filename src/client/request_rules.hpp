@@ -7,7 +7,7 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/transaction.hpp"
 
-// What is refused before it is sent (C12): whatever the C library crashes on, the server answers by closing the
+// What is refused before it is sent: whatever the C library crashes on, the server answers by closing the
 // connection, or ZooKeeper would silently do differently.
 namespace zkr::detail {
 

@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "client/client_core.hpp"
-#include "client/inner_turns.hpp"
+#include "client/deferred_work.hpp"
 
 namespace zkr::detail {
 
@@ -21,15 +21,15 @@ class session_link final : public transport::sink, public std::enable_shared_fro
   void retire(executor& reaper, unique_function<void()> done);
 
   void on_session_event(const transport::session_event& event) override {
-    const inner_turns here;
+    const deferred_work here;
     core_->on_session_event(*this, event);
   }
   void on_watch_event(const transport::watch_event& event) override {
-    const inner_turns here;
+    const deferred_work here;
     core_->on_watch_event(*this, event);
   }
   void on_reply(std::uint64_t id, errc code, const wire::reply& body, const transport::reply_info& info) override {
-    const inner_turns here;
+    const deferred_work here;
     core_->on_reply(*this, id, code, body, info);
   }
   void on_log(int level, std::string_view line) override;

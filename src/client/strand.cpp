@@ -19,12 +19,12 @@ bool strand::push(unique_function<void()> work) {
 }
 
 /// What the executor is given: it drains the strand, or tells it that it never will.
-class strand::turn {
+class strand::visit {
  public:
-  explicit turn(std::shared_ptr<strand> of) noexcept : of_(std::move(of)) {}
-  turn(turn&& other) noexcept = default;
-  turn& operator=(turn&&) = delete;
-  ~turn() {
+  explicit visit(std::shared_ptr<strand> of) noexcept : of_(std::move(of)) {}
+  visit(visit&& other) noexcept = default;
+  visit& operator=(visit&&) = delete;
+  ~visit() {
     if (of_) of_->drop();
   }
   void operator()() { std::exchange(of_, nullptr)->drain(); }
@@ -33,7 +33,7 @@ class strand::turn {
   std::shared_ptr<strand> of_;
 };
 
-void strand::kick() { where_->execute(turn(shared_from_this())); }
+void strand::kick() { where_->execute(visit(shared_from_this())); }
 
 void strand::drop() {
   std::vector<unique_function<void()>> dropped;  // destroyed without the lock: it may push

@@ -32,7 +32,7 @@ class strand : public std::enable_shared_from_this<strand> {
   }
 
  private:
-  class turn;
+  class visit;
   void drain();
   void drop();
 

@@ -7,7 +7,7 @@
 #include "zkrecipes/session.hpp"
 #include "zkrecipes/subscription.hpp"
 
-// The subscriptions of zkr::operations (C11). All of them work on the library's own strand and report on the user's.
+// The subscriptions of zkr::operations. All of them work on the library's own strand and report on the user's.
 namespace zkr {
 class executor;
 }

@@ -8,6 +8,7 @@ target_sources(
     error.cpp
     error_code.cpp
     event_loop.cpp
+    expect.cpp
     log_line.cpp
     path.cpp
     saved_text.cpp
@@ -22,6 +23,7 @@ zkr_public_headers(
   error.hpp
   error_code.hpp
   executor.hpp
+  expect.hpp
   lent.hpp
   log_level.hpp
   path.hpp

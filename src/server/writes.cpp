@@ -120,7 +120,7 @@ void processor::set_acl(call& of) {
 
 namespace {
 
-bool has_null_path(const wire::multi_operation& operation) {
+bool lacks_path(const wire::multi_operation& operation) {
   return std::visit([](const auto& one) { return wire::is_null(one.path); }, operation);
 }
 
@@ -160,7 +160,7 @@ void processor::multi(call& of) {
   wire::multi_request asked;
   wire::read(of.body, asked);
   if (!of.body.ok()) return fail_write(of, errc::marshalling_error);
-  if (std::any_of(asked.operations.begin(), asked.operations.end(), has_null_path)) {
+  if (std::any_of(asked.operations.begin(), asked.operations.end(), lacks_path)) {
     // Apache trips over it before anything is a transaction, and still sends the end of the results.
     reply_frame reply(*this, of, errc::marshalling_error);
     return wire::write_multi_end(reply.body());

@@ -60,4 +60,5 @@ zkr_public_headers(
   testing/simulation.hpp
   testing/transitions.hpp)
 
+set_target_properties(zkrecipes_testing PROPERTIES UNITY_BUILD_BATCH_SIZE 10)  # its parts use the same short names
 zkr_compile_alone(zkrecipes_testing exploration/works/registrations.cpp exploration/works/service_discovery.cpp)

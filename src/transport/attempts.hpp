@@ -12,7 +12,7 @@ namespace zkr::transport {
 /// argument, and so is chance.
 ///
 /// After a connection that was lost all servers are tried once without a pause: a lease ends soon. Then comes a pause before
-/// each further turn, a quarter of the time for which this has gone on: so a server is found when it is back for little
+/// each further round, a quarter of the time for which this has gone on: so a server is found when it is back for little
 /// longer than it was away, and a thousand clients do not meet at its door. A server that takes a connection and closes it
 /// again has not ended the search.
 class attempts {
@@ -56,7 +56,7 @@ class attempts {
  private:
   const duration longest_;
   duration took_ = duration::zero();
-  std::size_t tried_ = 0;  // in this turn through the servers
+  std::size_t tried_ = 0;  // in this round through the servers
   time_point since_ = time_point::min();
   time_point last_loss_ = time_point::min();
 };

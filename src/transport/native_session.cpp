@@ -497,9 +497,9 @@ void native_session::stop_timer() {
 
 void native_session::set_timer(time_point at, void (*then)(native_session&)) {
   stop_timer();
-  timer_ = here_.clock.schedule(at, [weak = weak_from_this(), then, turn = timers_] {
+  timer_ = here_.clock.schedule(at, [weak = weak_from_this(), then, armed = timers_] {
     const auto self = weak.lock();
-    if (!self || self->timers_ != turn) return;
+    if (!self || self->timers_ != armed) return;
     self->timer_ = 0;
     then(*self);
   });

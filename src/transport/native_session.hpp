@@ -118,7 +118,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   std::shared_ptr<wire::sasl_login> login_;
   session_event greeting_;    // not told before the login is done
   std::size_t refusals_ = 0;  // of servers in a row, for reasons that stay
-  bool quiet_ = false;        // a second turn through the servers says nothing new
+  bool quiet_ = false;        // a second round through the servers says nothing new
   time_point attempt_at_;
   time_point attempt_until_;
   scheduler::timer timer_ = 0;

@@ -49,13 +49,13 @@ struct body_size {
 };
 
 template <typename T>
-concept has_path = requires(const T& of) {
+concept names_a_path = requires(const T& of) {
   of.path;
 };
 
 std::size_t paths_in(const wire::request& of) {
   if (const auto* multi = std::get_if<wire::multi_request>(&of)) return multi->operations.size();
-  return std::visit([]<typename T>(const T&) -> std::size_t { return has_path<T> ? 1 : 0; }, of);
+  return std::visit([]<typename T>(const T&) -> std::size_t { return names_a_path<T> ? 1 : 0; }, of);
 }
 
 bool is_read_with_watch(const wire::request& of) {

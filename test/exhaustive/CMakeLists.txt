@@ -1,8 +1,7 @@
 find_package(CLI11 REQUIRED)
 
-add_library(zkr_exhaustive STATIC frames.cpp search.cpp small_world.cpp small_world_digest.cpp small_world_messages.cpp
-                                  ../recipes/actions_text.cpp)
-target_link_libraries(zkr_exhaustive PUBLIC zkrecipes zkrecipes_server PRIVATE zkr_test_support)
+add_library(zkr_exhaustive STATIC search.cpp small_world.cpp small_world_digest.cpp small_world_messages.cpp)
+target_link_libraries(zkr_exhaustive PUBLIC zkr_test_machines PRIVATE zkr_test_support)
 # The search is worth as much as it is fast.
 target_compile_options(zkr_exhaustive PRIVATE -O2)
 

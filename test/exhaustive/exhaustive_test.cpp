@@ -34,7 +34,8 @@ void find_nothing(std::string_view recipe, const search_options& options, std::u
   EXPECT_GT(found.states, least_states);
 }
 
-const auto searched = ::testing::Values("leader_election", "mutex", "claim_election", "semaphore");
+// The mutex is the machine of leader_election under another name.
+const auto searched = ::testing::Values("leader_election", "claim_election", "semaphore");
 
 struct Exhaustive : ::testing::TestWithParam<std::string_view> {};
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "recipes/actions_text.hpp"
+#include "recipes/support/actions_text.hpp"
 
 namespace zkr::exhaustive {
 

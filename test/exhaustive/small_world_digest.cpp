@@ -1,8 +1,8 @@
 #include <fmt/format.h>
 
 #include "exhaustive/small_world.hpp"
-#include "recipes/actions_text.hpp"
-#include "recipes/operation_kinds.hpp"
+#include "recipes/support/actions_text.hpp"
+#include "recipes/support/operation_kinds.hpp"
 
 // A world as text: what its future depends on, with names in the place of numbers that depend on the order of things.
 namespace zkr::exhaustive {

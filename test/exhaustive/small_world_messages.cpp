@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "exhaustive/frames.hpp"
 #include "exhaustive/small_world.hpp"
-#include "recipes/operation_kinds.hpp"
+#include "recipes/support/frames.hpp"
+#include "recipes/support/operation_kinds.hpp"
 #include "wire/codec.hpp"
 
 // The way of a message: from a machine to the server and back, and what becomes of it when the connection is lost.
@@ -12,6 +12,12 @@ namespace zkr::exhaustive {
 
 using namespace recipes;
 using recipes::testing::asks_for_watch;
+using recipes::testing::decoded;
+using recipes::testing::handshake_frame;
+using recipes::testing::request_frame;
+using recipes::testing::set_watches_frame;
+using recipes::testing::split;
+using recipes::testing::take_handshake;
 using recipes::testing::watched_path;
 
 namespace {

@@ -117,7 +117,7 @@ PLAYED = {
     "recipes/semaphore/": ["semaphore"],
     "recipes/claim_election/": ["claim_election"],
     "recipes/common/claim_register": ["claim_election"],
-    "recipes/common/registration_": ["broker_registry", "persistent_node"],
+    "recipes/common/kept_node": ["broker_registry", "persistent_node"],
     "recipes/common/receipted_": ["counter", "shared_value"],
     "recipes/service_discovery/": ["service_discovery"],
     "recipes/double_barrier/": ["double_barrier"],
@@ -129,8 +129,12 @@ PLAYED = {
 }
 
 
+def home_of(mutant):
+    return mutant.get("tried_as", mutant["file"])
+
+
 def recipes_of(mutant):
-    return mutant.get("recipes") or next((recipes for start, recipes in PLAYED.items() if mutant["file"].startswith(start)), [])
+    return mutant.get("recipes") or next((recipes for start, recipes in PLAYED.items() if home_of(mutant).startswith(start)), [])
 
 
 class program:
@@ -145,7 +149,7 @@ class program:
         self.simulates = simulates  # Or it compares single steps with a table, which any change of a step breaks.
 
     def sees(self, mutant):
-        return mutant["file"].startswith(self.folders)
+        return home_of(mutant).startswith(self.folders)
 
     def run(self, copy, mutant):
         environment = dict(os.environ, ZKR_MUTANT=mutant["name"])
@@ -187,7 +191,7 @@ RECIPES = ("recipes/",)
 # What the search knows.
 EXPLORED = ("recipes/claim_election/", "recipes/common/claim_register", "recipes/common/queue_machine",
             "recipes/common/sequence", "recipes/semaphore/")
-REGISTRATIONS = ("recipes/broker_registry/", "recipes/common/cache_machine", "recipes/common/registration_",
+REGISTRATIONS = ("recipes/broker_registry/", "recipes/common/cache_machine", "recipes/common/kept_node",
                  "recipes/membership/")
 SMALL = ("recipes/change_notifications/", "recipes/common/receipted_machine", "recipes/counter/", "recipes/double_barrier/")
 CONFIGURATIONS = ("recipes/config_store/",)

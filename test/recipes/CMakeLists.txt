@@ -1,86 +1,81 @@
+# The tests of recipes/X are in X. A program has those of one kind: tables, faults between any two steps, simulations, servers.
+
+# Machines without a client: by a script, or against the server's processor. test/exhaustive uses it too.
+add_library(zkr_test_machines STATIC support/actions_text.cpp support/frames.cpp support/machine_world.cpp support/model_server.cpp)
+target_link_libraries(zkr_test_machines PUBLIC zkrecipes zkrecipes_server PRIVATE zkr_test_support)
+target_compile_options(zkr_test_machines PRIVATE -O1)  # most of those tests' time is spent here
+set_target_properties(zkr_test_machines PROPERTIES EXCLUDE_FROM_ALL ON)
+
 zkr_add_test(
   recipes_machines
   ONE_THREAD
-  actions_text.cpp
-  barrier_machine_test.cpp
-  cache_by_one_watch_test.cpp
-  cache_machine_test.cpp
-  cached_members_test.cpp
-  change_reader_machine_test.cpp
-  claim_election_machine_test.cpp
-  counter_text_test.cpp
-  double_barrier_machine_test.cpp
-  freshness_test.cpp
-  instance_chooser_test.cpp
-  publication_machine_test.cpp
-  queue_machine_test.cpp
-  registration_machine_test.cpp
-  revocation_machine_test.cpp
-  semaphore_machine_test.cpp
-  sequence_test.cpp
-  service_json_test.cpp
-  shared_mutex_machine_test.cpp
-  survey_machine_test.cpp
-  write_machine_test.cpp
+  barrier/barrier_machine_test.cpp
+  common/cache_by_one_watch_test.cpp
+  common/cache_machine_test.cpp
+  membership/cached_members_test.cpp
+  change_notifications/change_reader_machine_test.cpp
+  claim_election/claim_election_machine_test.cpp
+  counter/counter_text_test.cpp
+  double_barrier/double_barrier_machine_test.cpp
+  common/freshness_test.cpp
+  service_discovery/instance_chooser_test.cpp
+  change_notifications/publication_machine_test.cpp
+  common/queue_machine_test.cpp
+  common/registration_machine_test.cpp
+  mutex/revocation_machine_test.cpp
+  semaphore/semaphore_machine_test.cpp
+  common/sequence_test.cpp
+  common/settled_machine_test.cpp
+  service_discovery/service_json_test.cpp
+  shared_mutex/shared_mutex_machine_test.cpp
+  common/survey_machine_test.cpp
+  common/write_machine_test.cpp
   LIBS
-  zkrecipes)
+  zkr_test_machines)
 
 zkr_add_test(
   recipes_election_faults
   ONE_THREAD
-  actions_text.cpp
-  election_faults_test.cpp
-  machine_world.cpp
-  model_server.cpp
+  common/election_faults_test.cpp
   LIBS
-  zkrecipes)
+  zkr_test_machines)
 
 zkr_add_test(
   recipes_registration_faults
   ONE_THREAD
-  actions_text.cpp
-  machine_world.cpp
-  model_server.cpp
-  registration_faults_test.cpp
+  common/registration_faults_test.cpp
   LIBS
-  zkrecipes)
+  zkr_test_machines)
 
 zkr_add_test(
   recipes_small_faults
   ONE_THREAD
-  actions_text.cpp
-  barrier_faults_test.cpp
-  change_faults_test.cpp
-  machine_world.cpp
-  model_server.cpp
-  write_faults_test.cpp
+  barrier/barrier_faults_test.cpp
+  change_notifications/change_faults_test.cpp
+  common/write_faults_test.cpp
   LIBS
-  zkrecipes)
+  zkr_test_machines)
 
 zkr_add_test(
   recipes_config_machines
   ONE_THREAD
-  actions_text.cpp
-  config_machines_test.cpp
-  config_text_test.cpp
+  config_store/config_machines_test.cpp
+  config_store/config_text_test.cpp
   LIBS
-  zkrecipes)
+  zkr_test_machines)
 
 zkr_add_test(
   recipes_config_faults
   ONE_THREAD
-  actions_text.cpp
-  config_faults_test.cpp
-  machine_world.cpp
-  model_server.cpp
+  config_store/config_faults_test.cpp
   LIBS
-  zkrecipes)
+  zkr_test_machines)
 
 zkr_add_test(
   recipes_config_sim
   ONE_THREAD
-  config_follower_test.cpp
-  config_sim_test.cpp
+  config_store/config_follower_test.cpp
+  config_store/config_sim_test.cpp
   LIBS
   zkrecipes_testing
   TIMEOUT
@@ -90,7 +85,7 @@ zkr_add_test(
 zkr_add_test(
   recipes_config
   ../conformance/any_server.cpp
-  config_integration_test.cpp
+  config_store/config_integration_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server
@@ -110,20 +105,20 @@ set_tests_properties(
 zkr_add_test(
   recipes_small_sim
   ONE_THREAD
-  barrier_sim_test.cpp
-  change_sim_test.cpp
-  value_sim_test.cpp
+  barrier/barrier_sim_test.cpp
+  change_notifications/change_sim_test.cpp
+  shared_value/value_sim_test.cpp
   LIBS
   zkrecipes_testing)
 
 # One program for both servers: every test by itself against the bundled one, all in one run against Apache's.
 zkr_add_test(
   recipes_small
-  barrier_integration_test.cpp
-  change_notifications_integration_test.cpp
-  downgrade_integration_test.cpp
-  revocation_integration_test.cpp
-  value_integration_test.cpp
+  barrier/barrier_integration_test.cpp
+  change_notifications/change_notifications_integration_test.cpp
+  shared_mutex/downgrade_integration_test.cpp
+  mutex/revocation_integration_test.cpp
+  shared_value/value_integration_test.cpp
   ../conformance/any_server.cpp
   LIBS
   zkrecipes
@@ -143,7 +138,7 @@ set_tests_properties(
 
 zkr_add_test(
   recipes_lost_replies
-  lost_replies_test.cpp
+  common/lost_replies_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server)
@@ -151,27 +146,27 @@ zkr_add_test(
 zkr_add_test(
   recipes_election_sim
   ONE_THREAD
-  cohort_sim_test.cpp
-  election_sim_test.cpp
-  multi_lock_sim_test.cpp
-  round_trips_test.cpp
-  shared_mutex_sim_test.cpp
+  mutex/cohort_sim_test.cpp
+  common/election_sim_test.cpp
+  multi_lock/multi_lock_sim_test.cpp
+  common/round_trips_test.cpp
+  shared_mutex/shared_mutex_sim_test.cpp
   LIBS
   zkrecipes_testing)
 
 zkr_add_test(
   recipes_cache_sim
   ONE_THREAD
-  cache_sim_test.cpp
+  common/cache_sim_test.cpp
   LIBS
   zkrecipes_testing)
 
 zkr_add_test(
   recipes_registration_sim
   ONE_THREAD
-  broker_registry_sim_test.cpp
-  registration_sim_test.cpp
-  service_discovery_sim_test.cpp
+  broker_registry/broker_registry_sim_test.cpp
+  common/registration_sim_test.cpp
+  service_discovery/service_discovery_sim_test.cpp
   LIBS
   zkrecipes_testing)
 
@@ -179,10 +174,10 @@ zkr_add_test(
 zkr_add_test(
   recipes_registrations
   ../conformance/any_server.cpp
-  broker_record_test.cpp
-  broker_registry_integration_test.cpp
-  registration_integration_test.cpp
-  service_discovery_integration_test.cpp
+  broker_registry/broker_record_test.cpp
+  broker_registry/broker_registry_integration_test.cpp
+  common/registration_integration_test.cpp
+  service_discovery/service_discovery_integration_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server
@@ -201,27 +196,27 @@ set_tests_properties(
 
 zkr_add_test(
   recipes_elections
-  election_integration_test.cpp
+  leader_election/election_integration_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server)
 
-zkr_add_test(recipes_places places_test.cpp LIBS zkrecipes zkrecipes_server)
+zkr_add_test(recipes_places common/places_test.cpp LIBS zkrecipes zkrecipes_server)
 
 zkr_add_test(
   recipes_locks
-  cohort_integration_test.cpp
-  multi_lock_integration_test.cpp
-  mutex_integration_test.cpp
-  semaphore_integration_test.cpp
-  shared_mutex_integration_test.cpp
+  mutex/cohort_integration_test.cpp
+  multi_lock/multi_lock_integration_test.cpp
+  mutex/mutex_integration_test.cpp
+  semaphore/semaphore_integration_test.cpp
+  shared_mutex/shared_mutex_integration_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server)
 
 zkr_add_test(
   recipes_many_waiters
-  many_waiters_test.cpp
+  mutex/many_waiters_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server
@@ -230,28 +225,14 @@ zkr_add_test(
 
 zkr_add_test(
   recipes_samples
-  cache_samples_test.cpp
-  config_samples_test.cpp
-  election_samples_test.cpp
-  lock_samples_test.cpp
-  multi_lock_samples_test.cpp
-  semaphore_samples_test.cpp
-  small_samples_test.cpp
-  registration_samples_test.cpp
+  common/cache_samples_test.cpp
+  config_store/config_samples_test.cpp
+  leader_election/election_samples_test.cpp
+  mutex/lock_samples_test.cpp
+  multi_lock/multi_lock_samples_test.cpp
+  semaphore/semaphore_samples_test.cpp
+  common/small_samples_test.cpp
+  common/registration_samples_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server)
-
-zkr_compile_alone(
-  recipes_machines
-  cache_by_one_watch_test.cpp
-  cache_machine_test.cpp
-  cached_members_test.cpp
-  change_reader_machine_test.cpp
-  registration_machine_test.cpp
-  semaphore_machine_test.cpp)
-zkr_compile_alone(recipes_small_faults change_faults_test.cpp write_faults_test.cpp)
-zkr_compile_alone(recipes_small_sim value_sim_test.cpp)
-zkr_compile_alone(recipes_election_sim multi_lock_sim_test.cpp round_trips_test.cpp shared_mutex_sim_test.cpp)
-zkr_compile_alone(recipes_registration_sim registration_sim_test.cpp service_discovery_sim_test.cpp)
-zkr_compile_alone(recipes_registrations registration_integration_test.cpp service_discovery_integration_test.cpp)

@@ -67,5 +67,3 @@ target_link_libraries(server_host PRIVATE zkrecipes_server)
 add_test(NAME server.kazoo COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/kazoo_test.py"
                                    $<TARGET_FILE:server_host>)
 set_tests_properties(server.kazoo PROPERTIES LABELS server TIMEOUT 120 SKIP_RETURN_CODE 77)
-
-zkr_compile_alone(server_sockets server_test.cpp)

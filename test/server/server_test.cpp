@@ -14,7 +14,7 @@
 
 // The whole server, on sockets.
 namespace zkr::testing {
-namespace {
+namespace server_test {
 
 using namespace std::chrono_literals;
 
@@ -358,5 +358,5 @@ TEST(server, can_be_stopped_while_it_is_paused) {
   EXPECT_TRUE(client.is_closed());
 }
 
-}  // namespace
+}  // namespace server_test
 }  // namespace zkr::testing

@@ -58,5 +58,3 @@ target_link_libraries(lease_figures PRIVATE zkr_lease_figures CLI11::CLI11 fmt::
 add_executable(simulate EXCLUDE_FROM_ALL simulate.cpp)
 zkr_private_includes(simulate)
 target_link_libraries(simulate PRIVATE zkrecipes_testing CLI11::CLI11 fmt::fmt)
-
-zkr_compile_alone(sim_client ensemble_test.cpp lease_rules_test.cpp raw_ensemble_test.cpp)

@@ -4,7 +4,7 @@
 
 // Ensembles without faults, and their leaders' ends.
 namespace zkr::testing {
-namespace {
+namespace ensemble_test {
 
 using namespace std::chrono_literals;
 
@@ -129,5 +129,5 @@ TEST(sim_ensemble, same_seed_gives_the_same_history) {
   EXPECT_NE(first, history(8));
 }
 
-}  // namespace
+}  // namespace ensemble_test
 }  // namespace zkr::testing

@@ -4,7 +4,7 @@
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
-// Grants and their lease (C15, C16) with the smallest recipe there is: whoever creates the node holds it.
+// Grants and their lease with the smallest recipe there is: whoever creates the node holds it.
 namespace zkr::testing {
 namespace {
 

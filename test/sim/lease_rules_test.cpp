@@ -7,7 +7,7 @@
 // The experiment that the SDK's lease rests on, on the simulated ensemble: of several rules for how long a session is
 // certain after an acknowledgement, those that real servers refuted fail here too, and the one in use does not.
 namespace zkr::testing {
-namespace {
+namespace lease_rules_test {
 
 using namespace std::chrono_literals;
 
@@ -203,5 +203,5 @@ TEST(sim_lease_rules, those_that_real_ensembles_refuted_fail_and_the_one_in_use_
   EXPECT_GT(found.claims, 2000);
 }
 
-}  // namespace
+}  // namespace lease_rules_test
 }  // namespace zkr::testing

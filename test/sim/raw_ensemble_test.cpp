@@ -4,7 +4,7 @@
 
 // What an ensemble does to clients that keep abandoned connections, or use an xid twice.
 namespace zkr::testing {
-namespace {
+namespace raw_ensemble_test {
 
 using namespace std::chrono_literals;
 using wire::create_flags;
@@ -190,5 +190,5 @@ TEST(sim_raw_ensemble, transaction_of_a_session_that_is_ending_is_answered_with_
   EXPECT_EQ(std::get<wire::error_result>(results.front()).code, errc::session_expired);
 }
 
-}  // namespace
+}  // namespace raw_ensemble_test
 }  // namespace zkr::testing

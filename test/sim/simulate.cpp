@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <charconv>
+#include <csignal>
 #include <fstream>
 #include <map>
 #include <mutex>
@@ -15,6 +16,13 @@
 // Explores the recipes in simulation, seed after seed: scripts/simulate.
 namespace zkr::testing {
 namespace {
+
+thread_local std::string playing;
+
+/// A failed ZKRECIPES_EXPECT aborts: says which run to replay.
+void name_the_run(int /*signal*/) {
+  [[maybe_unused]] const auto written = ::write(STDERR_FILENO, playing.data(), playing.size());
+}
 
 using clock = std::chrono::steady_clock;
 
@@ -99,6 +107,7 @@ class expedition {
       const auto seed = next_++;
       if (enough_ || (what_.minutes > 0 ? clock::now() >= end_ : seed > what_.last)) return;
       for (const auto& one : recipes_) {
+        playing = fmt::format("{} seed {}: a check has failed\n", one.name, seed);
         const auto run = play(one, draw_schedule(seed, what_.limits));
         const std::scoped_lock lock(mutex_);
         sum_.add(run, one.name);
@@ -269,6 +278,7 @@ int run(int argc, char** argv) {
     fmt::print(stderr, "simulate: --svg with --replay needs one --recipe\n");
     return 2;
   }
+  std::signal(SIGABRT, name_the_run);
   return what.replay ? replay(recipes, what) : explore(recipes, what);
 }
 

@@ -43,6 +43,7 @@ PUBLIC_HEADERS = {
     "error.hpp": "core",
     "error_code.hpp": "core",
     "executor.hpp": "core",
+    "expect.hpp": "core",
     "lent.hpp": "core",
     "log_level.hpp": "core",
     "path.hpp": "core",
@@ -79,6 +80,9 @@ PUBLIC_HEADERS = {
     "asio_throwing.hpp": "core",
     # The kit that recipes are made of: its driver stands in src/client.
     "recipes/machine.hpp": "client",
+    "recipes/reaction.hpp": "client",
+    "recipes/run_machine.hpp": "client",
+    "recipes/settled_machine.hpp": "client",
     "faults.hpp": "server",
     "server.hpp": "server",
 }

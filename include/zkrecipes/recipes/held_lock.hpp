@@ -11,6 +11,8 @@ namespace zkr {
 class [[nodiscard]] held_lock : public grant {
  public:
   using grant::grant;
+  held_lock() noexcept = default;
+  explicit held_lock(grant&& given) noexcept : grant(std::move(given)) {}
 };
 
 /// A contender for a lock as others see it.

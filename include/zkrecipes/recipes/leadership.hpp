@@ -12,6 +12,8 @@ namespace zkr {
 class [[nodiscard]] leadership : public grant {
  public:
   using grant::grant;
+  leadership() noexcept = default;
+  explicit leadership(grant&& given) noexcept : grant(std::move(given)) {}
 
   /// Gives the leadership back and waits for the server's verdict. The same as release(wait).
   result<void> resign(call_options wait = {}) { return release(std::move(wait)); }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <any>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -10,10 +11,12 @@
 #include <vector>
 
 #include "zkrecipes/client.hpp"
+#include "zkrecipes/grant.hpp"
 
 // The kit that all recipes are made of. The algorithm of a recipe is a machine: a class without I/O, clock or thread that
 // takes events and answers with actions. One driver performs the actions of every machine with the client's public
 // asynchronous operations. So a machine's tests are tables, and a simulation can run it under any schedule.
+// Derive from settled_machine, which deals with lost replies; from `machine` only to see every event as it is.
 namespace zkr::detail {
 class gate;
 [[nodiscard]] std::shared_ptr<gate> make_gate();
@@ -113,12 +116,12 @@ struct keep_lease_warm {
 };
 /// Says something to the recipe's own glue. `what` is the recipe's (positive), or one of these:
 inline constexpr int emit_failed = -1;  ///< The machine ends without having had a grant; `problem` says why.
-inline constexpr int emit_released =
-    -2;  ///< The server's verdict on a grant that was given; `problem` where it was lost.
-inline constexpr int emit_report =
-    -3;  ///< `problem` is for the observer (`on_background_error`): no caller waits for it.
-inline constexpr int emit_downgraded =
-    -4;  ///< Answers release{release_of::exclusivity}: the grant goes on as a shared one, or as it was and `problem` says why.
+/// The server's verdict on a grant that was given; `problem` where it was lost.
+inline constexpr int emit_released = -2;
+/// `problem` is for the observer (`on_background_error`): no caller waits for it.
+inline constexpr int emit_report = -3;
+/// Answers release{release_of::exclusivity}: the grant goes on as a shared one, or as it was and `problem` says why.
+inline constexpr int emit_downgraded = -4;
 struct emit {
   int what = 0;
   std::string text = {};
@@ -204,6 +207,8 @@ class machine {
  public:
   virtual ~machine() = default;
   virtual void on(const event& what, context& with, actions& out) = 0;
+  /// What the recipe's glue has said by driver::tell(), in a type of the recipe's own: the counterpart of emit.
+  virtual void on_message(const std::any& /*what*/, context& /*with*/, actions& /*out*/) {}
   /// Its state in one word, for traces and tests: a literal. Empty where it does not tell.
   [[nodiscard]] virtual std::string_view state_name() const noexcept { return {}; }
 
@@ -230,8 +235,10 @@ class driver {
     /// on_finish.
     virtual void on_begin(const std::weak_ptr<driver>& /*runs*/) {}
     virtual void on_emit(const emit& what) = 0;
-    /// The grant is given; the handle that is made of it releases it.
-    virtual void on_grant(std::shared_ptr<zkr::detail::grant_state> state) = 0;
+    /// The grant is given. A listener that does not keep it releases it.
+    virtual void on_granted(grant /*given*/) {}
+    /// The form of on_granted() that programs of version 0.1 override.
+    virtual void on_grant(std::shared_ptr<zkr::detail::grant_state> state) { on_granted(grant(std::move(state))); }
     /// The caller's wait is over, before a grant: timed_out or cancelled. At most once; the machine gets `cancel`.
     virtual void on_wait_ended(const error& why) = 0;
     virtual void on_finish() = 0;
@@ -245,6 +252,8 @@ class driver {
 
   /// Delivers an event of the recipe's own making (cancel, release), from any thread, later.
   virtual void post(event what) = 0;
+  /// Delivers a message to machine::on_message(), likewise, and in order with those events.
+  virtual void tell(std::any&& /*what*/) {}
 
   virtual ~driver() = default;
 

@@ -34,6 +34,7 @@ class [[nodiscard]] permit : public grant {
   permit() noexcept = default;
   explicit permit(std::shared_ptr<detail::grant_state> state, std::int32_t count = 1) noexcept
       : grant(std::move(state)), count_(count) {}
+  permit(grant&& given, std::int32_t count) noexcept : grant(std::move(given)), count_(count) {}
 
   /// How many of the semaphore's permits it stands for.
   [[nodiscard]] std::int32_t count() const noexcept { return count_; }

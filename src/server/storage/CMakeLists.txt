@@ -15,5 +15,3 @@ target_sources(
     snapshot_text.cpp
     snapshots.cpp
     store.cpp)
-
-zkr_compile_alone(zkrecipes_server snapshot_source.cpp)

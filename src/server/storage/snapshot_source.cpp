@@ -8,7 +8,7 @@
 namespace zkr::backend {
 
 namespace {
-constexpr std::size_t piece_bytes = std::size_t{256} << 10U;
+constexpr std::size_t source_piece_bytes = std::size_t{256} << 10U;
 constexpr int gzip_only = 16 + MAX_WBITS;
 }  // namespace
 
@@ -37,7 +37,7 @@ void snapshot_source::fail(std::string why) {
 // Appends the next piece. @return false at the end.
 bool snapshot_source::fill() {
   if (unpacker_ != nullptr && (unpacker_->over || !unpacker_->ready)) return false;
-  auto piece = from_.read(file_offset_, piece_bytes);
+  auto piece = from_.read(file_offset_, source_piece_bytes);
   if (!piece) {
     fail(piece.error().message());
     return false;
@@ -51,7 +51,7 @@ bool snapshot_source::fill() {
   z_stream& stream = unpacker_->stream;
   stream.next_in = reinterpret_cast<Bytef*>(piece->data());
   stream.avail_in = static_cast<uInt>(piece->size());
-  std::string room(piece_bytes, '\0');
+  std::string room(source_piece_bytes, '\0');
   do {
     stream.next_out = reinterpret_cast<Bytef*>(room.data());
     stream.avail_out = static_cast<uInt>(room.size());

@@ -43,7 +43,7 @@ class text_to_read final : public file {
   std::string_view text_;
 };
 
-error refused(std::string why) { return error(errc::invalid_argument, "read snapshot", {}, std::move(why)); }
+error no_snapshot(std::string why) { return error(errc::invalid_argument, "read snapshot", {}, std::move(why)); }
 
 }  // namespace
 
@@ -57,11 +57,12 @@ result<void> read_snapshot_text(std::string_view text, database& into) {
   text_to_read from(text);
   const std::string name = text.starts_with("\x1F\x8B") ? "snapshot.gz" : "snapshot";
   const auto complete = looks_complete(from, name);
-  if (!complete || !*complete) return refused("it is no snapshot, or not all of one");
+  if (!complete || !*complete) return no_snapshot("it is no snapshot, or not all of one");
   const auto last = read_snapshot(from, name, 0, into);
-  if (!last) return refused(last.error().detail());
+  if (!last) return no_snapshot(last.error().detail());
   if (const std::string open = node_without_acl(into); !open.empty()) {
-    return refused("the access list of " + open + " is missing; it stands in the log of the server that wrote this");
+    return no_snapshot("the access list of " + open +
+                       " is missing; it stands in the log of the server that wrote this");
   }
   into.restore_zxid(*last);
   return {};

@@ -1,6 +1,6 @@
 #include "testing/exploration/step_words.hpp"
 
-#include "recipes/common/reply.hpp"
+#include "client/settled_write.hpp"
 
 namespace zkr::testing {
 namespace {

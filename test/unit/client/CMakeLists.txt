@@ -1,5 +1,6 @@
 zkr_add_test(
   unit_client
+  call_queue_test.cpp
   client_options_test.cpp
   lease_keeper_test.cpp
   lease_proof_test.cpp
@@ -15,5 +16,3 @@ zkr_add_test(
   request_rules_test.cpp
   LIBS
   zkrecipes)
-
-zkr_compile_alone(unit_client session_machine_test.cpp)

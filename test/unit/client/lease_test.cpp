@@ -176,7 +176,7 @@ TEST(lease, asserted_follower_timeout_needs_one_transaction_only) {
 }
 
 TEST(lease, steady_heartbeats_leave_what_the_documents_say) {
-  // Rule C2, S = T/4 + 20 ms, one sent S after the last acknowledgement: about 0.40 T after one, 0.15 T before the next.
+  // With S = T/4 + 20 ms, one sent S after the last acknowledgement: about 0.40 T after one, 0.15 T before the next.
   auto one = resumed();
   auto t = 0ms;
   for (int i = 0; i < 10; ++i, t += 1021ms) one.transaction_acked(at(t), at(t + 1ms));

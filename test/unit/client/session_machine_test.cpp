@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace zkr::detail {
-namespace {
+namespace session_machine_test {
 
 using namespace std::chrono_literals;
 
@@ -138,5 +138,5 @@ TEST(session_machine, waits_longer_while_sessions_end_before_they_begin) {
   EXPECT_EQ(one.reopen_delay(), 0s);
 }
 
-}  // namespace
+}  // namespace session_machine_test
 }  // namespace zkr::detail

@@ -1,0 +1,99 @@
+#include "recipes/common/kept_node.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+
+namespace zkr::recipes {
+namespace {
+
+/// Sessions of which a node of ours may be left: those before the latest have long run out.
+constexpr std::size_t most_sessions = 8;
+
+std::int64_t parse_generation(std::string_view text) {
+  std::int64_t value = 0;
+  const auto [stop, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
+  const bool whole = problem == std::errc() && stop == text.data() + text.size();
+  return whole && value >= 0 && value < std::numeric_limits<std::int64_t>::max() ? value : 0;
+}
+
+}  // namespace
+
+bool kept_node::claim(const stat_t& found, std::int64_t session) {
+  if (czxid_ != found.czxid) {
+    const bool ours = persistent() ? found.ephemeral_owner == 0
+                                   : found.ephemeral_owner == session && claims_->take(session, found.czxid);
+    if (!ours) return false;
+    let_go();
+    czxid_ = found.czxid;
+    session_ = session;
+  }
+  version_ = found.version;
+  return true;
+}
+
+void kept_node::let_go() {
+  if (czxid_ && !persistent()) claims_->drop(session_, *czxid_);
+  czxid_.reset();
+}
+
+bool kept_node::was_ours(std::int64_t session) const {
+  return std::find(sessions_.begin(), sessions_.end(), session) != sessions_.end();
+}
+
+void kept_node::see_generation(settled<reply_value> found) {
+  generation_.reset();
+  if (!found) return;
+  const auto* read = std::get_if<node>(&*found);
+  generation_ = read != nullptr ? parse_generation(read->data) : 0;
+  generation_version_ = (read != nullptr ? read->stat : std::get<stat_t>(*found)).version;
+}
+
+operation kept_node::creation(const std::string& data, std::int64_t session, std::optional<std::int32_t> replaced) {
+  ZKRECIPES_EXPECT(guarded() ? generation_.has_value() : !replaced);
+  if (!was_ours(session)) sessions_.push_back(session);
+  if (sessions_.size() > most_sessions) sessions_.erase(sessions_.begin());
+  const create_options options{.mode = settings_.mode, .acl = settings_.acl};
+  if (!guarded()) return create_node{settings_.path, data, options};
+  transaction writes;
+  writes.set(settings_.generation_path, std::to_string(*generation_ + 1), generation_version_);
+  if (replaced) writes.remove(settings_.path, *replaced);
+  writes.create(settings_.path, data, options);
+  return commit{std::move(writes)};
+}
+
+void kept_node::on_created(const reply_value& answer, std::int64_t session) {
+  if (const auto* plain = std::get_if<created>(&answer)) {
+    claim(plain->stat, session);
+    return;
+  }
+  const auto& counted = std::get<committed>(answer).at(0).stat;
+  ++*generation_;
+  generation_version_ = counted.version;
+  stat_t own;  // all of a transaction has one zxid
+  own.czxid = counted.mzxid;
+  own.ephemeral_owner = session;
+  claim(own, session);
+}
+
+operation kept_node::change(const std::string& data) const {
+  if (!generation_) return set_data{settings_.path, data, version_};
+  transaction writes;
+  writes.check(settings_.generation_path, generation_version_).set(settings_.path, data, version_);
+  return commit{std::move(writes)};
+}
+
+void kept_node::on_changed(const reply_value& answer) {
+  const auto* plain = std::get_if<stat_t>(&answer);
+  version_ = (plain != nullptr ? *plain : std::get<committed>(answer).at(1).stat).version;
+}
+
+operation kept_node::removal() const {
+  ZKRECIPES_EXPECT(czxid_.has_value());
+  if (!generation_) return remove_node{settings_.path, version_};
+  transaction writes;
+  writes.check(settings_.generation_path, generation_version_).remove(settings_.path, version_);
+  return commit{std::move(writes)};
+}
+
+}  // namespace zkr::recipes

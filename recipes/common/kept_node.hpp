@@ -1,0 +1,77 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "recipes/common/claim_register.hpp"
+#include "zkrecipes/recipes/reaction.hpp"
+
+namespace zkr::recipes {
+
+/// What is to be there, and how.
+struct registration_settings {
+  /// The recipe, for errors; a literal.
+  std::string_view recipe;
+  std::string path;
+  std::string data = {};
+  /// Instead of `data`, where they depend on the session: is called when there is one.
+  std::function<std::string()> data_in_session = {};
+  /// ephemeral or persistent.
+  create_mode mode = create_mode::ephemeral;
+  acl_list acl = {};
+  acl_list parent_acl = {};
+  /// Of directories that are missing: container or persistent.
+  create_mode parent_mode = create_mode::container;
+  /// A persistent node that counts the registrations under `path`, and guards them. Empty: there is none.
+  std::string generation_path = {};
+};
+
+/// What a registration knows of its node: whether a node is its own, and by which write it is made, changed or removed
+/// without touching another's. Sends nothing.
+class kept_node {
+ public:
+  kept_node(const registration_settings& settings, std::shared_ptr<claim_register> claims)
+      : settings_(settings), claims_(std::move(claims)) {}
+  kept_node(const kept_node&) = delete;
+  kept_node& operator=(const kept_node&) = delete;
+  ~kept_node() { let_go(); }
+
+  [[nodiscard]] bool guarded() const { return !settings_.generation_path.empty(); }
+  [[nodiscard]] bool persistent() const { return settings_.mode == create_mode::persistent; }
+
+  /// Takes a node for ours, at this version, if it is.
+  bool claim(const stat_t& found, std::int64_t session);
+  void let_go();
+  /// Of the node that is ours; unset where there is none.
+  [[nodiscard]] std::optional<std::int64_t> czxid() const { return czxid_; }
+  /// Whether a node of this owner may be one that we made.
+  [[nodiscard]] bool was_ours(std::int64_t session) const;
+
+  /// Takes a read or exists of the generation node.
+  void see_generation(settled<reply_value> found);
+  /// Unset where there is no generation node.
+  [[nodiscard]] std::optional<std::int64_t> generation() const { return generation_; }
+
+  /// @param replaced  the version of a node that has to go first; needs a generation.
+  [[nodiscard]] operation creation(const std::string& data, std::int64_t session, std::optional<std::int32_t> replaced);
+  void on_created(const reply_value& answer, std::int64_t session);
+  [[nodiscard]] operation change(const std::string& data) const;
+  void on_changed(const reply_value& answer);
+  [[nodiscard]] operation removal() const;
+
+ private:
+  const registration_settings& settings_;
+  const std::shared_ptr<claim_register> claims_;
+  std::optional<std::int64_t> czxid_;
+  std::int64_t session_ = 0;  // in which it was claimed
+  std::int32_t version_ = 0;
+  std::optional<std::int64_t> generation_;
+  std::int32_t generation_version_ = 0;
+  std::vector<std::int64_t> sessions_;  // in which a node of ours may have been made, the latest last
+};
+
+}  // namespace zkr::recipes

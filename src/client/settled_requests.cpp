@@ -1,0 +1,206 @@
+#include <algorithm>
+
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/settled_machine.hpp"
+
+// What a settled machine waits for: requests, which are sent until the server answers, watches and timers.
+namespace zkr::recipes {
+
+// ---- sending --------------------------------------------------------------------------------------------------------
+
+settled_machine::awaited& settled_machine::send(tag flight, operation what, callback then, callback otherwise) {
+  act(request{++last_tag_, what});
+  auto& one = awaited_[last_tag_];
+  one = {std::make_unique<operation>(std::move(what)), std::move(then), std::move(otherwise), flight};
+  return one;
+}
+
+/// Reads behind a fence that was refused prove nothing: the refusal is their answer.
+settled_machine::awaited& settled_machine::send_fence(tag flight, std::string path) {
+  return send(flight, fence{std::move(path)}, [this, flight](machine&, const event& what) {
+    if (std::get<reply>(what).value) return;
+    for (const auto which : whole_flight(flight)) deliver(which, what);
+  });
+}
+
+/// Under a new tag, so that the reply to the former one counts for nothing.
+void settled_machine::send_anew(tag which) {
+  auto one = awaited_.extract(which);
+  one.key() = ++last_tag_;
+  one.mapped().held_back = false;
+  act(request{last_tag_, *one.mapped().what});
+  awaited_.insert(std::move(one));
+}
+
+tag settled_machine::last_flight() const {
+  const auto last = awaited_.find(last_tag_);
+  const bool follows_a_request = last != awaited_.end() && last->second.what;
+  ZKRECIPES_EXPECT(follows_a_request);
+  return last->second.flight;
+}
+
+/// The requests of a flight that are out. They stand next to each other.
+std::vector<tag> settled_machine::flight_around(awaited_by_tag::const_iterator one) const {
+  const auto flight = one->second.flight;
+  while (one != awaited_.begin() && std::prev(one)->second.flight == flight) --one;
+  std::vector<tag> all;
+  for (; one != awaited_.end() && one->second.flight == flight; ++one) {
+    if (one->second.what && !one->second.held_back) all.push_back(one->first);
+  }
+  return all;
+}
+
+/// The same with those that are held back.
+std::vector<tag> settled_machine::whole_flight(tag flight) const {
+  std::vector<tag> all;
+  for (auto one = awaited_.lower_bound(flight); one != awaited_.end(); ++one) {
+    if (one->second.flight == flight && one->second.what) all.push_back(one->first);
+  }
+  return all;
+}
+
+// ---- answers --------------------------------------------------------------------------------------------------------
+
+void settled_machine::take_reply(const event& what) {
+  const auto& [which, value] = std::get<reply>(what);
+  const auto found = awaited_.find(which);
+  if (session_ends_ || found == awaited_.end() || !found->second.what || found->second.held_back) return;
+  if (value) return deliver(which, what);
+  const auto kind = classify(value.error());
+  session_ends_ = kind == trouble::over;
+  if (session_ends_) return;  // session_over or shut_down follows
+  if (kind == trouble::refused || found->second.lost == if_lost::tell) return deliver(which, what);
+  if (kind == trouble::in_doubt && found->second.lost == if_lost::look) {
+    const auto in_doubt = std::move(found->second.otherwise);
+    for (const auto each : flight_around(found)) awaited_.erase(each);
+    if (in_doubt) in_doubt(*this, what);
+    return;
+  }
+  for (const auto each : flight_around(found)) {
+    if (each == which || awaited_.at(each).lost == if_lost::repeat) send_anew(each);
+  }
+}
+
+void settled_machine::deliver(tag which, const event& what) {
+  const auto found = awaited_.find(which);
+  if (found == awaited_.end()) return;
+  auto& one = found->second;
+  const auto& value = std::get<reply>(what).value;
+  const bool may_watch =
+      value || (std::holds_alternative<check_exists>(*one.what) && value.error().code() == errc::no_node);
+  const auto then = std::exchange(one.then, nullptr);
+  one.what = nullptr;
+  if (!may_watch || !one.otherwise || one.lost != if_lost::repeat) awaited_.erase(found);
+  if (then) then(*this, what);
+}
+
+// ---- watches and timers ---------------------------------------------------------------------------------------------
+
+void settled_machine::wake(tag which, const event& what) {
+  const auto found = awaited_.find(which);
+  if (found == awaited_.end() || found->second.held_back) return;
+  const auto then = std::exchange(found->second.otherwise, nullptr);
+  if (!found->second.what) awaited_.erase(found);
+  if (then) then(*this, what);
+}
+
+tag settled_machine::after(duration time, reaction<> then, lasting how_long) {
+  act(start_timer{++last_tag_, time});
+  awaited_[last_tag_] = {.otherwise = std::move(then.call_), .lasts = how_long};
+  return last_tag_;
+}
+
+void settled_machine::stop(tag timer) {
+  if (awaited_.erase(timer) != 0) act(stop_timer{timer});
+}
+
+/// What is held back goes with its state, not with the session: its write may outlast that.
+void settled_machine::forget(lasting up_to) {
+  std::erase_if(awaited_, [&](const auto& entry) {
+    const auto& [which, one] = entry;
+    const bool goes = up_to == lasting::state ? one.lasts == lasting::state : !one.held_back;
+    if (goes && one.flight == 0) act(stop_timer{which});
+    return goes;
+  });
+}
+
+// ---- directories ----------------------------------------------------------------------------------------------------
+
+void settled_machine::make_directory(std::string_view directory, const directory_options& how) {
+  if (directory.size() <= 1) return;
+  make_directory(parent_path(directory), how);
+  std::erase_if(refused_directories_, [&](const error& one) { return one.path() == directory; });
+  const auto mode = has_containers_ ? how.mode : create_mode::persistent;
+  auto note = [this, mode, path = std::string(directory)](machine&, const event& what) {
+    const settled<created> made(std::get<reply>(what).value);
+    if (made || made.is(errc::node_exists) || classify(made.error()) != trouble::refused) return;
+    if (mode == create_mode::container && (made.is(errc::unimplemented) || made.is(errc::unsupported))) {
+      has_containers_ = false;
+    } else {
+      refused_directories_.emplace_back(made.error().code(), "create", path, made.error().detail());
+    }
+  };
+  create_node what{std::string(directory), {}, {.mode = mode, .acl = how.acl}};
+  send(next_flight(), std::move(what), std::move(note)).lost = if_lost::tell;
+}
+
+/// An ancestor that exists may refuse with no_auth before it says node_exists (Apache checks the ACL first). So the
+/// directory's own reply counts, and its ancestors' only where that is no_node.
+std::optional<error> settled_machine::why_missing(std::string_view directory) const {
+  if (directory.size() <= 1) return error(errc::no_node, "create", "/", "the chroot does not exist");
+  const auto refusal = std::find_if(refused_directories_.begin(), refused_directories_.end(),
+                                    [&](const error& one) { return one.path() == directory; });
+  if (refusal == refused_directories_.end()) return std::nullopt;
+  return refusal->code() == errc::no_node ? why_missing(parent_path(directory)) : *refusal;
+}
+
+// ---- nodes that are nobody else's -----------------------------------------------------------------------------------
+
+struct settled_machine::discarded {
+  /// Between two attempts where the server refuses (the ACL was changed, ...).
+  static constexpr duration pause = std::chrono::seconds(1);
+
+  std::string path;
+  bool of_grant = false;
+  bool in_doubt = false;  ///< An earlier attempt may have removed it.
+  bool reported = false;
+};
+
+void settled_machine::discard(std::string path) {
+  if (!has_session_) return;
+  ++discarding_;
+  remove_until_gone(std::make_shared<discarded>(discarded{std::move(path)}));
+}
+
+void settled_machine::give_back(std::string path) {
+  drop_grant();
+  if (!was_granted_ || !has_session_) return discard(std::move(path));
+  ++discarding_;
+  ++giving_back_;
+  remove_until_gone(std::make_shared<discarded>(discarded{std::move(path), true}));
+}
+
+void settled_machine::remove_until_gone(const std::shared_ptr<discarded>& one) {
+  auto& sent = send(next_flight(), remove_node{one->path}, [this, one](machine&, const event& what) {
+    const settled<no_data> gone(std::get<reply>(what).value);
+    if (gone || gone.is(errc::no_node)) {
+      ZKRECIPES_EXPECT(discarding_ != 0);
+      --discarding_;
+      if (!one->of_grant) return;
+      --giving_back_;
+      if (gone || one->in_doubt) return;
+      blame(error(errc::ownership_lost, recipe_, one->path, "somebody else had removed the node"));
+    } else if (classify(gone.error()) == trouble::refused) {
+      if (!std::exchange(one->reported, true)) report(gone.error());
+      const auto again = [this, one] { remove_until_gone(one); };
+      after(discarded::pause, again, lasting::session);
+    } else {
+      one->in_doubt = one->in_doubt || gone.error().outcome() == outcome::unknown;
+      return remove_until_gone(one);
+    }
+  });
+  sent.lost = if_lost::tell;
+  sent.lasts = lasting::session;
+}
+
+}  // namespace zkr::recipes

@@ -1,0 +1,78 @@
+#pragma once
+
+#include "zkrecipes/recipes/settled_machine.hpp"
+
+namespace zkr::recipes {
+
+/// Whether the server numbers the node.
+[[nodiscard]] bool is_sequential(create_mode mode) noexcept;
+
+/// Whether a grant that ended before it was given says something of this node or lease only, so that another node may do
+/// better.
+[[nodiscard]] bool worth_another_try(const error& grant_ended) noexcept;
+
+/// One write that is applied once: sent, and after a lost reply looked for behind a fence. The one place that knows how own
+/// work is recognised. docs/design/settled.md has the table.
+class settled_machine::settled_write {
+ public:
+  settled_write(settled_machine& of, operation what, const stat_t& seen, callback then,
+                std::optional<directory_options> parents = std::nullopt);
+
+  void attempt();
+  void look();
+  /// No reply to what it has sent will come.
+  void pause();
+  /// Ends it, where its node has gone with the session.
+  void end_with_session();
+  void send_no_more() noexcept { repeats_ = is<remove_node>(); }
+  /// Nobody waits for the answer any more.
+  void abandon();
+
+  [[nodiscard]] bool is_done() const noexcept { return done_; }
+  [[nodiscard]] bool is_awaited() const noexcept { return awaited_; }
+  /// Whether the node that shows its fate goes with our session.
+  [[nodiscard]] bool is_ephemeral() const;
+
+ private:
+  template <typename Operation>
+  [[nodiscard]] bool is() const noexcept {
+    return std::holds_alternative<Operation>(what_);
+  }
+  /// The node that shows whether it was applied.
+  [[nodiscard]] const std::string& witness() const;
+  /// How it creates that node; unset where the node is there before.
+  [[nodiscard]] std::optional<create_mode> creation() const;
+
+  template <typename Operation>
+  awaited& send(Operation what, on_answer<Operation> then);
+  void hold_back_followers();
+  void send_followers();
+
+  void on_written(settled<reply_value> written);
+  void on_listed(settled<child_list> directory);
+  void judge_create(settled<node> found);
+  void judge_set(settled<node> found);
+  void judge_remove(settled<stat_t> found);
+  void judge_commit(settled<stat_t> found);
+
+  void again();
+  void refuse(errc code, outcome how, std::string detail = {});
+  void cannot_tell(const error& why) { refuse(why.code(), outcome::unknown, why.detail()); }
+  void answer(result<reply_value> value);
+  void undo(const created& made);
+
+  settled_machine& of_;
+  const operation what_;
+  const stat_t seen_;
+  const callback then_;
+  const std::optional<directory_options> parents_;
+  const tag flight_;  ///< Of its own requests, and of its followers: the machine's reads behind it.
+  bool awaited_ = true;
+  bool repeats_ = true;
+  bool done_ = false;
+  bool needs_parents_ = false;
+  bool was_in_doubt_ = false;
+  bool may_come_late_ = false;  ///< An attempt of a former session, which the servers may not have ended yet.
+};
+
+}  // namespace zkr::recipes

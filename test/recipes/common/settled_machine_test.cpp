@@ -1,0 +1,164 @@
+#include "zkrecipes/recipes/settled_machine.hpp"
+
+#include "recipes/support/machine_script.hpp"
+
+// The tables of docs/design/settled.md, as far as the recipes' own tests do not go through them.
+namespace zkr::recipes::testing {
+namespace {
+
+/// Does what a test says in each session, and ends by the answer to a write.
+class puppet final : public settled_machine {
+ public:
+  explicit puppet(void (*first)(puppet&)) : settled_machine("puppet", "/n"), first_(first) {}
+
+  using settled_machine::ask, settled_machine::ask_behind, settled_machine::fence_off, settled_machine::end;
+  using settled_machine::commit_once, settled_machine::uuid;
+  using settled_machine::create_once, settled_machine::set_once, settled_machine::remove_once;
+
+  auto decides() {
+    return [this](auto answer) { answer ? succeed() : fail(answer.error()); };
+  }
+
+ private:
+  void begin() override { first_(*this); }
+  void (*first_)(puppet&);
+};
+
+struct settled_writes : ::testing::Test {
+  machine_script m{nullptr};
+  const lines done = {"emit 1 0 ''", "finish"};
+  const lines cancelled = {"emit failed cancelled", "finish"};
+  const lines creates = {"create /n persistent 'u1'"};
+  const lines reads = {"fence /n", "read /n"};
+
+  lines begin(void (*first)(puppet&)) {
+    m.restart(std::make_unique<puppet>(first));
+    return m.tell(start{});
+  }
+  void create() {
+    EXPECT_EQ(begin([](puppet& it) { it.create_once({"/n", it.uuid(), {}}, it.decides()); }), creates);
+  }
+  lines next_session() {
+    EXPECT_EQ(m.tell(session_over{}), lines{});
+    return m.begin_session(0x52);
+  }
+  lines shows(const std::string& data, const stat_t& stat) {
+    EXPECT_EQ(m.answer("fence", reply_value{}), lines{});
+    return m.answer("read", node{data, stat});
+  }
+  static lines failed(const std::string& why) { return {"emit failed " + why, "finish"}; }
+};
+
+TEST_F(settled_writes, a_lost_create_is_recognised_by_data_owner_and_version) {
+  const auto found = [this](const std::string& data, const stat_t& stat) {
+    create();
+    EXPECT_EQ(m.lose("create"), reads);
+    return shows(data, stat);
+  };
+  EXPECT_EQ(found("u1", stat_of(0, 9)), done);
+  EXPECT_EQ(found("another's", stat_of(0, 9)), failed("node_exists"));
+  EXPECT_EQ(found("u1", stat_of(others, 9)), failed("node_exists"));
+  EXPECT_EQ(found("changed", stat_of(0, 9, 1)), failed("node_exists?"));
+}
+
+TEST_F(settled_writes, a_persistent_create_is_answered_in_the_next_session) {
+  create();
+  EXPECT_EQ(next_session(), reads) << "and not begun anew";
+  EXPECT_EQ(shows("u1", stat_of(0, 9)), done);
+}
+
+TEST_F(settled_writes, a_create_of_the_former_session_that_comes_late_is_recognised) {
+  create();
+  next_session();
+  EXPECT_EQ(m.answer("read", errc::no_node), creates);
+  EXPECT_EQ(m.answer("create", errc::node_exists), reads);
+  EXPECT_EQ(shows("u1", stat_of(0, 9)), done);
+}
+
+TEST_F(settled_writes, a_create_that_nobody_waits_for_is_undone_over_sessions_but_never_another_node) {
+  create();
+  EXPECT_EQ(m.tell(cancel{}), lines{});
+  EXPECT_EQ(next_session(), reads);
+  EXPECT_EQ(shows("u1", stat_of(0, 9)), lines{"remove /n 0"});
+  EXPECT_EQ(m.lose("remove"), (lines{"fence /n", "exists /n"}));
+  EXPECT_EQ(m.answer("exists", stat_of(0, 9)), lines{"remove /n 0"});
+  m.lose("remove");
+  EXPECT_EQ(m.answer("exists", stat_of(0, 12)), cancelled);
+}
+
+TEST_F(settled_writes, a_create_that_cannot_be_undone_is_reported) {
+  create();
+  m.tell(cancel{});
+  m.answer("create", created{"/n", stat_of(0, 9)});
+  EXPECT_EQ(m.answer("remove", errc::no_auth), (lines{"emit report no_auth", cancelled[0], cancelled[1]}));
+}
+
+TEST_F(settled_writes, a_persistent_create_is_unknown_where_the_client_closes) {
+  create();
+  EXPECT_EQ(m.tell(shut_down{}), failed("closed?"));
+}
+
+TEST_F(settled_writes, reads_behind_a_write_stay_behind_it_in_the_next_session) {
+  begin([](puppet& it) {
+    it.create_once({"/n", "mine", {}}, {});
+    it.ask_behind(list_children{"/"}, it.decides());
+  });
+  EXPECT_EQ(next_session(), (lines{"fence /n", "read /n", "list /"}));
+  EXPECT_EQ(m.tell(reply{2, names({})}), lines{}) << "the first list";
+  EXPECT_EQ(shows("mine", stat_of(0, 9)), lines{});
+  EXPECT_EQ(m.answer("list", names({"n"})), done);
+}
+
+TEST_F(settled_writes, a_lost_set_is_recognised_by_the_next_version_and_its_data) {
+  const auto found = [this](const std::string& data, const stat_t& stat) {
+    begin([](puppet& it) { it.set_once("/n", "new", stat_of(0, 9, 3, 20), it.decides()); });
+    EXPECT_EQ(m.lose("set"), reads);
+    return shows(data, stat);
+  };
+  EXPECT_EQ(found("old", stat_of(0, 9, 3, 20)), lines{"set /n 'new' 3"});
+  EXPECT_EQ(m.tell(cancel{}), failed("cancelled?"));
+  EXPECT_EQ(found("new", stat_of(0, 9, 4, 21)), done);
+  EXPECT_EQ(found("another's", stat_of(0, 9, 4, 21)), failed("bad_version"));
+  EXPECT_EQ(found("new", stat_of(0, 9, 5, 22)), failed("bad_version?"));
+  EXPECT_EQ(found("new", stat_of(0, 30, 4, 34)), failed("no_node?"));
+}
+
+TEST_F(settled_writes, the_end_waits_for_a_removal) {
+  const auto sent = begin([](puppet& it) {
+    it.remove_once("/n", stat_of(0, 9, 3), {});
+    it.end();
+  });
+  EXPECT_EQ(sent, lines{"remove /n 3"});
+  EXPECT_EQ(m.answer("remove", errc::throttled), sent);
+  EXPECT_EQ(m.answer("remove", reply_value{}).back(), "finish");
+}
+
+TEST_F(settled_writes, a_transaction_with_a_persistent_receipt_outlasts_the_session) {
+  begin([](puppet& it) { it.commit_once(transaction().set("/n", "1").create("/r"), it.decides()); });
+  EXPECT_EQ(next_session(), (lines{"fence /n", "exists /r"}));
+  EXPECT_EQ(m.answer("exists", stat_of(0, 9)), done);
+}
+
+TEST_F(settled_writes, a_fence_that_is_refused_settles_nothing) {
+  create();
+  m.lose("create");
+  EXPECT_EQ(m.answer("fence", errc::unsupported), failed("unsupported?"));
+}
+
+TEST_F(settled_writes, a_read_behind_a_fence_of_a_dead_session_is_not_told) {
+  begin([](puppet& it) {
+    it.fence_off();
+    it.ask_behind(read_node{"/n"}, it.decides());
+  });
+  EXPECT_EQ(m.answer("fence", errc::session_expired), lines{});
+  EXPECT_EQ(m.answer("read", errc::no_node), lines{});
+  EXPECT_EQ(next_session(), reads);
+}
+
+TEST_F(settled_writes, wrong_use_ends_the_program_with_what_was_expected) {
+  EXPECT_DEATH(begin([](puppet& it) { it.ask_behind(read_node{"/n"}, {}); }), "expected follows_a_request");
+  EXPECT_DEATH(begin([](puppet& it) { it.commit_once(transaction().remove("/n"), {}); }), "ends_with_a_receipt");
+}
+
+}  // namespace
+}  // namespace zkr::recipes::testing

@@ -1,0 +1,128 @@
+#include <gtest/gtest.h>
+
+#include "sim/one_client.hpp"
+#include "zkrecipes/recipes/counter.hpp"
+#include "zkrecipes/recipes/shared_value.hpp"
+
+// Counters and shared values with the whole client over a simulated network, on virtual time.
+namespace zkr::testing {
+namespace value_sim_test {
+
+using namespace std::chrono_literals;
+
+constexpr duration session_timeout = 4s;
+struct value_client : one_client {
+  simulation::process& other_process = world.add_process();
+  client other = other_process.connect({.session_timeout = session_timeout}).value();
+  shared_value value{zk, {.path = "/v", .initial = "old"}};
+
+  value_client() {
+    EXPECT_TRUE(world.run_until([&] { return other.session().state == session_state::connected; }));
+  }
+  result<node> update(std::string to, call_options wait = {}) {
+    return one_client::wait<node>(
+        [&](auto done) { value.async_update([to](const std::string&) { return to; }, std::move(done), wait); });
+  }
+};
+
+TEST(SharedValueInSimulation, updates_are_applied_once_whatever_is_lost) {
+  at_every_step<value_client>([](value_client& at, auto fault) {
+    fault();
+    for (int i = 1; i <= 2; ++i) {
+      const auto written = at.update("mine " + std::to_string(i));
+      ASSERT_TRUE(written) << written.error().message();
+      EXPECT_EQ(written->stat.version, i);
+      const auto now = at.get("/v").value();
+      EXPECT_EQ(now.data, "mine " + std::to_string(i));
+      EXPECT_EQ(now.stat.mzxid, written->stat.mzxid);
+      EXPECT_EQ(now.stat.mtime, written->stat.mtime);
+    }
+  });
+}
+
+TEST(SharedValueInSimulation, own_write_is_recognised_under_those_of_others_also_of_the_same_content) {
+  for (const bool applied : {false, true}) {
+    for (const auto* theirs : {"mine", "theirs"}) {
+      value_client at;
+      const auto seen = at.update("first").value();
+      if (applied) {
+        at.world.lose_next_reply(at.process);
+      } else {
+        at.world.lose_next_request(at.process);
+      }
+      std::optional<result<std::optional<stat_t>>> got;
+      at.value.async_try_set("mine", seen.stat, [&](const result<std::optional<stat_t>>& answer) { got = answer; });
+      ASSERT_TRUE(at.world.run_until([&] { return at.zk.session().state == session_state::suspended; }));
+      at.process.cut();
+      ASSERT_TRUE(at.wait<stat_t>([&](auto done) { at.other.async_set("/v", theirs, any_version, std::move(done)); }));
+      at.process.heal();
+      ASSERT_TRUE(at.world.run_until([&] { return got.has_value(); }));
+      ASSERT_TRUE(*got) << got->error().message();
+      EXPECT_EQ((*got)->has_value(), applied) << theirs;
+    }
+  }
+}
+
+TEST(SharedValueInSimulation, a_deadline_says_whether_the_write_was_sent) {
+  value_client at;
+  ASSERT_TRUE(at.update("first"));
+  at.process.cut();
+  ASSERT_TRUE(at.world.run_until([&] { return at.zk.session().state == session_state::suspended; }));
+  const auto unsent = at.update("second", {.timeout = 500ms});
+  EXPECT_EQ(unsent.error().code(), errc::timed_out);
+  EXPECT_EQ(unsent.error().outcome(), outcome::not_applied);
+  EXPECT_EQ(unsent.error().operation(), "shared_value");
+  at.process.heal();
+
+  ASSERT_TRUE(at.world.run_until([&] { return at.zk.session().state == session_state::connected; }));
+  const auto seen = at.get("/v").value();
+  at.process.cut();
+  const auto sent = at.wait<std::optional<stat_t>>(
+      [&](auto done) { at.value.async_try_set("second", seen.stat, std::move(done), {.timeout = 300ms}); });
+  EXPECT_EQ(sent.error().code(), errc::timed_out);
+  EXPECT_EQ(sent.error().outcome(), outcome::unknown);
+  std::stop_source stop;
+  stop.request_stop();
+  EXPECT_EQ(at.update("third", {.stop = stop.get_token()}).error().code(), errc::cancelled);
+}
+
+TEST(SharedValueInSimulation, a_change_does_not_run_after_the_call_has_ended) {
+  value_client at;
+  at.process.cut();
+  int runs = 0;
+  bool ended = false;
+  at.value.async_update(
+      [&](const std::string&) {
+        EXPECT_FALSE(ended);
+        ++runs;
+        return std::string("x");
+      },
+      [&](const result<node>& answer) {
+        ended = true;
+        EXPECT_EQ(answer.error().code(), errc::timed_out);
+      },
+      {.timeout = 300ms});
+  ASSERT_TRUE(at.world.run_until([&] { return ended; }));
+  at.process.heal();
+  at.world.run_for(10s);
+  EXPECT_EQ(runs, 0);
+}
+
+TEST(SharedValueInSimulation, a_session_that_ends_after_a_write_was_sent_leaves_it_unknown) {
+  value_client at;
+  const auto seen = at.update("first").value();
+  at.world.lose_next_reply(at.process);
+  std::optional<result<std::optional<stat_t>>> got;
+  at.value.async_try_set("mine", seen.stat, [&](const result<std::optional<stat_t>>& answer) { got = answer; });
+  ASSERT_TRUE(at.world.run_until([&] { return at.zk.session().state == session_state::suspended; }));
+  at.process.cut();
+  ASSERT_TRUE(at.world.run_until([&] { return got.has_value(); }));
+  EXPECT_EQ(got->error().code(), errc::session_lost);
+  EXPECT_EQ(got->error().outcome(), outcome::unknown);
+  at.process.heal();
+  ASSERT_TRUE(at.world.run_until([&] { return at.zk.session().state == session_state::connected; }));
+  EXPECT_TRUE(at.update("second")) << "with a receipt of the new session";
+}
+
+}  // namespace value_sim_test
+}  // namespace zkr::testing

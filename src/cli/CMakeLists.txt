@@ -29,6 +29,7 @@ target_sources(
     contest.cpp
     elect.cpp
     elect_command.cpp
+    command_loop.cpp
     elect_loop.cpp
     ensemble_command.cpp
     ensemble_start.cpp

@@ -8,7 +8,8 @@
 namespace zkr::cli {
 
 int run_elect(const connection_settings& with, const elect_settings& what, const inherited_signals& signals) {
-  return with_guardian(what.command, signals, [&](guardian* guards) { return elect_loop(with, what, guards).run(); });
+  return with_guardian(what.command, signals,
+                       [&](guardian* guards) { return elect_loop(with, what, guards).run(what.warn_before); });
 }
 
 int run_observe(const connection_settings& with, const elect_settings& what, election_kind kind) {

@@ -1,15 +1,12 @@
 #include "cli/elect_loop.hpp"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <signal.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <utility>
 
 #include "cli/exit_status.hpp"
-#include "cli/output_end.hpp"
 #include "cli/runnable.hpp"
 #include "cli/text.hpp"
 
@@ -32,145 +29,52 @@ announcer::style choose_style(const connection_settings& with, const elect_setti
 }  // namespace
 
 elect_loop::elect_loop(const connection_settings& with, const elect_settings& what, guardian* guards)
-    : with_(with),
+    : command_loop(with, guards),
       what_(what),
-      guards_(guards),
       says_(choose_style(with, what), what.command.empty() ? announcer::output::standard : announcer::output::error,
-            what.contest, what.path, what.id),
-      signals_({SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGTSTP, SIGCONT}),
-      mail_(std::make_shared<mail>()) {}
+            what.contest, what.path, what.id) {}
 
-int elect_loop::run() {
-  new_deadline();
-  auto options = make_client_options(with_);
-  options.operation_timeout = default_timeout;  // --timeout is the candidacy's
-  options.warn_before = what_.warn_before;
-  connecting_.emplace(std::move(options),
-                      call_options{.timeout = candidacy_deadline_ - boot_clock::now(), .stop = give_up_.get_token()},
-                      mail_->wake);
-  while (!status_) {
-    wait();
-    take_signals();
-    take_connection();
-    take_candidacy();
-    take_reports();
-    look_after_term();
-    if (!says_.works() && !stopping_) {
-      fmt::print(stderr, "zkr: standard output is closed: stopping\n");
-      stop(SIGTERM);
-    }
-  }
-  give_up_.request_stop();
-  connecting_.reset();
-  client_.close();
-  return says_.works() ? *status_ : exit_status::failure;
-}
-
-// ---- what happens ----
-
-void elect_loop::wait() {
-  // Nobody tells us of renewals: look at the lease often enough to announce each, and in good time.
-  int timeout_ms = connecting_ ? connecting_->remind(with_) : -1;
-  if (leading()) {
-    const auto pace = std::clamp<duration>(client_.session().timeout / 40, 10ms, 100ms);
-    timeout_ms = static_cast<int>(pace / 1ms);
-  }
-  pollfd polled[] = {{signals_.fd(), POLLIN, 0},
-                     {mail_->wake.fd(), POLLIN, 0},
-                     {guards_ != nullptr ? guards_->fd() : -1, POLLIN, 0},
-                     when_nobody_reads};
-  // With a command and without events, standard output is the command's.
-  const bool ours = what_.command.empty() || what_.events;
-  poll(polled, ours && !stopping_ ? 4 : 3, timeout_ms);
-  mail_->wake.clear();
-  if (polled[3].revents != 0) says_.give_up();
-}
-
-void elect_loop::take_signals() {
-  while (const auto number = signals_.read()) on_signal(*number);
-}
-
-void elect_loop::on_signal(int number) {
-  switch (number) {
-    case SIGTSTP:
-      // The command stops with us. Its guardian does not: it ends the command if this lasts longer than the lease.
-      if (command_runs_) guards_->forward(SIGSTOP);
-      raise(SIGSTOP);
-      break;
-    case SIGCONT: continued_ = true; break;
-    case SIGUSR1:
-    case SIGUSR2:
-      if (command_runs_) guards_->forward(number);
-      break;
-    default: stop(number);
-  }
-}
-
-void elect_loop::stop(int signal) {
-  stopping_ = true;
-  give_up_.request_stop();  // ends a candidacy; its end sets the status
-  if (command_runs_) {
-    guards_->forward(signal, signals_.typed());
-  } else if (leading()) {
-    close_term();
-    status_ = exit_status::ok;
-  }
-}
-
-void elect_loop::take_connection() {
-  if (!connecting_) return;
-  auto connected = connecting_->take();
-  if (!connected) return;
-  connecting_.reset();
-  if (!*connected) {
-    const auto& why = connected->error();
-    status_ = why.code() == errc::timed_out ? complain_about_connecting(why, with_) : not_elected(why);
-    return;
-  }
-  client_ = std::move(**connected);
-  campaign();
-}
-
-void elect_loop::campaign() {
+void elect_loop::begin() {
   says_.waiting();
-  what_.contest.compete(client_,
-                        [to = mail_](result<grant> end) {
-                          {
-                            const std::scoped_lock lock(to->mutex);
-                            to->candidacy.emplace(std::move(end));
-                            to->at = boot_clock::now();
-                          }
-                          to->wake.set();
-                        },
-                        {.timeout = candidacy_deadline_ - boot_clock::now(), .stop = give_up_.get_token()});
+  auto done = [this, post = poster()](result<grant> end) {
+    post([this, end = std::move(end), at = boot_clock::now()]() mutable { on_candidacy(std::move(end), at); });
+  };
+  what_.contest.compete(client_, std::move(done), patience_left());
 }
 
-void elect_loop::take_candidacy() {
-  std::optional<result<grant>> end;
-  time_point at;
-  {
-    const std::scoped_lock lock(mail_->mutex);
-    end = std::exchange(mail_->candidacy, std::nullopt);
-    at = mail_->at;
-  }
-  if (!end) return;
-  if (!*end) {
-    status_ = not_elected(end->error());
+void elect_loop::on_candidacy(result<grant> end, time_point at) {
+  if (!end) {
+    status_ = not_got(end.error());
   } else if (stopping_) {
-    (void)(*end)->release({.timeout = resign_timeout});
+    (void)end->release({.timeout = resign_timeout});
     status_ = what_.not_won_status;
   } else {
-    begin_term(std::move(**end), at);
+    begin_term(*std::move(end), at);
   }
+}
+
+time_point elect_loop::look_around() {
+  if (!output_works_) says_.give_up();
+  look_after_term();
+  output_works_ = says_.works();
+  if (!leading()) return no_deadline;
+  // Nobody tells us of renewals: look at the lease often enough to announce each, and in good time.
+  return boot_clock::now() + std::clamp<duration>(client_.session().timeout / 40, 10ms, 100ms);
+}
+
+bool elect_loop::give_back() {
+  if (!leading()) return false;
+  close_term();
+  return true;
 }
 
 void elect_loop::begin_term(grant granted, time_point at) {
-  term_.emplace(std::move(granted), [to = mail_] { to->wake.set(); });
+  term_.emplace(std::move(granted), [post = poster()] { post(nullptr); });
   const auto& grant = term_->grant;
   term_->announced = grant.valid_until();
   if (!grant.held()) {  // it ended before we came to look
     term_.reset();
-    campaign();
+    begin();
     return;
   }
   says_.granted(grant.fencing_token(), at, term_->announced);
@@ -184,7 +88,6 @@ void elect_loop::begin_term(grant granted, time_point at) {
 }
 
 void elect_loop::look_after_term() {
-  const bool continued = std::exchange(continued_, false);
   if (!leading()) return;
   const auto& grant = term_->grant;
   const auto valid_until = grant.valid_until();  // before held(): what was read while it is held was true
@@ -203,7 +106,6 @@ void elect_loop::look_after_term() {
     term_->warned = true;
     guards_->at_risk();
   }
-  if (continued) guards_->forward(SIGCONT);
 }
 
 /// Announces that the term is over, and gives the leadership back where we still have it.
@@ -232,7 +134,7 @@ void elect_loop::after_loss() {
     return;
   }
   new_deadline();
-  campaign();
+  begin();
 }
 
 // ---- once in a period ----
@@ -263,26 +165,7 @@ void elect_loop::remember(const guardian::report& end) {
 
 // ---- the command ----
 
-void elect_loop::take_reports() {
-  while (guards_ != nullptr && !status_) {
-    const auto report = guards_->read();
-    if (!report) return;
-    switch (report->what) {
-      case guardian::report::kind::started: break;
-      case guardian::report::kind::stopped: guards_->stop_like(*report); break;
-      case guardian::report::kind::ended: on_command_end(*report); break;
-      case guardian::report::kind::vanished:
-        command_runs_ = false;
-        if (leading()) close_term();
-        fmt::print(stderr, "zkr: the process that guards the command was killed, and the command with it\n");
-        status_ = exit_status::failure;
-        break;
-    }
-  }
-}
-
 void elect_loop::on_command_end(const guardian::report& end) {
-  command_runs_ = false;
   remember(end);
   if (leading()) close_term();
   term_.reset();
@@ -297,7 +180,7 @@ void elect_loop::on_command_end(const guardian::report& end) {
                "zkr: the {} of {} was lost or about to be: the command was ended, and begins anew with the next one\n",
                what_.contest.prize, printable(what_.path));
     new_deadline();
-    campaign();
+    begin();
   }
 }
 
@@ -311,11 +194,7 @@ warden::settings elect_loop::warden_settings() const {
 
 // ---- ends ----
 
-void elect_loop::new_deadline() {
-  candidacy_deadline_ = with_.timeout ? deadline_after(boot_clock::now(), *with_.timeout) : no_deadline;
-}
-
-int elect_loop::not_elected(const error& why) const {
+int elect_loop::not_got(const error& why) const {
   switch (why.code()) {
     case errc::cancelled: return what_.not_won_status;
     case errc::timed_out:

@@ -11,6 +11,19 @@
 
 include(GoogleTest)
 
+# Of a template that a test and a library both use, the linker keeps the copy that it meets first. The test's is not optimised,
+# and would slow the library down by up to a third: so the libraries are named before the test's own objects, too.
+function(zkr_link_optimised_first name)
+  if(zkrecipes_testing IN_LIST ARGN OR zkr_exhaustive IN_LIST ARGN OR zkr_test_machines IN_LIST ARGN)
+    list(APPEND ARGN zkrecipes zkrecipes_server)
+  endif()
+  foreach(library IN ITEMS zkrecipes_core zkrecipes zkrecipes_server zkrecipes_testing zkr_exhaustive zkr_test_machines)
+    if(ZKRECIPES_LINKS_WITH_MOLD AND library IN_LIST ARGN)
+      target_link_options(${name} PRIVATE $<TARGET_FILE:${library}>)
+    endif()
+  endforeach()
+endfunction()
+
 function(zkr_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "ONE_THREAD;LIBZOOKEEPER;FRESH" "TIMEOUT" "LIBS;PROPERTIES")
   if(arg_ONE_THREAD AND ZKRECIPES_SANITIZE STREQUAL "thread")
@@ -27,6 +40,7 @@ function(zkr_add_test name)
 
   add_executable(${name} ${arg_UNPARSED_ARGUMENTS})
   target_link_libraries(${name} PRIVATE ${arg_LIBS} zkr_test_support GTest::gmock_main)
+  zkr_link_optimised_first(${name} ${arg_LIBS})
   target_precompile_headers(${name} REUSE_FROM zkr_test_headers)
   set(transport ${ZKRECIPES_TEST_TRANSPORT})
   if(arg_LIBZOOKEEPER)

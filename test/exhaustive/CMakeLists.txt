@@ -9,3 +9,4 @@ zkr_add_test(exhaustive_machines ONE_THREAD exhaustive_test.cpp LIBS zkr_exhaust
 
 add_executable(exhaustive_search EXCLUDE_FROM_ALL search_main.cpp)
 target_link_libraries(exhaustive_search PRIVATE zkr_exhaustive zkr_test_support CLI11::CLI11)
+zkr_link_optimised_first(exhaustive_search zkr_exhaustive)

@@ -58,3 +58,4 @@ target_link_libraries(lease_figures PRIVATE zkr_lease_figures CLI11::CLI11 fmt::
 add_executable(simulate EXCLUDE_FROM_ALL simulate.cpp)
 zkr_private_includes(simulate)
 target_link_libraries(simulate PRIVATE zkrecipes_testing CLI11::CLI11 fmt::fmt)
+zkr_link_optimised_first(simulate zkrecipes_testing)

@@ -16,16 +16,22 @@ target_precompile_headers(
   <algorithm>
   <atomic>
   <chrono>
+  <condition_variable>
+  <deque>
   <filesystem>
+  <fstream>
   <functional>
   <future>
   <map>
   <memory>
   <mutex>
   <optional>
+  <random>
   <string>
   <thread>
+  <variant>
   <vector>
+  <fmt/format.h>
   <gmock/gmock.h>
   <gtest/gtest.h>)
 

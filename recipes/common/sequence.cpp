@@ -62,6 +62,7 @@ contender_list sort_contenders(const std::vector<std::string>& names, const std:
 
 std::string protected_name(std::string_view uuid, std::string_view name) {
   std::string text = "_c_";
+  text.reserve(text.size() + uuid.size() + 1 + name.size());
   return text.append(uuid).append("-").append(name);
 }
 

@@ -173,7 +173,7 @@ class machine_driver final : public driver,
     run(around, wanted);
     for (auto& one : wanted) {
       if (finished_) return;
-      std::visit([this](auto& action) { perform(action); }, one);
+      std::visit([this](auto& action) { this->perform(action); }, one);
     }
     send_reads();
   }

@@ -193,8 +193,9 @@ std::optional<error> settled_machine::blamed() const { return problem_ ? std::op
 
 // ---- the surroundings -----------------------------------------------------------------------------------------------
 
-void settled_machine::act(action what) {
+void settled_machine::act(action&& what) {
   ZKRECIPES_EXPECT(out_ != nullptr);
+  if (out_->empty()) out_->reserve(3);  // hardly any event has more
   out_->push_back(std::move(what));
 }
 

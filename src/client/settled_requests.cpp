@@ -8,10 +8,17 @@ namespace zkr::recipes {
 
 // ---- sending --------------------------------------------------------------------------------------------------------
 
-settled_machine::awaited& settled_machine::send(tag flight, operation what, callback then, callback otherwise) {
-  act(request{++last_tag_, what});
-  auto& one = awaited_[last_tag_];
-  one = {std::make_unique<operation>(std::move(what)), std::move(then), std::move(otherwise), flight};
+settled_machine::awaited& settled_machine::send_unrepeated(tag flight, operation&& what, callback&& then) {
+  act(request{++last_tag_, std::move(what)});
+  awaited one{.then = std::move(then), .flight = flight, .lost = if_lost::tell, .unanswered = true};
+  return awaited_.emplace_hint(awaited_.end(), last_tag_, std::move(one))->second;
+}
+
+settled_machine::awaited& settled_machine::send(tag flight, operation&& what, callback&& then, callback&& otherwise) {
+  auto& one = send_unrepeated(flight, operation(what), std::move(then));
+  one.what = std::make_unique<operation>(std::move(what));
+  one.otherwise = std::move(otherwise);
+  one.lost = if_lost::repeat;
   return one;
 }
 
@@ -34,7 +41,7 @@ void settled_machine::send_anew(tag which) {
 
 tag settled_machine::last_flight() const {
   const auto last = awaited_.find(last_tag_);
-  const bool follows_a_request = last != awaited_.end() && last->second.what;
+  const bool follows_a_request = last != awaited_.end() && last->second.unanswered;
   ZKRECIPES_EXPECT(follows_a_request);
   return last->second.flight;
 }
@@ -45,7 +52,7 @@ std::vector<tag> settled_machine::flight_around(awaited_by_tag::const_iterator o
   while (one != awaited_.begin() && std::prev(one)->second.flight == flight) --one;
   std::vector<tag> all;
   for (; one != awaited_.end() && one->second.flight == flight; ++one) {
-    if (one->second.what && !one->second.held_back) all.push_back(one->first);
+    if (one->second.unanswered && !one->second.held_back) all.push_back(one->first);
   }
   return all;
 }
@@ -54,7 +61,7 @@ std::vector<tag> settled_machine::flight_around(awaited_by_tag::const_iterator o
 std::vector<tag> settled_machine::whole_flight(tag flight) const {
   std::vector<tag> all;
   for (auto one = awaited_.lower_bound(flight); one != awaited_.end(); ++one) {
-    if (one->second.flight == flight && one->second.what) all.push_back(one->first);
+    if (one->second.flight == flight && one->second.unanswered) all.push_back(one->first);
   }
   return all;
 }
@@ -64,7 +71,7 @@ std::vector<tag> settled_machine::whole_flight(tag flight) const {
 void settled_machine::take_reply(const event& what) {
   const auto& [which, value] = std::get<reply>(what);
   const auto found = awaited_.find(which);
-  if (session_ends_ || found == awaited_.end() || !found->second.what || found->second.held_back) return;
+  if (session_ends_ || found == awaited_.end() || !found->second.unanswered || found->second.held_back) return;
   if (value) return deliver(which, what);
   const auto kind = classify(value.error());
   session_ends_ = kind == trouble::over;
@@ -87,9 +94,10 @@ void settled_machine::deliver(tag which, const event& what) {
   auto& one = found->second;
   const auto& value = std::get<reply>(what).value;
   const bool may_watch =
-      value || (std::holds_alternative<check_exists>(*one.what) && value.error().code() == errc::no_node);
+      value || (std::get_if<check_exists>(one.what.get()) != nullptr && value.error().code() == errc::no_node);
   const auto then = std::exchange(one.then, nullptr);
   one.what = nullptr;
+  one.unanswered = false;
   if (!may_watch || !one.otherwise || one.lost != if_lost::repeat) awaited_.erase(found);
   if (then) then(*this, what);
 }
@@ -100,7 +108,7 @@ void settled_machine::wake(tag which, const event& what) {
   const auto found = awaited_.find(which);
   if (found == awaited_.end() || found->second.held_back) return;
   const auto then = std::exchange(found->second.otherwise, nullptr);
-  if (!found->second.what) awaited_.erase(found);
+  if (!found->second.unanswered) awaited_.erase(found);
   if (then) then(*this, what);
 }
 
@@ -141,7 +149,7 @@ void settled_machine::make_directory(std::string_view directory, const directory
     }
   };
   create_node what{std::string(directory), {}, {.mode = mode, .acl = how.acl}};
-  send(next_flight(), std::move(what), std::move(note)).lost = if_lost::tell;
+  send_unrepeated(next_flight(), std::move(what), std::move(note));
 }
 
 /// An ancestor that exists may refuse with no_auth before it says node_exists (Apache checks the ACL first). So the
@@ -181,7 +189,7 @@ void settled_machine::give_back(std::string path) {
 }
 
 void settled_machine::remove_until_gone(const std::shared_ptr<discarded>& one) {
-  auto& sent = send(next_flight(), remove_node{one->path}, [this, one](machine&, const event& what) {
+  auto& sent = send_unrepeated(next_flight(), remove_node{one->path}, [this, one](machine&, const event& what) {
     const settled<no_data> gone(std::get<reply>(what).value);
     if (gone || gone.is(errc::no_node)) {
       ZKRECIPES_EXPECT(discarding_ != 0);
@@ -199,7 +207,6 @@ void settled_machine::remove_until_gone(const std::shared_ptr<discarded>& one) {
       return remove_until_gone(one);
     }
   });
-  sent.lost = if_lost::tell;
   sent.lasts = lasting::session;
 }
 

@@ -86,10 +86,8 @@ bool settled_machine::settled_write::is_ephemeral() const {
 // ---- requests -------------------------------------------------------------------------------------------------------
 
 template <typename Operation>
-settled_machine::awaited& settled_machine::settled_write::send(Operation what, on_answer<Operation> then) {
-  auto& sent = of_.send(flight_, std::move(what), std::move(then.call_));
-  sent.lasts = lasting::session;
-  return sent;
+void settled_machine::settled_write::send(Operation what, on_answer<Operation> then) {
+  of_.send(flight_, std::move(what), std::move(then.call_)).lasts = lasting::session;
 }
 
 /// What they were answered may be of before the write. Requests of its own are forgotten.
@@ -108,10 +106,11 @@ void settled_machine::settled_write::send_followers() {
 }
 
 void settled_machine::settled_write::attempt() {
-  hold_back_followers();
   if (needs_parents_) of_.make_directory(parent_path(witness()), *parents_);
-  send(what_, [this](settled<reply_value> written) { on_written(written); }).lost = if_lost::tell;
-  send_followers();
+  const auto written = [this](machine&, const event& what) {
+    on_written(settled<reply_value>(std::get<reply>(what).value));
+  };
+  of_.send_unrepeated(flight_, operation(what_), written).lasts = lasting::session;
 }
 
 void settled_machine::settled_write::look() {
@@ -213,7 +212,12 @@ void settled_machine::settled_write::judge_commit(settled<stat_t> found) {
 // ---- the end --------------------------------------------------------------------------------------------------------
 
 /// It was not applied.
-void settled_machine::settled_write::again() { repeats_ ? attempt() : refuse(errc::cancelled, outcome::not_applied); }
+void settled_machine::settled_write::again() {
+  if (!repeats_) return refuse(errc::cancelled, outcome::not_applied);
+  hold_back_followers();
+  attempt();
+  send_followers();
+}
 
 void settled_machine::settled_write::refuse(errc code, outcome how, std::string detail) {
   answer(error(code, of_.recipe_, witness(), std::move(detail)).set_sent(how));

@@ -44,7 +44,7 @@ class settled_machine::settled_write {
   [[nodiscard]] std::optional<create_mode> creation() const;
 
   template <typename Operation>
-  awaited& send(Operation what, on_answer<Operation> then);
+  void send(Operation what, on_answer<Operation> then);
   void hold_back_followers();
   void send_followers();
 

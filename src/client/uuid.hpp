@@ -13,6 +13,7 @@ namespace zkr::detail {
   std::uint64_t low = (from.random() & ~(std::uint64_t{3} << 62U)) | std::uint64_t{1} << 63U;
   constexpr std::string_view digits = "0123456789abcdef";
   std::string text;
+  text.reserve(36);
   for (int i = 0; i < 32; ++i) {
     if (i == 8 || i == 12 || i == 16 || i == 20) text += '-';
     auto& half = i < 16 ? high : low;

@@ -44,6 +44,7 @@ result<void> check_path(std::string_view path, path_kind kind) {
   if (path == "/") return {};
   std::size_t start = 1;  // of the current element
   for (std::size_t at = 1; at <= path.size();) {
+    while (at < path.size() && path[at] > '/' && path[at] < '\x7F') ++at;  // letters and digits need no decoding
     if (at == path.size() || path[at] == '/') {
       const auto element = path.substr(start, at - start);
       const bool open_end = at == path.size() && kind == path_kind::sequential_stem;
@@ -74,7 +75,9 @@ std::string_view node_name(std::string_view path) noexcept {
 }
 
 std::string join_path(std::string_view parent, std::string_view name) {
-  std::string path(parent);
+  std::string path;
+  path.reserve(parent.size() + 1 + name.size());
+  path = parent;
   if (path.empty() || path.back() != '/') path += '/';
   return path.append(name);
 }

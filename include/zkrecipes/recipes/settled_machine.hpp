@@ -155,7 +155,7 @@ class settled_machine : public machine {
   // ---- the surroundings ----
 
   /// An action that has no function here: emit, suspend_check, move_grant.
-  void act(action what);
+  void act(action&& what);
   /// Tells the client's observer of a problem that no caller waits for.
   void report(error problem) { act(emit{.what = emit_report, .problem = std::move(problem)}); }
   /// An error under the recipe's name and path.
@@ -173,12 +173,13 @@ class settled_machine : public machine {
   enum class life : std::uint8_t { idle, running, ending, ended };
   /// A request, the watch that it has left, or a timer.
   struct awaited {
-    std::unique_ptr<operation> what = nullptr;  ///< Until it is answered.
+    std::unique_ptr<operation> what = nullptr;  ///< Until it is answered, of what may be sent again as it is.
     callback then = {};
     callback otherwise = {};  ///< For the watch of a read, or the lost reply of a write.
     tag flight = 0;           ///< Common to requests that are sent again together; 0: a timer.
     if_lost lost = if_lost::repeat;
     lasting lasts = lasting::state;
+    bool unanswered = false;
     bool held_back = false;  ///< Not sent: the write before it is being looked for.
   };
   using awaited_by_tag = std::map<tag, awaited>;
@@ -194,7 +195,9 @@ class settled_machine : public machine {
 
   [[nodiscard]] tag next_flight() const noexcept { return last_tag_ + 1; }
   [[nodiscard]] tag last_flight() const;
-  awaited& send(tag flight, operation what, callback then, callback otherwise = {});
+  awaited& send(tag flight, operation&& what, callback&& then, callback&& otherwise = {});
+  /// `then` is told of a lost reply too.
+  awaited& send_unrepeated(tag flight, operation&& what, callback&& then);
   awaited& send_fence(tag flight, std::string path);
   void send_anew(tag which);
   [[nodiscard]] std::vector<tag> flight_around(awaited_by_tag::const_iterator one) const;

@@ -51,7 +51,8 @@ class call : public std::enable_shared_from_this<call> {
   // How far it is; guarded by the core's lock.
   enum class stage : std::uint8_t { fresh, queued, in_flight, done };
   stage at = stage::fresh;
-  time_point submitted;  ///< When it was called.
+  std::uint64_t place = 0;  ///< In the order of submission; 0: it is urgent.
+  time_point submitted;     ///< When it was called.
   time_point deadline = no_deadline;
   bool sent = false;  ///< In this or an earlier attempt.
 

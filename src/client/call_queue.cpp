@@ -9,6 +9,7 @@ namespace zkr::detail {
 void call_queue::add(std::shared_ptr<call> one) {
   one->at = call::stage::queued;
   if (!one->internal) ++users_;
+  if (!one->urgent) one->place = ++places_;
   auto& queue = one->urgent ? urgent_ : others_;
   queue.push_back(std::move(one));
 }
@@ -16,7 +17,9 @@ void call_queue::add(std::shared_ptr<call> one) {
 void call_queue::put_back(std::shared_ptr<call> one) {
   one->at = call::stage::queued;
   if (!one->internal) ++users_;
-  others_.push_front(std::move(one));
+  const auto behind = std::partition_point(others_.begin(), others_.end(),
+                                           [&](const auto& other) { return other->place < one->place; });
+  others_.insert(behind, std::move(one));
 }
 
 void call_queue::ends(const call& one) noexcept {

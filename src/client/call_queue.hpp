@@ -16,7 +16,7 @@ class call_queue {
   static constexpr std::size_t reserve = 2048;
 
   void add(std::shared_ptr<call> one);
-  /// The transport has not taken it: it is the first again of those that are not urgent.
+  /// The transport has not taken it, or has lost it: it stands again before all that were added after it, but urgent ones.
   void put_back(std::shared_ptr<call> one);
   /// Of a call that ends while its stage is `queued`. It keeps its place until next() comes by.
   void ends(const call& one) noexcept;
@@ -47,6 +47,7 @@ class call_queue {
   std::deque<std::shared_ptr<call>> urgent_;
   std::deque<std::shared_ptr<call>> others_;
   std::size_t users_ = 0;
+  std::uint64_t places_ = 0;
   std::uint64_t epoch_ = 1;
   std::uint64_t refused_in_ = 0;
 };

@@ -244,8 +244,8 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
     if (code != errc::ok) {
       if (lost_on_the_way(code) && repeatable(one->type) && code != errc::auth_failed &&
           machine_.info().state != session_state::closed) {
-        queue_.add(std::move(one));
-        return;
+        if (one->urgent) return queue_.add(std::move(one));
+        return queue_.put_back(std::move(one));
       }
       const bool lost = lost_on_the_way(code);
       if (code == errc::unimplemented) {

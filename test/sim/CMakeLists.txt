@@ -11,6 +11,7 @@ zkr_add_test(
   idempotent_test.cpp
   lease_rules_test.cpp
   options_test.cpp
+  order_test.cpp
   outcome_test.cpp
   process_test.cpp
   raw_ensemble_test.cpp

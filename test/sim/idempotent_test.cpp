@@ -224,7 +224,7 @@ TEST(idempotent_set, says_what_can_be_known_when_others_write_too) {
 }
 
 // With the undefined-behaviour sanitizer this fails where the next version is counted with a sign.
-TEST(idempotent_set, the_last_version_is_compared_with_what_follows_it_h20) {
+TEST(idempotent_set, the_last_version_is_compared_with_what_follows_it) {
   two_clients at;
   auto before = at.made("/a");
   before.version = std::numeric_limits<std::int32_t>::max();

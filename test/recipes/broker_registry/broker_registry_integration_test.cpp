@@ -84,7 +84,7 @@ TEST_F(Brokers, registers_as_kafka_does) {
   EXPECT_GT(brokers[0].info.timestamp, 1'600'000'000'000);
 }
 
-TEST_F(Brokers, a_predecessor_that_is_proven_dead_is_replaced_at_once_h17) {
+TEST_F(Brokers, a_predecessor_that_is_proven_dead_is_replaced_at_once) {
   leave_behind(recipes::to_json(listening_at("old"), dead_incarnation()));
   const auto registered = registry(one).register_broker(7, listening_at("new"), {.timeout = 10s}).value();
   EXPECT_EQ(one.get(path()).value().stat.ephemeral_owner, one.session().id);

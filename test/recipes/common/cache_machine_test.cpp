@@ -110,7 +110,7 @@ TEST_F(CacheMachine, takes_a_node_made_again_for_another_though_its_version_is_t
 }
 
 // 2^32 writes between two reads, too: the version is the same again.
-TEST_F(CacheMachine, a_change_is_one_whatever_becomes_of_the_version_h20) {
+TEST_F(CacheMachine, a_change_is_one_whatever_becomes_of_the_version) {
   const auto written = [](std::int32_t version, std::int64_t mzxid) {
     auto stat = changed(5, mzxid);
     stat.version = version;

@@ -90,7 +90,7 @@ TEST_F(RegistrationsInSimulation, is_made_again_in_a_new_session_and_after_a_del
   ASSERT_TRUE(until([&] { return world.nodes("/g/").empty(); }, 1s));
 }
 
-TEST_F(RegistrationsInSimulation, a_lost_reply_makes_no_difference_h1) {
+TEST_F(RegistrationsInSimulation, a_lost_reply_makes_no_difference) {
   for (int skipped = 0; skipped < 6; ++skipped) {
     SCOPED_TRACE(skipped);
     auto& a = add();
@@ -109,7 +109,7 @@ TEST_F(RegistrationsInSimulation, a_lost_reply_makes_no_difference_h1) {
   }
 }
 
-TEST_F(RegistrationsInSimulation, cancelling_leaves_nothing_at_any_moment_h7) {
+TEST_F(RegistrationsInSimulation, cancelling_leaves_nothing_at_any_moment) {
   auto& a = add();
   for (int moment = 0; moment < 40; ++moment) {
     for (const bool lossy : {false, true}) {
@@ -129,7 +129,7 @@ TEST_F(RegistrationsInSimulation, cancelling_leaves_nothing_at_any_moment_h7) {
   }
 }
 
-TEST_F(RegistrationsInSimulation, a_node_of_another_session_is_waited_for_never_adopted_h3) {
+TEST_F(RegistrationsInSimulation, a_node_of_another_session_is_waited_for_never_adopted) {
   auto& a = add();
   auto& b = add();
   a.start({.path = "/g/n", .data = "a"});
@@ -214,7 +214,7 @@ TEST_F(RegistrationsInSimulation, new_data_are_stored_over_lost_replies_and_sess
 
 // ---- groups ---------------------------------------------------------------------------------------------------------
 
-TEST_F(RegistrationsInSimulation, a_view_tells_who_joins_leaves_bounces_and_changes_h18) {
+TEST_F(RegistrationsInSimulation, a_view_tells_who_joins_leaves_bounces_and_changes) {
   auto& a = add();
   auto& b = add();
   auto& watcher = add();

@@ -103,7 +103,7 @@ TEST_F(InstanceChooser, failures_are_forgotten_after_the_down_time) {
   EXPECT_THAT(chosen(by, 2), ElementsAre("a", "c"));
 }
 
-TEST_F(InstanceChooser, who_has_restarted_is_not_down_h18) {
+TEST_F(InstanceChooser, who_has_restarted_is_not_down) {
   instance_chooser by({.failure_threshold = 1});
   by.failed(all[1], now);
   EXPECT_THAT(chosen(by, 2), ElementsAre("a", "c"));

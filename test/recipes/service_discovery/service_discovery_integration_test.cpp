@@ -140,7 +140,7 @@ TEST_F(Services, an_update_keeps_who_it_is) {
   EXPECT_EQ(theirs.instance("shop", "a").value().instance, expected);
 }
 
-TEST_F(Services, unregistering_never_removes_anothers_node_h9) {
+TEST_F(Services, unregistering_never_removes_anothers_node) {
   auto first = ours.register_service(shop("a")).value();
   service_discovery impatient(two, {.base_path = base, .rival = rival_node::fail});
   EXPECT_EQ(code_of(impatient.register_service(shop("a"))), errc::node_exists);

@@ -107,7 +107,7 @@ TEST_F(ServicesInSimulation, instances_stay_while_their_user_is_cut_off_and_are_
   EXPECT_EQ(b.told.back(), "fresh");
 }
 
-TEST_F(ServicesInSimulation, an_instance_that_bounces_under_one_name_is_seen_as_such_h18) {
+TEST_F(ServicesInSimulation, an_instance_that_bounces_under_one_name_is_seen_as_such) {
   b.told.clear();
   b.process.cut();
   ASSERT_TRUE(world.run_until([&] { return !b.fresh(); }));

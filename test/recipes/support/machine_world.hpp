@@ -13,7 +13,7 @@
 
 namespace zkr::recipes::testing {
 
-/// Runs machines against a model of a server, one small step after the other, so that a test can put any fault between
+/// Runs machines against a model_server, one small step after the other, so that a test can put any fault between
 /// any two steps. Checks what the kit demands of every machine: see `broken()`.
 class machine_world {
  public:

@@ -228,6 +228,10 @@ TEST_F(Members, a_thousand_members_are_seen) {
     const auto now = view.members();
     return now.members.size() == count && now.freshness == freshness::fresh;
   }));
+  ASSERT_TRUE(eventually([&] {
+    const std::scoped_lock lock(mutex);
+    return all.size() == count;
+  }));
   two.close();
   ASSERT_TRUE(eventually([&] { return view.members().members.empty(); }));
 }

@@ -507,5 +507,27 @@ TEST(ElectionsAtRandom, claim_election_has_one_leader_at_a_time) {
   }
 }
 
+// Then two take their leases at the same time, and only a list behind one's own shows the other's.
+TEST(ElectionsAtRandom, permits_stay_counted_where_somebody_removes_the_locks_nodes) {
+  int granted = 0;
+  for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
+    machine_world world(seed);
+    world.shuffled = true;
+    world.permits = 1;
+    for (const auto* path : {"/s", "/s/locks", "/s/leases"}) world.server.put(path, "");
+    for (int i = 0; i < 2; ++i) {
+      auto one = std::make_unique<semaphore_machine>(semaphore_options{.path = "/s"}, 1, queue_patience::wait);
+      world.start_machine(world.add_machine(world.add_client(), std::move(one)));
+    }
+    for (std::uint64_t i = 0; i < seed % 8; ++i) world.step();
+    for (const auto& name : model_server::names_of(world.server.nodes(), "/s/locks"))
+      world.server.erase("/s/locks/" + name);
+    for (int i = 0; i < 100; ++i) world.step();
+    ASSERT_EQ(world.broken(), "") << "seed " << seed;
+    granted += world.holds(0) != world.holds(1) ? 1 : 0;
+  }
+  EXPECT_EQ(granted, 2000);
+}
+
 }  // namespace
 }  // namespace zkr::recipes::testing

@@ -4,6 +4,7 @@
 include(CheckLinkerFlag)
 
 set(ZKRECIPES_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, 'address,undefined' or 'thread'")
+option(ZKRECIPES_QUICK_TOOL "Compile the commands of zkr with -O1" OFF)
 
 add_compile_options(
   -Wall

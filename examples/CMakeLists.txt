@@ -25,6 +25,12 @@ foreach(
   add_executable(example_${name} ${name}.cpp)
   set_target_properties(example_${name} PROPERTIES CXX_EXTENSIONS OFF)
   target_link_libraries(example_${name} PRIVATE zkrecipes::zkrecipes)
+  # What all of them include is compiled once; not in the presets dev and tidy, which notice a missing #include.
+  if(name STREQUAL "election")
+    target_precompile_headers(example_${name} PRIVATE <iostream> <thread> <zkrecipes/client.hpp>)
+  else()
+    target_precompile_headers(example_${name} REUSE_FROM example_election)
+  endif()
 endforeach()
 
 # clang 14 has no coroutines with libstdc++.

@@ -112,12 +112,19 @@ target_sources(
     data_text.cpp)
 
 # Half of the time that a command's file takes to compile goes to the parser's headers: few large pieces, then.
-set_target_properties(zkr_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 48)
+set_target_properties(zkr_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 45)
+# Commands leave most of their work to the libraries; with less optimisation they compile in two thirds of the time.
+if(ZKRECIPES_SANITIZE)
+  target_compile_options(zkr_cli PRIVATE -Og)
+elseif(ZKRECIPES_QUICK_TOOL)
+  target_compile_options(zkr_cli PRIVATE -O1)
+endif()
 
 add_executable(zkr)
 set_target_properties(zkr PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
 zkr_private_includes(zkr)
-target_link_libraries(zkr PRIVATE zkr_cli)
+# The libraries first: of a template that they and the commands use, the linker keeps the copy that it meets first.
+target_link_libraries(zkr PRIVATE zkrecipes_core zkrecipes_server zkrecipes zkr_cli)
 # Scripts call it again and again, and half of such a call was the loading of libraries. zkr_http.so loads a libstdc++ of its
 # own: no exception may cross from one into the other.
 if(NOT ZKRECIPES_SANITIZE)

@@ -39,5 +39,3 @@ target_sources(
 add_subdirectory(storage)
 
 zkr_public_headers(zkrecipes_server faults.hpp server.hpp)
-
-zkr_compile_alone(zkrecipes_server setting_rules.cpp)

@@ -121,7 +121,7 @@ std::size_t end_of_key(std::string_view line) {
   return line.size();
 }
 
-std::string split(std::string_view line, property& into) {
+std::string split(std::string_view line, property_line& into) {
   const std::size_t end = end_of_key(line);
   std::string_view value = without_leading(line.substr(end));
   if (!value.empty() && (value.front() == '=' || value.front() == ':')) value = without_leading(value.substr(1));
@@ -147,7 +147,7 @@ properties parse_properties(std::string_view text) {
   while (from.take(line)) {
     line = without_leading(line);
     if (line.empty() || line.front() == '#' || line.front() == '!') continue;
-    property one;
+    property_line one;
     one.line = from.number();
     std::string whole(line);
     while (is_continued(whole)) {

@@ -8,16 +8,16 @@
 namespace zkr::backend {
 
 /// A key with its value, and the number of the line that it starts on.
-struct property {
+struct property_line {
   std::string key;
   std::string value;  ///< Without white space around it.
   int line = 0;
 
-  friend bool operator==(const property&, const property&) = default;
+  friend bool operator==(const property_line&, const property_line&) = default;
 };
 
 struct properties {
-  std::vector<property> list;  ///< In the order of the text; a key may stand there more than once.
+  std::vector<property_line> list;  ///< In the order of the text; a key may stand there more than once.
   /// Set where the text cannot be read; `list` has what stands before that line.
   struct fault {
     int line = 0;

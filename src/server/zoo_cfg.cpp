@@ -35,7 +35,7 @@ std::string configuration::read(std::string_view text, std::string_view file) {
   if (!origins_.contains("tickTime")) settings_.server.tick_time = std::chrono::seconds(3);
   if (!origins_.contains("autopurge.purgeInterval")) settings_.purge_interval = std::chrono::hours(0);
   const properties from = parse_properties(text);
-  for (const property& one : from.list) {
+  for (const property_line& one : from.list) {
     const std::string place = fmt::format("{}:{}", file, one.line);
     if (const setting_rule* rule = find_rule(one.key)) {
       if (const std::string bad = rule->read(settings_, one.value); !bad.empty()) {
@@ -64,7 +64,7 @@ std::string configuration::read(std::string_view text, std::string_view file) {
 
 std::string configuration::read_members(std::string_view text, std::string_view file) {
   const properties from = parse_properties(text);
-  for (const property& one : from.list) {
+  for (const property_line& one : from.list) {
     const std::string place = fmt::format("{}:{}", file, one.line);
     if (one.key == "version" || take_about_members(one, place)) continue;
     if (!one.key.starts_with("server.")) {
@@ -78,7 +78,7 @@ std::string configuration::read_members(std::string_view text, std::string_view 
 }
 
 // With one member there is nobody to elect, to be weighed or to follow.
-bool configuration::take_about_members(const property& one, const std::string& place) {
+bool configuration::take_about_members(const property_line& one, const std::string& place) {
   if (!is_about_members(one.key, one.value)) return false;
   if (about_members_.empty()) about_members_ = fmt::format("{}: {}", place, one.key);
   pass_over(one.key);

@@ -60,5 +60,11 @@ zkr_public_headers(
   testing/simulation.hpp
   testing/transitions.hpp)
 
-set_target_properties(zkrecipes_testing PROPERTIES UNITY_BUILD_BATCH_SIZE 10)  # its parts use the same short names
-zkr_compile_alone(zkrecipes_testing exploration/works/registrations.cpp exploration/works/service_discovery.cpp)
+# Two pieces, which use the same short names: exploration, and the simulation below it.
+set_target_properties(zkrecipes_testing PROPERTIES UNITY_BUILD_MODE GROUP)
+get_target_property(sources zkrecipes_testing SOURCES)
+foreach(source IN LISTS sources)
+  if(source MATCHES "/src/testing/(exploration|sim)")
+    set_source_files_properties("${source}" TARGET_DIRECTORY zkrecipes_testing PROPERTIES UNITY_GROUP ${CMAKE_MATCH_1})
+  endif()
+endforeach()

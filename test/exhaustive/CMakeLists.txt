@@ -1,6 +1,6 @@
 find_package(CLI11 REQUIRED)
 
-add_library(zkr_exhaustive STATIC search.cpp small_world.cpp small_world_digest.cpp small_world_messages.cpp)
+add_library(zkr_exhaustive STATIC EXCLUDE_FROM_ALL search.cpp small_world.cpp small_world_digest.cpp small_world_messages.cpp)
 target_link_libraries(zkr_exhaustive PUBLIC zkr_test_machines PRIVATE zkr_test_support)
 # The search is worth as much as it is fast.
 target_compile_options(zkr_exhaustive PRIVATE -O2)

@@ -66,5 +66,3 @@ zkr_add_test(
   LIBS
   zkrecipes
   zkrecipes_server)
-
-zkr_compile_alone(faults_asio asio_test.cpp asio_throwing_test.cpp)

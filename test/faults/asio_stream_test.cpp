@@ -103,13 +103,13 @@ TEST_F(asio_streams, a_time_limit_beside_it) {
 }
 
 /// Says when it is destroyed.
-struct told {
+struct counted_end {
   std::atomic<int>* count;
-  ~told() { ++*count; }
+  ~counted_end() { ++*count; }
 };
 
 asio::awaitable<void> follow_for_ever(async_operations as, std::atomic<int>& frames, std::atomic<int>& states) {
-  const told here{&frames};
+  const counted_end here{&frames};
   auto stream = as.watch("/a");
   while (co_await stream.next(use_awaitable)) ++states;
 }

@@ -81,27 +81,6 @@ zkr_add_test(
   TIMEOUT
   180)
 
-# One program for both servers, as test/conformance has it.
-zkr_add_test(
-  recipes_config
-  ../conformance/any_server.cpp
-  config_store/config_integration_test.cpp
-  LIBS
-  zkrecipes
-  zkrecipes_server
-  zkr_test_servers)
-
-add_test(NAME recipes.config_on_apache COMMAND "${PROJECT_SOURCE_DIR}/test/conformance/run-on-apache"
-                                               $<TARGET_FILE:recipes_config>)
-set_tests_properties(
-  recipes.config_on_apache
-  PROPERTIES
-    LABELS recipes
-    SKIP_RETURN_CODE 77
-    PROCESSORS 2
-    TIMEOUT 300
-    ENVIRONMENT "ZKR_TEST_SERVER=apache;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
-
 zkr_add_test(
   recipes_small_sim
   ONE_THREAD
@@ -110,38 +89,6 @@ zkr_add_test(
   shared_value/value_sim_test.cpp
   LIBS
   zkrecipes_testing)
-
-# One program for both servers: every test by itself against the bundled one, all in one run against Apache's.
-zkr_add_test(
-  recipes_small
-  barrier/barrier_integration_test.cpp
-  change_notifications/change_notifications_integration_test.cpp
-  shared_mutex/downgrade_integration_test.cpp
-  mutex/revocation_integration_test.cpp
-  shared_value/value_integration_test.cpp
-  ../conformance/any_server.cpp
-  LIBS
-  zkrecipes
-  zkrecipes_server
-  zkr_test_servers)
-
-add_test(NAME recipes.small_on_apache COMMAND "${PROJECT_SOURCE_DIR}/test/conformance/run-on-apache"
-                                              $<TARGET_FILE:recipes_small>)
-set_tests_properties(
-  recipes.small_on_apache
-  PROPERTIES
-    LABELS recipes
-    SKIP_RETURN_CODE 77
-    PROCESSORS 2
-    TIMEOUT 300
-    ENVIRONMENT "ZKR_TEST_SERVER=apache;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
-
-zkr_add_test(
-  recipes_lost_replies
-  common/lost_replies_test.cpp
-  LIBS
-  zkrecipes
-  zkrecipes_server)
 
 zkr_add_test(
   recipes_election_sim
@@ -170,50 +117,6 @@ zkr_add_test(
   LIBS
   zkrecipes_testing)
 
-# One program for both servers, as test/conformance has it.
-zkr_add_test(
-  recipes_registrations
-  ../conformance/any_server.cpp
-  broker_registry/broker_record_test.cpp
-  broker_registry/broker_registry_integration_test.cpp
-  common/registration_integration_test.cpp
-  service_discovery/service_discovery_integration_test.cpp
-  LIBS
-  zkrecipes
-  zkrecipes_server
-  zkr_test_servers)
-
-add_test(NAME recipes.registrations.apache COMMAND "${PROJECT_SOURCE_DIR}/test/conformance/run-on-apache"
-                                                   $<TARGET_FILE:recipes_registrations>)
-set_tests_properties(
-  recipes.registrations.apache
-  PROPERTIES
-    LABELS recipes
-    SKIP_RETURN_CODE 77
-    PROCESSORS 2
-    TIMEOUT 300
-    ENVIRONMENT "ZKR_TEST_SERVER=apache;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
-
-zkr_add_test(
-  recipes_elections
-  leader_election/election_integration_test.cpp
-  LIBS
-  zkrecipes
-  zkrecipes_server)
-
-zkr_add_test(recipes_places common/places_test.cpp LIBS zkrecipes zkrecipes_server)
-
-zkr_add_test(
-  recipes_locks
-  mutex/cohort_integration_test.cpp
-  multi_lock/multi_lock_integration_test.cpp
-  mutex/mutex_integration_test.cpp
-  semaphore/semaphore_integration_test.cpp
-  shared_mutex/shared_mutex_integration_test.cpp
-  LIBS
-  zkrecipes
-  zkrecipes_server)
-
 zkr_add_test(
   recipes_many_waiters
   mutex/many_waiters_test.cpp
@@ -233,6 +136,49 @@ zkr_add_test(
   semaphore/semaphore_samples_test.cpp
   common/small_samples_test.cpp
   common/registration_samples_test.cpp
+  LIBS
+  zkrecipes
+  zkrecipes_server)
+
+# For both servers: every test by itself against the bundled one, all in one run against Apache's.
+zkr_add_test(
+  recipes_any_server
+  ../conformance/any_server.cpp
+  barrier/barrier_integration_test.cpp
+  broker_registry/broker_record_test.cpp
+  broker_registry/broker_registry_integration_test.cpp
+  change_notifications/change_notifications_integration_test.cpp
+  common/registration_integration_test.cpp
+  config_store/config_integration_test.cpp
+  mutex/revocation_integration_test.cpp
+  service_discovery/service_discovery_integration_test.cpp
+  shared_mutex/downgrade_integration_test.cpp
+  shared_value/value_integration_test.cpp
+  LIBS
+  zkrecipes
+  zkrecipes_server
+  zkr_test_servers)
+add_test(NAME recipes.apache COMMAND "${PROJECT_SOURCE_DIR}/test/conformance/run-on-apache" $<TARGET_FILE:recipes_any_server>)
+set_tests_properties(
+  recipes.apache
+  PROPERTIES
+    LABELS recipes
+    SKIP_RETURN_CODE 77
+    PROCESSORS 2
+    TIMEOUT 600
+    ENVIRONMENT "ZKR_TEST_SERVER=apache;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
+
+# With the faults that only the bundled server can be told to make.
+zkr_add_test(
+  recipes_bundled_server
+  common/lost_replies_test.cpp
+  common/places_test.cpp
+  leader_election/election_integration_test.cpp
+  multi_lock/multi_lock_integration_test.cpp
+  mutex/cohort_integration_test.cpp
+  mutex/mutex_integration_test.cpp
+  semaphore/semaphore_integration_test.cpp
+  shared_mutex/shared_mutex_integration_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server)

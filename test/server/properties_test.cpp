@@ -7,9 +7,9 @@ namespace zkr::testing {
 namespace {
 
 using backend::parse_properties;
-using backend::property;
+using backend::property_line;
 
-std::vector<property> list_of(std::string_view text) {
+std::vector<property_line> list_of(std::string_view text) {
   const backend::properties read = parse_properties(text);
   EXPECT_FALSE(read.bad) << text;
   return read.list;
@@ -57,8 +57,8 @@ TEST(properties, take_each_line_apart) {
 
 TEST(properties, know_their_lines) {
   EXPECT_EQ(list_of("# c\n\na=1\r\nb=2\r! c \\\n  c=\\\n   3\n\n \t\nd=4"),
-            (std::vector<property>{{"a", "1", 3}, {"b", "2", 4}, {"c", "3", 6}, {"d", "4", 10}}));
-  EXPECT_EQ(list_of("a=1\na=2"), (std::vector<property>{{"a", "1", 1}, {"a", "2", 2}}));
+            (std::vector<property_line>{{"a", "1", 3}, {"b", "2", 4}, {"c", "3", 6}, {"d", "4", 10}}));
+  EXPECT_EQ(list_of("a=1\na=2"), (std::vector<property_line>{{"a", "1", 1}, {"a", "2", 2}}));
   EXPECT_TRUE(list_of("").empty());
   EXPECT_TRUE(list_of("\n# only\n!this").empty());
   EXPECT_TRUE(list_of("\\\n\\\n").empty());
@@ -70,7 +70,7 @@ TEST(properties, name_the_line_that_cannot_be_read) {
     const auto read = parse_properties("a=1\n" + std::string(bad) + "\nc=3");
     ASSERT_TRUE(read.bad) << bad;
     EXPECT_EQ(read.bad->line, 2) << bad;
-    EXPECT_EQ(read.list, (std::vector<property>{{"a", "1", 1}}));
+    EXPECT_EQ(read.list, (std::vector<property_line>{{"a", "1", 1}}));
   }
   EXPECT_TRUE(parse_properties(std::string_view("a=\0", 3)).bad);
 }
@@ -86,11 +86,11 @@ TEST(properties, come_back_as_they_were_written) {
 TEST(properties, as_editors_save_them) {
   EXPECT_EQ(list_of("\xEF\xBB\xBF"
                     "a=1\r\nb=2"),
-            (std::vector<property>{{"a", "1", 1}, {"b", "2", 2}}));
+            (std::vector<property_line>{{"a", "1", 1}, {"b", "2", 2}}));
   EXPECT_EQ(list_of(std::string_view("\xFF\xFE"
                                      "a\0=\0001\0",
                                      8)),
-            (std::vector<property>{{"a", "1", 1}}));
+            (std::vector<property_line>{{"a", "1", 1}}));
   EXPECT_TRUE(parse_properties("\xFF\xFE"
                                "a")
                   .bad);

@@ -40,7 +40,7 @@ zkr_add_test(
   LIBS
   zkrecipes_testing)
 
-add_library(zkr_lease_figures STATIC lease_figures.cpp)
+add_library(zkr_lease_figures STATIC EXCLUDE_FROM_ALL lease_figures.cpp)
 target_link_libraries(zkr_lease_figures PUBLIC zkr_test_support zkrecipes_testing)
 
 zkr_add_test(sim_lease_figures ONE_THREAD lease_figures_test.cpp LIBS zkr_lease_figures)

@@ -8,7 +8,7 @@ std::string name_of(std::size_t contender) {
   return contender == history_entry::nobody ? std::string() : std::string(1, static_cast<char>('a' + contender));
 }
 
-std::string seconds(duration time) { return fmt::format("{:.6f}", std::chrono::duration<double>(time).count()); }
+std::string in_seconds(duration time) { return fmt::format("{:.6f}", std::chrono::duration<double>(time).count()); }
 
 namespace {
 
@@ -87,7 +87,7 @@ std::string timeline(const exploration_run& of) {
     text += fmt::format("{}'s clock goes {:.4f} times as fast\n", name_of(i), of.schedule.clock_rates[i]);
   }
   for (const auto& one : of.history) {
-    text += fmt::format("{:>12} s  {:1}  {}", seconds(one.at), name_of(one.whom), describe(one, of.schedule));
+    text += fmt::format("{:>12} s  {:1}  {}", in_seconds(one.at), name_of(one.whom), describe(one, of.schedule));
     if (one.what == history_entry::kind::violated && of.violated) {
       text += fmt::format(": {}: {}", of.violated->invariant, of.violated->text);
     }

@@ -7,7 +7,7 @@
 namespace zkr::testing {
 namespace {
 
-const std::string directory = "/g";
+const std::string group_path = "/g";
 
 /// A node that somebody keeps, and what it is to hold.
 struct kept_node {
@@ -86,8 +86,8 @@ class persistent_node_work final : public registration_work {
 
   void join(const work_place& at) override {
     auto& one = all_.join(at);
-    keep(one, one.own, directory + "/" + std::to_string(at.number), {});
-    keep(one, one.common, directory + "/all", {});
+    keep(one, one.own, group_path + "/" + std::to_string(at.number), {});
+    keep(one, one.common, group_path + "/all", {});
   }
 
   bool act(std::size_t who, const step& what, const call_options& wait) override {
@@ -100,7 +100,7 @@ class persistent_node_work final : public registration_work {
     if (one.common.starts) return false;
     const bool had = one.common.here.valid();
     one.common.here = {};
-    if (what.kind == step_kind::acquire) keep(one, one.common, directory + "/all", wait);
+    if (what.kind == step_kind::acquire) keep(one, one.common, group_path + "/all", wait);
     return had || one.common.starts;
   }
 
@@ -117,7 +117,7 @@ class persistent_node_work final : public registration_work {
         present += one->common.present() ? 1 : 0;
         wanted = wanted || one->common.starts || one->common.here.valid();
       }
-      if (!wanted) keep(all_[0], all_[0].common, directory + "/all", {});
+      if (!wanted) keep(all_[0], all_[0].common, group_path + "/all", {});
       if (!rest || present != 1) return false;
       going_ = true;
     }
@@ -125,7 +125,7 @@ class persistent_node_work final : public registration_work {
       one->own.here = {};
       one->common.here = {};
     }
-    return all_.all([](const keeper& one) { return one.common.idle(); }) && world().nodes(directory + "/").empty();
+    return all_.all([](const keeper& one) { return one.common.idle(); }) && world().nodes(group_path + "/").empty();
   }
 
  private:
@@ -146,7 +146,7 @@ struct joined {
   explicit joined(const work_place& place) : at(place) {}
 
   work_place at;
-  membership group{at.client, {.path = directory}};
+  membership group{at.client, {.path = group_path}};
   kept_node own = {};
   member_view view = group.observe([](const member_change&) {});
 };
@@ -154,7 +154,7 @@ struct joined {
 class membership_work final : public registration_work {
  public:
   membership_work(const simulation& world, const exploration_schedule& in)
-      : registration_work(world), lives_(world, in, directory) {}
+      : registration_work(world), lives_(world, in, group_path) {}
 
   void join(const work_place& at) override { begin(all_.join(at), {}); }
   void left(std::size_t who) override { all_[who].view = {}; }
@@ -202,7 +202,7 @@ class membership_work final : public registration_work {
       going_ = true;
     }
     for (auto* const one : all_) one->own.here = {};
-    return all_see(0) && world().nodes(directory + "/").empty();
+    return all_see(0) && world().nodes(group_path + "/").empty();
   }
 
  private:
@@ -219,7 +219,7 @@ class membership_work final : public registration_work {
       const auto seen = one.view.members();
       return seen.freshness == freshness::fresh && seen.members.size() == count &&
              std::all_of(seen.members.begin(), seen.members.end(), [&](const member& each) {
-               const auto found = world().find(directory + "/" + each.id);
+               const auto found = world().find(group_path + "/" + each.id);
                return found && found->stat.czxid == each.czxid && found->data == each.data;
              });
     });

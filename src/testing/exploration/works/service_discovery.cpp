@@ -7,7 +7,7 @@
 namespace zkr::testing {
 namespace {
 
-const std::string directory = "/s/shop";
+const std::string service_path = "/s/shop";
 
 /// Offers an instance, and uses those of all.
 struct shop {
@@ -26,7 +26,7 @@ struct shop {
 class service_discovery_work final : public exploration_work {
  public:
   service_discovery_work(const simulation& world, const exploration_schedule& in)
-      : world_(world), lives_(world, in, directory) {}
+      : world_(world), lives_(world, in, service_path) {}
 
   void join(const work_place& at) override {
     auto& one = all_.join(at);
@@ -83,7 +83,7 @@ class service_discovery_work final : public exploration_work {
       going_ = true;
     }
     for (auto* const one : all_) one->offer = {};
-    return all_see(0) && world_.nodes(directory + "/").empty();
+    return all_see(0) && world_.nodes(service_path + "/").empty();
   }
 
  private:
@@ -126,7 +126,7 @@ class service_discovery_work final : public exploration_work {
       const auto seen = one.provider.instances();
       return seen.freshness == freshness::fresh && seen.instances.size() == count &&
              std::all_of(seen.instances.begin(), seen.instances.end(), [&](const discovered_instance& each) {
-               const auto found = world_.find(directory + "/" + each.node);
+               const auto found = world_.find(service_path + "/" + each.node);
                const auto who = static_cast<std::size_t>(each.node.front() - '0');
                return found && found->stat.czxid == each.czxid && found->stat.mzxid == each.mzxid &&
                       each.instance.payload == std::to_string(all_[who].number);
@@ -143,7 +143,7 @@ class service_discovery_work final : public exploration_work {
 }  // namespace
 
 exploration_subject service_discovery_subject() {
-  return {.name = "service_discovery", .own_nodes = {directory + "/"}, .work = begin_work<service_discovery_work>};
+  return {.name = "service_discovery", .own_nodes = {service_path + "/"}, .work = begin_work<service_discovery_work>};
 }
 
 }  // namespace zkr::testing

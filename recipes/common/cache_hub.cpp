@@ -189,6 +189,8 @@ void cache_hub::on_wait_ended(const error& why) {
 void cache_hub::on_finish() {
   {
     const std::scoped_lock lock(mutex_);
+    // What was read once stays the answer: the machine may be done before the thread that began it asks.
+    if (!ended_ && settings_.watch == cache_watch::nothing && current()->state == freshness::fresh) return;
     if (!ended_) ended_.emplace(errc::closed, settings_.recipe, settings_.path);
     view_->shown.problem = ended_;
   }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <random>
 
+#include "recipes/common/member_watch.hpp"
 #include "zkrecipes/recipes/membership.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
@@ -287,6 +288,22 @@ TEST_F(RegistrationsInSimulation, reading_members_reads_all_of_them) {
   EXPECT_EQ(read->front().id, "b");
   EXPECT_EQ(read->front().data, "x");
   EXPECT_EQ(read->front().czxid, a.kept.status().czxid);
+}
+
+// As membership::async_members, where its thread loses the processor in the middle of the call.
+TEST(MembersReadOnce, are_the_answer_for_who_asks_when_the_reading_is_over) {
+  simulation world;
+  keeper one(world);
+  one.start({.path = "/g/a"});
+  world.run_for(1s);
+  const auto once =
+      std::make_shared<recipes::cache_hub>(one.zk, recipes::members_in("/g", recipes::cache_watch::nothing));
+  once->begin();
+  world.run_for(1s);
+  std::optional<errc> told;
+  once->when_fresh([&](const result<void>& how) { told = how ? errc::ok : how.error().code(); });
+  EXPECT_EQ(told, errc::ok);
+  EXPECT_EQ(recipes::members_of(*once->current()).members.size(), 1U);
 }
 
 }  // namespace registration_sim_test

@@ -1,8 +1,10 @@
 #include "client/strand.hpp"
 
 #include <exception>
+#include <optional>
 
 #include "client/call_context.hpp"
+#include "core/batch.hpp"
 #include "core/per_process.hpp"
 
 namespace zkr::detail {
@@ -43,12 +45,15 @@ void strand::drop() {
 }
 
 void strand::drain() {
+  constexpr std::size_t few_handlers = 4;  // what these ask for goes at once
   {
     const std::scoped_lock lock(mutex_);
     running_.swap(waiting_);
   }
   {
     const no_blocking here;
+    std::optional<batch> together;
+    if (running_.size() > few_handlers) together.emplace();
     for (auto& work : running_) {
       try {
         work();

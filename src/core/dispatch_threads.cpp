@@ -34,6 +34,7 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
   void execute(unique_function<void()> work) {
     if (process_number() != process_) return;  // nobody is there to run it
     bool look = false;
+    std::shared_ptr<std::condition_variable> called;  // keeps the crew: the work may end it before it is told
     {
       const std::scoped_lock lock(mutex_);
       waiting_.push(std::move(work));
@@ -41,13 +42,14 @@ class dispatch_threads::crew : public std::enable_shared_from_this<crew> {
       if (!resting_.empty()) {
         // Who rested last: so it is the same thread as long as one is enough, and the others end.
         resting_.back()->called = true;
-        resting_.back()->changed.notify_one();
+        called = {shared_from_this(), &resting_.back()->changed};
         resting_.pop_back();
       } else if (!std::exchange(watched_, true)) {
         begun_before_ = begun_;
         look = true;
       }
     }
+    if (called) called->notify_one();  // without the mutex, which is the first thing that it wants
     if (look) look_later();
   }
 

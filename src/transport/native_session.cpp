@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <system_error>
 #include <thread>
 #include <utility>
 
+#include "core/batch.hpp"
 #include "core/digest_md5.hpp"
 #include "core/thread.hpp"
 #include "transport/option_check.hpp"
@@ -23,6 +25,10 @@ constexpr std::size_t few_requests = 16;
 /// So does one for each of many that a thread submits in a row, with less than this in between.
 constexpr int few_in_a_row = 4;
 constexpr auto in_a_row = 10us;
+/// What a handler has submitted waits no longer for the handlers behind it.
+constexpr auto longest_hold = 1ms;
+/// So much is worth a system call, and the server can begin with it.
+constexpr std::size_t most_held_bytes = 4096;
 constexpr auto longest_farewell = 1500ms;  // as libzookeeper waits for the answer to close_session
 
 /// The session whose replies this thread works off.
@@ -35,7 +41,8 @@ struct native_session::connection {
   explicit connection(server_address where) : to(std::move(where)) {}
 
   const server_address to;
-  std::shared_ptr<wire::stream> wire;  ///< Set once, before anything is sent.
+  std::shared_ptr<wire::stream> wire;   ///< Set once, before anything is sent.
+  std::atomic<bool> many_came = false;  ///< With the last read: as many requests are likely to follow.
 
   // Guarded by the session's mutex.
   std::string out;          ///< What the stream was not given yet.
@@ -45,12 +52,19 @@ struct native_session::connection {
   bool flushing = false;    ///< Somebody gives it to the stream, and will come back for more.
   bool full = false;        ///< The stream takes no more; the scheduler's thread goes on when it does.
   bool due = false;         ///< The scheduler's thread will give it to the stream soon, with all that comes until then.
+  bool held = false;        ///< So will a batch of handlers at its end,
+  bool timed = false;       ///< and a timer.
 };
 
 /// How another thread hands something to the scheduler, which may go while that thread is busy.
 struct native_session::way_back {
   std::mutex mutex;
   scheduler* clock;  // guarded by mutex; null: the session is over
+
+  void cut() {
+    const std::scoped_lock lock(mutex);
+    clock = nullptr;
+  }
 };
 
 native_session::native_session(const transport_options& options, sink& reports_to, surroundings here)
@@ -65,10 +79,7 @@ native_session::native_session(const transport_options& options, sink& reports_t
   back_->clock = &here_.clock;
 }
 
-native_session::~native_session() {
-  const std::scoped_lock lock(back_->mutex);
-  back_->clock = nullptr;
-}
+native_session::~native_session() { back_->cut(); }
 
 bool native_session::is_own_process() const noexcept { return detail::process_number() == process_; }
 
@@ -117,22 +128,42 @@ errc native_session::submit(std::uint64_t id, const wire::request& of, watch_mod
   const auto now = here_.clock.now();
   const auto code = protocol_.ask(on->out, id, of, now, watch);
   // What is submitted while replies are worked off goes when all are.
-  if (code != errc::ok || at_work == this) return code;
+  if (code == errc::ok && at_work != this) send_soon(on, now, std::move(lock));
+  return code;
+}
+
+/// At once where a request is alone, else together with those that are about to follow.
+void native_session::send_soon(const link& on, time_point now, std::unique_lock<detail::spinning_mutex> lock) {
   const auto by = std::this_thread::get_id();
   on->row = by == on->last_by && now - on->last_at < in_a_row ? on->row + 1 : 0;
   on->last_by = by;
   on->last_at = now;
-  if (protocol_.outstanding() <= few_requests && on->row < few_in_a_row) {
+  // Makes the work that sends what has come together, and takes back the mark that says it will.
+  const auto send_later = [&](bool connection::*mark) {
+    return [weak = weak_from_this(), to = std::weak_ptr(on), mark] {
+      const auto self = weak.lock();
+      if (!self || !self->is_own_process()) return;
+      // A batch may outlive the client and its scheduler. Closing sends what is left.
+      const std::scoped_lock not_closed(self->back_->mutex);
+      const auto there = self->back_->clock != nullptr ? to.lock() : nullptr;
+      if (!there) return;
+      std::unique_lock again(self->mutex_);
+      (*there).*mark = false;
+      self->flush(there, std::move(again));
+    };
+  };
+  if (auto* const handlers = detail::batch::here()) {
+    if (on->out.size() >= most_held_bytes) return flush(on, std::move(lock));
+    if (!std::exchange(on->held, true)) handlers->at_end(send_later(&connection::held));
+    if (std::exchange(on->timed, true)) return;
+    lock.unlock();
+    here_.clock.schedule(now + longest_hold, send_later(&connection::timed));
+  } else if (protocol_.outstanding() <= few_requests && on->row < few_in_a_row && !on->many_came) {
     flush(on, std::move(lock));
   } else if (!std::exchange(on->due, true)) {
     lock.unlock();
-    here_.clock.post([self = shared_from_this(), on] {
-      std::unique_lock again(self->mutex_);
-      on->due = false;
-      self->flush(on, std::move(again));
-    });
+    here_.clock.post(send_later(&connection::due));
   }
-  return code;
 }
 
 void native_session::flush(const link& on, std::unique_lock<detail::spinning_mutex> lock) {
@@ -197,11 +228,13 @@ result<void> native_session::set_servers(const std::string& hosts) {
 }
 
 void native_session::close(unique_function<void()> done) {
+  back_->cut();
   here_.clock.post(
       [self = shared_from_this(), done = std::move(done)]() mutable { self->begin_closing(std::move(done)); });
 }
 
 void native_session::abandon() {
+  back_->cut();
   {
     const std::scoped_lock delivering(delivery_);
     muted_ = true;
@@ -286,7 +319,8 @@ void native_session::read() {
 
 // Leaves the beginning of a frame that is not complete. @return false where the connection is over.
 bool native_session::work_off(const link& on, std::string_view& received) {
-  for (;;) {
+  for (std::size_t frames = 0;; ++frames) {
+    on->many_came.store(frames > few_requests, std::memory_order_relaxed);
     const auto next = wire::split_frame(received, largest_reply_bytes);
     if (next.status == wire::frame_status::need_more) return true;
     if (next.status == wire::frame_status::bad_length) {

@@ -33,7 +33,7 @@ struct surroundings {
 ///
 /// Threads. Connections are made, read and ended on the scheduler's thread; the sink is called there alone. Requests are sent
 /// by the thread that submits them, and what others add meanwhile goes with them; those that are submitted while replies
-/// are worked off, by the scheduler's thread, go together when all are.
+/// are worked off, by the scheduler's thread, go together when all are, and those of a batch of handlers at its end.
 ///
 /// Locks: delivery_ is held around each call of the sink, mutex_ around the state. Nothing is called with mutex_ held.
 class native_session final : public std::enable_shared_from_this<native_session> {
@@ -88,6 +88,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   void drop_link();
 
   void flush(const link& on, std::unique_lock<detail::spinning_mutex> lock);
+  void send_soon(const link& on, time_point now, std::unique_lock<detail::spinning_mutex> lock);
   void log(int level, const std::string& line);
   template <typename Call>
   void to_sink(Call&& call);

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "client/strand.hpp"
 #include "core/virtual_scheduler.hpp"
 #include "transport/native_session.hpp"
 
@@ -75,6 +76,72 @@ TEST(native_session, few_requests_leave_at_once_and_many_together) {
   EXPECT_GT(wire->writes.back(), 15'000U);
   tested->abandon();
   clock.run_for(2s);
+}
+
+/// Handlers in a row, each of which submits a request.
+struct handlers_that_submit : ::testing::Test {
+  struct by_hand final : executor {
+    void execute(unique_function<void()> work) override { waiting = std::move(work); }
+    unique_function<void()> waiting;
+  };
+
+  void SetUp() override {
+    ASSERT_TRUE(tested->open());
+    clock.run_for(1ms);
+  }
+  void TearDown() override {
+    tested->abandon();
+    clock.run_for(2s);
+  }
+
+  void run(int count, unique_function<void()> last) {
+    const auto thread = std::make_shared<by_hand>();
+    const auto handlers = std::make_shared<detail::strand>(thread, nullptr);
+    for (int i = 0; i < count; ++i) {
+      handlers->run(
+          [this] { EXPECT_EQ(tested->submit(++id, wire::exists_request{"/a"}, watch_mode::none), errc::ok); });
+    }
+    handlers->run(std::move(last));
+    thread->waiting();
+  }
+  /// Behind the handshake.
+  [[nodiscard]] std::size_t writes() const { return stream->writes.size() - 1; }
+
+  detail::virtual_scheduler clock;
+  std::shared_ptr<test_stream> stream = std::make_shared<test_stream>(clock);
+  connections hears;
+  std::uint64_t id = 0;
+  std::shared_ptr<native_session> tested = std::make_shared<native_session>(
+      transport_options{.hosts = "127.0.0.1:2181", .chroot = {}, .session_timeout = 12s}, hears,
+      surroundings{.clock = clock, .connect = [this](const auto&) { return stream; }, .random = [] { return 0U; }});
+};
+
+TEST_F(handlers_that_submit, wait_for_nothing_where_they_are_few) {
+  run(3, [this] { EXPECT_EQ(writes(), 3U); });
+}
+
+TEST_F(handlers_that_submit, share_one_write_where_they_are_many) {
+  for (std::size_t round = 1; round <= 2; ++round) {
+    run(64, [] {});
+    EXPECT_EQ(writes(), round);
+  }
+}
+
+TEST_F(handlers_that_submit, wait_a_millisecond_for_one_that_blocks) {
+  for (std::size_t round = 1; round <= 2; ++round) {
+    run(64, [&] {
+      clock.run_for(1ms);
+      EXPECT_EQ(writes(), round);
+    });
+  }
+}
+
+TEST_F(handlers_that_submit, leave_the_sending_to_a_close_that_comes_between) {
+  run(64, [this] { tested->close([] {}); });
+  EXPECT_EQ(writes(), 0U) << "the scheduler may be gone by the end of the batch";
+  clock.run_for(0s);
+  ASSERT_EQ(writes(), 1U);
+  EXPECT_GT(stream->writes.back(), 64U * 19);
 }
 
 TEST(native_session, new_servers_are_tried_at_once_also_in_a_pause) {

@@ -54,12 +54,3 @@ endfunction()
 function(zkr_private_includes target)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/src" "${PROJECT_SOURCE_DIR}")
 endfunction()
-
-# zkr_compile_alone(<target> <file>…): sources of this folder whose file-local names are also those of their neighbours.
-# Where several files are compiled as one (the presets' CMAKE_UNITY_BUILD, half the time), these are not.
-function(zkr_compile_alone target)
-  if(NOT TARGET ${target})  # a test that this build has not
-    return()
-  endif()
-  set_source_files_properties(${ARGN} TARGET_DIRECTORY ${target} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-endfunction()

@@ -33,16 +33,15 @@ foreach(
   endif()
 endforeach()
 
-# clang 14 has no coroutines with libstdc++.
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
-  foreach(name IN ITEMS coroutine coroutine_lock coroutine_watch)
-    add_executable(example_${name} ${name}.cpp)
-    set_target_properties(example_${name} PROPERTIES CXX_EXTENSIONS OFF)
-    target_link_libraries(example_${name} PRIVATE zkrecipes::zkrecipes asio::asio)
-    # Where g++ 12 inlines one half of asio's pair (aligned_alloc, free) and not the other, it takes them for strangers.
-    target_compile_options(example_${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
-  endforeach()
-endif()
+foreach(name IN ITEMS coroutine coroutine_lock coroutine_watch)
+  add_executable(example_${name} ${name}.cpp)
+  set_target_properties(example_${name} PROPERTIES CXX_EXTENSIONS OFF)
+  target_link_libraries(example_${name} PRIVATE zkrecipes::zkrecipes asio::asio)
+  # Where g++ 12 inlines one half of asio's pair (aligned_alloc, free) and not the other, it takes them for strangers.
+  target_compile_options(example_${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
+  # clang 14 cannot assemble a coroutine with this part of its undefined behaviour sanitizer.
+  target_compile_options(example_${name} PRIVATE $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>)
+endforeach()
 
 # A recipe of the user's own, and its simulation; shown in docs/own_recipe.md, run by test/sim.
 add_executable(example_once_simulation my_recipe/once.cpp my_recipe/once_simulation.cpp)

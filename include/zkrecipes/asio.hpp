@@ -514,13 +514,24 @@ class asio_function<Object, Function, std::tuple<Before...>, handler<T>, call_op
   asio_function(Object& of, Function which) noexcept : of_(&of), which_(which) {}
 
   template <typename Token, call_options_like Wait = call_options_in_place>
-  requires(!awaited_in_place<Token, T>) auto operator()(Before... before, Token&& token, Wait wait = {},
+  requires(!awaited_in_place<Token, T>) auto operator()(Before... before, Token&& token, Wait wait,
                                                         After... after) const {
     return start(std::forward<Token>(token), std::move(wait), std::move(before)..., std::move(after)...);
   }
   template <awaited_in_place<T> Token, call_options_like Wait = call_options_in_place>
-  auto operator()(in_co_await<Before>... before, Token&& token, Wait wait = {}, After... after) const {
+  auto operator()(in_co_await<Before>... before, Token&& token, Wait wait, After... after) const {
     return start(std::forward<Token>(token), std::move(wait), std::move(before)..., std::move(after)...);
+  }
+
+  // Without options. clang 14 takes no default argument in front of `after`.
+  template <typename Token>
+  requires(!awaited_in_place<Token, T> && sizeof...(After) == 0) auto operator()(Before... before,
+                                                                                 Token&& token) const {
+    return start(std::forward<Token>(token), call_options_in_place{}, std::move(before)...);
+  }
+  template <awaited_in_place<T> Token>
+  requires(sizeof...(After) == 0) auto operator()(in_co_await<Before>... before, Token&& token) const {
+    return start(std::forward<Token>(token), call_options_in_place{}, std::move(before)...);
   }
 
  private:

@@ -138,18 +138,15 @@ class examples(tool_test):
             self.assertEqual(self.succeeds("get", "/example-anna"), expected)
         self.assertEqual(self.succeeds("get", "/example-bert"), "120")
 
-    @unittest.skipUnless((FOLDER / "example_coroutine").exists(), "this compiler has no coroutines")
     def test_coroutine(self):
         for number in (1, 2):
             self.assertEqual(self.run_example("coroutine", self.servers), (0, f"counted to {number}\n", ""))
 
-    @unittest.skipUnless((FOLDER / "example_coroutine_lock").exists(), "this compiler has no coroutines")
     def test_coroutine_lock(self):
         pages = "".join(f"{text}, page {page}\n" for text in ("letter", "poster") for page in (1, 2))
         self.assertEqual(self.run_example("coroutine_lock", self.servers), (0, pages, ""))
         self.assertEqual(self.succeeds("ls", "/example-printer"), "")
 
-    @unittest.skipUnless((FOLDER / "example_coroutine_watch").exists(), "this compiler has no coroutines")
     def test_coroutine_watch(self):
         example = self.start(str(FOLDER / "example_coroutine_watch"), self.servers)
         wait_until(lambda: example.out() == "there is none\n", "the present state")

@@ -7,7 +7,6 @@ zkr_add_test(
   injected_test.cpp
   observer_test.cpp
   outcome_test.cpp
-  random_test.cpp
   sessions_test.cpp
   stalled_server_test.cpp
   suspended_test.cpp
@@ -24,6 +23,9 @@ if(TARGET zkrecipes_prometheus)
   target_compile_definitions(faults_client PRIVATE ZKR_WITH_PROMETHEUS)
   target_link_libraries(faults_client PRIVATE zkrecipes_prometheus)
 endif()
+
+# It counts threads and descriptors; those of an earlier test may still be ending.
+zkr_add_test(faults_random FRESH random_test.cpp LIBS zkrecipes zkrecipes_server)
 
 zkr_add_test(faults_leases lease_test.cpp LIBS zkrecipes zkrecipes_server)
 

@@ -119,6 +119,7 @@ zkr_add_test(
 
 zkr_add_test(
   recipes_many_waiters
+  FRESH
   mutex/many_waiters_test.cpp
   LIBS
   zkrecipes

@@ -19,7 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int threads = 8;
+constexpr std::size_t threads = 8;
 constexpr std::size_t most_outstanding = 200;  // of one thread
 
 std::uint64_t from_environment(const char* name, std::uint64_t otherwise) {
@@ -91,7 +91,7 @@ struct crowd {
   }
 
   template <typename T>
-  handler<T> note(int thread, std::size_t which) {
+  handler<T> note(std::size_t thread, std::size_t which) {
     ++outstanding[thread];
     return [this, thread, &mine = records[which]](const result<T>& answer) {
       ++mine.ends;
@@ -103,7 +103,7 @@ struct crowd {
       --outstanding[thread];
     };
   }
-  void count_set(int thread, const result<stat_t>& answer) {
+  void count_set(std::size_t thread, const result<stat_t>& answer) {
     if (answer) {
       ++sets_done[thread];
     } else if (answer.error().outcome() == outcome::unknown) {
@@ -112,8 +112,8 @@ struct crowd {
   }
 
   /// One operation of the thread: number `which` of all.
-  void act(int thread, std::size_t which, std::mt19937_64& random, std::vector<std::unique_ptr<follower>>& following,
-           std::stop_source& stops) {
+  void act(std::size_t thread, std::size_t which, std::mt19937_64& random,
+           std::vector<std::unique_ptr<follower>>& following, std::stop_source& stops) {
     const auto zk = any(random);
     const std::string shared = "/data/" + std::to_string(random() % 20);
     call_options how;
@@ -188,13 +188,13 @@ struct crowd {
     }
   }
 
-  void work(int thread) {
-    std::mt19937_64 random(seed * threads + static_cast<std::uint64_t>(thread));
+  void work(std::size_t thread) {
+    std::mt19937_64 random(seed * threads + thread);
     std::vector<std::unique_ptr<follower>> following;
     std::stop_source stops;
     for (std::size_t i = 0; i < operations; ++i) {
       while (outstanding[thread] >= most_outstanding) std::this_thread::yield();
-      act(thread, static_cast<std::size_t>(thread) * operations + i, random, following, stops);
+      act(thread, thread * operations + i, random, following, stops);
       if (random() % 500 == 0) {
         stops.request_stop();
         stops = {};
@@ -272,7 +272,7 @@ void expect_truth(crowd& all, client& zk) {
     in_doubt += one.in_doubt ? 1 : 0;
     ASSERT_EQ(all.watches[i].calls, all.watches[i].wanted) << "watch of operation " << i;
   }
-  for (int thread = 0; thread < threads; ++thread) {
+  for (std::size_t thread = 0; thread < threads; ++thread) {
     const auto version = zk.get("/sets/" + std::to_string(thread)).value().stat.version;
     EXPECT_GE(version, all.sets_done[thread]);
     EXPECT_LE(version, all.sets_done[thread] + all.sets_in_doubt[thread]);
@@ -294,12 +294,12 @@ TEST(random_operations, each_ends_once_and_tells_the_truth_and_nothing_is_left) 
     {
       client setup = client::connect({.hosts = zookeeper.connect_string()}).value();
       for (const auto* path : {"/data", "/made", "/sets"}) (void)setup.create(path).value();
-      for (int i = 0; i < threads; ++i) (void)setup.create("/sets/" + std::to_string(i)).value();
+      for (std::size_t i = 0; i < threads; ++i) (void)setup.create("/sets/" + std::to_string(i)).value();
     }
     crowd all(seed, operations / threads, zookeeper);
     std::atomic<int> working = threads;
     std::vector<std::thread> workers;
-    for (int i = 0; i < threads; ++i) {
+    for (std::size_t i = 0; i < threads; ++i) {
       workers.emplace_back([&, i] {
         all.work(i);
         --working;

@@ -26,10 +26,10 @@ using namespace std::chrono_literals;
 TEST(reserved_request_numbers, cost_a_connection_each_and_every_request_still_ends_once) {
   const server zookeeper = server::start({.tick_time = 100ms}).value();
   client zk = client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 2s}).value();
-  constexpr int requests = 200;
+  constexpr std::size_t requests = 200;
   std::vector<std::atomic<int>> ended(requests);
   std::atomic<int> lost = 0;
-  for (int i = 0; i < requests; ++i) {
+  for (std::size_t i = 0; i < requests; ++i) {
     zk.async_create("/n-", "", {.mode = create_mode::persistent_sequential}, [&, i](const result<created>& made) {
       ++ended[i];
       if (made) return;

@@ -110,7 +110,7 @@ TEST_F(recovery, of_a_log_that_was_cut_anywhere_in_its_last_entry) {
   const std::string all = std::string(log_header()) + entries_of(part(0, 20));
   const std::string path = disk.folder.log_path(1);
   for (std::size_t size = before.size(); size < all.size(); ++size) {
-    for (const std::size_t zeros : {0, 100}) {
+    for (const std::size_t zeros : {0U, 100U}) {
       disk.write(path, all.substr(0, size) + std::string(zeros, '\0'));
       const auto report = recover();
       ASSERT_TRUE(report) << size << " " << report.error().message();

@@ -95,7 +95,7 @@ TEST(Exploration, seeds_that_were_reported_without_a_cause) {
 TEST(Exploration, double_barriers_that_once_let_somebody_in_alone) {
   for (const auto& recipe : work_subjects()) {
     if (recipe.name != "double_barrier") continue;
-    for (const std::uint64_t seed : {825072, 5000151, 6037390}) {
+    for (const std::uint64_t seed : {825072U, 5000151U, 6037390U}) {
       const auto run = play(recipe, draw_schedule(seed));
       EXPECT_FALSE(run.violated) << timeline(run);
     }

@@ -263,7 +263,7 @@ faults<campaign_world> all_faults() {
   all.emplace_back("own lock's node deleted", [](campaign_world& in) {
     for (const auto& [path, entry] : model_server::tree(in.world.server.nodes())) {
       if (entry.creator != in.candidate || !path.starts_with("/e/locks/")) continue;
-      tamper(in, [&] { in.world.server.erase(path); });
+      tamper(in, [&, &own = path] { in.world.server.erase(own); });
     }
   });
   all.emplace_back("own node written", [](campaign_world& in) {

@@ -21,6 +21,8 @@ using ::testing::Le;
 constexpr duration round_trip = 10ms;
 
 struct contender {
+  explicit contender(client connected) : zk(std::move(connected)) {}
+
   client zk;
   mutex lock{zk, {.path = "/lock"}};
   held_lock held = {};

@@ -133,7 +133,7 @@ TEST_F(Semaphores, only_the_first_in_line_watches_the_leases) {
 TEST_F(Semaphores, costs_six_requests_a_cycle_without_contention) {
   permits(one, 1).acquire().value().release({}).value();  // the directories are there, the lease is warm
   ASSERT_TRUE(soon(0, 0));
-  const auto count = [&](int code) { return zk.statistics().requests[static_cast<std::size_t>(code)]; };
+  const auto count = [&](int code) { return zk.statistics().requests[code]; };
   constexpr int create2 = 15, list = 12, remove = 2;
   const auto creates = count(create2);
   const auto lists = count(list);

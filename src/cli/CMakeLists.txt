@@ -115,7 +115,7 @@ target_sources(
 set_target_properties(zkr_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 45)
 # Commands leave most of their work to the libraries; with less optimisation they compile in two thirds of the time.
 if(ZKRECIPES_SANITIZE)
-  target_compile_options(zkr_cli PRIVATE -Og)
+  target_compile_options(zkr_cli PRIVATE $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
 elseif(ZKRECIPES_QUICK_TOOL)
   target_compile_options(zkr_cli PRIVATE -O1)
 endif()

@@ -20,6 +20,6 @@ configure_and_build() {
   shift
   # One clone's objects serve another one.
   export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros
-  cmake --preset "$preset"
+  cmake --preset "$preset" || return
   cmake --build --preset "$preset" --parallel "$(nproc)" ${1:+--target "$@"}
 }

@@ -57,3 +57,6 @@ add_subdirectory(testing)
 if(ZKRECIPES_BUILD_TOOL)
   add_subdirectory(cli)
 endif()
+
+# ZKRECIPES_EXPECT names files from the project's root: one clone's objects serve another one.
+target_compile_options(zkrecipes PRIVATE "-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")

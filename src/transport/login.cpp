@@ -5,7 +5,7 @@
 namespace zkr::transport {
 namespace {
 
-std::string quoted(std::string_view text) {
+std::string quoted_directive(std::string_view text) {
   std::string made = "\"";
   for (const char c : text) {
     if (c == '"' || c == '\\') made.push_back('\\');
@@ -41,9 +41,12 @@ login::step login::answer(std::string_view challenge) {
   const auto secret = detail::digest_md5_secret(who_.user, realm, who_.password);
   const detail::digest_md5_facts facts{nonce->second, nonce_, std::string(detail::sasl_uri)};
   expected_ = "rspauth=" + detail::digest_md5_response(secret, facts, "");
-  std::string token = "charset=utf-8,username=" + quoted(who_.user) + ",realm=" + quoted(realm);
-  token.append(",nonce=").append(quoted(facts.nonce)).append(",nc=00000001,cnonce=").append(quoted(nonce_));
-  token.append(",digest-uri=").append(quoted(facts.uri)).append(",maxbuf=65536,response=");
+  std::string token = "charset=utf-8,username=" + quoted_directive(who_.user) + ",realm=" + quoted_directive(realm);
+  token.append(",nonce=")
+      .append(quoted_directive(facts.nonce))
+      .append(",nc=00000001,cnonce=")
+      .append(quoted_directive(nonce_));
+  token.append(",digest-uri=").append(quoted_directive(facts.uri)).append(",maxbuf=65536,response=");
   token.append(detail::digest_md5_response(secret, facts, "AUTHENTICATE")).append(",qop=auth");
   return {step::kind::send, std::move(token)};
 }

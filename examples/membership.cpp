@@ -23,7 +23,7 @@ int main(int argc, char** argv) try {
   const zkr::member_view view = group.observe([&](const zkr::member_change& change) {
     for (const auto& event : change.events) std::cout << event.who.id << ' ' << to_string(event.what) << std::endl;
     // While the client is disconnected, the list is `suspended` and may be stale.
-    if (change.now.freshness == zkr::freshness::suspended) std::cout << "cut off" << std::endl;
+    if (change.now.freshness == zkr::freshness::suspended) std::cout << "connection suspended" << std::endl;
     if (change.now.members.size() > 1 && std::exchange(alone, false)) in_company.set_value();
   });
   // end

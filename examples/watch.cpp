@@ -29,7 +29,7 @@ int main(int argc, char** argv) try {
     if (change.problem) {
       std::cout << "cannot be read: " << change.problem->message() << '\n';
     } else if (!change.node) {
-      std::cout << "there is no such node\n";
+      std::cout << "the znode does not exist\n";
     } else {
       std::cout << "version " + std::to_string(change.node->stat.version) + ": " + change.node->data + '\n';
       if (change.node->data == "colour=green" && !std::exchange(done, true)) seen_green.set_value();

@@ -57,7 +57,7 @@ class examples(tool_test):
     def test_claim_election_with_a_leader(self):
         holder = self.elect("/example-controller", "--claim", "--events", "--id", "other")
         wait_until(lambda: holder.events("granted"), "a leader")
-        self.assertEqual(self.run_example("claim_election", self.servers), (0, "other leads already\n", ""))
+        self.assertEqual(self.run_example("claim_election", self.servers), (0, "other is already the leader\n", ""))
 
     def test_mutex(self):
         for _ in range(2):
@@ -95,7 +95,7 @@ class examples(tool_test):
         self.assertEqual(one.out(), "")
         other = self.start(str(FOLDER / "example_double_barrier"), self.servers, "2")
         for member in (one, other):
-            self.assertEqual((member.wait(), member.out(), member.err()), (0, "all are in\nall have left\n", ""))
+            self.assertEqual((member.wait(), member.out(), member.err()), (0, "all members have entered\nall members have left\n", ""))
         self.assertEqual(self.succeeds("ls", "/example-round"), "")
 
     def test_membership(self):

@@ -31,7 +31,10 @@ function(zkr_for_apache)
 endfunction()
 
 add_subdirectory(support)
-add_subdirectory(structure)
+# These checks only read the source tree, so a sanitizer build would learn nothing new from them.
+if(NOT ZKRECIPES_SANITIZE)
+  add_subdirectory(structure)
+endif()
 add_subdirectory(unit)
 add_subdirectory(sim)
 add_subdirectory(recipes)

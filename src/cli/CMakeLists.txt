@@ -36,6 +36,9 @@ target_sources(
     common/stat_text.cpp
     common/text.cpp
     common/text_table.cpp
+    files/input_file.cpp
+    files/json_text.cpp
+    files/line_reader.cpp
     inspect/break_command.cpp
     inspect/check_command.cpp
     inspect/doctor_command.cpp

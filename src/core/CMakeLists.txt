@@ -14,7 +14,8 @@ target_sources(
     log_line.cpp
     path.cpp
     saved_text.cpp
-    thread.cpp)
+    thread.cpp
+    whole_file.cpp)
 
 zkr_public_headers(
   zkrecipes_core

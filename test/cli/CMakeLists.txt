@@ -1,4 +1,5 @@
 zkr_add_test(cli_unit job_runs_test.cpp member_table_test.cpp text_test.cpp warden_test.cpp LIBS zkr_cli)
+zkr_add_test(cli_files line_reader_test.cpp LIBS zkr_cli)
 zkr_add_test(cli_guardian descendants_test.cpp guardian_test.cpp LIBS zkr_cli)
 
 set(environment "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}" "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support")

@@ -44,14 +44,15 @@ RECIPE_UTILITIES = {"core/ascii.hpp", "core/atomic_file.hpp", "core/descriptor.h
 # The subdirectories of a layer, and which of their siblings each may include. "" is the layer's own directory.
 PARTS = {
     "src/cli": {
-        "common": [],
-        "run": ["common"],
-        "trees": ["common"],
-        "inspect": ["common"],
-        "nodes": ["common", "trees"],
-        "data": ["common", "trees"],
-        "serve": ["common", "inspect"],
-        "": ["common", "run", "trees", "inspect", "nodes", "data", "serve"],
+        "files": [],
+        "common": ["files"],
+        "run": ["files", "common"],
+        "trees": ["files", "common"],
+        "inspect": ["files", "common"],
+        "nodes": ["files", "common", "trees"],
+        "data": ["files", "common", "trees"],
+        "serve": ["files", "common", "inspect"],
+        "": ["files", "common", "run", "trees", "inspect", "nodes", "data", "serve"],
     },
     "src/client": {
         "dispatch": [],

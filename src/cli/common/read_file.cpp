@@ -2,30 +2,27 @@
 
 #include <fmt/format.h>
 
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
-#include <memory>
+#include <utility>
 
 #include "cli/common/text.hpp"
+#include "cli/files/input_file.hpp"
 
 namespace zkr::cli {
+namespace {
 
-std::optional<std::string> read_file(const std::string& name) {
-  const auto close = [](std::FILE* file) {
-    if (file != stdin) std::fclose(file);
-  };
-  const std::unique_ptr<std::FILE, decltype(close)> file(name == "-" ? stdin : std::fopen(name.c_str(), "rb"), close);
-  std::string data;
-  char buffer[65536];
-  while (file != nullptr && std::feof(file.get()) == 0 && std::ferror(file.get()) == 0) {
-    data.append(buffer, std::fread(buffer, 1, sizeof buffer, file.get()));
-  }
-  if (file == nullptr || std::ferror(file.get()) != 0) {
-    fmt::print(stderr, "zkr: cannot read {}: {}\n", printable(name), std::strerror(errno));
-    return std::nullopt;
-  }
-  return data;
+std::optional<std::string> content_or_complaint(result<std::string> content) {
+  if (content) return *std::move(content);
+  fmt::print(stderr, "zkr: {}\n", printable(content.error().detail()));
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::string> read_file(const std::string& name) { return content_or_complaint(read_bytes(name)); }
+
+std::optional<std::string> read_text_file(const std::string& name, std::size_t max_bytes) {
+  return content_or_complaint(read_text(name, max_bytes));
 }
 
 }  // namespace zkr::cli

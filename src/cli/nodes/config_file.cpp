@@ -40,7 +40,7 @@ bool is_utf8(const std::string& text) {
 
 result<config_content> parse_config_file(std::string_view saved) {
   auto decoded = detail::decode_saved(saved);
-  if (!decoded) return no_config(detail::no_utf16);
+  if (!decoded) return no_config(decoded.error().detail().c_str());
   std::string text = *std::move(decoded);
   // Line ends of old: a carriage return alone.
   if (text.find('\n') == std::string::npos) std::replace(text.begin(), text.end(), '\r', '\n');

@@ -133,9 +133,9 @@ std::string split(std::string_view line, property_line& into) {
 
 properties parse_properties(std::string_view text) {
   properties read;
-  const std::optional<std::string> decoded = detail::decode_saved(text);
+  const auto decoded = detail::decode_saved(text);
   if (!decoded) {
-    read.bad = {1, detail::no_utf16};
+    read.bad = {1, decoded.error().detail()};
     return read;
   }
   lines from(*decoded);

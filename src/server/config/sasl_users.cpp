@@ -2,12 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <fstream>
 #include <optional>
-#include <sstream>
 
 #include "core/ascii.hpp"
 #include "core/saved_text.hpp"
+#include "core/whole_file.hpp"
 
 namespace zkr::backend {
 
@@ -38,14 +37,14 @@ std::optional<std::string> password_in(std::string_view text) {
 }  // namespace
 
 result<sasl_secrets> parse_sasl_users(std::string_view saved, std::string_view file_name) {
-  const std::optional<std::string> decoded = detail::decode_saved(saved);
-  if (!decoded) return error(errc::invalid_argument, operation, {}, fmt::format("{}: {}", file_name, detail::no_utf16));
+  const auto decoded = detail::decode_saved(saved);
+  if (!decoded) {
+    return error(errc::invalid_argument, operation, {}, fmt::format("{}: {}", file_name, decoded.error().detail()));
+  }
   std::string_view text = *decoded;
-  // Line ends of old: a carriage return alone.
-  const char line_end = text.find('\n') == std::string_view::npos ? '\r' : '\n';
   sasl_secrets found;
   for (int number = 1; !text.empty(); ++number) {
-    const std::size_t end = text.find(line_end);
+    const std::size_t end = text.find('\n');
     const std::string_view line = trimmed(text.substr(0, end));
     text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
     if (line.empty() || line.front() == '#') continue;
@@ -72,12 +71,9 @@ result<sasl_secrets> parse_sasl_users(std::string_view saved, std::string_view f
 }
 
 result<sasl_secrets> read_sasl_users(const std::string& file) {
-  std::ifstream from(file, std::ios::binary);
-  std::ostringstream text;
-  // A folder can be opened, and not be read.
-  if (from.is_open()) text << from.rdbuf();
-  if (!text || !from.is_open() || from.bad()) return error(errc::io_error, operation, {}, file + " cannot be read");
-  return parse_sasl_users(text.str(), file);
+  const auto text = detail::read_settings_file(file);
+  if (!text) return error(text.error().code(), operation, {}, text.error().detail());
+  return parse_sasl_users(*text, file);
 }
 
 }  // namespace zkr::backend

@@ -1,0 +1,39 @@
+#include "cli/files/input_file.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "core/saved_text.hpp"
+
+namespace zkr::cli {
+namespace {
+
+result<std::string> read_up_to(const std::string& name, std::size_t max_bytes) {
+  const auto file = open_input(name);
+  if (!file) return file.error();
+  return detail::read_to_end(file->get(), input_name(name), max_bytes);
+}
+
+}  // namespace
+
+std::string input_name(const std::string& name) { return name == "-" ? "standard input" : name; }
+
+result<detail::descriptor> open_input(const std::string& name) {
+  const std::string shown = input_name(name);
+  detail::descriptor file(name == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                      : ::open(name.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file) return detail::cannot_read(shown);
+  return file;
+}
+
+result<std::string> read_bytes(const std::string& name) { return read_up_to(name, max_data_bytes); }
+
+result<std::string> read_text(const std::string& name, std::size_t max_bytes) {
+  auto bytes = read_up_to(name, max_bytes);
+  if (!bytes) return bytes;
+  auto text = detail::decode_saved(*bytes);
+  if (!text) return error(errc::invalid_argument, {}, {}, input_name(name) + ": " + text.error().detail());
+  return text;
+}
+
+}  // namespace zkr::cli

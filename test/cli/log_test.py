@@ -171,11 +171,6 @@ class logs(tool_test):
         call(dialled, 1, create("/a"))
         self.ends()
 
-    def test_without_a_file_a_hangup_is_the_end(self):
-        self.serve()
-        self.server.send(signal.SIGHUP)
-        self.assertEqual(self.server.wait(), -signal.SIGHUP)
-
     def test_quotas(self):
         self.serve("--enforce-quota")
         dialled = self.dial()

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdio>
+#include <functional>
 #include <map>
 #include <memory>
 
@@ -29,7 +30,7 @@ its data in memory only. With --data, it stores the data on disk, in the file fo
 CONFIG is a zoo.cfg file in the format of Apache ZooKeeper. Command-line options override its settings.
 With CONFIG, two defaults follow Apache ZooKeeper: a tick is 3s, and old snapshots are not deleted.
 On SIGHUP the server reloads CONFIG. Changes to limits, quota enforcement and users take effect immediately, and
-the log lists the changes that need a restart.
+the log lists the changes that need a restart. Without CONFIG, SIGHUP reloads only the --sasl-users file.
 
 Examples:
   zkr server --port 0                     Listen on any free port
@@ -51,6 +52,23 @@ bool has_its_folders(const backend::server_settings& asked) {
   return found.has_value();
 }
 
+/// Calls `reload` for each SIGHUP that a process sends, and returns the first other signal. The kernel sends SIGHUP when
+/// the terminal is closed. That stops the server, unless it was started with SIGHUP ignored, as by nohup.
+int wait_for_stop_signal(const sigset_t& awaited, const std::function<void()>& reload) {
+  struct sigaction inherited {};
+  sigaction(SIGHUP, nullptr, &inherited);
+  while (true) {
+    siginfo_t signal{};
+    if (sigwaitinfo(&awaited, &signal) < 0) continue;  // EINTR, after the process was stopped and resumed
+    if (signal.si_signo != SIGHUP) return signal.si_signo;
+    if (signal.si_code != SI_KERNEL) {
+      reload();
+    } else if (inherited.sa_handler != SIG_IGN) {
+      return SIGHUP;
+    }
+  }
+}
+
 int serve(const backend::configuration& from, const server_request& asked) {
   if (!has_its_folders(from.settings())) return exit_status::failure;
   // The main arena grows by 128 KiB at a time, that of another thread by a page (mallopt(3)); and only one thread has much
@@ -65,7 +83,7 @@ int serve(const backend::configuration& from, const server_request& asked) {
   sigemptyset(&awaited);
   sigaddset(&awaited, SIGTERM);
   sigaddset(&awaited, SIGINT);
-  if (asked.has_file()) sigaddset(&awaited, SIGHUP);
+  sigaddset(&awaited, SIGHUP);
   pthread_sigmask(SIG_BLOCK, &awaited, nullptr);
 
   options.on_failure = [](const error&) { ::kill(::getpid(), SIGTERM); };
@@ -102,13 +120,8 @@ int serve(const backend::configuration& from, const server_request& asked) {
   if (printed != exit_status::ok) return printed;
   backend::event_log log(detail::write_log_line, asked.log_from);
   settings_in_force in_force(from);
-  siginfo_t signal{};
-  // A terminal that is gone sends SIGHUP, too: that is an end like the others.
-  while (sigwaitinfo(&awaited, &signal) < 0 || (signal.si_signo == SIGHUP && signal.si_code != SI_KERNEL)) {
-    if (signal.si_signo == SIGHUP) in_force.read_again(asked, *started, log);
-  }
-  if (!started->failure())
-    log.write(log_level::info, "signal", {{"name", fmt::format("SIG{}", sigabbrev_np(signal.si_signo))}});
+  const int signal = wait_for_stop_signal(awaited, [&] { in_force.reload(asked, *started, log); });
+  if (!started->failure()) log.write(log_level::info, "signal", {{"name", fmt::format("SIG{}", sigabbrev_np(signal))}});
   faults.reset();
   admin.reset();
   started->stop();

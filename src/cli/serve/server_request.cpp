@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <set>
 #include <sstream>
 
@@ -46,6 +47,17 @@ std::string listed(const std::set<std::string>& keys) {
   return list.empty() ? "none" : list;
 }
 
+/// Standard input and pipes are empty when they are read a second time. A missing file is an error for the caller to log.
+bool can_be_reloaded(const std::string& file) {
+  std::error_code ignored;
+  return !file.empty() && file != "-" && !std::filesystem::is_other(file, ignored);
+}
+
+void log_refusal(backend::event_log& log, const error& why) {
+  log.write(log_level::error, "settings_refused",
+            {{"error", why.path() + (why.path().empty() ? "" : " ") + why.detail()}});
+}
+
 }  // namespace
 
 result<backend::configuration> read_settings(const server_request& asked) {
@@ -75,17 +87,24 @@ result<backend::configuration> read_settings(const server_request& asked) {
   return from;
 }
 
-settings_in_force::settings_in_force(const backend::configuration& from) : lines_(by_key(from)) {}
+settings_in_force::settings_in_force(const backend::configuration& from)
+    : initial_(from.options()), lines_(by_key(from)) {}
 
-void settings_in_force::read_again(const server_request& asked, server& running, backend::event_log& log) {
+void settings_in_force::reload_users(server& running, backend::event_log& log) const {
+  if (!can_be_reloaded(initial_.sasl_users_file)) {
+    log.write(log_level::info, "settings_not_read", {{"reason", "there is no configuration file to reload"}});
+  } else if (const auto changed = running.change(initial_); !changed) {
+    log_refusal(log, changed.error());
+  } else {
+    log.write(log_level::info, "users_read", {{"file", initial_.sasl_users_file}});
+  }
+}
+
+void settings_in_force::reload(const server_request& asked, server& running, backend::event_log& log) {
+  if (!can_be_reloaded(asked.file)) return reload_users(running, log);
   const auto now = read_settings(asked);
   const auto changed = now ? running.change(now->options()) : result<void>(now.error());
-  if (!changed) {
-    const error& why = changed.error();
-    log.write(log_level::error, "settings_refused",
-              {{"error", why.path() + (why.path().empty() ? "" : " ") + why.detail()}});
-    return;
-  }
+  if (!changed) return log_refusal(log, changed.error());
   std::set<std::string> taken;
   std::set<std::string> later;
   const auto differ = [&](const auto& some, const auto& others) {

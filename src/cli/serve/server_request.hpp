@@ -21,9 +21,6 @@ struct server_request {
   bool print = false;
   bool faults = false;
   log_level log_from = log_level::info;
-
-  /// Whether there is something that can be read again.
-  [[nodiscard]] bool has_file() const { return !file.empty() && file != "-"; }
 };
 
 /// What the file and the options come to; options win.
@@ -35,11 +32,14 @@ struct server_request {
 class settings_in_force {
  public:
   explicit settings_in_force(const backend::configuration& from);
-  /// Reads them again, and lets the server take over what it can. The log says in a line what has changed, and what waits for
-  /// the next start; or what is wrong, and then all stays.
-  void read_again(const server_request& asked, server& running, backend::event_log& log);
+  /// Reloads the configuration file, and applies the settings that can change at run time. One log line lists the
+  /// changes, or says why nothing has changed. Without a configuration file, only the file of SASL users is reloaded.
+  void reload(const server_request& asked, server& running, backend::event_log& log);
 
  private:
+  void reload_users(server& running, backend::event_log& log) const;
+
+  server_options initial_;
   std::map<std::string, std::string, std::less<>> lines_;  ///< Of a zoo.cfg, by their keys.
 };
 

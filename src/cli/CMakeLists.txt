@@ -63,6 +63,7 @@ target_sources(
     nodes/config_file.cpp
     nodes/config_watch.cpp
     nodes/read_commands.cpp
+    nodes/tree_acl.cpp
     nodes/write_commands.cpp
     run/acquisition.cpp
     run/command_loop.cpp

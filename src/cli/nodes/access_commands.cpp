@@ -7,6 +7,7 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/nodes/tree_acl.hpp"
 
 // Who may do what, and who we are.
 namespace zkr::cli {
@@ -19,7 +20,14 @@ c (create children), d (delete children), r (read), w (write) and a (admin, whic
 Examples:
   zkr acl get /app
   zkr --auth digest:ann:secret acl set /app auth::cdrwa     Give all permissions to ann and none to others
-  zkr acl set /app world:anyone:r digest:ann:HASH:cdrwa     Let everyone read, and give all permissions to ann)";
+  zkr acl set /app world:anyone:r digest:ann:HASH:cdrwa     Let everyone read, and give all permissions to ann
+  zkr --auth digest:ann:secret acl set -r /app auth::cdrwa  Protect /app and all of its descendants)";
+
+constexpr const char* acl_set_footer =
+    R"(With --recursive, the command sets the ACL of every znode that is in the subtree when it starts, even if the new ACL
+locks this client out. If it may not change or list a znode, it names the znode, continues with the others, and exits
+with status 1. The change is not atomic, and znodes that are created in the meantime keep their own ACLs.
+For the path /, the command skips /zookeeper.)";
 
 int print_acl(const connection_settings& settings, const std::string& path) {
   auto with = connect_or_complain(settings);
@@ -35,6 +43,7 @@ struct acl_arguments {
   std::string path;
   std::vector<std::string> entries;
   std::int32_t version = any_version;
+  bool recursive = false;
 };
 
 int change_acl(const connection_settings& settings, const acl_arguments& given) {
@@ -46,6 +55,7 @@ int change_acl(const connection_settings& settings, const acl_arguments& given) 
     }
     list.push_back(parse_acl(text).value_or(acl_entry()));
   }
+  if (given.recursive) return set_tree_acl(settings, given.path, list);
   auto with = connect_or_complain(settings);
   if (!with) return exit_status::failure;
   const auto changed = with->set_acl(given.path, std::move(list), given.version);
@@ -77,9 +87,12 @@ void add_access_commands(CLI::App& app, command_line& line) {
   set->add_option("ENTRY", given->entries, "Entries of the new ACL, each as SCHEME:ID:PERMISSIONS")
       ->required()
       ->type_name("");
+  auto* recursive = set->add_flag("-r,-R,--recursive", given->recursive, "Also set the ACL of all descendants");
   set->add_option("--version", given->version, "Set the ACL only if its version is N (aversion in `zkr stat`)")
       ->check(CLI::Range(0, 0x7FFFFFFF).description(""))
-      ->type_name("N");
+      ->type_name("N")
+      ->excludes(recursive);
+  set->footer(acl_set_footer);
   set->callback([&line, given] { line.run = [&line, given] { return change_acl(line.with, *given); }; });
 
   auto* whoami = app.add_subcommand("whoami", "Print the identities that the server has authenticated for this client");

@@ -1,9 +1,14 @@
 #include <fmt/format.h>
 #include <fnmatch.h>
 
+#include <algorithm>
 #include <cstdio>
+#include <deque>
+#include <future>
+#include <vector>
 
 #include "cli/common/exit_status.hpp"
+#include "cli/common/future_handler.hpp"
 #include "cli/common/job_runs.hpp"
 #include "cli/common/server_clock.hpp"
 #include "cli/common/stat_text.hpp"
@@ -36,6 +41,37 @@ bool matches(const tree_node& one, const find_request& wanted, std::int64_t now_
   return !(wanted.older && age <= *wanted.older) && !(wanted.newer && age >= *wanted.newer);
 }
 
+/// Whether an ACL entry gives a permission other than READ to world:anyone, or to all addresses, as ip:0.0.0.0/0 does.
+bool lets_anyone_write(const acl_entry& entry) {
+  if ((entry.perms & perms::all & ~perms::read) == 0) return false;
+  if (entry.scheme == "world") return true;
+  const auto slash = entry.id.find('/');
+  return entry.scheme == "ip" && slash != std::string::npos &&
+         entry.id.find_first_not_of('0', slash + 1) == std::string::npos;
+}
+
+/// Keeps the znodes that any client may change. Marks those whose ACL this client may not read as unreadable.
+result<std::vector<tree_node*>> keep_world_writable(operations client, const std::vector<tree_node*>& nodes) {
+  constexpr std::size_t max_in_flight = 1000;
+  std::vector<tree_node*> kept;
+  std::deque<std::future<result<acl_list>>> replies;
+  for (std::size_t next = 0, first = 0; first < nodes.size(); ++first) {
+    for (; next < nodes.size() && replies.size() < max_in_flight; ++next) {
+      client.async_get_acl(nodes[next]->path, future_handler(replies.emplace_back()));
+    }
+    auto acl = replies.front().get();
+    replies.pop_front();
+    if (acl) {
+      if (std::any_of(acl->begin(), acl->end(), lets_anyone_write)) kept.push_back(nodes[first]);
+    } else if (acl.error().code() == errc::no_auth) {
+      nodes[first]->is_readable = false;
+    } else if (acl.error().code() != errc::no_node) {
+      return std::move(acl).error();
+    }
+  }
+  return kept;
+}
+
 std::int64_t clock_of_servers(const connection_settings& settings) {
   const auto told = read_server_clock(settings);
   if (told) return *told;
@@ -51,16 +87,24 @@ int find_nodes(const connection_settings& settings, const find_request& wanted) 
   if (!with) return exit_status::failure;
   const std::int64_t now_ms = asks_for_ages(wanted) ? clock_of_servers(settings) : 0;
   match_utf8();
-  const auto nodes = list_tree(*with, wanted.path);
+  auto nodes = list_tree(*with, wanted.path);
   if (!nodes) return complain(nodes.error());
+  std::vector<tree_node*> found;
+  for (tree_node& one : *nodes) {
+    if (matches(one, wanted, now_ms)) found.push_back(&one);
+  }
+  if (wanted.world_writable) {
+    auto writable = keep_world_writable(*with, found);
+    if (!writable) return complain(writable.error());
+    found = *std::move(writable);
+  }
   std::string lines;
   auto objects = nlohmann::ordered_json::array();
-  for (const tree_node& one : *nodes) {
-    if (!matches(one, wanted, now_ms)) continue;
+  for (const tree_node* one : found) {
     if (wanted.json_text) {
-      objects.push_back(listed_json(one));
+      objects.push_back(listed_json(*one));
     } else {
-      lines.append(one.path).push_back(wanted.ends_with_nul ? '\0' : '\n');
+      lines.append(one->path).push_back(wanted.ends_with_nul ? '\0' : '\n');
     }
   }
   return complain_of_unreadable(*nodes, wanted.json_text ? print_json(objects) : print_raw(lines));

@@ -57,6 +57,7 @@ clock, the command creates and deletes a znode in one transaction.
 Examples:
   zkr find /app --name '*.json' --larger 100k
   zkr find / --owner 0x1000ba2c5c40000                List the ephemeral znodes of a session
+  zkr find / --world-writable                         List the znodes that any client may change
   zkr find /logs --older 168h -0 | xargs -0 zkr rm    Delete znodes not modified for a week)";
 
 constexpr const char* grep_footer =
@@ -189,7 +190,7 @@ CLI::Option* add_parsed(CLI::App& command, const char* name, Parse parse, Take t
 }
 
 void add_find(CLI::App& app, command_line& line) {
-  auto* command = app.add_subcommand("find", "Find znodes in a subtree by name, owner, size or age");
+  auto* command = app.add_subcommand("find", "Find znodes in a subtree by name, owner, size, age or ACL");
   const auto given = std::make_shared<find_request>();
   add_path(*command, given->path)->description("Root of the subtree to search");
   command->add_option("--name", given->name, "Match znodes whose name matches a shell pattern, such as '*.json'")
@@ -200,6 +201,8 @@ void add_find(CLI::App& app, command_line& line) {
       "a session ID such as 0x1000ba2c5c40000", "Match ephemeral znodes that belong to the session with this ID")
       ->type_name("SESSION");
   command->add_flag("--empty", given->empty, "Match znodes that have no data and no children");
+  command->add_flag("--world-writable", given->world_writable,
+                    "Match znodes whose ACL gives everyone any of the permissions c, d, w and a");
   add_parsed(
       *command, "--larger", parse_size, [given](std::uint64_t bytes) { given->larger = bytes; },
       "a size such as 1000, 100k or 1m",

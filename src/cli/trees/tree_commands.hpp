@@ -34,6 +34,7 @@ struct find_request {
   bool ephemeral = false;
   std::int64_t owner = 0;  ///< A session.
   bool empty = false;
+  bool world_writable = false;
   std::optional<std::uint64_t> larger;  ///< Bytes.
   std::optional<duration> older;
   std::optional<duration> newer;

@@ -1,0 +1,234 @@
+#include "cli/nodes/tree_acl.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <deque>
+#include <future>
+#include <limits>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cli/common/exit_status.hpp"
+#include "cli/common/future_handler.hpp"
+#include "cli/common/progress.hpp"
+#include "cli/common/text.hpp"
+#include "cli/trees/tree_listing.hpp"
+
+namespace zkr::cli {
+namespace {
+
+/// Sets the ACLs of a subtree in two phases.
+///
+/// The first phase finds the znodes. It sets the ACL of an unreadable znode at once, because the new ACL may allow this
+/// client to list the children. The second phase sets all other ACLs, children before their parents. An ACL that locks
+/// this client out therefore hides no znode that is still to be done, even from a second run after an interruption.
+class tree_acl_setter {
+ public:
+  tree_acl_setter(operations client, const acl_list& acl, bool skips_server_znodes)
+      : client_(std::move(client)), acl_(acl), skips_server_znodes_(skips_server_znodes) {}
+
+  int run(const client& lister, const std::string& path) {
+    shown_.begin("reading the tree");
+    if (const auto synced = client_.sync(path); !synced) return shown_.fail(synced.error());
+    auto listed = list_tree(lister, path);
+    if (!listed) return shown_.fail(listed.error());
+    remember(*std::move(listed));
+
+    shown_.begin("set the ACLs of");
+    while (!unreadable_.empty() && !fatal_) list_again(set_all(std::exchange(unreadable_, {})));
+    std::reverse(readable_.begin(), readable_.end());
+    shown_.begin("set the ACLs of", readable_.size());
+    set_all(std::move(readable_));
+    shown_.end();
+    return report();
+  }
+
+ private:
+  struct znode {
+    std::string path;
+    /// Unset if the server hides the stat, as ZooKeeper 3.9.2 and later do for an unreadable znode.
+    std::optional<std::int32_t> aversion;
+    bool hides_children = false;  ///< The znode is unreadable, and it has children or may have some.
+  };
+
+  static constexpr std::size_t max_writes_in_flight = 500;
+  static constexpr std::size_t max_listings_in_flight = 64;
+  static constexpr std::size_t max_problems_printed = 20;
+  static constexpr int max_retries = 5;
+
+  static bool is_transient(const error& why) {
+    return why.code() == errc::connection_loss || why.code() == errc::session_lost ||
+           why.code() == errc::session_expired || why.code() == errc::throttled;
+  }
+
+  void remember(std::vector<tree_node> nodes) {
+    for (tree_node& one : nodes) {
+      if (skips_server_znodes_ && (one.path == "/zookeeper" || one.path.starts_with("/zookeeper/"))) continue;
+      ++found_;
+      if (one.is_readable) {
+        readable_.push_back({std::move(one.path), one.stat.aversion});
+      } else if (one.stat.mzxid != 0) {
+        unreadable_.push_back({std::move(one.path), one.stat.aversion, one.stat.num_children != 0});
+      } else {
+        unreadable_.push_back({std::move(one.path), std::nullopt, true});
+      }
+    }
+  }
+
+  /// Returns the paths of the znodes that still exist and whose children have not been listed.
+  std::vector<std::string> set_all(std::vector<znode> nodes) {
+    std::vector<std::string> unlisted;
+    std::deque<std::future<result<void>>> replies;
+    for (std::size_t next = 0, first = 0; first < next || (first < nodes.size() && !fatal_); ++first) {
+      for (; !fatal_ && next < nodes.size() && replies.size() < max_writes_in_flight; ++next) {
+        client_.async_set_acl(nodes[next].path, acl_, any_version, future_handler(replies.emplace_back()));
+      }
+      const bool exists = resolve(nodes[first], replies.front().get());
+      replies.pop_front();
+      shown_.add();
+      if (exists && nodes[first].hides_children) unlisted.push_back(std::move(nodes[first].path));
+    }
+    return unlisted;
+  }
+
+  /// Counts the reply to a write, and retries the write if its reply was lost. Returns false if the znode is gone.
+  bool resolve(const znode& one, result<void> reply) {
+    int retries = 0;
+    for (; !reply && !fatal_ && is_transient(reply.error()) && retries < max_retries; ++retries) {
+      reply = client_.set_acl(one.path, acl_);
+    }
+    if (reply) {
+      ++set_;
+    } else if (reply.error().code() == errc::no_node) {
+      --found_;
+      return false;
+    } else if (reply.error().code() != errc::no_auth) {
+      if (!fatal_) fatal_ = reply.error();
+    } else if (!fatal_) {
+      resolve_denial(one, retries > 0);
+    }
+    return true;
+  }
+
+  /// The server also denies the write if the new ACL is already in place and gives this client no ADMIN permission.
+  void resolve_denial(const znode& one, bool reply_was_lost) {
+    if (!reply_was_lost) return denied_.push_back(one.path);
+    const auto now = client_.exists(one.path);
+    if (now && one.aversion && now->aversion == *one.aversion) return denied_.push_back(one.path);
+    if ((now && one.aversion && now->aversion == *one.aversion + 1) || is_new_acl(client_.get_acl(one.path))) {
+      ++set_;
+      return;
+    }
+    add_problem(one.path, "the reply was lost, and this client may no longer check whether the ACL was set");
+  }
+
+  [[nodiscard]] bool is_new_acl(const result<acl_list>& acl) const { return acl && *acl == acl_; }
+
+  void list_again(const std::vector<std::string>& paths) {
+    const read_tree_options how{.max_nodes = std::numeric_limits<std::size_t>::max(), .keep_going = true};
+    std::deque<std::future<result<std::vector<tree_node>>>> replies;
+    for (std::size_t next = 0, first = 0; first < paths.size() && !fatal_; ++first) {
+      for (; next < paths.size() && replies.size() < max_listings_in_flight; ++next) {
+        async_read_tree(client_, paths[next], how, future_handler(replies.emplace_back()),
+                        {.timeout = duration::max()});
+      }
+      auto listed = replies.front().get();
+      replies.pop_front();
+      if (!listed) {
+        if (listed.error().code() != errc::no_node) fatal_ = listed.error();
+      } else if (!listed->front().is_readable) {
+        ++unlisted_;
+        add_problem(paths[first], "cannot list the children without the READ permission, so they were not changed");
+      } else {
+        listed->erase(listed->begin());
+        remember(*std::move(listed));
+      }
+    }
+  }
+
+  /// A denied write is no failure if the znode has the ACL already, for example from an interrupted run.
+  void check_denied() {
+    std::deque<std::future<result<acl_list>>> replies;
+    for (std::size_t next = 0, first = 0; first < denied_.size(); ++first) {
+      for (; next < denied_.size() && replies.size() < max_writes_in_flight; ++next) {
+        client_.async_get_acl(denied_[next], future_handler(replies.emplace_back()));
+      }
+      const auto acl = replies.front().get();
+      replies.pop_front();
+      if (is_new_acl(acl)) {
+        ++set_;
+      } else if (!acl && acl.error().code() == errc::no_node) {
+        --found_;
+      } else if (!acl && acl.error().code() != errc::no_auth) {
+        fatal_ = acl.error();
+        return;
+      } else {
+        add_problem(denied_[first], "cannot set the ACL without the ADMIN permission (no_auth)");
+      }
+    }
+  }
+
+  void add_problem(const std::string& path, std::string_view problem) {
+    if (problems_++ < max_problems_printed)
+      problem_lines_ += fmt::format("zkr: acl: {}: {}\n", printable(path), problem);
+  }
+
+  int report() {
+    if (!fatal_) check_denied();
+    fmt::print(stderr, "{}", problem_lines_);
+    if (problems_ > max_problems_printed) {
+      fmt::print(stderr, "zkr: acl: {} more problems are not shown\n", problems_ - max_problems_printed);
+    }
+    if (fatal_ && fatal_->code() == errc::invalid_acl && set_ == 0) {
+      return complain(*fatal_, "check each scheme and ID, and note that the scheme auth needs credentials");
+    }
+    if (fatal_) {
+      return complain(*fatal_, fmt::format("stopped after setting the ACL of {} of {} znodes; run the command again",
+                                           set_, found_));
+    }
+    if (problems_ == 0) return exit_status::ok;
+    fmt::print(
+        stderr,
+        "zkr: acl: set the ACL of {} of {} znodes{}; use --auth or ZKR_AUTH to authenticate as a user who has the "
+        "permissions\n",
+        set_, found_, unlisted_ == 0 ? "" : fmt::format(", and could not list the children of {}", unlisted_));
+    return exit_status::failure;
+  }
+
+  operations client_;
+  const acl_list& acl_;
+  const bool skips_server_znodes_;
+  progress shown_;
+  std::vector<znode> readable_;    ///< Parents come before their children.
+  std::vector<znode> unreadable_;  ///< Those whose ACL has not been set yet.
+  std::vector<std::string> denied_;
+  std::size_t found_ = 0;  ///< Znodes that were deleted in the meantime do not count.
+  std::size_t set_ = 0;
+  std::size_t unlisted_ = 0;
+  std::size_t problems_ = 0;
+  std::string problem_lines_;
+  std::optional<error> fatal_;  ///< An error that is not specific to one znode, and stops the command.
+};
+
+bool names_a_chroot(std::string_view servers) {
+  const auto slash = servers.rfind('/');
+  return slash != std::string_view::npos && servers.find_first_not_of(' ', slash + 1) != std::string_view::npos;
+}
+
+}  // namespace
+
+int set_tree_acl(const connection_settings& settings, const std::string& path, const acl_list& acl) {
+  const auto with = connect_or_complain(settings);
+  if (!with) return exit_status::failure;
+  // The ACL of /zookeeper/config decides who may reconfigure the ensemble, so it must not change as a side effect.
+  const bool skips_server_znodes = path == "/" && !names_a_chroot(settings.servers);
+  if (skips_server_znodes) fmt::print(stderr, "zkr: acl: skipping /zookeeper, which belongs to the servers\n");
+  return tree_acl_setter(*with, acl, skips_server_znodes).run(*with, path);
+}
+
+}  // namespace zkr::cli

@@ -55,6 +55,7 @@ target_sources(
     inspect/server_activity.cpp
     inspect/session_survey.cpp
     inspect/sessions_command.cpp
+    inspect/status_command.cpp
     inspect/terminal_screen.cpp
     inspect/top_command.cpp
     inspect/who_command.cpp

@@ -13,6 +13,8 @@ namespace zkr::testing {
 namespace {
 
 constexpr std::size_t max_reply_bytes = std::size_t{64} << 20U;  // Enough for cons with 300,000 connections.
+constexpr duration newline_delay = std::chrono::milliseconds(250);
+constexpr std::string_view tls_alert = "\x15\x03";  // The first bytes of a TLS alert record.
 
 /// The timeout for poll().
 int milliseconds_until(time_point when) {
@@ -26,6 +28,11 @@ bool four_letter_reply::forbidden() const noexcept {
   return text.find("is not executed because it is not in the whitelist") != std::string::npos;
 }
 
+bool four_letter_reply::not_serving() const noexcept {
+  return text.starts_with("This ZooKeeper instance is not currently serving requests") ||
+         text.starts_with("This instance is not currently serving requests");  // ClickHouse Keeper
+}
+
 four_letter_query::four_letter_query(query_target target, std::vector<std::string_view> commands, time_point until)
     : target_(std::move(target)), commands_(std::move(commands)), until_(until) {
   if (done()) return;
@@ -36,11 +43,18 @@ four_letter_query::four_letter_query(query_target target, std::vector<std::strin
   }
 }
 
+pollfd four_letter_query::awaited() const noexcept {
+  if (!socket_) return {-1, 0, 0};
+  if (connecting_) return {socket_->socket(), POLLOUT, 0};
+  return {socket_->socket(), socket_->has_unsent() ? short{POLLIN | POLLOUT} : short{POLLIN}, 0};
+}
+
 time_point four_letter_query::deadline() const noexcept {
-  return connecting_ ? std::min(until_, connected_by_) : until_;
+  return std::min(until_, connecting_ ? connected_by_ : newline_at_);
 }
 
 void four_letter_query::connect() {
+  disconnect();
   current_ = {};
   begun_ = boot_clock::now();
   // The remaining addresses share the time, so that an unreachable one does not use it all up.
@@ -55,17 +69,22 @@ void four_letter_query::connect() {
     return fail(gai_strerror(bad));
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> where(raw, &freeaddrinfo);
-  socket_ = detail::descriptor(
+  detail::descriptor opened(
       ::socket(where->ai_family, where->ai_socktype | SOCK_NONBLOCK | SOCK_CLOEXEC, where->ai_protocol));
   connecting_ = true;
-  if (!socket_) return fail(std::strerror(errno));
-  if (::connect(socket_.get(), where->ai_addr, where->ai_addrlen) != 0 && errno != EINPROGRESS) {
+  if (!opened) return fail(std::strerror(errno));
+  socket_ = std::make_shared<polled_stream>(std::move(opened));
+  if (::connect(socket_->socket(), where->ai_addr, where->ai_addrlen) != 0 && errno != EINPROGRESS) {
     fail(std::strerror(errno));
   }
 }
 
 void four_letter_query::resume() {
   if (done()) return;
+  if (boot_clock::now() >= newline_at_) {
+    newline_at_ = no_deadline;
+    if (current_.text.empty()) (void)stream_->write("\n");
+  }
   if (boot_clock::now() >= deadline()) {
     if (!current_.accepted) return fail("timed out while connecting");
     return fail(current_.text.empty() ? "accepts connections but does not reply (timed out)"
@@ -80,31 +99,41 @@ void four_letter_query::resume() {
 void four_letter_query::write() {
   int problem = 0;
   socklen_t size = sizeof problem;
-  if (::getsockopt(socket_.get(), SOL_SOCKET, SO_ERROR, &problem, &size) != 0) problem = errno;
+  if (::getsockopt(socket_->socket(), SOL_SOCKET, SO_ERROR, &problem, &size) != 0) problem = errno;
   if (problem != 0) return fail(std::strerror(problem));
   current_.accepted = true;
   connecting_ = false;
   const auto command = commands_[replies_.size()];
-  if (::send(socket_.get(), command.data(), command.size(), MSG_NOSIGNAL) < 0) fail(std::strerror(errno));
+  stream_ = target_.tls ? target_.tls->wrap(socket_, target_.host) : socket_;
+  if (!stream_) {
+    current_.closed = true;
+    return fail("TLS is not available; link the program with zkrecipes_tls");
+  }
+  (void)stream_->write(command);
+  // A TLS port waits for a fifth byte before it rejects plaintext, so it would look like a stalled server. That byte is
+  // sent only late, and only after srvr: a server that leaves it unread resets the connection, which can cut a long reply.
+  if (!target_.tls && command == "srvr") {
+    const auto now = boot_clock::now();
+    newline_at_ = now + std::min(newline_delay, (until_ - now) / 2);
+  }
 }
 
 void four_letter_query::read() {
+  socket_->flush();
   std::array<char, 16384> part{};
-  while (true) {
-    const ssize_t got = ::recv(socket_.get(), part.data(), part.size(), 0);
-    if (got > 0 && current_.text.size() < max_reply_bytes) {
-      current_.text.append(part.data(), static_cast<std::size_t>(got));
-      continue;
-    }
-    if (got < 0 && errno == EINTR) continue;
-    if (got < 0 && errno == EAGAIN) return;
+  while (current_.text.size() < max_reply_bytes) {
+    const auto got = stream_->read(part.data(), part.size());
+    current_.text.append(part.data(), got.bytes);
+    if (got.bytes > 0) continue;
+    if (!got.over) return;
     // Some servers reset the connection after a complete reply.
-    if (current_.text.empty()) {
-      current_.closed = got == 0;
-      return fail(got < 0 ? std::strerror(errno) : "closed the connection without replying; this may be a TLS port");
-    }
-    return finish();
+    if (!current_.text.empty() && !current_.text.starts_with(tls_alert)) return finish();
+    current_.closed = target_.tls || !socket_->failed() || !current_.text.empty();
+    if (target_.tls || !current_.closed) return fail(stream_->why_over());
+    return fail("closed the connection without replying; this may be a TLS port");
   }
+  current_.closed = true;
+  fail("its reply is longer than 64 MiB");
 }
 
 void four_letter_query::fail(std::string why) {
@@ -113,15 +142,25 @@ void four_letter_query::fail(std::string why) {
     ++address_;
     return connect();
   }
-  socket_.reset();
+  disconnect();
   current_.text.clear();
   current_.problem = std::move(why);
   current_.took = boot_clock::now() - begun_;
   while (!done()) replies_.push_back(current_);
 }
 
-void four_letter_query::finish() {
+void four_letter_query::disconnect() {
+  if (stream_) {
+    current_.server_certificate = stream_->peer_expiry();
+    current_.client_certificate = stream_->own_expiry();
+  }
+  stream_.reset();
   socket_.reset();
+  newline_at_ = no_deadline;
+}
+
+void four_letter_query::finish() {
+  disconnect();
   current_.took = boot_clock::now() - begun_;
   if (current_.forbidden()) current_.problem = current_.text.substr(0, current_.text.find('\n'));
   replies_.push_back(std::move(current_));

@@ -3,11 +3,13 @@
 #include <poll.h>
 
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "core/descriptor.hpp"
+#include "ensemble/query_connection.hpp"
 #include "zkrecipes/clock.hpp"
 
 namespace zkr::testing {
@@ -17,6 +19,8 @@ struct query_target {
   std::vector<std::string> addresses;  ///< Numeric addresses, which are tried in this order.
   std::uint16_t port = 0;
   std::string problem = {};  ///< Why `addresses` is empty. It becomes the problem of every reply.
+  std::string host = {};     ///< The name or address as the user gave it. The server's certificate must match it.
+  std::shared_ptr<query_tls> tls = nullptr;  ///< If set, the commands are sent inside TLS.
 };
 
 /// A server's reply to a four-letter command.
@@ -24,11 +28,17 @@ struct four_letter_reply {
   std::string text;
   std::string problem;    ///< Why there is no usable reply; empty if there is one.
   bool accepted = false;  ///< The server accepted the connection.
-  bool closed = false;    ///< The server closed the connection in an orderly way without replying.
-  duration took{};        ///< From the start of the connection to the end of the reply.
+  /// The connection ended without a reply for a reason that says nothing about the server's health: the server closed it
+  /// in an orderly way, or TLS failed.
+  bool closed = false;
+  duration took{};  ///< From the start of the connection to the end of the reply.
+  std::optional<wire::certificate_expiry> server_certificate;  ///< Set if the server has presented a certificate.
+  std::optional<wire::certificate_expiry> client_certificate;  ///< Set if the TLS settings include a certificate.
 
   /// Whether the command is missing from the server's 4lw.commands.whitelist.
   [[nodiscard]] bool forbidden() const noexcept;
+  /// Whether the server has replied only that it is not serving requests.
+  [[nodiscard]] bool not_serving() const noexcept;
 };
 
 /// Sends four-letter commands to one server without blocking. The caller polls, so it can query many servers at once and
@@ -39,9 +49,7 @@ class four_letter_query {
 
   [[nodiscard]] bool done() const noexcept { return replies_.size() == commands_.size(); }
   /// What to poll for, until `deadline()` at the latest, before calling `resume()`.
-  [[nodiscard]] pollfd awaited() const noexcept {
-    return {socket_.get(), connecting_ ? short{POLLOUT} : short{POLLIN}, 0};
-  }
+  [[nodiscard]] pollfd awaited() const noexcept;
   [[nodiscard]] time_point deadline() const noexcept;
   /// Makes as much progress as is possible without waiting.
   void resume();
@@ -55,16 +63,19 @@ class four_letter_query {
   void read();
   void fail(std::string why);
   void finish();
+  void disconnect();
 
   const query_target target_;
   const std::vector<std::string_view> commands_;
   const time_point until_;
   std::vector<four_letter_reply> replies_;
   std::size_t address_ = 0;  ///< The address being tried. It is kept once it has accepted a connection.
-  detail::descriptor socket_;
+  std::shared_ptr<polled_stream> socket_;
+  std::shared_ptr<wire::stream> stream_;  ///< `socket_`, or TLS on top of it.
   bool connecting_ = false;
   time_point begun_{};
   time_point connected_by_{};
+  time_point newline_at_ = no_deadline;  ///< When to send a newline if the server has not replied; see write().
   four_letter_reply current_;
 };
 

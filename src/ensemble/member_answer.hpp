@@ -1,12 +1,26 @@
 #pragma once
 
+#include <string>
 #include <string_view>
+#include <vector>
 
+#include "ensemble/four_letter_query.hpp"
 #include "zkrecipes/testing/apache_ensemble.hpp"
 
 namespace zkr::testing {
 
 /// Parses a server's reply to the four-letter command srvr. Any text is accepted.
 void read_answer(std::string_view text, member_status& into);
+
+/// Returns the status of the server at `address`, given its reply to srvr. The role is `unknown` if the server may be
+/// healthy but did not tell us, for example because TLS failed.
+[[nodiscard]] member_status status_from(std::string address, const four_letter_reply& srvr);
+
+/// Resolves a host name. Blocks as long as the lookup takes. Pass `tls` to query the server inside TLS.
+[[nodiscard]] query_target resolve_target(const std::string& host, std::uint16_t port,
+                                          std::shared_ptr<query_tls> tls = nullptr);
+
+/// Queries the status of all servers at once, and returns it in the order of `targets`. Blocks for at most `timeout`.
+[[nodiscard]] std::vector<member_status> ask_members(const std::vector<query_target>& targets, duration timeout);
 
 }  // namespace zkr::testing

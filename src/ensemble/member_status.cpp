@@ -13,23 +13,6 @@
 namespace zkr::testing {
 namespace {
 
-/// Resolves a host name. Blocks as long as the lookup takes.
-query_target resolve_target(const std::string& host, std::uint16_t port) {
-  query_target target{{}, port};
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  int failure = ::getaddrinfo(host.c_str(), nullptr, &hints, &found);
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
-  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
-    std::array<char, NI_MAXHOST> numeric{};
-    failure = ::getnameinfo(one->ai_addr, one->ai_addrlen, numeric.data(), NI_MAXHOST, nullptr, 0, NI_NUMERICHOST);
-    if (failure == 0) target.addresses.emplace_back(numeric.data());
-  }
-  if (target.addresses.empty()) target.problem = ::gai_strerror(failure);
-  return target;
-}
-
 /// The text that follows `name`, up to the end of the line.
 std::string_view field(std::string_view text, std::string_view name) {
   const auto at = text.find(name);
@@ -91,23 +74,52 @@ const char* to_string(member_role role) noexcept {
   return "unknown";
 }
 
-member_status ask_member(const std::string& host, std::uint16_t port, std::chrono::milliseconds timeout) {
-  member_status status;
-  const bool v6 = host.find(':') != std::string::npos;
-  status.address = v6 ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
-  auto target = resolve_target(host, port);
-  std::vector<four_letter_query> queries;
-  queries.emplace_back(std::move(target), std::vector<std::string_view>{"srvr"},
-                       deadline_after(boot_clock::now(), timeout));
-  run_queries(queries);
-  const auto& reply = queries.front().replies().front();
-  if (reply.text.empty()) {
-    status.role = reply.closed ? member_role::unknown : member_role::unreachable;
-    status.problem = reply.problem;
+query_target resolve_target(const std::string& host, std::uint16_t port, std::shared_ptr<query_tls> tls) {
+  query_target target{{}, port, {}, host, std::move(tls)};
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  int failure = ::getaddrinfo(host.c_str(), nullptr, &hints, &found);
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
+  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
+    std::array<char, NI_MAXHOST> numeric{};
+    failure = ::getnameinfo(one->ai_addr, one->ai_addrlen, numeric.data(), NI_MAXHOST, nullptr, 0, NI_NUMERICHOST);
+    if (failure == 0) target.addresses.emplace_back(numeric.data());
+  }
+  if (target.addresses.empty()) target.problem = ::gai_strerror(failure);
+  return target;
+}
+
+member_status status_from(std::string address, const four_letter_reply& srvr) {
+  member_status status{std::move(address)};
+  if (srvr.text.empty()) {
+    status.role = srvr.closed ? member_role::unknown : member_role::unreachable;
+    status.problem = srvr.problem;
   } else {
-    read_answer(reply.text, status);
+    read_answer(srvr.text, status);
   }
   return status;
+}
+
+std::vector<member_status> ask_members(const std::vector<query_target>& targets, duration timeout) {
+  const auto until = deadline_after(boot_clock::now(), timeout);
+  std::vector<four_letter_query> queries;
+  queries.reserve(targets.size());
+  for (const auto& one : targets) queries.emplace_back(one, std::vector<std::string_view>{"srvr"}, until);
+  run_queries(queries);
+  std::vector<member_status> statuses;
+  statuses.reserve(targets.size());
+  for (std::size_t i = 0; i < targets.size(); ++i) {
+    const auto& host = targets[i].host;
+    const bool v6 = host.find(':') != std::string::npos;
+    auto address = fmt::format("{}:{}", v6 ? "[" + host + "]" : host, targets[i].port);
+    statuses.push_back(status_from(std::move(address), queries[i].replies().front()));
+  }
+  return statuses;
+}
+
+member_status ask_member(const std::string& host, std::uint16_t port, std::chrono::milliseconds timeout) {
+  return ask_members({resolve_target(host, port)}, timeout).front();
 }
 
 quorum_status judge(const std::vector<member_status>& members) noexcept {

@@ -5,7 +5,9 @@
 #include <openssl/x509v3.h>
 
 #include <array>
+#include <ctime>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "tls/context.hpp"
@@ -33,6 +35,26 @@ bool is_about_our_certificate(int reason) noexcept {
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED: return true;
     default: return false;
   }
+}
+
+std::string subject_of(const X509* certificate) {
+  const owned<BIO> text(BIO_new(BIO_s_mem()));
+  // As Java's X500Principal: the last part first, letters beyond ASCII as they are.
+  X509_NAME_print_ex(text.get(), X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(text.get(), &data);
+  return {data, static_cast<std::size_t>(size)};
+}
+
+/// Finds the certificate that expires first among `first` and `others`. Both may be null.
+std::optional<wire::certificate_expiry> first_to_expire(const X509* first, const STACK_OF(X509) * others) {
+  for (int i = 0; i < sk_X509_num(others); ++i) {
+    const X509* const one = sk_X509_value(others, i);
+    if (first == nullptr || ASN1_TIME_compare(X509_get0_notAfter(one), X509_get0_notAfter(first)) < 0) first = one;
+  }
+  std::tm end{};
+  if (first == nullptr || ASN1_TIME_to_tm(X509_get0_notAfter(first), &end) != 1) return std::nullopt;
+  return wire::certificate_expiry{subject_of(first), timegm(&end)};
 }
 
 /// One end of a connection.
@@ -158,12 +180,21 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     const owned<X509> of(ssl_ != nullptr && SSL_is_init_finished(ssl_.get()) ? SSL_get1_peer_certificate(ssl_.get())
                                                                              : nullptr);
     if (of == nullptr || SSL_get_verify_result(ssl_.get()) != X509_V_OK) return {};
-    const owned<BIO> text(BIO_new(BIO_s_mem()));
-    // As Java's X500Principal: the last part first, letters beyond ASCII as they are.
-    X509_NAME_print_ex(text.get(), X509_get_subject_name(of.get()), 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
-    char* data = nullptr;
-    const long size = BIO_get_mem_data(text.get(), &data);
-    return {data, static_cast<std::size_t>(size)};
+    return subject_of(of.get());
+  }
+
+  [[nodiscard]] std::optional<wire::certificate_expiry> peer_expiry() const override {
+    const std::scoped_lock lock(mutex_);
+    if (ssl_ == nullptr) return std::nullopt;
+    return first_to_expire(nullptr, SSL_get0_verified_chain(ssl_.get()));
+  }
+
+  [[nodiscard]] std::optional<wire::certificate_expiry> own_expiry() const override {
+    const std::scoped_lock lock(mutex_);
+    if (ssl_ == nullptr) return std::nullopt;
+    STACK_OF(X509)* intermediates = nullptr;
+    SSL_ctrl(ssl_.get(), SSL_CTRL_GET_CHAIN_CERTS, 0, static_cast<void*>(&intermediates));
+    return first_to_expire(SSL_get_certificate(ssl_.get()), intermediates);
   }
 
   void close() override {

@@ -3,12 +3,19 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "zkrecipes/unique_function.hpp"
 
 namespace zkr::wire {
+
+/// The certificate that expires first in a chain of certificates.
+struct certificate_expiry {
+  std::string subject;
+  std::int64_t expires = 0;  ///< In seconds since 1970.
+};
 
 /// A connection's bytes, in both directions, without a word about sockets: below a server's listener and a client's
 /// session, so that both can be run on simulated networks.
@@ -41,6 +48,10 @@ class stream {
   [[nodiscard]] virtual bool refused() const { return false; }
   /// The subject of the other end's certificate, as ACLs of scheme x509 have it; "": there is none.
   [[nodiscard]] virtual std::string peer_subject() const { return {}; }
+  /// When the peer's chain expires, including its CA. It is also known if the chain was rejected. Unset without TLS.
+  [[nodiscard]] virtual std::optional<certificate_expiry> peer_expiry() const { return std::nullopt; }
+  /// When the chain that this end presents expires. Unset if there is none.
+  [[nodiscard]] virtual std::optional<certificate_expiry> own_expiry() const { return std::nullopt; }
   /// Ends the connection; what was written is still delivered where the network allows it. Handlers are dropped.
   virtual void close() = 0;
 

@@ -141,10 +141,6 @@ class advice(contenders_test):
         self.assertEqual((report["problems"], [one["about"] for one in report["warnings"]]), ([], ["/jobs/a", "/jobs/b", "/jobs/c"]))
         self.assertIn("mixes different kinds of locks", report["warnings"][0]["problem"])
 
-    def test_who_says_why_it_lists_no_watchers_over_tls(self):
-        self.assertIn("--watchers needs the servers' plaintext ports",
-                      self.says("--tls", "--timeout", "200ms", "who", "/job", "--watchers")[2])
-
 
 class breaking(contenders_test):
     def who(self, path):

@@ -217,7 +217,7 @@ int check(const connection_settings& with, const check_request& asked) {
     if (found == named->end()) named->push_back(each->front());
   }
   const auto until = answers_until(with);
-  const auto servers = find_servers(*named, until);
+  const auto servers = find_servers(with, *named, until);
   const auto replies = query_servers(servers, {"srvr"}, until);
   std::vector<server_state> states;
   std::vector<member_status> members;

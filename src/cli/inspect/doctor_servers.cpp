@@ -157,7 +157,7 @@ void examine_figures(const server_info& one, diagnosis& found) {
 
 void examine_servers(check_context& context, const std::vector<transport::server_name>& named, diagnosis& found) {
   const auto until = deadline_after(boot_clock::now(), context.timeout);
-  const auto servers = distinct(find_servers(named, until), found);
+  const auto servers = distinct(find_servers(context.with, named, until), found);
   const auto replies = query_servers(servers, {"srvr", "mntr", "conf"}, until);
   std::vector<std::string> untold;
   for (std::size_t i = 0; i < servers.size(); ++i) {

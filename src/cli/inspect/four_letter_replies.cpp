@@ -67,15 +67,12 @@ bool server_state::serves() const noexcept {
 
 server_state read_state(const known_server& server, const four_letter_reply& srvr) {
   server_state state;
-  state.status.address = server.name;
+  state.status = testing::status_from(server.name, srvr);
   state.located = !server.addresses.empty();
   state.took = srvr.took;
-  if (!srvr.problem.empty() && !srvr.forbidden()) {
-    state.status.problem = srvr.problem;
-    state.silent = srvr.accepted;
-    return state;
-  }
-  testing::read_answer(srvr.text, state.status);
+  state.silent = srvr.accepted && state.status.role == member_role::unreachable;
+  state.server_certificate = srvr.server_certificate;
+  state.client_certificate = srvr.client_certificate;
   const auto values = read_values(srvr.text, ':');
   const auto whole = [&values](std::string_view name) -> std::optional<std::int64_t> {
     const auto found = values.find(name);

@@ -26,6 +26,8 @@ struct server_state {
   std::optional<std::int64_t> longest_ms;
   std::optional<std::int64_t> received;  ///< Requests since the start; Apache counts these commands too.
   std::optional<std::int64_t> outstanding;
+  std::optional<wire::certificate_expiry> server_certificate;
+  std::optional<wire::certificate_expiry> client_certificate;
 
   [[nodiscard]] bool serves() const noexcept;
 };

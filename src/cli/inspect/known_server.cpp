@@ -56,11 +56,13 @@ std::string shown_name(const transport::server_name& server) {
   return v6 ? fmt::format("[{}]:{}", server.host, server.port) : fmt::format("{}:{}", server.host, server.port);
 }
 
-std::vector<known_server> find_servers(const std::vector<transport::server_name>& named, time_point until) {
+std::vector<known_server> find_servers(const connection_settings& with,
+                                       const std::vector<transport::server_name>& named, time_point until) {
   std::vector<std::optional<background_lookup>> lookups(named.size());
   for (std::size_t i = 0; i < named.size(); ++i) {
     if (needs_lookup(named[i])) lookups[i].emplace(named[i].host);
   }
+  const auto tls = with.tls ? std::make_shared<testing::query_tls>(*with.tls) : nullptr;
   std::vector<known_server> found;
   for (std::size_t i = 0; i < named.size(); ++i) {
     std::vector<known_server> servers;
@@ -75,6 +77,8 @@ std::vector<known_server> find_servers(const std::vector<transport::server_name>
     }
     for (auto& one : servers) {
       one.entry = i;
+      one.host = named[i].host;
+      one.tls = tls;
       found.push_back(std::move(one));
     }
   }

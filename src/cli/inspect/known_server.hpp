@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/common/connection.hpp"
 #include "ensemble/four_letter_query.hpp"
 #include "transport/resolver.hpp"
 #include "zkrecipes/clock.hpp"
@@ -22,8 +23,10 @@ struct known_server {
   std::vector<std::string> addresses = {};  ///< Numeric; to be tried in this order.
   std::string problem = {};                 ///< Why there are none.
   std::size_t entry = 0;                    ///< Which of the names it was found by.
+  std::string host = {};  ///< The name or address in the server list. The server's certificate must match it.
+  std::shared_ptr<testing::query_tls> tls = nullptr;  ///< Set if the client connects with TLS.
 
-  [[nodiscard]] testing::query_target target() const { return {addresses, port, problem}; }
+  [[nodiscard]] testing::query_target target() const { return {addresses, port, problem, host, tls}; }
 };
 
 /// How long to wait for the servers if `--timeout` is not given.
@@ -45,10 +48,11 @@ class background_lookup {
 };
 
 /// Looks the names up, all at once. A name with several addresses of one family, as those of headless services in Kubernetes
-/// have, stands for as many servers.
+/// have, stands for as many servers. The servers are later queried with the TLS settings in `with`.
 ///
 /// @par Blocking  until `until` at most, however long a look-up takes.
-[[nodiscard]] std::vector<known_server> find_servers(const std::vector<transport::server_name>& named,
+[[nodiscard]] std::vector<known_server> find_servers(const connection_settings& with,
+                                                     const std::vector<transport::server_name>& named,
                                                      time_point until);
 
 /// Sends the same four-letter commands to all servers at once. Returns, for each server, its reply to each command.

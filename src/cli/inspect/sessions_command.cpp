@@ -84,7 +84,7 @@ int sessions(const connection_settings& with, const std::string& hosts, bool as_
   const auto named = named_servers(with, hosts, "sessions");
   if (!named) return exit_status::usage;
   const auto until = answers_until(with);
-  const auto all = survey_sessions(find_servers(*named, until), until);
+  const auto all = survey_sessions(find_servers(with, *named, until), until);
   if (!as_json || !all.told) {
     for (const auto& one : all.problems) fmt::print(stderr, "zkr: {}\n", printable(one));
   }

@@ -143,7 +143,7 @@ class top {
 int run_top(const connection_settings& with, const top_request& asked) {
   const auto named = named_servers(with, asked.hosts, "top");
   if (!named) return exit_status::usage;
-  return top(with, asked, find_servers(*named, answers_until(with))).run();
+  return top(with, asked, find_servers(with, *named, answers_until(with))).run();
 }
 
 }  // namespace

@@ -58,10 +58,10 @@ std::vector<std::int64_t> watchers_in(std::string_view wchp, std::string_view pa
 client_details query_client_details(const connection_settings& with, const std::string& path, bool watchers) {
   client_details details;
   const auto named = servers_in(with.servers);
-  if (!named || with.tls) return details;  // A TLS port would treat a four-letter command as a failed handshake.
+  if (!named) return details;
   const auto timeout = with.timeout.value_or(default_query_timeout);
   const auto until = deadline_after(boot_clock::now(), watchers ? timeout : std::min(longest_detour, timeout));
-  const auto servers = find_servers(*named, until);
+  const auto servers = find_servers(with, *named, until);
   const auto slash = std::min(with.servers.find('/'), with.servers.size());
   const auto whole_path = with.servers.substr(slash) + path;
   const auto replies = query_servers(
@@ -78,8 +78,6 @@ client_details query_client_details(const connection_settings& with, const std::
 }
 
 int who(const connection_settings& settings, const std::string& path, bool watchers, bool as_json) {
-  if (settings.tls && watchers)
-    fmt::print(stderr, "zkr: who: --watchers needs the servers' plaintext ports, not TLS\n");
   auto querying = std::async(std::launch::async, [&] { return query_client_details(settings, path, watchers); });
   auto with = connect_or_complain(settings);
   if (!with) return exit_status::failure;

@@ -19,7 +19,7 @@
 #include "ensemble/ensemble_member.hpp"
 #include "transport/resolver.hpp"
 
-// `zkr ensemble`: Apache ZooKeeper servers of this machine; `zkr status`: any servers.
+// `zkr ensemble`: Apache ZooKeeper servers of this machine.
 namespace zkr::cli {
 namespace {
 
@@ -37,10 +37,6 @@ Examples:
   zkr ensemble status               show the role and the lag of each server
   zkr ensemble stop --member 2      stop server 2; zkr ensemble start restarts it)";
 
-constexpr const char* status_footer =
-    R"(Queries each server in HOSTS, or in --servers, with the four-letter command srvr. The last line says whether the
-servers have a quorum. The exit status is 0 if one of them is the leader or a standalone server, and 1 otherwise.)";
-
 int print_status(const std::vector<member_status>& members, bool json) {
   const int printed = json ? print_json(member_json(members)) : print_raw(member_table(members));
   if (printed != exit_status::ok) return printed;
@@ -50,15 +46,6 @@ int print_status(const std::vector<member_status>& members, bool json) {
 int usage(const std::string& problem, const char* command) {
   fmt::print(stderr, "zkr: {}; see zkr {} --help\n", printable(problem), command);
   return exit_status::usage;
-}
-
-int status(const connection_settings& with, const std::string& hosts, bool json) {
-  const std::string list = hosts.empty() ? with.servers : hosts;
-  const auto servers = transport::parse_hosts(std::string_view(list).substr(0, list.find('/')));
-  if (!servers) return usage(servers.error().detail(), "status");
-  const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(with.timeout.value_or(default_query_timeout));
-  return print_status(
-      ask_all(*servers, [&](const auto& one) { return testing::ask_member(one.host, one.port, timeout); }), json);
 }
 
 /// What the command line says of an ensemble.
@@ -208,21 +195,6 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
   auto* showing = add_action(*ensemble, "status", "Show the role and the lag of each of the ensemble's servers", asked);
   showing->add_flag("--json", asked->json, "Print JSON");
   showing->callback([&line, asked] { line.run = [asked] { return show(*asked); }; });
-}
-
-void add_status_command(CLI::App& app, command_line& line) {
-  struct arguments {
-    std::string hosts;
-    bool json = false;
-  };
-  auto* command =
-      app.add_subcommand("status", "Show the role and the lag of each server, and whether there is a quorum");
-  const auto given = std::make_shared<arguments>();
-  add_hosts(*command, given->hosts);
-  command->add_flag("--json", given->json, "Print JSON");
-  command->footer(status_footer);
-  command->callback(
-      [&line, given] { line.run = [&line, given] { return status(line.with, given->hosts, given->json); }; });
 }
 
 }  // namespace zkr::cli

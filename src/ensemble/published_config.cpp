@@ -1,0 +1,81 @@
+#include "ensemble/published_config.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <utility>
+
+#include "core/ascii.hpp"
+
+namespace zkr::testing {
+namespace {
+
+/// Removes the text up to the first `separator` from `text`, and returns it without the separator.
+std::string_view next_part(std::string_view& text, char separator) {
+  const auto part = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(text.size(), part.size() + 1));
+  return detail::trim(part, " \t\r");
+}
+
+template <typename Number>
+std::optional<Number> published_number(std::string_view text, int base = 10) {
+  Number value{};
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value, base);
+  if (problem != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
+
+/// Parses the start of "HOST:PORT..." or "[IPV6]:PORT...", or a single port.
+std::optional<host_and_port> published_address(std::string_view text) {
+  if (const auto port = published_number<std::uint16_t>(text)) return host_and_port{"0.0.0.0", *port};
+  std::string_view host;
+  if (text.starts_with('[')) {
+    host = next_part(text, ']').substr(1);
+    next_part(text, ':');
+  } else {
+    host = next_part(text, ':');
+  }
+  const auto port = published_number<std::uint16_t>(next_part(text, ':'));
+  if (host.empty() || !port) return std::nullopt;
+  return host_and_port{std::string(host), *port};
+}
+
+std::optional<published_server> published_server_in(std::int64_t id, std::string_view value) {
+  auto addresses = next_part(value, ';');
+  const auto client = next_part(value, ';');  // ClickHouse Keeper has the role here.
+  const bool votes = !addresses.ends_with(":observer") && client != "learner";
+  auto quorum = published_address(next_part(addresses, '|'));
+  if (!quorum) return std::nullopt;
+  published_server server{id, *std::move(quorum), votes, published_address(client)};
+  if (server.client && server.client->is_wildcard()) server.client->host = server.quorum.host;
+  return server;
+}
+
+}  // namespace
+
+bool host_and_port::is_wildcard() const { return host.find_first_not_of("0.:") == std::string::npos; }
+
+const published_server* published_config::find(std::int64_t id) const {
+  const auto found = std::find_if(servers.begin(), servers.end(), [id](const auto& one) { return one.id == id; });
+  return found == servers.end() ? nullptr : &*found;
+}
+
+published_config read_published_config(std::string_view text) {
+  constexpr std::string_view prefix = "server.";
+  published_config config;
+  std::map<std::int64_t, published_server> by_id;
+  while (!text.empty()) {
+    auto value = next_part(text, '\n');
+    const auto name = next_part(value, '=');
+    if (name == "version") config.version = published_number<std::uint64_t>(value, 16).value_or(0);
+    if (name.starts_with("group.")) config.weighted = true;
+    const auto id =
+        name.starts_with(prefix) ? published_number<std::int64_t>(name.substr(prefix.size())) : std::nullopt;
+    if (!id) continue;
+    if (auto server = published_server_in(*id, value)) by_id.insert_or_assign(*id, *std::move(server));
+  }
+  for (auto& [id, server] : by_id) config.servers.push_back(std::move(server));
+  return config;
+}
+
+}  // namespace zkr::testing

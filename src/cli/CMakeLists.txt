@@ -88,6 +88,7 @@ target_sources(
     serve/fault_json.cpp
     serve/fault_port.cpp
     serve/http.cpp
+    serve/member_query.cpp
     serve/server_command.cpp
     serve/server_request.cpp
     trees/copy.cpp
@@ -156,8 +157,8 @@ if(TARGET zkrecipes_tls)
   add_library(zkr_tls MODULE)
   set_target_properties(zkr_tls PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
   zkr_private_includes(zkr_tls)
-  target_link_libraries(zkr_tls PRIVATE zkrecipes_tls)
-  target_sources(zkr_tls PRIVATE common/tls_module.cpp)
+  target_link_libraries(zkr_tls PRIVATE zkrecipes_tls OpenSSL::Crypto)
+  target_sources(zkr_tls PRIVATE common/tls_module.cpp serve/certificates_module.cpp)
   add_dependencies(zkr zkr_tls)
 endif()
 

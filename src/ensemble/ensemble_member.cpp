@@ -16,6 +16,7 @@
 #include <cstring>
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <sstream>
 #include <thread>
 
@@ -34,7 +35,6 @@ constexpr std::array jars{"/usr/share/java/zookeeper.jar", "/usr/share/java/slf4
                           "/usr/share/java/slf4j-simple.jar"};
 constexpr std::string_view member_class = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
 constexpr std::string_view member_folder = "member-";
-constexpr std::size_t most_members = 9;
 constexpr const char* how_to_install = "install the Debian packages zookeeper and default-jre-headless";
 
 error failed(const fs::path& file, std::string_view what) {
@@ -62,6 +62,34 @@ std::string first_word(const fs::path& file) {
   return word;
 }
 
+/// Returns the ID in a server's file myid, or `number` if the file is lost.
+std::int64_t id_of(const member_config& config, std::size_t number) {
+  const auto word = first_word(fs::path(config.value("dataDir")) / "myid");
+  auto id = static_cast<std::int64_t>(number);
+  std::from_chars(word.data(), word.data() + word.size(), id);
+  return id;
+}
+
+/// Reads the configuration files in all directories member-N.
+result<member_configs> read_configs(const fs::path& folder) {
+  member_configs known;
+  std::error_code none;
+  for (fs::directory_iterator one(folder, none); !none && one != fs::end(one); one.increment(none)) {
+    const auto name = one->path().filename().string();
+    std::size_t number = 0;
+    std::from_chars(name.data() + std::min(member_folder.size(), name.size()), name.data() + name.size(), number);
+    if (name != fmt::format("{}{}", member_folder, number)) continue;
+    const auto file = one->path() / "zoo.cfg";
+    auto text = text_of(file);
+    std::error_code unreadable;
+    if (!text && (fs::exists(file, unreadable) || unreadable)) return failed(file, "cannot read the file");
+    if (!text) continue;
+    const auto dynamic_text = text_of(member_config::parse(*text, {}).dynamic_file());
+    known[number] = member_config::parse(*std::move(text), dynamic_text.value_or(""));
+  }
+  return known;
+}
+
 bool write_file(const fs::path& file, std::string_view text) {
   std::ofstream to(file, std::ios::binary | std::ios::trunc);
   to << text;
@@ -74,8 +102,10 @@ std::string in_brackets(const std::string& address) {
 
 std::string configuration(const ensemble_plan& plan, std::size_t which, const fs::path& folder) {
   const member_place& own = plan.members[which];
+  const bool tls = !plan.key_store.empty();
+  const char* const port_key = tls ? "secureClientPort" : "clientPort";
   std::string text = fmt::format(
-      "# Member {} of {}. The servers' files differ only in dataDir, clientPort and clientPortAddress.\n"
+      "# Member {} of {}. The servers' files differ only in dataDir, {} and {}Address.\n"
       "\n"
       "# The length of a tick in ms. Session timeouts range from 2 ticks to maxSessionTimeout (default: 20 ticks).\n"
       "tickTime={}\n"
@@ -84,15 +114,15 @@ std::string configuration(const ensemble_plan& plan, std::size_t which, const fs
       "# How many ticks a follower may be silent or behind before the leader drops it.\n"
       "syncLimit={}\n"
       "# The directory for transaction logs and snapshots. Its file myid contains this server's number.\n",
-      which + 1, plan.members.size(), plan.tick_time.count(), plan.init_limit, plan.sync_limit);
+      which + 1, plan.members.size(), port_key, port_key, plan.tick_time.count(), plan.init_limit, plan.sync_limit);
   text += backend::format_property("dataDir", (folder / "data").string()) + "\n";
   if (plan.longest_session.count() != 0) text += fmt::format("maxSessionTimeout={}\n", plan.longest_session.count());
   text += fmt::format(
       "# The port and address on which the server accepts clients.\n"
-      "clientPort={}\n"
-      "clientPortAddress={}\n"
+      "{}={}\n"
+      "{}Address={}\n"
       "# The servers, as server.N=HOST:QUORUM_PORT:ELECTION_PORT. These lines must be the same in all files.\n",
-      own.client_port, own.listen.empty() ? own.address : own.listen);
+      port_key, own.client_port, port_key, own.listen.empty() ? own.address : own.listen);
   for (std::size_t i = 0; i < plan.members.size(); ++i) {
     const member_place& one = plan.members[i];
     text += fmt::format("server.{}={}:{}:{}\n", i + 1, in_brackets(one.address), one.quorum_port, one.election_port);
@@ -110,6 +140,15 @@ std::string configuration(const ensemble_plan& plan, std::size_t which, const fs
       "autopurge.purgeInterval=1\n"
       "# Allow TTL znodes.\n"
       "extendedTypesEnabled=true\n";
+  if (!tls) return text;
+  text +=
+      "# TLS with certificates on both sides, for clients (which needs Netty) and between the servers.\n"
+      "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n"
+      "sslQuorum=true\n";
+  for (const std::string prefix : {"ssl.", "ssl.quorum."}) {
+    text += backend::format_property(prefix + "keyStore.location", plan.key_store.string()) + "\n";
+    text += backend::format_property(prefix + "trustStore.location", plan.trust_store.string()) + "\n";
+  }
   return text;
 }
 
@@ -237,27 +276,44 @@ result<void> write_ensemble(const fs::path& folder, const ensemble_plan& plan) {
   return {};
 }
 
-result<ensemble_member> ensemble_member::from(const fs::path& folder, std::string configuration) {
-  ensemble_member one(folder);
+result<ensemble_member> ensemble_member::from(const fs::path& folder, member_config config,
+                                              const published_config& current) {
   const auto file = folder / "zoo.cfg";
-  const backend::properties found = backend::parse_properties(configuration);
-  if (found.bad) return failed(file, fmt::format("line {}: {}", found.bad->line, found.bad->what));
-  for (const auto& [key, value, line] : found.list) {
-    if (key == "clientPort") std::from_chars(value.data(), value.data() + value.size(), one.port_);
-    if (key == "clientPortAddress") one.address_ = value;
-    if (key == "dataDir") one.data_ = value;
-    if (key == "dataLogDir") one.data_log_ = value;
+  if (const auto& bad = config.settings.bad) return failed(file, fmt::format("line {}: {}", bad->line, bad->what));
+  const published_config& quorum = current.version != 0 ? current : config.quorum;
+  ensemble_member one = without_config(folder, quorum);
+  one.data_ = config.value("dataDir");
+  one.data_log_ = config.value("dataLogDir");
+  const auto id = id_of(config, one.number());
+  const auto* listed = quorum.find(id);
+  one.votes_ = listed != nullptr ? listed->votes : current.version == 0;
+  one.removed_ = listed == nullptr && current.version != 0 && !config.dynamic_file().empty();
+
+  const auto* line = listed != nullptr ? listed : config.quorum.find(id);
+  host_and_port client{config.value("clientPortAddress"), config.port("clientPort")};
+  if (client.port == 0 && line != nullptr && line->client) client = *line->client;
+  one.tls_only_ = client.port == 0;
+  if (one.tls_only_) client = {config.value("secureClientPortAddress"), config.port("secureClientPort")};
+  if (client.port == 0 && !one.removed_) {
+    return error(errc::invalid_argument, "ensemble", file.string(),
+                 "clientPort is missing or invalid, and there is no secureClientPort");
   }
-  const auto own = "server." + first_word(one.data_ / "myid");
-  for (const auto& [key, value, line] : found.list) {
-    if (!key.starts_with("server.")) continue;
-    const bool votes = !std::string_view(value).substr(0, value.find(';')).ends_with(":observer");
-    if (votes) ++one.voters_;
-    if (key == own) one.votes_ = votes;
+  one.port_ = client.port;
+  if (!client.is_wildcard()) {
+    one.address_ = client.host;
+  } else if (one.tls_only_ && line != nullptr && !line->quorum.is_wildcard()) {
+    one.address_ = line->quorum.host;  // The certificate is more likely to match this name than 127.0.0.1.
   }
-  if (one.port_ == 0)
-    return error(errc::invalid_argument, "ensemble", file.string(), "clientPort is missing or invalid");
-  one.configuration_ = std::move(configuration);
+  one.config_ = std::move(config);
+  return one;
+}
+
+ensemble_member ensemble_member::without_config(const fs::path& folder, const published_config& current) {
+  ensemble_member one(folder);
+  for (const auto& server : current.servers) {
+    if (server.votes) ++one.voters_;
+    if (server.id == static_cast<std::int64_t>(one.number())) one.votes_ = server.votes;
+  }
   return one;
 }
 
@@ -287,19 +343,31 @@ bool ensemble_member::has_data() const {
 }
 
 bool ensemble_member::lost() const {
-  return !fs::exists(folder_ / "zoo.cfg") || (!data_.empty() && !fs::exists(data_));
+  const auto missing = [](const fs::path& file) { return !file.empty() && !fs::exists(file); };
+  return missing(folder_ / "zoo.cfg") || missing(data_) || missing(config_.dynamic_file());
 }
 
 result<void> ensemble_member::restore() const {
+  if (config_.text.empty()) {
+    return failed(folder_ / "zoo.cfg",
+                  "is missing, and cannot be derived from the other servers' files; recreate it and data/myid");
+  }
+  const auto dynamic_file = config_.dynamic_file();
+  if (!dynamic_file.empty() && config_.dynamic_text.empty()) {
+    return failed(dynamic_file, "is missing, and no other server on this host has a copy; restore it");
+  }
   std::error_code bad;
   fs::create_directories(data_, bad);
   if (bad) return failed(data_, bad.message());
   const auto write = [](const fs::path& file, std::string_view text) -> result<void> {
-    if (fs::exists(file) || write_file(file, text)) return {};
-    return failed(file, "cannot write the file");
+    if (file.empty() || text_of(file) == text) return {};
+    // zoo.cfg may contain passwords, so only its owner may read it.
+    const auto failure = detail::replace_file(file, text, {.suffix = {}});
+    return failure ? result<void>(failed(file, failure->message())) : result<void>();
   };
-  if (auto written = write(folder_ / "zoo.cfg", configuration_); !written) return written;
-  return write(data_ / "myid", fmt::format("{}\n", number()));
+  if (auto written = write(dynamic_file, config_.dynamic_text); !written) return written;
+  if (auto written = write(folder_ / "zoo.cfg", config_.text); !written) return written;
+  return fs::exists(data_ / "myid") ? result<void>() : write(data_ / "myid", fmt::format("{}\n", number()));
 }
 
 std::optional<pid_t> ensemble_member::process() const {
@@ -369,21 +437,41 @@ result<std::vector<ensemble_member>> open_ensemble(const fs::path& folder) {
   const auto place = [whole = fs::absolute(folder).lexically_normal()](std::size_t number) {
     return whole / fmt::format("{}{}", member_folder, number);
   };
-  configurations known;
-  for (std::size_t i = 1; i <= most_members; ++i) {
-    if (auto text = text_of(place(i) / "zoo.cfg")) known[i] = *std::move(text);
-  }
-  if (known.empty()) {
+  const auto known = read_configs(place(1).parent_path());
+  if (!known) return known.error();
+  if (known->empty()) {
     if (fs::exists(place(1))) return failed(place(1) / "zoo.cfg", "cannot read the file");
     return failed(place(1), "does not exist; create it with zkr ensemble init");
   }
+  // A server that was down during a reconfiguration has an older version.
+  const auto rank = [](const auto& one) {
+    return std::pair(one.second.quorum.version, one.second.quorum.servers.size());
+  };
+  const auto& [model, newest] =
+      *std::max_element(known->begin(), known->end(), [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  std::map<std::size_t, std::optional<member_config>> configs;
+  for (const auto& server : newest.quorum.servers) {
+    const auto number = static_cast<std::size_t>(server.id);
+    const bool exists = std::any_of(known->begin(), known->end(), [&](const auto& one) {
+      return one.first == number || id_of(one.second, one.first) == server.id;
+    });
+    if (exists || server.id < 0 || (!is_local(server, *known) && !fs::exists(place(number)))) continue;
+    configs[number] = lost_configuration(place(number).parent_path(), *known, model, number);
+  }
+  for (const auto& [number, own] : *known) {
+    // Apache ZooKeeper does not start if its dynamic configuration file is lost, or does not list the server itself.
+    const auto id = id_of(own, number);
+    const bool outdated = !own.dynamic_file().empty() && own.quorum.find(id) == nullptr &&
+                          newest.quorum.find(id) != nullptr && !newest.dynamic_text.empty();
+    configs[number] = outdated ? with_dynamic_file_of(own, place(number), newest) : own;
+  }
   std::vector<ensemble_member> members;
-  for (std::size_t i = 1; i <= std::min(last_member(known), most_members); ++i) {
-    const auto own = known.find(i);
-    auto text = own != known.end() ? std::optional(own->second) : lost_configuration(place(i).parent_path(), known, i);
-    if (!text && fs::exists(place(i))) return failed(place(i) / "zoo.cfg", "cannot read the file");
-    if (!text) continue;  // a member of another machine
-    auto one = ensemble_member::from(place(i), *std::move(text));
+  for (auto& [number, config] : configs) {
+    if (!config) {
+      members.push_back(ensemble_member::without_config(place(number), newest.quorum));
+      continue;
+    }
+    auto one = ensemble_member::from(place(number), *std::move(config), newest.quorum);
     if (!one) return std::move(one).error();
     members.push_back(*std::move(one));
   }

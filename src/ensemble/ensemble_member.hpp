@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "ensemble/member_config.hpp"
 #include "zkrecipes/result.hpp"
 #include "zkrecipes/testing/apache_ensemble.hpp"
 
@@ -31,6 +32,9 @@ struct ensemble_plan {
   std::size_t init_limit = 20;
   std::size_t sync_limit = 3;
   std::chrono::milliseconds longest_session{0};  ///< That clients may have; 0: 20 ticks.
+  /// If these are not empty, the servers accept only TLS, from clients and from each other. Both are PEM files.
+  std::filesystem::path key_store = {};
+  std::filesystem::path trust_store = {};
 };
 
 /// Makes the members' folders in `folder`: member-1/zoo.cfg, member-1/data/myid and so on.
@@ -41,15 +45,25 @@ struct ensemble_plan {
 /// A member in its folder, which holds zoo.cfg, data/, its output in `log`, and `pid` while it runs.
 class ensemble_member {
  public:
-  /// @param folder         absolute; its name ends in the member's number.
-  /// @param configuration  what zoo.cfg says, or is to say.
-  /// @par Errors           io_error: it cannot be read; invalid_argument: it names no clientPort.
-  [[nodiscard]] static result<ensemble_member> from(const std::filesystem::path& folder, std::string configuration);
+  /// @param folder   An absolute path that ends in the member's number.
+  /// @param config   What the member's files contain, or what `restore()` is to write.
+  /// @param current  The ensemble's newest configuration. If it has no version, `config` alone counts.
+  /// @par Errors     io_error: zoo.cfg cannot be parsed. invalid_argument: it has no client port.
+  [[nodiscard]] static result<ensemble_member> from(const std::filesystem::path& folder, member_config config,
+                                                    const published_config& current);
+  /// Returns a member whose zoo.cfg is lost and cannot be derived. It has no port, and `restore()` fails.
+  [[nodiscard]] static ensemble_member without_config(const std::filesystem::path& folder,
+                                                      const published_config& current);
 
   [[nodiscard]] std::size_t number() const;
 
   [[nodiscard]] const std::string& address() const noexcept { return address_; }
   [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
+  /// Whether `port()` is a TLS port, because the server has no plaintext port.
+  [[nodiscard]] bool tls_only() const noexcept { return tls_only_; }
+  [[nodiscard]] const member_config& config() const noexcept { return config_; }
+  /// Whether it has a dynamic configuration file, but the ensemble's newest configuration does not list it.
+  [[nodiscard]] bool removed() const noexcept { return removed_; }
   [[nodiscard]] std::filesystem::path log() const { return folder_ / "log"; }
   [[nodiscard]] member_status status() const;
   /// Whether it has a vote by its zoo.cfg: an observer has none.
@@ -58,9 +72,9 @@ class ensemble_member {
   [[nodiscard]] std::size_t voters() const noexcept { return voters_; }
   /// Whether its folders hold transactions. An empty member that was started has an empty snapshot.
   [[nodiscard]] bool has_data() const;
-  /// Whether its folder, or that of its data, is gone.
+  /// Whether its data directory or one of its configuration files is missing.
   [[nodiscard]] bool lost() const;
-  /// Makes them again, without data: zoo.cfg, as the others' tell it, and data/myid.
+  /// Recreates the configuration files and data/myid, but no data.
   ///
   /// @par Errors  io_error.
   [[nodiscard]] result<void> restore() const;
@@ -86,7 +100,9 @@ class ensemble_member {
   explicit ensemble_member(std::filesystem::path folder) : folder_(std::move(folder)) {}
 
   std::filesystem::path folder_;
-  std::string configuration_;
+  member_config config_;
+  bool tls_only_ = false;
+  bool removed_ = false;
   std::string space_;  ///< Empty: this process's.
   std::string address_ = "127.0.0.1";
   std::uint16_t port_ = 0;
@@ -99,7 +115,7 @@ class ensemble_member {
 /// The members whose folders are in `folder`, in the order of their numbers; also those of this machine whose folders are
 /// gone, as the others tell of them.
 ///
-/// @par Errors  those of `ensemble_member::from`; io_error where there is none, or where one is gone that they do not tell.
+/// @par Errors  those of `ensemble_member::from`; io_error if there is no member, or a zoo.cfg is unreadable.
 [[nodiscard]] result<std::vector<ensemble_member>> open_ensemble(const std::filesystem::path& folder);
 
 /// Whether java and ZooKeeper's library are there.

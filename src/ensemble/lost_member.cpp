@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
+#include <cstdint>
+#include <map>
+#include <string>
 #include <string_view>
 
 #include "server/config/properties.hpp"
@@ -13,102 +15,101 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::optional<long> number_in(std::string_view text) {
-  long value = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (problem != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
+const published_server* server_line(const member_config& config, std::size_t number) {
+  return config.quorum.find(static_cast<std::int64_t>(number));
 }
 
-std::string value_of(const std::string& configuration, std::string_view key) {
-  std::string value;
-  for (const auto& one : backend::parse_properties(configuration).list) {
-    if (one.key == key) value = one.value;
+/// The servers on one host usually have consecutive ports. Returns nothing if these do not.
+std::optional<std::string> consecutive_port(const member_configs& known, std::string_view key, std::size_t number) {
+  std::optional<long> base;
+  for (const auto& [other, config] : known) {
+    long port = config.port(key);
+    const auto* line = server_line(config, other);
+    if (port == 0 && key == "clientPort" && line != nullptr && line->client) port = line->client->port;
+    if (port == 0) continue;
+    const long start = port - static_cast<long>(other);
+    if (base.value_or(start) != start) return std::nullopt;
+    base = start;
   }
-  return value;
+  if (!base) return std::nullopt;
+  return std::to_string(*base + static_cast<long>(number));
 }
 
-/// "127.0.0.1" of "127.0.0.1:2888:3888:observer"; empty where there is no such member.
-std::string host_of(const std::string& configuration, std::size_t number) {
-  const auto line = value_of(configuration, fmt::format("server.{}", number));
-  return line.substr(0, line.starts_with('[') ? line.find(']') : line.find(':'));
-}
-
-/// Members of one machine have ports in a row. Unset: these have not.
-std::optional<long> port_in_row(const configurations& known, std::string_view key, std::size_t number) {
-  std::optional<long> before_first;
-  for (const auto& [other, text] : known) {
-    const auto port = number_in(value_of(text, key));
-    if (!port) return std::nullopt;
-    const long start = *port - static_cast<long>(other);
-    if (before_first.value_or(start) != start) return std::nullopt;
-    before_first = start;
-  }
-  return *before_first + static_cast<long>(number);
-}
-
-/// The same place in another member's folder. Unset: it is in none.
+/// Returns the corresponding path in the directory `to`, or nothing if `place` is not in `from`.
 std::optional<std::string> moved(const fs::path& place, const fs::path& from, const fs::path& to) {
   const auto rest = place.lexically_normal().lexically_relative(from);
   if (rest.empty() || *rest.begin() == "..") return std::nullopt;
   return (to / rest).lexically_normal().string();
 }
 
-}  // namespace
-
-std::size_t last_member(const configurations& known) {
-  constexpr std::string_view server = "server.";
-  std::size_t last = 0;
-  for (const auto& [number, text] : known) {
-    last = std::max(last, number);
-    for (const auto& one : backend::parse_properties(text).list) {
-      if (!one.key.starts_with(server)) continue;
-      const auto named = number_in(std::string_view(one.key).substr(server.size()));
-      if (named && *named > 0) last = std::max(last, static_cast<std::size_t>(*named));
+/// Replaces the lines with the given numbers. An empty replacement removes the line.
+std::string with_lines(std::string_view text, const std::map<int, std::string>& changed) {
+  std::string made;
+  for (int line = 1; !text.empty(); ++line) {
+    const auto whole = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(text.size(), whole.size() + 1));
+    const auto found = changed.find(line);
+    if (found == changed.end()) {
+      made.append(whole).push_back('\n');
+    } else if (!found->second.empty()) {
+      made.append(found->second).push_back('\n');
     }
   }
-  return last;
+  return made;
 }
 
-std::optional<std::string> lost_configuration(const fs::path& folder, const configurations& known, std::size_t number) {
-  if (known.empty()) return std::nullopt;
-  const auto& [other, text] = *known.begin();
-  const auto host = host_of(text, number);
-  const bool of_here = !host.empty() && std::all_of(known.begin(), known.end(), [&host](const auto& one) {
-    return host_of(one.second, one.first) == host;
-  });
-  if (!of_here) return std::nullopt;
+}  // namespace
 
+bool is_local(const published_server& server, const member_configs& known) {
+  const auto& host = server.quorum.host;
+  if (host.starts_with("127.") || host == "localhost" || host == "::1" || host == "0:0:0:0:0:0:0:1") return true;
+  return std::any_of(known.begin(), known.end(), [&host](const auto& one) {
+    const auto* own = server_line(one.second, one.first);
+    return own != nullptr && own->quorum.host == host;
+  });
+}
+
+member_config with_dynamic_file_of(const member_config& own, const fs::path& own_folder, const member_config& model) {
+  std::map<int, std::string> changed;
+  const auto file = own_folder / model.dynamic_file().filename();  // The name contains the version, so it must stay.
+  for (const auto& [key, value, line] : own.settings.list) {
+    if (key == "dynamicConfigFile") changed[line] = backend::format_property(key, file.string());
+  }
+  return member_config::parse(with_lines(own.text, changed), model.dynamic_text);
+}
+
+std::optional<member_config> lost_configuration(const fs::path& folder, const member_configs& known, std::size_t model,
+                                                std::size_t number) {
+  const member_config& from = known.at(model);
+  const auto* lost = server_line(from, number);
+  const auto* model_line = server_line(from, model);
+  if (lost == nullptr) return std::nullopt;
   const auto own = [&folder](std::size_t which) { return folder / fmt::format("member-{}", which); };
-  std::map<int, std::string> changed;  // by line
-  for (const auto& [key, value, line] : backend::parse_properties(text).list) {
+  std::map<int, std::string> changed;
+  for (const auto& [key, value, line] : from.settings.list) {
+    if (lost->client && (key == "clientPort" || key == "clientPortAddress")) {
+      changed[line] = {};  // The server.N line has the client address.
+      continue;
+    }
     std::optional<std::string> now = value;
-    if (key == "dataDir" || key == "dataLogDir") now = moved(value, own(other), own(number));
-    if (key == "clientPort" || key == "secureClientPort") {
-      const auto port = port_in_row(known, key, number);
-      now = port ? std::optional(std::to_string(*port)) : std::nullopt;
+    if (key == "dataDir" || key == "dataLogDir") now = moved(value, own(model), own(number));
+    if (key == "clientPort" || key == "secureClientPort") now = consecutive_port(known, key, number);
+    if (key.ends_with("PortAddress") && model_line != nullptr && value == model_line->quorum.host) {
+      now = lost->quorum.host;
     }
     if (!now) return std::nullopt;
     if (*now != value) changed[line] = backend::format_property(key, *now);
   }
-
-  const auto title = fmt::format("# Member {} of ", other);
-  std::string made;
-  int line = 1;
-  for (std::string_view rest = text; !rest.empty(); ++line) {
-    const auto end = rest.find('\n');
-    const auto whole = rest.substr(0, end);
-    rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
-    if (const auto found = changed.find(line); found != changed.end()) {
-      made += found->second;
-    } else if (whole.starts_with(title)) {
-      made += fmt::format("# Member {} of {}", number, whole.substr(title.size()));
-    } else {
-      made += whole;
-    }
-    made += '\n';
+  auto text = with_lines(from.text, changed);
+  if (const auto title = fmt::format("# Member {} of ", model); text.starts_with(title)) {
+    text.replace(0, title.size(), fmt::format("# Member {} of ", number));
   }
-  return made;
+  if (!lost->client && from.port("clientPort") == 0 && from.port("secureClientPort") == 0) {
+    const auto port = consecutive_port(known, "clientPort", number);
+    if (!port) return std::nullopt;
+    text += fmt::format("clientPort={}\nclientPortAddress={}\n", *port, lost->quorum.host);
+  }
+  return with_dynamic_file_of(member_config::parse(std::move(text), {}), own(number), from);
 }
 
 }  // namespace zkr::testing

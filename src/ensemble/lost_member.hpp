@@ -2,23 +2,26 @@
 
 #include <cstddef>
 #include <filesystem>
-#include <map>
 #include <optional>
-#include <string>
 
+#include "ensemble/member_config.hpp"
+
+// Recreates the configuration of a server from those of the other servers on this host.
 namespace zkr::testing {
 
-/// The members' files zoo.cfg, by their numbers.
-using configurations = std::map<std::size_t, std::string>;
+/// Whether a server of the ensemble belongs on this host.
+[[nodiscard]] bool is_local(const published_server& server, const member_configs& known);
 
-/// How many members an ensemble has by the lines `server.N` of its members: the greatest N.
-[[nodiscard]] std::size_t last_member(const configurations& known);
-
-/// zoo.cfg of a member whose folder is gone, made of another's: they differ in their folders and in what clients connect to.
+/// Derives the configuration of a server whose zoo.cfg is lost from that of the server `model`, which must list it.
 ///
-/// @param folder  of the members' folders, absolute.
-/// @return        unset where it was a member of another machine, or where the others do not tell its port.
-[[nodiscard]] std::optional<std::string> lost_configuration(const std::filesystem::path& folder,
-                                                            const configurations& known, std::size_t number);
+/// @param folder  The absolute path of the directory that contains the servers' directories.
+/// @return        Nothing if the other servers' files do not show its client port or its data directory.
+[[nodiscard]] std::optional<member_config> lost_configuration(const std::filesystem::path& folder,
+                                                              const member_configs& known, std::size_t model,
+                                                              std::size_t number);
+
+/// Returns `own`, changed to refer to a copy of the dynamic configuration file of `model` in `own_folder`.
+[[nodiscard]] member_config with_dynamic_file_of(const member_config& own, const std::filesystem::path& own_folder,
+                                                 const member_config& model);
 
 }  // namespace zkr::testing

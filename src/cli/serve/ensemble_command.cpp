@@ -7,17 +7,20 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <tuple>
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
+#include "cli/common/module.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/inspect/ask_all.hpp"
+#include "cli/inspect/diagnosis.hpp"
 #include "cli/inspect/member_table.hpp"
 #include "cli/inspect/operator_commands.hpp"
+#include "cli/serve/certificates.hpp"
 #include "cli/serve/ensemble_start.hpp"
+#include "core/atomic_file.hpp"
 #include "ensemble/ensemble_member.hpp"
-#include "transport/resolver.hpp"
 
 // `zkr ensemble`: Apache ZooKeeper servers of this machine.
 namespace zkr::cli {
@@ -33,6 +36,7 @@ directory, such as member-1. It contains the configuration (zoo.cfg, which you c
 
 Examples:
   zkr ensemble init 3               create the files for three servers in the current directory
+  zkr ensemble init 3 --tls         the same, with certificates and TLS for clients and between the servers
   zkr ensemble start                start the servers in the background, and wait until they are serving
   zkr ensemble status               show the role and the lag of each server
   zkr ensemble stop --member 2      stop server 2; zkr ensemble start restarts it)";
@@ -58,7 +62,30 @@ struct ensemble_request {
   std::optional<duration> tick_time;
   std::size_t member = 0;  ///< 0: all of them.
   bool json = false;
+  bool tls = false;
 };
+
+/// Creates the directory `folder` with a new CA and certificates. After a failure, nothing new is left.
+result<void> write_certificates(const std::filesystem::path& folder) {
+  const auto failed = [&](std::string why) {
+    return error(errc::io_error, "ensemble", folder.string(), std::move(why));
+  };
+  const auto create = find_in_module("zkr_tls.so", "zkr_create_certificates");
+  if (!create) return create.error();
+  ensemble_certificates made;
+  if (const char* why = reinterpret_cast<certificate_creator>(*create)(made)) return failed(why);
+  std::error_code bad;
+  if (!std::filesystem::create_directories(folder, bad)) return failed(bad ? bad.message() : "already exists");
+  for (const auto& [name, text, has_key] :
+       {std::tuple("ca.pem", &made.ca_certificate, false), std::tuple("ca-key.pem", &made.ca_key, true),
+        std::tuple("server.pem", &made.server, true), std::tuple("client.pem", &made.client, true)}) {
+    if (const auto failure = detail::replace_file(folder / name, *text, {.suffix = ".new", .owner_only = has_key})) {
+      std::filesystem::remove_all(folder, bad);
+      return failed(failure->message());
+    }
+  }
+  return {};
+}
 
 int init(const ensemble_request& asked) {
   const int last = static_cast<int>(asked.members) - 1;
@@ -80,7 +107,17 @@ int init(const ensemble_request& asked) {
                             static_cast<std::uint16_t>(asked.quorum_port + i),
                             static_cast<std::uint16_t>(asked.election_port + i)});
   }
-  if (const auto written = testing::write_ensemble(asked.folder, plan); !written) return complain(written.error());
+  std::error_code ignored;
+  const auto certificates = (std::filesystem::current_path(ignored) / asked.folder / "tls").lexically_normal();
+  if (asked.tls) {
+    if (const auto written = write_certificates(certificates); !written) return complain(written.error());
+    plan.key_store = certificates / "server.pem";
+    plan.trust_store = certificates / "ca.pem";
+  }
+  if (const auto written = testing::write_ensemble(asked.folder, plan); !written) {
+    if (asked.tls) std::filesystem::remove_all(certificates, ignored);
+    return complain(written.error());
+  }
   std::string text;
   std::string servers;
   for (int i = 0; i <= last; ++i) {
@@ -90,6 +127,12 @@ int init(const ensemble_request& asked) {
     servers += fmt::format("{}{}:{}", i == 0 ? "" : ",", place.address, place.client_port);
   }
   text += fmt::format("servers: {}\n", servers);
+  if (asked.tls) {
+    text += fmt::format(
+        "The servers accept only TLS with a client certificate. To connect, set these variables:\n"
+        "export ZKR_SERVERS={} ZKR_TLS_CA_FILE={} ZKR_TLS_CERTIFICATE_FILE={}\n",
+        servers, shell_word(plan.trust_store.string()), shell_word((certificates / "client.pem").string()));
+  }
   if (asked.members % 2 == 0) {
     text += fmt::format("{} servers tolerate no more failures than {}, because their quorum is {}\n", asked.members,
                         asked.members - 1, asked.members / 2 + 1);
@@ -116,12 +159,27 @@ bool is_there(const ensemble_request& asked, const std::vector<ensemble_member>&
   return false;
 }
 
+/// Leaves out the servers that a reconfiguration has removed, and names them on standard error.
+std::optional<std::vector<ensemble_member>> current_members_of(const ensemble_request& asked) {
+  auto members = members_of(asked);
+  if (!members) return members;
+  for (const auto& one : *members) {
+    if (!one.removed()) continue;
+    fmt::print(stderr, "zkr: ensemble: skipping member {}, which is not in the ensemble's current configuration{}\n",
+               one.number(), one.process() ? " but is still running" : "");
+  }
+  std::erase_if(*members, [](const auto& one) { return one.removed(); });
+  return members->empty() ? std::nullopt : members;
+}
+
 int start(const connection_settings& with, const ensemble_request& asked) {
-  const auto members = members_of(asked);
+  const auto members = current_members_of(asked);
   if (!members) return exit_status::failure;
   if (!is_there(asked, *members)) return exit_status::usage;
+  const auto query = member_query::prepare(*members, with, default_query_timeout);
+  if (!query) return exit_status::failure;
   const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(with.timeout.value_or(60s));
-  return start_ensemble(*members, asked.member, asked.folder, timeout);
+  return start_ensemble(*members, *query, asked.member, asked.folder, timeout);
 }
 
 int stop(const ensemble_request& asked) {
@@ -137,10 +195,11 @@ int stop(const ensemble_request& asked) {
   return exit_status::ok;
 }
 
-int show(const ensemble_request& asked) {
-  const auto members = members_of(asked);
+int show(const connection_settings& with, const ensemble_request& asked) {
+  const auto members = current_members_of(asked);
   if (!members) return exit_status::failure;
-  return print_status(ask_all(*members), asked.json);
+  const auto query = member_query::prepare(*members, with, with.timeout.value_or(default_query_timeout));
+  return query ? print_status(query->ask(), asked.json) : exit_status::failure;
 }
 
 CLI::App* add_action(CLI::App& ensemble, const char* name, const char* meaning,
@@ -178,11 +237,13 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
   add_duration(
       *making, "--tick-time", [asked](duration span) { asked->tick_time = span; },
       "The servers' tickTime; session timeouts are then 2 to 20 ticks (default: 1s, with timeouts of up to 40s)");
+  making->add_flag("--tls", asked->tls,
+                   "Create a CA and certificates in DIR/tls, and require TLS from clients and between the servers");
   making->callback([&line, asked] { line.run = [asked] { return init(*asked); }; });
 
   const auto one_member = [&](CLI::App* action) {
     action->add_option("--member", asked->member, "Act only on server K (default: all servers)")
-        ->check(CLI::Range(1, 9).description(""))
+        ->check(CLI::Range(1, 255).description(""))
         ->type_name("K");
   };
   auto* starting =
@@ -194,7 +255,7 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
   stopping->callback([&line, asked] { line.run = [asked] { return stop(*asked); }; });
   auto* showing = add_action(*ensemble, "status", "Show the role and the lag of each of the ensemble's servers", asked);
   showing->add_flag("--json", asked->json, "Print JSON");
-  showing->callback([&line, asked] { line.run = [asked] { return show(*asked); }; });
+  showing->callback([&line, asked] { line.run = [&line, asked] { return show(line.with, *asked); }; });
 }
 
 }  // namespace zkr::cli

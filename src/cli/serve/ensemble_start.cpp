@@ -11,7 +11,6 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/inspect/ask_all.hpp"
 #include "cli/inspect/member_table.hpp"
 
 namespace zkr::cli {
@@ -30,8 +29,9 @@ bool runs_with_data(const ensemble_member& one) { return votes_with_data(one) &&
 /// moment to be gone: so all is looked at anew, again and again.
 class starter {
  public:
-  starter(const members_list& members, std::size_t only, const std::string& folder, std::chrono::milliseconds timeout)
-      : members_(members), folder_(folder), until_(std::chrono::steady_clock::now() + timeout) {
+  starter(const members_list& members, const member_query& query, std::size_t only, const std::string& folder,
+          std::chrono::milliseconds timeout)
+      : members_(members), query_(query), folder_(folder), until_(std::chrono::steady_clock::now() + timeout) {
     for (const auto& one : members) {
       if (only == 0 || only == one.number()) meant_.push_back(&one);
     }
@@ -40,7 +40,7 @@ class starter {
 
   int run() {
     while (true) {
-      const auto answers = ask_all(members_);
+      const auto answers = query_.ask();
       bool all_run = true;
       for (const auto* one : meant_) {
         if (member_runs(*one)) continue;
@@ -67,11 +67,11 @@ class starter {
   /// Starts it, or leaves it to a later call. @return exit_status::ok, or why it never will.
   int try_to_start(const ensemble_member& one, const std::vector<member_status>& answers) {
     if (one.lost()) {
+      const bool had_data = one.has_data();
       if (const auto written = one.restore(); !written) return complain(written.error());
-      fmt::print(
-          stderr,
-          "zkr: ensemble: recreated the missing directory of member {}; it will copy the data from the other servers\n",
-          one.number());
+      fmt::print(stderr, "zkr: ensemble: recreated the {} of member {}{}\n",
+                 had_data ? "configuration" : "missing directory", one.number(),
+                 had_data ? "" : "; it will copy the data from the other servers");
     }
     const turn when = turn_of(one, answers);
     if (when == turn::never) return exit_status::failure;
@@ -132,6 +132,7 @@ class starter {
   }
 
   const members_list& members_;
+  const member_query& query_;
   const std::string& folder_;
   const std::chrono::steady_clock::time_point until_;
   std::vector<const ensemble_member*> meant_;      ///< Those with data first.
@@ -140,13 +141,9 @@ class starter {
 
 }  // namespace
 
-std::vector<member_status> ask_all(const members_list& members) {
-  return ask_all(members, [](const ensemble_member& one) { return one.status(); });
-}
-
-int start_ensemble(const members_list& members, std::size_t only, const std::string& folder,
+int start_ensemble(const members_list& members, const member_query& query, std::size_t only, const std::string& folder,
                    std::chrono::milliseconds timeout) {
-  return starter(members, only, folder, timeout).run();
+  return starter(members, query, only, folder, timeout).run();
 }
 
 }  // namespace zkr::cli

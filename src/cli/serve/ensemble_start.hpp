@@ -5,11 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "cli/serve/member_query.hpp"
 #include "ensemble/ensemble_member.hpp"
 
 namespace zkr::cli {
-
-[[nodiscard]] std::vector<testing::member_status> ask_all(const std::vector<testing::ensemble_member>& members);
 
 /// Starts the members of `folder`, those with data first, and waits until all that run serve, if they are a majority. A
 /// member whose folder is gone gets it back.
@@ -19,7 +18,7 @@ namespace zkr::cli {
 ///
 /// @param only  the number of the one that is meant; 0: all.
 /// @return      the exit status; standard error says what went wrong.
-int start_ensemble(const std::vector<testing::ensemble_member>& members, std::size_t only, const std::string& folder,
-                   std::chrono::milliseconds timeout);
+int start_ensemble(const std::vector<testing::ensemble_member>& members, const member_query& query, std::size_t only,
+                   const std::string& folder, std::chrono::milliseconds timeout);
 
 }  // namespace zkr::cli

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "cli/common/connection.hpp"
+#include "ensemble/ensemble_member.hpp"
+#include "ensemble/four_letter_query.hpp"
+
+namespace zkr::cli {
+
+/// Queries the status of the servers that `zkr ensemble` manages, each on its plaintext port if it has one.
+class member_query {
+ public:
+  /// For a TLS-only server, the files in its zoo.cfg stand in for `--cacert` and `--cert` if these are not given.
+  /// Prints an error and returns nothing if a server cannot be queried. `members` must outlive the result.
+  [[nodiscard]] static std::optional<member_query> prepare(const std::vector<testing::ensemble_member>& members,
+                                                           const connection_settings& with, duration timeout);
+
+  /// Queries all servers at once, and returns their statuses in the order of the members.
+  [[nodiscard]] std::vector<testing::member_status> ask() const;
+
+ private:
+  const std::vector<testing::ensemble_member>* members_ = nullptr;
+  std::vector<testing::query_target> targets_;
+  duration timeout_{};
+};
+
+}  // namespace zkr::cli

@@ -56,7 +56,8 @@ class words_server(socketserver.ThreadingTCPServer):
             word = self.request.recv(4).decode(errors="replace")
             answer = self.server.answers.get(word, FORBIDDEN.format(word))
             if answer is None:
-                self.request.recv(1)  # until the other side gives up
+                while self.request.recv(1):  # until the other side gives up
+                    pass
             else:
                 with contextlib.suppress(OSError):
                     self.request.sendall(answer if isinstance(answer, bytes) else answer.encode())

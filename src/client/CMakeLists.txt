@@ -35,6 +35,7 @@ target_sources(
     session/host_list.cpp
     session/session_machine.cpp
     session/session_ticket.cpp
+    watch/root_audit.cpp
     watch/subscription.cpp
     watch/watch_budget.cpp
     watch/watch_table.cpp)

@@ -8,8 +8,9 @@
 // For recipes. It needs ZooKeeper 3.6 and the native transport, and fails with `unsupported` otherwise.
 namespace zkr::detail {
 
-/// Leaves a watch for a node, which need not exist, and for all below it. It stays until the connection ends or `owner` does,
-/// and tells of nodes that are created, removed or given other data.
+/// Sets a persistent recursive watch on a znode, which need not exist. It reports creations, deletions and data changes
+/// until the connection is lost, or until `owner` has expired and client_core::forget_watches() is called. If the server
+/// turns out not to name the changed znodes in its events, the last event has the type `closed`.
 void async_watch_tree(const operations& from, std::string root, watch_handler told, std::weak_ptr<const void> owner,
                       handler<void> done);
 

@@ -4,6 +4,7 @@ target_sources(
   PRIVATE
     idempotent.cpp
     lock_break.cpp
+    read_budget.cpp
     recipe_driver.cpp
     recipe_kit.cpp
     settled_machine.cpp

@@ -6,6 +6,7 @@
 #include "client/multi_read.hpp"
 #include "client/recursive_watch.hpp"
 #include "client/uuid.hpp"
+#include "kit/read_budget.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr::recipes {
@@ -13,6 +14,11 @@ namespace {
 
 using detail::client_core;
 using detail::grant_state;
+
+/// A batch of reads stays far below the 1 MiB that servers accept in one request by default.
+constexpr std::size_t most_batch_request_bytes = std::size_t{128} << 10U;
+/// The size of a read in a `multiRead` request, without its path.
+constexpr std::size_t bytes_per_batched_read = 14;
 
 /// The one driver. Everything but post() and the stop token's callback happens on the core's inner strand.
 class machine_driver final : public driver,
@@ -68,7 +74,10 @@ class machine_driver final : public driver,
         if (!same) {
           generation_ = info.generation;
           over_ = false;
+          reads_.clear();
+          budget_ = {};
         }
+        budget_.forget_sizes();
         session_id_ = info.id;
         started_ = true;
         if (first) {
@@ -172,7 +181,7 @@ class machine_driver final : public driver,
     unique_function<std::string()> make_uuid = [this] { return detail::make_uuid(core_->runtime()); };
     context around{.session_id = session_id_, .make_uuid = &make_uuid};
     actions wanted;
-    reads_of_others_ = reads_.size();
+    step_has_reads_ = false;
     run(around, wanted);
     for (auto& one : wanted) {
       if (finished_) return;
@@ -212,26 +221,60 @@ class machine_driver final : public driver,
             .watch_owner = weak_from_this()};
   }
 
-  /// Reads that may share a request are kept until another follows them, or the machine has said all that it has to.
+  /// Sends the waiting reads that fit the budget. The others wait for the replies to those in flight.
   void send_reads() {
-    if (reads_.empty() || answering_ || finished_) return;
-    auto all = std::exchange(reads_, {});
-    if (all.size() == 1 || !shares_reads_) {
-      for (auto& [which, path] : all) bound().async_get(std::move(path), answer<node>(which, "read"));
-      return;
+    if (answering_ || finished_ || over_) return;
+    while (!reads_.empty() && send_batch()) {
+    }
+  }
+
+  /// Sends all waiting reads, in as many requests as the budget requires.
+  void send_all_reads() {
+    while (!reads_.empty()) {
+      if (!send_batch()) budget_.overdraw();
+    }
+  }
+
+  /// @return False if not even the first waiting read fits the budget.
+  bool send_batch() {
+    if (!shares_reads_) {
+      for (auto& [which, path] : std::exchange(reads_, {})) {
+        bound().async_get(std::move(path), answer<node>(which, "read"));
+      }
+      return true;
     }
     std::vector<std::string> paths;
-    paths.reserve(all.size());
-    for (const auto& one : all) paths.push_back(one.path);
-    detail::async_read_all(bound(), std::move(paths),
-                           [self = shared_from_this(), all = std::move(all),
-                            generation = generation_](result<std::vector<result<node>>> value) mutable {
-                             if (self->generation_ == generation && !self->over_)
-                               self->on_reads(std::move(all), std::move(value));
-                           });
+    std::size_t request_bytes = 0;
+    for (const auto& one : reads_) {
+      if (request_bytes >= most_batch_request_bytes || !budget_.admit(one.path)) break;
+      request_bytes += core_->chroot().size() + one.path.size() + bytes_per_batched_read;
+      paths.push_back(one.path);
+    }
+    if (paths.empty()) return false;
+    const auto end = reads_.begin() + static_cast<std::ptrdiff_t>(paths.size());
+    std::vector<waiting_read> batch(std::make_move_iterator(reads_.begin()), std::make_move_iterator(end));
+    reads_.erase(reads_.begin(), end);
+    auto done = [self = shared_from_this(), batch = std::move(batch),
+                 generation = generation_](result<std::vector<result<node>>> value) mutable {
+      if (self->generation_ == generation && !self->over_) self->on_reads(std::move(batch), std::move(value));
+    };
+    if (paths.size() > 1) {
+      detail::async_read_all(bound(), std::move(paths), std::move(done));
+      return true;
+    }
+    bound().async_get(std::move(paths.front()), [done = std::move(done)](result<node> value) mutable {
+      std::vector<result<node>> all;
+      all.push_back(std::move(value));
+      done(std::move(all));
+    });
+    return true;
   }
 
   void on_reads(std::vector<waiting_read> asked, result<std::vector<result<node>>> value) {
+    for (std::size_t i = 0; i < asked.size(); ++i) {
+      const bool found = value && (*value)[i];
+      budget_.settle(asked[i].path, found ? std::optional((*value)[i]->data.size()) : std::nullopt);
+    }
     if (!value && value.error().code() == errc::unsupported) {
       shares_reads_ = false;
       reads_.insert(reads_.begin(), std::make_move_iterator(asked.begin()), std::make_move_iterator(asked.end()));
@@ -251,15 +294,12 @@ class machine_driver final : public driver,
   void perform(request& asked) {
     const auto which = asked.tag;
     if (auto* const read = std::get_if<read_node>(&asked.operation); read != nullptr && !read->watch) {
+      step_has_reads_ = true;
       return reads_.push_back({which, std::move(read->path)});
     }
     const auto* const list = std::get_if<list_children>(&asked.operation);
-    const bool may_overtake = list != nullptr && !list->watch && reads_.size() == reads_of_others_;
-    if (!reads_.empty() && !may_overtake) {  // what follows them is answered behind them
-      const bool answering = std::exchange(answering_, false);
-      send_reads();
-      answering_ = answering;
-    }
+    const bool may_overtake = list != nullptr && !list->watch && !step_has_reads_;
+    if (!may_overtake) send_all_reads();  // the replies must arrive in the order of the requests
     std::visit([this, which](auto& operation) { send(which, operation); }, asked.operation);
   }
   void send(zkr::recipes::tag which, create_node& one) {
@@ -276,10 +316,20 @@ class machine_driver final : public driver,
   void watch_tree(zkr::recipes::tag which, std::string path) {
     auto told = [self = weak_from_this(), which, generation = generation_](const watch_event& event) {
       const auto one = self.lock();
-      if (one && !one->over_ && one->generation_ == generation) one->feed(watch_fired{which, event.type, event.path});
+      if (!one || one->over_ || one->generation_ != generation) return;
+      if (event.type != watch_event_type::closed) return one->feed(watch_fired{which, event.type, event.path});
+      const error why(errc::unsupported, "watch_tree", event.path, "the server's events do not name the changed znode");
+      one->feed(reply{which, why}, "exists");
     };
-    detail::async_watch_tree(bound(), std::move(path), std::move(told), weak_from_this(),
-                             answer<void>(which, "exists"));
+    auto root = std::find_if(tree_roots_.begin(), tree_roots_.end(), [&](const auto& one) { return *one == path; });
+    if (root == tree_roots_.end()) root = tree_roots_.insert(root, std::make_shared<const std::string>(path));
+    detail::async_watch_tree(bound(), std::move(path), std::move(told), *root, answer<void>(which, "exists"));
+  }
+  void leave_trees() {
+    for (auto& owner : std::exchange(tree_roots_, {})) {
+      const auto root = *std::exchange(owner, nullptr);
+      core_->forget_watches(root);
+    }
   }
   void send(zkr::recipes::tag which, list_children& one) {
     bound().async_children(std::move(one.path), answer<child_list>(which, "list"), watched(which, one.watch));
@@ -404,6 +454,7 @@ class machine_driver final : public driver,
     timers_.clear();
     perform(keep_lease_warm{false});
     if (grant_) forget_grant();
+    leave_trees();
     core_->keep_reading(-1);
     core_->stop_listening(this);
     const auto verdict = verdict_ ? *verdict_ : result<void>(error(errc::ownership_lost, "release"));
@@ -429,8 +480,11 @@ class machine_driver final : public driver,
   bool warm_ = false;
   bool wait_over_ = false;
   std::shared_ptr<grant_state> grant_;
-  std::vector<waiting_read> reads_;    ///< Not sent yet.
-  std::size_t reads_of_others_ = 0;    ///< Of those: asked for before the present event.
+  /// The roots of the machine's recursive watches. Each string is also the owner of its watch.
+  std::vector<std::shared_ptr<const std::string>> tree_roots_;
+  std::vector<waiting_read> reads_;  ///< Not sent yet.
+  read_budget budget_;
+  bool step_has_reads_ = false;        ///< The machine has added to `reads_` in response to the current event.
   bool answering_ = false;             ///< With more answers to come at once.
   bool shares_reads_ = true;           ///< Until a server, or the transport, says that it cannot.
   std::vector<running_timer> timers_;  ///< One or two.

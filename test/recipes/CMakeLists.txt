@@ -109,6 +109,14 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(
+  recipes_watch_sim
+  ONE_THREAD
+  common/read_batching_sim_test.cpp
+  common/watch_modes_sim_test.cpp
+  LIBS
+  zkrecipes_testing)
+
+zkr_add_test(
   recipes_registration_sim
   ONE_THREAD
   broker_registry/broker_registry_sim_test.cpp

@@ -9,6 +9,12 @@
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
+namespace {
+
+bool root_is_unreadable(const tree_snapshot& shown) { return !shown.root && shown.problem; }
+bool has_loaded(const tree_snapshot& shown) { return shown.state == freshness::fresh || root_is_unreadable(shown); }
+
+}  // namespace
 
 /// A subscriber: at most one report waits, and takes along what is latest by then.
 class cache_hub::observation : public std::enable_shared_from_this<observation> {
@@ -126,9 +132,9 @@ subscription cache_hub::observe(snapshot_handler handler) {
 std::optional<result<void>> cache_hub::verdict(waits_for what) const {
   if (ended_) return result<void>(error(ended_->code(), settings_.recipe, settings_.path, ended_->detail()));
   const auto now = current();
-  const bool there = what == waits_for::settled ? view_->settled : now->state == freshness::fresh;
+  const bool there = what == waits_for::settled ? view_->settled : has_loaded(*now);
   if (!there) return std::nullopt;
-  if (!now->root && now->problem) return result<void>(*now->problem);
+  if (root_is_unreadable(*now)) return result<void>(*now->problem);
   return result<void>();
 }
 
@@ -146,7 +152,8 @@ void cache_hub::await(waits_for what, handler<void> done) {
 }
 
 void cache_hub::publish() {
-  auto next = std::make_shared<const tree_snapshot>(view_->shown);
+  auto next = std::make_shared<tree_snapshot>(view_->shown);
+  if (root_is_unreadable(*next)) next->state = freshness::suspended;  // no watch reports its changes
   const auto before = current();
   const bool differs = next->root != before->root || next->state != before->state || next->as_of != before->as_of ||
                        next->problem.has_value() != before->problem.has_value();
@@ -192,7 +199,7 @@ void cache_hub::on_finish() {
   {
     const std::scoped_lock lock(mutex_);
     // What was read once stays the answer: the machine may be done before the thread that began it asks.
-    if (!ended_ && settings_.watch == cache_watch::nothing && current()->state == freshness::fresh) return;
+    if (!ended_ && settings_.watch == cache_watch::nothing && has_loaded(*current())) return;
     if (!ended_) ended_.emplace(errc::closed, settings_.recipe, settings_.path);
     view_->shown.problem = ended_;
   }

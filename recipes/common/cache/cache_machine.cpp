@@ -18,6 +18,21 @@ bool take_off(std::unordered_map<std::string, tag>& watches, const watch_fired& 
   return true;
 }
 
+/// Calls `visit` for every name, starting with a few that are spread evenly over the list, and then filling the gaps ever
+/// more finely. The driver estimates the size of a batch of reads from the earlier replies. In this order, it meets a few
+/// znodes of a run of large ones before it batches the rest.
+template <typename Visitor>
+void visit_samples_first(const std::vector<std::string>& names, Visitor visit) {
+  constexpr std::size_t spacing = 11;  // a prime, so that the samples do not follow a pattern in the names
+  std::size_t widest = 1;
+  while (widest * spacing < names.size()) widest *= spacing;
+  for (auto stride = widest; stride > 0; stride /= spacing) {
+    for (std::size_t i = 0; i < names.size(); i += stride) {
+      if (stride == widest || i % (stride * spacing) != 0) visit(names[i]);
+    }
+  }
+}
+
 }  // namespace
 
 cache_machine::cache_machine(cache_settings settings, std::shared_ptr<cache_view> view)
@@ -58,6 +73,7 @@ void cache_machine::on(const event& what, context&, actions& out) {
     return end(error(errc::closed, settings_.recipe, settings_.path), out);
   }
   if (stage_ == stage::ended) return;
+  keep_member_watch();
   pump(out);
   show(out);
 }
@@ -105,13 +121,17 @@ void cache_machine::follow(actions& out) {
 
 void cache_machine::on_watching(const reply& answer, actions& out) {
   const auto* const why = answer.value ? nullptr : &answer.value.error();
-  if (why != nullptr && why->code() == errc::unsupported) {
+  // A server rejects the watch in several ways, and the driver also withdraws it if its events prove to be useless.
+  if (why != nullptr && classify(*why) == trouble::refused) {
     watch_by_ = cache_watch::one_shots;
+    watch_ = 0;
+    display_.suspend();
     asked_.clear();
-    return follow(out);
+    if (stage_ == stage::following) follow(out);
+    return;
   }
-  // What is refused otherwise is no path, as reads will say. After a loss the next connection, session or round asks again.
-  watch_stands_ = why == nullptr || classify(*why) == trouble::refused;
+  // If the request was lost, the next connection, session or periodic check repeats it.
+  watch_stands_ = why == nullptr;
   if (watch_stands_) {
     lost_watches_ = 0;
   } else {
@@ -124,6 +144,21 @@ void cache_machine::on_watching(const reply& answer, actions& out) {
 /// Whether a node's children are asked for together with it: they are sure to be wanted.
 bool cache_machine::listed_with(const std::string& path) const {
   return depth_of(path) < settings_.max_depth && (is_root(path) || watch_by_ == cache_watch::one_shots);
+}
+
+/// Whether a group has a child watch in addition to its recursive watch, which is silent about unreadable members. The
+/// child watch costs a listing per change, so a large group has it only once such a member is known.
+bool cache_machine::needs_member_watch() const {
+  return settings_.members && watch_by_ == cache_watch::whole_tree &&
+         (known_.size() <= most_listed_members + 1 || !refused_.empty());
+}
+
+/// Sets that child watch before the cache counts as caught up, for example after the group was created.
+void cache_machine::keep_member_watch() {
+  if (stage_ != stage::following || !connected_ || !asked_.empty() || !wanted_.empty() || !needs_member_watch()) return;
+  const auto& root = settings_.path;
+  if (of_children_.contains(root) || known_.find(root) == nullptr || refused_.contains(root)) return;
+  want(kind::list, root, reach::children);
 }
 
 /// Asks for a node and for all below it.
@@ -154,7 +189,8 @@ void cache_machine::pump(actions& out) {
 void cache_machine::ask(question next, actions& out) {
   if (next.what == kind::read && next.how == reach::itself) told_.erase(next.path);
   const auto which = ++last_tag_;
-  next.watch = watch_by_ == cache_watch::one_shots && !watches_by(next.what).contains(next.path);
+  const bool needs_watch = watch_by_ == cache_watch::one_shots || (next.what == kind::list && needs_member_watch());
+  next.watch = needs_watch && !watches_by(next.what).contains(next.path);
   switch (next.what) {
     case kind::read: out.emplace_back(request{which, read_node{next.path, next.watch}}); break;
     case kind::list: out.emplace_back(request{which, list_children{next.path, next.watch}}); break;
@@ -231,21 +267,23 @@ void cache_machine::on_listed(const question& asked, const child_list& now, acti
   if (names.size() >= settings_.max_nodes) return end_too_large(out);
   std::sort(names.begin(), names.end());
   known_.keep_children(asked.path, names);
-  for (const auto& name : names) {
+  visit_samples_first(names, [&](const std::string& name) {
     auto path = join_path(asked.path, name);
     if (asked.how == reach::everything) {
       compare(path);
     } else if (known_.find(path) == nullptr) {
       want(kind::read, std::move(path));
     }
-  }
+  });
 }
 
 void cache_machine::on_exists(const question& asked, const stat_t& now) {
   const auto* const here = known_.find(asked.path);
   if (here == nullptr) return compare(asked.path);
   const auto& known = here->node->stat;
-  if (!same_data(known, now) || known.pzxid != now.pzxid) want(kind::read, asked.path, reach::children);
+  const bool differs = !same_data(known, now) || known.pzxid != now.pzxid || known.num_children != now.num_children ||
+                       known.aversion != now.aversion;
+  if (differs) want(kind::read, asked.path, reach::children);
 }
 
 /// It is left out with all below it, and asked for again in the next round.
@@ -256,7 +294,9 @@ void cache_machine::on_refused(const question& asked, const error& why, actions&
   arm_round(out);
   if (settings_.members && asked.what == kind::read) return want(kind::bare, asked.path);
   display_.leave_out();
-  if (!settings_.members || !is_root(asked.path)) known_.remove(asked.path);
+  if (!settings_.members) return known_.remove(asked.path);
+  // Since 3.8.4 and 3.9.2, exists needs READ too. The error still shows that the member exists.
+  if (!is_root(asked.path)) take(asked.path, {});
 }
 
 void cache_machine::on_gone(const std::string& path) {
@@ -272,13 +312,22 @@ void cache_machine::on_watch(const watch_fired& fired) {
   if (!of_tree && !take_off(of_nodes_, fired) && !take_off(of_children_, fired)) return;
   switch (fired.type) {
     case watch_event_type::children_changed: return want(kind::list, fired.path, reach::children);
-    case watch_event_type::removed: on_gone(fired.path); break;
+    case watch_event_type::removed:
+      of_tree&& may_be_misnamed(fired.path) ? want(kind::read, fired.path) : on_gone(fired.path);
+      break;
     default: want(kind::read, fired.path);
   }
   // Its parent's metadata tells of its children.
   if (of_tree && fired.type != watch_event_type::data_changed && !is_root(fired.path)) {
     want(kind::read, std::string(parent_path(fired.path)));
   }
+}
+
+/// Whether the deletion that a recursive watch reports for this path may be that of a descendant. ClickHouse Keeper names
+/// the root of the watch, which may also be another cache's root inside this tree.
+bool cache_machine::may_be_misnamed(const std::string& path) const {
+  const auto* const here = known_.find(path);
+  return here != nullptr && (is_root(path) || !here->children.empty());
 }
 
 void cache_machine::arm_round(actions& out) {
@@ -293,7 +342,9 @@ void cache_machine::on_round(actions& out) {
   if (!watch_stands_ && watch_ == 0) return follow(out);
   const bool busy = !wanted_.empty();
   for (const auto& [path, why] : refused_) {
-    if (is_root(path) || known_.find(path) == nullptr) compare(path);
+    // With a recursive watch, the exists requests below cover the unreadable members.
+    const bool covered = watch_by_ == cache_watch::whole_tree && known_.find(path) != nullptr;
+    if (is_root(path) || !covered) compare(path);
   }
   if (busy || watch_by_ != cache_watch::whole_tree) return;
   const auto count = std::min(most_looks, known_.size() / least_rounds + 1);

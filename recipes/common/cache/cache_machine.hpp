@@ -48,6 +48,8 @@ class cache_machine final : public machine {
   static constexpr duration round = std::chrono::seconds(10);
   static constexpr std::size_t most_looks = 32;   ///< A round,
   static constexpr std::size_t least_rounds = 8;  ///< and so many for all nodes, at least.
+  /// The size up to which a group always has a child watch; see needs_member_watch().
+  static constexpr std::size_t most_listed_members = 256;
   /// Connections that end while the watch is asked for: some servers answer so what they do not know.
   static constexpr int most_lost_watches = 3;
 
@@ -87,6 +89,7 @@ class cache_machine final : public machine {
   void end_session();
   void fence(actions& out);
   void follow(actions& out);
+  void keep_member_watch();
   void compare(const std::string& path);
   void want(kind what, std::string path, reach how = reach::itself);
   void pump(actions& out);
@@ -102,6 +105,8 @@ class cache_machine final : public machine {
   [[nodiscard]] bool is_root(std::string_view path) const { return path == settings_.path; }
   [[nodiscard]] std::size_t depth_of(std::string_view path) const;
   [[nodiscard]] bool listed_with(const std::string& path) const;
+  [[nodiscard]] bool needs_member_watch() const;
+  [[nodiscard]] bool may_be_misnamed(const std::string& path) const;
 
   const cache_settings settings_;
   cache_watch watch_by_;  ///< One-shots, too, where there is nothing else.

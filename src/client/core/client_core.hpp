@@ -9,6 +9,7 @@
 #include "client/core/call_queue.hpp"
 #include "client/lease/lease_keeper.hpp"
 #include "client/session/session_machine.hpp"
+#include "client/watch/root_audit.hpp"
 #include "client/watch/watch_budget.hpp"
 #include "client/watch/watch_table.hpp"
 #include "core/spinning_mutex.hpp"
@@ -19,6 +20,8 @@ namespace zkr::detail {
 class gate;
 class inner_call;
 class session_link;
+class set_watches_call;
+class stat_call;
 
 /// Told of every change of the session, in order, on the inner strand.
 struct session_listener {
@@ -66,10 +69,12 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void on_inner_failure(const std::shared_ptr<inner_call>& one, const error& why);
   /// A piece of an earlier connection's watches is registered on this one.
   void on_watches_registered(std::uint64_t connection);
-  /// Nothing tells any more of what is below a node.
-  void on_tree_left(const std::string& path, std::uint64_t connection);
-  /// What a look has shown; `seen`: where the node is there.
-  void on_looked(const std::string& path, std::uint64_t generation, errc code, const std::optional<stat_t>& seen);
+  /// The server has removed the recursive watch on `root`.
+  void on_tree_left(const std::string& root, std::uint64_t connection);
+  // The replies to the subclasses of stat_call.
+  void on_looked(const stat_call& one);
+  void on_watch_restored(const stat_call& one);
+  void on_root_audited(const stat_call& one);
   void on_grant_read(const lease_keeper::znode_read& asked, const result<node>& found);
 
   void take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who);
@@ -150,6 +155,14 @@ class client_core : public std::enable_shared_from_this<client_core> {
     const session_listener* who;
     std::weak_ptr<session_listener> way;
   };
+  /// A recursive watch on the current connection. It is kept until the server confirms its removal.
+  struct tree_watch {
+    bool requested = false;  ///< The last request that was sent for it is an addWatch.
+    bool accepted = false;   ///< The server has set it, and no removal is queued.
+    std::vector<std::shared_ptr<call>> listeners;
+    root_audit audit;
+    std::shared_ptr<call> audit_request;  ///< Queued or in flight.
+  };
   class section;
 
   // Reports of the transport, by way of its link.
@@ -180,14 +193,24 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void rearm_watches();
   [[nodiscard]] bool is_of_use(const inner_call& one) const noexcept;
   void drop_unwanted_watches(section& held, const std::string& path);
-  void keep_watch(section& held, call& of, errc code, std::int64_t since);
-  [[nodiscard]] transport::watch_mode watch_left_by(const call& one);
+  void keep_watch(section& held, call& of, errc code, const wire::reply& body, std::int64_t since);
+  [[nodiscard]] transport::watch_mode watch_left_by(call& one);
+  [[nodiscard]] bool has_tree_watch(std::string_view root) const;
+  void on_sending_tree_watch(const std::string& root);
+  void on_sending_tree_removal(const std::string& root);
+  void spare_tree_watches(set_watches_call& one);
+  void restore_watch(const std::string& path, wire::opcode by);
+  [[nodiscard]] errc on_tree_watched(section& held, const std::shared_ptr<call>& one);
+  void on_tree_refused(section& held, const std::string& root);
+  void leave_unwanted_tree(section& held, const std::string& root);
   void tell_trees(section& held, const transport::watch_event& event);
-  void on_tree_refused(const std::string& path);
-  void rearm_watches_of(const std::string& path);
+  static void tell_listeners(section& held, const tree_watch& tree, watch_event_type what, std::string_view path);
+  void audit_root(const std::string& root, tree_watch& tree);
+  void end_trees(section& held);
   void drop_trees(section& held);
   void tell(section& held, waiting_watch one, wire::event_type type, std::string_view path, time_point noticed);
-  [[nodiscard]] bool is_asked_for(const std::string& path) const;
+  void tell_missed(section& held, const stat_call& one);
+  [[nodiscard]] bool is_asked_for(const std::string& path, bool (*by)(const call&)) const;
   void go_on_looking();
   void arm_look();
   void look_after_watches();
@@ -235,8 +258,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
   in_flight_table in_flight_;
   bool pumping_ = false;
   watch_table watches_;
-  /// Roots that the present connection watches with all below them, and who is told.
-  std::map<std::string, std::vector<std::shared_ptr<call>>, std::less<>> trees_;
+  std::map<std::string, tree_watch, std::less<>> trees_;  ///< By their roots.
+  bool events_name_root_ = false;                         ///< See root_audit.
   /// Of the watches that are being registered again: which transactions the server has told them all of.
   struct registration {
     std::uint64_t generation = 0;

@@ -153,7 +153,7 @@ void client_core::finish(section& held, const std::shared_ptr<call>& one, error 
   if (one->at == call::stage::done) return;
   if (one->at == call::stage::queued) queue_.ends(*one);
   one->at = call::stage::done;
-  if (one->whole_tree && one->has_watch) on_tree_refused(one->path);
+  if (one->whole_tree && one->has_watch) on_tree_refused(held, one->path);
   if (one->heartbeat != 0) return keeper_.heartbeat_done(one->heartbeat, nullptr, {});
   if (observed_ && !one->internal) {
     held.todo.failures.push_back({one->name, runtime().clock().now() - one->submitted, why});
@@ -238,9 +238,9 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
     }
     if (!one || one->at == call::stage::done) return;
     if (one->whole_tree) {
-      if (one->watch && code == errc::ok) trees_[one->path].push_back(one);
+      if (one->watch && code == errc::ok) code = on_tree_watched(held, one);
     } else if (one->watch) {
-      keep_watch(held, *one, code, info.zxid);
+      keep_watch(held, *one, code, body, info.zxid);
     }
     if (code != errc::ok) {
       if (lost_on_the_way(code) && repeatable(one->type) && code != errc::auth_failed &&

@@ -28,19 +28,24 @@ void client_core::go_on_looking() {
   }
 }
 
-void client_core::on_looked(const std::string& path, std::uint64_t generation, errc code,
-                            const std::optional<stat_t>& seen) {
+void client_core::on_looked(const stat_call& one) {
   section held(*this);
   --looking_;
-  if (generation != machine_.info().generation) return;
-  if (code == errc::throttled) return to_look_at_.push_back(path);  // goes on with the next answer, or after a while
-  if (code == errc::no_node || seen) {
-    const auto now = runtime().clock().now();
-    for (auto& one : watches_.take_missed(path, seen ? &*seen : nullptr)) {
-      tell(held, std::move(one.watch), one.type, path, now);
-    }
-  }
+  if (one.generation != machine_.info().generation) return;
+  // A throttled poll continues with the next reply, or after a while.
+  if (one.code() == errc::throttled) return to_look_at_.push_back(one.path);
+  tell_missed(held, one);
   go_on_looking();
+}
+
+// Fires the watches of a path that have missed a change, according to the stat that `one` has read.
+void client_core::tell_missed(section& held, const stat_call& one) {
+  std::vector<watch_table::missed> all;
+  if (one.code() == errc::ok || one.code() == errc::no_node) all = watches_.take_missed(one.path, one.stat());
+  // Since 3.8.4 and 3.9.2, exists needs READ too. Recipes and subscriptions read again, and so report the error.
+  if (one.code() == errc::no_auth) all = watches_.take_unreadable(one.path, *inner_strand_);
+  const auto now = runtime().clock().now();
+  for (auto& each : all) tell(held, std::move(each.watch), each.type, one.path, now);
 }
 
 void client_core::arm_look() {

@@ -15,13 +15,15 @@ constexpr std::size_t most_bytes_at_once = std::size_t{128} << 10U;
 }  // namespace
 
 // Of a read, which leaves it where there is a node; of an `exists` in any case.
-void client_core::keep_watch(section& held, call& of, errc code, std::int64_t since) {
+void client_core::keep_watch(section& held, call& of, errc code, const wire::reply& body, std::int64_t since) {
   if (code != errc::ok && (code != errc::no_node || of.type != wire::opcode::exists)) return;
   const bool unwanted = of.watch_owner && of.watch_owner->expired();
   const auto kind = of.type == wire::opcode::get_children2 ? watch_kind::child
                     : code == errc::no_node                ? watch_kind::exist
                                                            : watch_kind::data;
-  watches_.add(kind, of.path, {std::move(of.watch), of.watch_where, std::move(of.watch_owner), since},
+  const auto* const list = std::get_if<wire::get_children_reply>(&body);
+  const auto children = list != nullptr && list->stat ? list->stat->num_children : 0;
+  watches_.add(kind, of.path, {std::move(of.watch), of.watch_where, std::move(of.watch_owner), since, children},
                runtime().clock().now());
   if (unwanted) drop_unwanted_watches(held, of.path);
   arm_look();
@@ -30,10 +32,20 @@ void client_core::keep_watch(section& held, call& of, errc code, std::int64_t si
 void client_core::on_watch_event(const session_link& from, const transport::watch_event& event) {
   section held(*this);
   if (&from != link_.get() || event.type == wire::event_type::none) return;
+  if (!trees_.empty()) tell_trees(held, event);
+  if (event.type == wire::event_type::removed && trees_.contains(event.path)) {
+    // The event may be about a descendant (see root_audit), so recipes and subscriptions only learn that they have to
+    // read the znode again.
+    for (const auto change : {wire::event_type::data_changed, wire::event_type::children_changed}) {
+      for (auto& one : watches_.take(change, event.path)) {
+        const auto type = one.where == inner_strand_ ? change : event.type;
+        tell(held, std::move(one), type, event.path, event.received);
+      }
+    }
+  }
   for (auto& one : watches_.take(event.type, event.path)) {
     tell(held, std::move(one), event.type, event.path, event.received);
   }
-  if (!trees_.empty()) tell_trees(held, event);
 }
 
 void client_core::tell(section& held, waiting_watch one, wire::event_type what, std::string_view path,
@@ -81,14 +93,15 @@ void client_core::on_watches_registered(std::uint64_t connection) {
 
 void client_core::forget_watches(const std::string& path) {
   section held(*this);
+  leave_unwanted_tree(held, path);
   drop_unwanted_watches(held, path);
 }
 
-// By a read on its way, whose watch a removal behind it would take along.
-bool client_core::is_asked_for(const std::string& path) const {
+// Whether a matching request for the path is queued or in flight. A removal that follows it would undo its watch.
+bool client_core::is_asked_for(const std::string& path, bool (*by)(const call&)) const {
   bool asked_for = false;
   const auto look = [&](const std::shared_ptr<call>& one) {
-    asked_for = asked_for || (one->has_watch && one->at != call::stage::done && one->path == path);
+    asked_for = asked_for || (by(*one) && one->at != call::stage::done && one->path == path);
   };
   in_flight_.for_each(look);
   queue_.for_each(look);
@@ -97,11 +110,11 @@ bool client_core::is_asked_for(const std::string& path) const {
 
 // Else servers would keep them until their events come.
 void client_core::drop_unwanted_watches(section& held, const std::string& path) {
-  const bool asked_for = is_asked_for(path);
+  const bool asked_for = is_asked_for(path, [](const call& one) { return one.has_watch; });
   const auto drop = [&](std::initializer_list<watch_kind> kinds, remove_watches_call::kind which) {
     auto unwanted = watches_.take_unwanted(kinds, path);
     std::move(unwanted.watches.begin(), unwanted.watches.end(), std::back_inserter(held.todo.forgotten));
-    if (!unwanted.nobody_left || asked_for || trees_.contains(path)) return;
+    if (!unwanted.nobody_left || asked_for || has_tree_watch(path)) return;
     auto one = std::make_shared<remove_watches_call>(weak_from_this(), path, which);
     one->generation = machine_.info().generation;
     queue_.add(std::move(one));

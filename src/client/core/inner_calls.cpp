@@ -18,11 +18,37 @@ void set_watches_call::deliver() {
 }
 
 void leave_tree_call::deliver() {
-  if (const auto to = core()) to->on_tree_left(path, connection);
+  if (const auto to = core(); to && removed_) to->on_tree_left(path, connection);
+}
+
+wire::request stat_call::encode() const {
+  if (type == wire::opcode::exists) return wire::exists_request{.path = path};
+  return wire::get_children_request{.type = type, .path = path};
+}
+
+void stat_call::succeed(const wire::reply& body) {
+  if (const auto* const node = std::get_if<wire::stat_reply>(&body)) {
+    stat_ = node->stat;
+    code_ = errc::ok;
+  } else if (const auto* const list = std::get_if<wire::get_children_reply>(&body); list != nullptr && list->stat) {
+    stat_ = *list->stat;
+    code_ = errc::ok;
+  }
 }
 
 void look_call::deliver() {
-  if (const auto to = core()) to->on_looked(path, generation, code_, seen_);
+  if (const auto to = core()) to->on_looked(*this);
+}
+
+void restore_watch_call::deliver() {
+  const auto to = core();
+  if (!to) return;
+  if (code() != errc::throttled) return to->on_watch_restored(*this);
+  to->on_inner_failure(std::static_pointer_cast<inner_call>(shared_from_this()), error(code(), name, path));
+}
+
+void audit_root_call::deliver() {
+  if (const auto to = core()) to->on_root_audited(*this);
 }
 
 void grant_read_call::deliver() {
@@ -38,7 +64,8 @@ void client_core::on_inner_failure(const std::shared_ptr<inner_call>& one, const
   const auto code = why.code();
   // With the next connection, or the next session, all else that is needed is sent anew.
   if (code == errc::connection_loss || code == errc::session_lost || code == errc::closed) return;
-  if (code == errc::throttled) return repeat_later(one);
+  // A late removeWatches would take away the watches that have been set since.
+  if (code == errc::throttled && one->type != wire::opcode::remove_watches) return repeat_later(one);
   if (one->meaning() == inner_call::refusal::nothing) return;
   observer().on_background_error(why);
   if (one->meaning() != inner_call::refusal::ends_session) return;

@@ -124,28 +124,60 @@ class leave_tree_call final : public inner_call {
     urgent = false;
   }
   [[nodiscard]] wire::request encode() const override { return wire::remove_watches_request{.path = path}; }
-  void deliver() override;
-};
-
-/// A look at a node that is watched; see core_looks.cpp.
-class look_call final : public inner_call {
- public:
-  look_call(std::weak_ptr<client_core> from, std::string at) : inner_call(std::move(from)) {
-    type = wire::opcode::exists;
-    name = "look";
-    path = std::move(at);
-    urgent = false;
-  }
-  [[nodiscard]] wire::request encode() const override { return wire::exists_request{.path = path}; }
-  void succeed(const wire::reply& body) override {
-    if (const auto* const node = std::get_if<wire::stat_reply>(&body)) seen_ = node->stat;
-  }
-  void fail(error why) override { code_ = why.code(); }
+  void fail(error why) override { removed_ = why.code() == errc::no_watcher; }
   void deliver() override;
 
  private:
-  errc code_ = errc::ok;
-  std::optional<stat_t> seen_;
+  bool removed_ = true;
+};
+
+/// Reads the stat of a watched znode, with `exists` or `get_children2`.
+class stat_call : public inner_call {
+ public:
+  stat_call(std::weak_ptr<client_core> from, std::string at, wire::opcode by) : inner_call(std::move(from)) {
+    type = by;
+    name = "look";
+    path = std::move(at);
+  }
+  [[nodiscard]] wire::request encode() const override;
+  void succeed(const wire::reply& body) override;
+  void fail(error why) override { code_ = why.code(); }
+
+  [[nodiscard]] errc code() const noexcept { return code_; }
+  /// Null unless code() is `ok`.
+  [[nodiscard]] const stat_t* stat() const noexcept { return code_ == errc::ok ? &stat_ : nullptr; }
+
+ private:
+  errc code_ = errc::marshalling_error;
+  stat_t stat_;
+};
+
+/// Polls a znode whose watch has been silent; see core_polls.cpp.
+class look_call final : public stat_call {
+ public:
+  look_call(std::weak_ptr<client_core> from, std::string at)
+      : stat_call(std::move(from), std::move(at), wire::opcode::exists) {
+    urgent = false;
+  }
+  void deliver() override;
+};
+
+/// Sets a one-shot watch again that a recursive watch has displaced; see core_trees.cpp.
+class restore_watch_call final : public stat_call {
+ public:
+  restore_watch_call(std::weak_ptr<client_core> from, std::string at, wire::opcode by)
+      : stat_call(std::move(from), std::move(at), by) {
+    has_watch = true;
+  }
+  void deliver() override;
+};
+
+/// Reads the stat for a root_audit.
+class audit_root_call final : public stat_call {
+ public:
+  audit_root_call(std::weak_ptr<client_core> from, std::string root)
+      : stat_call(std::move(from), std::move(root), wire::opcode::exists) {}
+  void deliver() override;
 };
 
 /// Reads the znode that a grant rests on, and gives the lease keeper the result.
@@ -189,10 +221,12 @@ class set_watches_call final : public inner_call {
   }
   void succeed(const wire::reply&) override { answered_ = true; }
   void deliver() override;
+  /// @return Whether the request had a data watch for the path.
+  bool drop_data_watch(const std::string& of) { return std::erase(piece_.data, of) + std::erase(piece_.exist, of) > 0; }
 
  private:
   const std::int64_t zxid_;
-  const watched_paths piece_;
+  watched_paths piece_;
   bool answered_ = false;
 };
 

@@ -1,6 +1,7 @@
 #include "client/watch/watch_table.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <limits>
 
@@ -105,19 +106,35 @@ std::vector<std::pair<std::string, waiting_watch>> watch_table::take_all() {
   return all;
 }
 
+template <typename Condition>
+void watch_table::take_if(watch_kind kind, std::string_view path, wire::event_type type, Condition fires,
+                          std::vector<missed>& into) {
+  auto& paths = kinds_[static_cast<std::size_t>(kind)];
+  const auto found = paths.find(path);
+  if (found == paths.end()) return;
+  auto& waiting = found->second.waiting;
+  const auto end = std::stable_partition(waiting.begin(), waiting.end(), std::not_fn(fires));
+  for (auto at = end; at != waiting.end(); ++at) into.push_back({type, std::move(*at)});
+  size_ -= static_cast<std::size_t>(waiting.end() - end);
+  waiting.erase(end, waiting.end());
+  if (waiting.empty()) paths.erase(found);
+}
+
+std::vector<watch_table::missed> watch_table::take_unreadable(std::string_view path, const strand& rereading) {
+  std::vector<missed> all;
+  const auto any = [](const waiting_watch&) { return true; };
+  const auto rereads = [&rereading](const waiting_watch& one) { return one.where.get() == &rereading; };
+  take_if(watch_kind::exist, path, wire::event_type::created, any, all);
+  take_if(watch_kind::data, path, wire::event_type::data_changed, rereads, all);
+  take_if(watch_kind::child, path, wire::event_type::children_changed, rereads, all);
+  return all;
+}
+
 std::vector<watch_table::missed> watch_table::take_missed(std::string_view path, const stat_t* now) {
   std::vector<missed> all;
   const auto look = [&](watch_kind kind, wire::event_type type, std::int64_t changed) {
-    auto& paths = kinds_[static_cast<std::size_t>(kind)];
-    const auto found = paths.find(path);
-    if (found == paths.end()) return;
-    auto& waiting = found->second.waiting;
-    const auto end = std::stable_partition(waiting.begin(), waiting.end(),
-                                           [changed](const waiting_watch& one) { return one.since >= changed; });
-    for (auto at = end; at != waiting.end(); ++at) all.push_back({type, std::move(*at)});
-    size_ -= static_cast<std::size_t>(waiting.end() - end);
-    waiting.erase(end, waiting.end());
-    if (waiting.empty()) paths.erase(found);
+    const auto is_older = [changed](const waiting_watch& one) { return one.since < changed; };
+    take_if(kind, path, type, is_older, all);
   };
   constexpr auto always = std::numeric_limits<std::int64_t>::max();
   if (now == nullptr) {
@@ -126,7 +143,10 @@ std::vector<watch_table::missed> watch_table::take_missed(std::string_view path,
   } else {
     look(watch_kind::data, wire::event_type::data_changed, now->mzxid);
     look(watch_kind::exist, wire::event_type::created, always);
-    look(watch_kind::child, wire::event_type::children_changed, now->pzxid);
+    const auto differs = [now](const waiting_watch& one) {
+      return one.since < now->pzxid || one.children > now->num_children;
+    };
+    take_if(watch_kind::child, path, wire::event_type::children_changed, differs, all);
   }
   return all;
 }

@@ -23,6 +23,8 @@ struct waiting_watch {
   std::optional<std::weak_ptr<const void>> owner = {};
   /// What the read that left it was as of, at least: later changes of the node are those to be told of.
   std::int64_t since = 0;
+  /// For a child watch, the number of children that were listed. On ClickHouse Keeper, a deletion leaves pzxid as it is.
+  std::int32_t children = 0;
 };
 
 /// What an existing read leaves behind, by the rules of ClientCnxn: data (get, exists on a node), exist (exists on none),
@@ -53,7 +55,7 @@ class watch_table {
   [[nodiscard]] std::vector<waiting_watch> take(wire::event_type type, std::string_view path);
   [[nodiscard]] bool watches(std::string_view path) const noexcept;
 
-  // ---- what servers do not tell: see core_looks.cpp
+  // ---- what servers do not tell: see core_polls.cpp
 
   struct missed {
     wire::event_type type;
@@ -62,6 +64,9 @@ class watch_table {
   /// The watches that should have been told of what a node is by now (`nullptr`: not there any more); they are gone from the
   /// table.
   [[nodiscard]] std::vector<missed> take_missed(std::string_view path, const stat_t* now);
+  /// Takes out the watches that fire when their znode turns out to exist but to be unreadable: those that wait for its
+  /// creation, and those whose handlers run on `rereading`.
+  [[nodiscard]] std::vector<missed> take_unreadable(std::string_view path, const strand& rereading);
   /// Paths that were set or returned by this before `before`, `most` at most.
   [[nodiscard]] std::vector<std::string> silent_since(time_point before, time_point now, std::size_t most);
 
@@ -77,6 +82,9 @@ class watch_table {
  private:
   static constexpr std::size_t least_sweep = 64;
   void sweep();
+  template <typename Condition>
+  void take_if(watch_kind kind, std::string_view path, wire::event_type type, Condition fires,
+               std::vector<missed>& into);
 
   struct text_hash {
     using is_transparent = void;

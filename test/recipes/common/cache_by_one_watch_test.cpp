@@ -124,8 +124,26 @@ TEST_F(cache_by_one_watch_test, an_event_of_a_watch_of_before_says_nothing) {
   known();
   m.tell(suspended{});
   m.tell(reconnected{});
-  EXPECT_EQ(m.fire("exists /t tree", watch_event_type::removed, "/t"), lines{}) << "it compares all that behind it";
+  constexpr tag first_watch = 1;
+  EXPECT_EQ(m.tell(watch_fired{first_watch, watch_event_type::removed, "/t/a"}), lines{}) << "the comparison covers it";
   EXPECT_THAT(shown(), ElementsAre("/t", "/t/a", "/t/b"));
+}
+
+TEST_F(cache_by_one_watch_test, confirms_the_deletion_of_its_root_with_a_read) {
+  known();
+  EXPECT_EQ(m.fire("exists", watch_event_type::removed, "/t"), lines{"read /t"});
+  EXPECT_EQ(m.answer("read /t", errc::no_node), lines{"emit 1 3 'fresh'"});
+  EXPECT_EQ(view->shown.root, nullptr);
+}
+
+TEST_F(cache_by_one_watch_test, uses_one_shot_watches_after_any_rejection_of_the_recursive_watch) {
+  m.tell(start{});
+  EXPECT_EQ(m.answer("exists", errc::marshalling_error), (lines{"read /t watch", "list /t watch"}));
+}
+
+TEST_F(cache_by_one_watch_test, is_suspended_until_it_has_replaced_a_watch_that_was_withdrawn) {
+  known();
+  EXPECT_EQ(m.answer("exists", errc::unsupported), (lines{"read /t watch", "list /t watch", "emit 1 3 'suspended'"}));
 }
 
 TEST_F(cache_by_one_watch_test, a_new_session_begins_behind_a_fence) {

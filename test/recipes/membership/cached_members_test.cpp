@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 
 const std::string list = "list /g";
 const lines seen_again = {"emit 1 20 'fresh'"};
-const lines begins = {"exists /g tree", "timer 10000ms", list};
+const lines begins = {"exists /g tree", "timer 10000ms", "list /g watch"};
 
 stat_t changed(std::int64_t czxid, std::int64_t mzxid = 0) { return stat_of(7, czxid, 0, mzxid); }
 reply_value data(std::string text, std::int64_t czxid, std::int64_t mzxid = 0) {
@@ -74,7 +74,24 @@ TEST_F(cached_members, without_a_directory_nobody_is_one) {
   EXPECT_EQ(m.answer("list", errc::no_node), lines{"emit 1 0 'fresh'"});
   EXPECT_EQ(text(), "fresh");
   EXPECT_EQ(m.fire("exists", watch_event_type::created, "/g"), lines{"read /g"});
-  EXPECT_EQ(m.answer("read /g", of(0)), lines{"emit 1 5 'fresh'"});
+  EXPECT_EQ(m.answer("read /g", of(0)), lines{"list /g watch"});
+  EXPECT_EQ(m.answer("list", listed({})), lines{"emit 1 5 'fresh'"});
+}
+
+TEST_F(cached_members, a_large_group_has_a_child_watch_only_while_a_member_is_unreadable) {
+  m.tell(start{});
+  m.answer("exists", reply_value());
+  std::vector<std::string> ids;
+  for (std::size_t i = 0; i <= cache_machine::most_listed_members; ++i) ids.push_back(std::to_string(1000 + i));
+  auto pending = m.answer("list", listed(ids));
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    for (auto& more : m.answer(pending.at(i), data("", 20))) pending.push_back(std::move(more));
+  }
+  EXPECT_EQ(m.fire("list", watch_event_type::children_changed), lines{list});
+  EXPECT_EQ(m.answer(list, listed(ids)), seen_again);
+  m.fire("exists", watch_event_type::data_changed, "/g/1000");
+  m.answer("read /g/1000", errc::no_auth);
+  EXPECT_EQ(m.answer("exists /g/1000", errc::no_auth), lines{"list /g watch"});
 }
 
 TEST_F(cached_members, stay_while_the_connection_is_lost_and_are_compared_afterwards) {

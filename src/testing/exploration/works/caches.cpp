@@ -1,8 +1,10 @@
 #include <map>
+#include <optional>
 
 #include "testing/exploration/dice.hpp"
 #include "testing/exploration/subjects.hpp"
 #include "testing/exploration/works/crew.hpp"
+#include "testing/exploration/works/freshness_referee.hpp"
 #include "zkrecipes/recipes/node_cache.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
@@ -23,8 +25,13 @@ void add(contents& to, const cached_node& one, const std::string& path) {
 struct one_node {
   explicit one_node(const work_place& at) : cache(at.client, {.path = root}) {}
   static constexpr std::size_t deepest = 0;
+  static constexpr int dependent_reads = 2;
   node_cache cache;
 
+  [[nodiscard]] contents shown_if_fresh(const contents& otherwise) const {
+    const auto now = cache.snapshot();
+    return now.state == freshness::fresh ? flat(now) : otherwise;
+  }
   [[nodiscard]] static contents flat(const node_snapshot& now) {
     if (now.node == nullptr) return {};
     return {{root, {now.node->data, now.node->stat.mzxid}}};
@@ -35,8 +42,15 @@ struct one_node {
 struct whole_tree {
   explicit whole_tree(const work_place& at) : cache(at.client, options(at.number % 2 != 0)) {}
   static constexpr std::size_t deepest = 2;
+  /// Up to 7 znodes with a read and a listing each, of which as few as 2 are in flight.
+  static constexpr int dependent_reads = 8;
   tree_cache cache;
 
+  [[nodiscard]] contents shown_if_fresh(const contents& otherwise) const { return fresh_contents(cache, otherwise); }
+  [[nodiscard]] static contents fresh_contents(const tree_cache& of, const contents& otherwise) {
+    const auto now = of.snapshot();
+    return now->state == freshness::fresh ? flat(*now) : otherwise;
+  }
   [[nodiscard]] static tree_cache_options options(bool bounded) {
     tree_cache_options how{.path = root, .max_in_flight = 3};
     if (bounded) how.max_depth = deepest;
@@ -56,6 +70,8 @@ struct reader {
 
   work_place at;
   Kind cached;
+  /// A second cache of the same path that comes and goes. Its watch mode differs from that of `cached`.
+  std::optional<tree_cache> neighbour = {};
   bool writes = false;
   bool started = false;
   bool busy = false;  ///< Compares with the servers.
@@ -81,6 +97,7 @@ class cache_work final : public exploration_work {
   bool act(std::size_t who, const step& what, const call_options& wait) override {
     auto& one = all_[who];
     if (one.writes) return false;
+    if (random_.below(3) == 0) toggle_neighbour(one);
     one.writes = true;
     auto path = root;
     for (auto depth = random_.below(Kind::deepest + 1); depth > 0; --depth)
@@ -111,6 +128,25 @@ class cache_work final : public exploration_work {
     return true;
   }
 
+  void calm() override {
+    freshness_.calm();
+    neighbours_.calm();
+  }
+
+  void look() override {
+    if (!freshness_.is_due()) return;
+    for (const auto* const one : all_) {
+      freshness_.check(one->at, [this, one] {
+        const auto expected = there();
+        return one->cached.shown_if_fresh(expected) != expected;
+      });
+      neighbours_.check(one->at, [this, one] {
+        const auto expected = there();
+        return one->neighbour && whole_tree::fresh_contents(*one->neighbour, expected) != expected;
+      });
+    }
+  }
+
   bool wiped() override {
     history_lost_ = true;
     return true;
@@ -127,6 +163,14 @@ class cache_work final : public exploration_work {
   }
 
  private:
+  static void toggle_neighbour(reader<Kind>& one) {
+    if (one.neighbour) return one.neighbour.reset();
+    one.neighbour.emplace(one.at.client, whole_tree::options(Kind::deepest > 0 && one.at.number % 2 == 0));
+    one.neighbour->async_start({});
+  }
+
+  void stale(std::string what) { broken(freshness_referee::invariant, std::move(what)); }
+
   void start(reader<Kind>& one) {
     one.busy = true;
     one.cached.cache.async_start(one.at.template call<void>("start", [this, &one](const result<void>& how) {
@@ -171,6 +215,9 @@ class cache_work final : public exploration_work {
   const simulation& world_;
   dice random_;
   crew<reader<Kind>> all_;
+  freshness_referee freshness_{world_, Kind::dependent_reads, [this](std::string what) { stale(std::move(what)); }};
+  freshness_referee neighbours_{world_, whole_tree::dependent_reads,
+                                [this](std::string what) { stale(std::move(what)); }};
   int numbers_ = 0;
   bool history_lost_ = false;  ///< By the server: its transactions are numbered anew.
   std::map<std::pair<std::string, std::int64_t>, std::string> written_;  ///< What anybody has seen.

@@ -5,6 +5,7 @@
 
 #include "testing/exploration/subjects.hpp"
 #include "testing/exploration/works/crew.hpp"
+#include "testing/exploration/works/freshness_referee.hpp"
 #include "testing/exploration/works/write_book.hpp"
 
 namespace zkr::testing {
@@ -67,10 +68,13 @@ class config_store_work final : public exploration_work {
   /// A long history is read when somebody asks for it: nothing of it goes.
   void look() override {
     if (history_ == short_history) read_index();
+    if (!freshness_.is_due()) return;
+    for (const auto* const one : all_) freshness_.check(one->at, [this, one] { return is_stale(*one); });
   }
 
   void calm() override {
     for (auto* const one : all_) one->published = false;
+    freshness_.calm();
   }
 
   /// Each has published once more, and sees the last one.
@@ -97,6 +101,12 @@ class config_store_work final : public exploration_work {
 
  private:
   static constexpr std::size_t short_history = 2;
+
+  [[nodiscard]] bool is_stale(const publisher& one) {
+    read_index();
+    const auto now = one.store.snapshot();
+    return now->state == freshness::fresh && !contents_.empty() && now->generation < contents_.rbegin()->first;
+  }
 
   /// Writes down the contents of the generations that are new.
   void read_index() {
@@ -186,6 +196,8 @@ class config_store_work final : public exploration_work {
   const simulation& world_;
   const std::size_t history_;
   crew<publisher> all_;
+  freshness_referee freshness_{world_, 4,
+                               [this](std::string what) { broken(freshness_referee::invariant, std::move(what)); }};
   write_book names_;
   std::map<std::string, std::size_t> copies_;      ///< By roll-backs, at most.
   std::int64_t changed_ = 0;                       ///< The index, at the last look.

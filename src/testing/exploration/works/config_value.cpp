@@ -2,6 +2,7 @@
 
 #include "testing/exploration/subjects.hpp"
 #include "testing/exploration/works/crew.hpp"
+#include "testing/exploration/works/freshness_referee.hpp"
 
 namespace zkr::testing {
 namespace {
@@ -47,6 +48,12 @@ class config_value_work final : public exploration_work {
 
   void calm() override {
     for (auto* const one : all_) one->wrote = false;
+    freshness_.calm();
+  }
+
+  void look() override {
+    if (!freshness_.is_due()) return;
+    for (const auto* const one : all_) freshness_.check(one->at, [this, one] { return is_stale(*one); });
   }
 
   /// Each has written a number once more; all show the last one.
@@ -69,6 +76,14 @@ class config_value_work final : public exploration_work {
   }
 
  private:
+  /// A fresh snapshot has the number that is stored, or a problem if there is none.
+  [[nodiscard]] bool is_stale(const configured& one) const {
+    const auto now = one.value.snapshot();
+    if (now->state != freshness::fresh) return false;
+    const auto stored = number_at(world_, "/limit");
+    return stored < 0 ? !now->problem : now->problem || *now->value != stored;
+  }
+
   void write(configured& one, const std::string& data, const call_options& wait) {
     one.writes = true;
     one.wrote = false;
@@ -112,6 +127,8 @@ class config_value_work final : public exploration_work {
 
   const simulation& world_;
   crew<configured> all_;
+  freshness_referee freshness_{world_, 2,
+                               [this](std::string what) { broken(freshness_referee::invariant, std::move(what)); }};
   int numbers_ = 0;
 };
 

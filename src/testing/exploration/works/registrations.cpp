@@ -1,5 +1,6 @@
 #include "testing/exploration/subjects.hpp"
 #include "testing/exploration/works/crew.hpp"
+#include "testing/exploration/works/freshness_referee.hpp"
 #include "testing/exploration/works/lives.hpp"
 #include "zkrecipes/recipes/membership.hpp"
 #include "zkrecipes/recipes/persistent_node.hpp"
@@ -177,7 +178,12 @@ class membership_work final : public registration_work {
     return true;
   }
 
+  void calm() override { freshness_.calm(); }
+
   void look() override {
+    if (freshness_.is_due()) {
+      for (const auto* const one : all_) freshness_.check(one->at, [this, one] { return is_stale(one->view); });
+    }
     if (!lives_.look()) return;
     for (const auto* const one : all_) {
       if (!one->view.valid()) continue;
@@ -213,6 +219,11 @@ class membership_work final : public registration_work {
     });
   }
 
+  [[nodiscard]] bool is_stale(const member_view& view) const {
+    const auto seen = view.members();
+    return seen.freshness == freshness::fresh && !shows_children(world(), group_path, seen.members, &member::id);
+  }
+
   /// Whether so many are there, and each view shows them as they are.
   [[nodiscard]] bool all_see(std::size_t count) const {
     return all_.all([&](const joined& one) {
@@ -227,6 +238,8 @@ class membership_work final : public registration_work {
 
   lives lives_;
   crew<joined> all_;
+  freshness_referee freshness_{world(), 3,
+                               [this](std::string what) { broken(freshness_referee::invariant, std::move(what)); }};
   bool going_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 #include "testing/exploration/subjects.hpp"
 #include "testing/exploration/works/crew.hpp"
+#include "testing/exploration/works/freshness_referee.hpp"
 #include "testing/exploration/works/lives.hpp"
 
 namespace zkr::testing {
@@ -53,7 +54,12 @@ class service_discovery_work final : public exploration_work {
     return true;
   }
 
+  void calm() override { freshness_.calm(); }
+
   void look() override {
+    if (freshness_.is_due()) {
+      for (const auto* const one : all_) freshness_.check(one->at, [this, one] { return is_stale(one->provider); });
+    }
     if (!lives_.look()) return;
     for (const auto* const one : all_) {
       if (!one->provider.valid()) continue;
@@ -120,6 +126,13 @@ class service_discovery_work final : public exploration_work {
     one.offer.async_update(std::move(changed), std::move(done), wait);
   }
 
+  [[nodiscard]] bool is_stale(const service_provider& provider) const {
+    if (!provider.valid()) return false;
+    const auto seen = provider.instances();
+    return seen.freshness == freshness::fresh &&
+           !shows_children(world_, service_path, seen.instances, &discovered_instance::node);
+  }
+
   /// Whether so many are there, and each provider has them as they are.
   [[nodiscard]] bool all_see(std::size_t count) const {
     return all_.all([&](const shop& one) {
@@ -137,6 +150,8 @@ class service_discovery_work final : public exploration_work {
   const simulation& world_;
   lives lives_;
   crew<shop> all_;
+  freshness_referee freshness_{world_, 3,
+                               [this](std::string what) { broken(freshness_referee::invariant, std::move(what)); }};
   bool going_ = false;
 };
 

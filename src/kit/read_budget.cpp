@@ -1,0 +1,68 @@
+#include "kit/read_budget.hpp"
+
+#include <algorithm>
+
+#include "zkrecipes/path.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+std::size_t depth_of_path(std::string_view path) noexcept {
+  return static_cast<std::size_t>(std::count(path.begin(), path.end(), '/'));
+}
+
+/// After n samples, the chance that the next znode is unlike all of them is about 1 / (n + 1).
+std::size_t allowance_for_surprise(std::size_t samples) noexcept { return read_budget::largest_znode / (samples + 1); }
+
+}  // namespace
+
+bool read_budget::admit(std::string_view path) {
+  const auto depth = depth_of_path(path);
+  if (by_depth_.size() <= depth) by_depth_.resize(depth + 1);
+  auto parent = by_parent_.find(parent_path(path));
+  if (parent == by_parent_.end()) {
+    if (by_parent_.size() >= most_parents) {
+      std::erase_if(by_parent_, [](const auto& one) { return one.second.in_flight == 0; });
+    }
+    parent = by_parent_.emplace(parent_path(path), group{}).first;
+  }
+  auto& siblings = parent->second;
+  const auto typical = [](const group& level) {
+    return level.bytes / std::max<std::size_t>(level.samples, 1) + allowance_for_surprise(level.samples);
+  };
+  std::size_t others = 0;
+  for (const auto& level : by_depth_) others += level.in_flight * typical(level);
+  const auto with_siblings = (siblings.in_flight + 1) * (siblings.bytes + allowance_for_surprise(siblings.samples));
+  const bool alone = std::all_of(by_depth_.begin(), by_depth_.end(), [](const group& of) { return of.in_flight == 0; });
+  if (!alone && (with_siblings > most_bytes || others + typical(by_depth_[depth]) > most_bytes)) return false;
+  ++siblings.in_flight;
+  ++by_depth_[depth].in_flight;
+  return true;
+}
+
+void read_budget::overdraw() noexcept {
+  for (auto& [path, siblings] : by_parent_) siblings.in_flight = 0;
+  for (auto& level : by_depth_) level.in_flight = 0;
+}
+
+void read_budget::settle(std::string_view path, std::optional<std::size_t> bytes) {
+  const auto count = [bytes](group& in) {
+    if (in.in_flight > 0) --in.in_flight;
+    if (bytes) ++in.samples;
+  };
+  if (const auto depth = depth_of_path(path); depth < by_depth_.size()) {
+    count(by_depth_[depth]);
+    if (bytes) by_depth_[depth].bytes += *bytes;
+  }
+  if (const auto parent = by_parent_.find(parent_path(path)); parent != by_parent_.end()) {
+    count(parent->second);
+    if (bytes) parent->second.bytes = std::max(parent->second.bytes, *bytes);
+  }
+}
+
+void read_budget::forget_sizes() noexcept {
+  for (auto& [path, siblings] : by_parent_) siblings = {.in_flight = siblings.in_flight};
+  for (auto& level : by_depth_) level = {.in_flight = level.in_flight};
+}
+
+}  // namespace zkr::recipes

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace zkr::recipes {
+
+/// Limits the size of the replies to batched reads.
+///
+/// A server builds the whole reply to a `multiRead` in memory, several times over, and has no limit for it. The client
+/// cannot ask for the sizes in advance without a request per znode, so this class estimates them from the znodes that
+/// have been read: the znode's siblings, and the other znodes at the same depth. Without such samples, it assumes that a
+/// znode is as large as servers allow by default.
+///
+/// The class is not thread-safe.
+class read_budget {
+ public:
+  /// The most data that the reads in one request, or all reads in flight, are expected to return.
+  static constexpr std::size_t most_bytes = std::size_t{4} << 20U;
+  /// The default of `jute.maxbuffer`.
+  static constexpr std::size_t largest_znode = std::size_t{1} << 20U;
+
+  /// Counts a read as in flight, unless the reads in flight would then exceed the budget. A single read always fits.
+  ///
+  /// @return False if the read does not fit.
+  [[nodiscard]] bool admit(std::string_view path);
+  /// Starts counting from zero, for reads that cannot wait for the earlier ones and go in a request of their own.
+  void overdraw() noexcept;
+  /// Records the reply to a read that was admitted. `bytes` is the size of the data, or empty if the read failed.
+  void settle(std::string_view path, std::optional<std::size_t> bytes);
+  /// Forgets all sizes, because they may have changed unnoticed.
+  void forget_sizes() noexcept;
+
+ private:
+  /// Znodes that are expected to have similar sizes.
+  struct group {
+    std::size_t samples = 0;
+    std::size_t bytes = 0;  ///< The largest sample among siblings, or the sum of the samples at a depth.
+    std::size_t in_flight = 0;
+  };
+  static constexpr std::size_t most_parents = 1024;
+
+  std::map<std::string, group, std::less<>> by_parent_;
+  std::vector<group> by_depth_;
+};
+
+}  // namespace zkr::recipes

@@ -6,6 +6,7 @@ zkr_add_test(
   lease_proof_test.cpp
   lease_test.cpp
   refusal_test.cpp
+  root_audit_test.cpp
   server_follower_test.cpp
   session_machine_test.cpp
   session_ticket_test.cpp

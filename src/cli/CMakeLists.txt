@@ -89,6 +89,7 @@ target_sources(
     serve/fault_port.cpp
     serve/http.cpp
     serve/member_query.cpp
+    serve/reconfig_command.cpp
     serve/server_command.cpp
     serve/server_request.cpp
     trees/copy.cpp

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Tests of `zkr ensemble` with TLS and with dynamic configuration files. Usage: ensemble_config_test.py ZKR [CLASS...]"""
+"""Tests of `zkr ensemble` with TLS and dynamic configuration files, and of `zkr reconfig`.
+
+Usage: ensemble_config_test.py ZKR [CLASS...]"""
 
 import json
 import os
@@ -9,6 +11,7 @@ import shutil
 import unittest
 
 from ensemble_test import ensemble_test, free_ports
+from tree_acl_test import as_user, digest_id
 
 
 class local_ensemble(ensemble_test):
@@ -61,6 +64,11 @@ class files(local_ensemble):
         self.assertEqual(done.returncode, 1)
         self.assertIn("member-2/zoo.cfg", done.stderr)
 
+    def test_reconfig_rejects_bad_input(self):
+        for server in ("4", "x=a:1:2", "4=a", "4=a:1:2,server.5=b:1:2", "4=a:1:2\nversion"):
+            self.fails(2, "expected ID=HOST", "reconfig", "--add", server)
+        self.fails(1, "standalone server", "reconfig", "--remove", "1")
+
     def test_private_keys_are_private_and_never_overwritten(self):
         self.init("--tls")
         keys = {path: path.read_text() for path in self.folder.glob("tls/*") if "PRIVATE KEY" in path.read_text()}
@@ -79,7 +87,8 @@ class servers(local_ensemble):
     def test_tls_ensemble_with_dynamic_configuration(self):
         exports = shlex.split(self.init("--tls").splitlines()[-1])[1:]
         for path in self.folder.glob("member-*/zoo.cfg"):
-            path.write_text(path.read_text() + "reconfigEnabled=true\n")
+            path.write_text(path.read_text() + "reconfigEnabled=true\n"
+                            + f"DigestAuthenticationProvider.superDigest={digest_id('super')}\n")
         self.start_all(3)
         client = dict(word.split("=", 1) for word in exports)
         self.assertIn("x509:CN=client", self.succeeds("whoami", env=client))
@@ -88,6 +97,16 @@ class servers(local_ensemble):
         shutil.rmtree(self.folder / "member-2")
         self.start_all(3)
         self.assertEqual(self.succeeds("--servers", f"127.0.0.1:{self.port + 1}", "get", "/a", env=client), "kept")
+
+        admin = client | as_user("super")
+        self.fails(1, "only the superuser", "reconfig", "--add", self.line(4), env=client)
+        self.fails(1, "no quorum in the new configuration", "reconfig", "--add", self.line(4), "--remove", "1", "2", env=admin)
+        self.assertIn(self.line(4), self.succeeds("reconfig", "--add", self.line(4), env=admin))
+        self.start_all(4)
+        admin["ZKR_SERVERS"] += f",127.0.0.1:{self.port + 3}"
+        leader = int(json.loads(self.ensemble("status", "--json").stdout)["leader"].split(":")[1]) - self.port + 1
+        self.assertNotIn(self.line(leader), self.succeeds("reconfig", "--remove", str(leader), env=admin))
+        self.start_all(3)
 
 
 if __name__ == "__main__":

@@ -30,6 +30,7 @@ void add_register_command(CLI::App& app, command_line& line);
 void add_server_command(CLI::App& app, command_line& line);
 void add_status_command(CLI::App& app, command_line& line);
 void add_ensemble_command(CLI::App& app, command_line& line);
+void add_reconfig_command(CLI::App& app, command_line& line);
 void add_data_command(CLI::App& app, command_line& line);
 void add_config_command(CLI::App& app, command_line& line);
 void add_tree_commands(CLI::App& app, command_line& line);

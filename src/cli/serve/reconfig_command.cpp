@@ -1,0 +1,246 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <sstream>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "cli/common/command_line.hpp"
+#include "cli/common/exit_status.hpp"
+#include "cli/common/stat_text.hpp"
+#include "cli/common/text.hpp"
+#include "cli/inspect/four_letter_replies.hpp"
+#include "cli/inspect/known_server.hpp"
+#include "client/core/start_call.hpp"
+#include "ensemble/published_config.hpp"
+
+// `zkr reconfig`: shows and changes the servers of an ensemble.
+namespace zkr::cli {
+namespace {
+
+constexpr const char* reconfig_footer =
+    R"(Without --add and --remove, the command prints the current configuration. A change needs reconfigEnabled=true on all
+servers, and the WRITE permission on /zookeeper/config, which by default only the superuser has.
+The command rejects a change unless a quorum of both the old and the new voters is serving. To find that out, it sends
+srvr and conf to the servers, so --servers should name all of them, including new ones.
+
+Examples:
+  zkr --servers zk1,zk2,zk3 reconfig
+  zkr --servers zk1,zk2,zk3,zk4 reconfig --add '4=zk4:2888:3888;2181' --remove 1)";
+
+struct reconfig_arguments {
+  std::vector<std::string> add;
+  std::vector<std::int64_t> remove;
+  bool dry_run = false;
+};
+
+/// The value of each `server.N` line, by N.
+using server_lines = std::map<std::int64_t, std::string>;
+
+std::string config_text_of(const server_lines& lines) {
+  std::string text;
+  for (const auto& [id, value] : lines) text += fmt::format("server.{}={}\n", id, value);
+  return text;
+}
+
+/// Parses "N=VALUE" or "server.N=VALUE" into `lines`. Returns false if the line is invalid or `lines` already has N.
+bool add_server_line(std::string_view line, server_lines& lines) {
+  if (line.starts_with("server.")) line.remove_prefix(7);
+  std::int64_t id = -1;
+  const auto equals = line.find('=');
+  const char* const end = std::from_chars(line.data(), line.data() + line.size(), id).ptr;
+  if (id < 0 || equals != static_cast<std::size_t>(end - line.data())) return false;
+  const std::string value(line.substr(equals + 1));
+  // The server splits the request at commas and line ends, and interprets backslashes.
+  if (value.find_first_of(",=\\ ") != std::string::npos || printable(value) != value) return false;
+  return !testing::read_published_config(config_text_of({{id, value}})).servers.empty() &&
+         lines.emplace(id, value).second;
+}
+
+int reject_reconfig(const std::string& why, int status = exit_status::failure) {
+  fmt::print(stderr, "zkr: reconfig: {}\n", printable(why));
+  return status;
+}
+
+result<std::string> read_ensemble_config(operations& client) {
+  if (auto synced = client.sync(); !synced) return std::move(synced).error();
+  auto found = client.get("/zookeeper/config");
+  if (!found) return std::move(found).error();
+  return found->data;
+}
+
+/// Replaces the whole configuration if it still has this version. Unlike an incremental change, this also accepts
+/// servers without a plaintext client port.
+result<void> send_reconfig(const operations& client, const std::string& members, std::uint64_t version) {
+  return detail::blocking<void>(client, "reconfig", [&](const auto& core, handler<void> done, detail::delivery to) {
+    const auto one = detail::make_call<void>(
+        wire::opcode::reconfig, "reconfig", {}, std::move(done),
+        [members, version](const detail::call&) -> wire::request {
+          return wire::reconfig_request{{}, {}, members, static_cast<std::int64_t>(version)};
+        },
+        [](const wire::reply&) {});
+    detail::send(*core, one, {}, std::move(to), {});
+  });
+}
+
+bool has_same_servers(const testing::published_config& a, const testing::published_config& b) {
+  return std::equal(
+      a.servers.begin(), a.servers.end(), b.servers.begin(), b.servers.end(),
+      [](const auto& x, const auto& y) { return x.id == y.id && x.quorum == y.quorum && x.votes == y.votes; });
+}
+
+/// Returns the IDs of the servers that serve as the leader or as followers. Observers cannot acknowledge a change.
+std::set<std::int64_t> find_serving_voters(const connection_settings& with, const testing::published_config& current,
+                                           const testing::published_config& next) {
+  auto named = servers_in(with.servers).value_or(std::vector<transport::server_name>());
+  std::map<std::size_t, std::int64_t> id_of_entry;
+  for (const auto* config : {&current, &next}) {
+    for (const auto& one : config->servers) {
+      if (!one.client || with.tls) continue;
+      id_of_entry[named.size()] = one.id;
+      named.push_back({one.client->host, one.client->port});
+    }
+  }
+  const auto until = deadline_after(boot_clock::now(), with.timeout.value_or(default_query_timeout));
+  const auto servers = find_servers(with, named, until);
+  const auto replies = query_servers(servers, {"srvr", "conf"}, until);
+  std::set<std::int64_t> serving;
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    const auto role = read_state(servers[i], replies[i][0]).status.role;
+    if (role != testing::member_role::leader && role != testing::member_role::follower) continue;
+    const auto& conf = replies[i][1].text;
+    if (const auto id = value_of(read_values(conf, '='), "serverId")) {
+      if (has_same_servers(testing::read_published_config(conf), current))
+        serving.insert(static_cast<std::int64_t>(*id));
+    } else if (const auto listed = id_of_entry.find(servers[i].entry); listed != id_of_entry.end()) {
+      serving.insert(listed->second);
+    }
+  }
+  return serving;
+}
+
+/// Returns why `config` has no quorum, or an empty string if it has one.
+std::string quorum_problem(const char* which, const testing::published_config& config,
+                           const std::set<std::int64_t>& serving) {
+  std::size_t voters = 0;
+  std::vector<std::int64_t> missing;
+  for (const auto& one : config.servers) {
+    if (!one.votes) continue;
+    ++voters;
+    if (!serving.contains(one.id)) missing.push_back(one.id);
+  }
+  if (voters == 0) return fmt::format("the {} configuration has no voters", which);
+  if (voters - missing.size() > voters / 2) return {};
+  return fmt::format(
+      "no quorum in the {} configuration: {} of its {} voters are known to serve, and {} must (missing: {}); start the "
+      "missing servers, name them in --servers, and allow srvr and conf in 4lw.commands.whitelist",
+      which, voters - missing.size(), voters, voters / 2 + 1, fmt::join(missing, ", "));
+}
+
+const char* reconfig_advice(errc code) {
+  switch (code) {
+    case errc::reconfig_disabled: return "set reconfigEnabled=true in the zoo.cfg of every server, and restart them";
+    case errc::no_auth: return "a change needs WRITE on /zookeeper/config, which by default only the superuser has";
+    case errc::bad_version: return "another client has changed the configuration; check it and try again";
+    case errc::invalid_argument:
+      return "check each HOST:QUORUM_PORT:ELECTION_PORT; a single voter also needs standaloneEnabled=false";
+    default: return "";
+  }
+}
+
+/// Sends the change. A retry after a lost reply is safe, because the version allows at most one request to be applied.
+int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t version) {
+  constexpr int max_attempts = 5;
+  const auto members = config_text_of(lines);
+  for (int attempt = 1; attempt <= max_attempts; ++attempt) {
+    const auto sent = send_reconfig(client, members, version);
+    if (!sent && attempt == 1 && sent.error().outcome() != outcome::unknown) {
+      return complain(sent.error(), reconfig_advice(sent.error().code()));
+    }
+    auto now = read_ensemble_config(client);
+    if (!now) now = read_ensemble_config(client);  // A change of the leader can interrupt the first read.
+    if (sent) return print_raw(now ? *now + "\n" : members);
+    if (!now) break;
+    const auto config = testing::read_published_config(*now);
+    if (config.version != version) {
+      if (has_same_servers(config, testing::read_published_config(members))) return print_raw(*now + "\n");
+      return reject_reconfig("the reply was lost, and the configuration is now a different one; see zkr reconfig");
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(200) * attempt);
+  }
+  return reject_reconfig("the reply was lost, and the change may still be applied; check with zkr reconfig");
+}
+
+int reconfigure(connection_settings with, const reconfig_arguments& given) {
+  server_lines lines;
+  for (const auto& one : given.add) {
+    if (add_server_line(one, lines)) continue;
+    return reject_reconfig(
+        fmt::format("--add '{}': expected ID=HOST:QUORUM_PORT:ELECTION_PORT[:observer][;CLIENT_PORT], once per ID",
+                    one),
+        exit_status::usage);
+  }
+  for (const auto id : given.remove) {
+    if (lines.contains(id))
+      return reject_reconfig(fmt::format("cannot add and remove server {}", id), exit_status::usage);
+  }
+  with.servers.erase(std::min(with.servers.find('/'), with.servers.size()));  // /zookeeper is outside any chroot.
+  auto client = connect_or_complain(with);
+  if (!client) return exit_status::failure;
+  const auto text = read_ensemble_config(*client);
+  if (!text) return complain(text.error());
+  const auto current = testing::read_published_config(*text);
+  if (current.servers.empty()) return reject_reconfig("this is a standalone server, not part of an ensemble");
+  if (given.add.empty() && given.remove.empty()) return print_raw(*text + "\n");
+  if (current.weighted) return reject_reconfig("cannot change a configuration with hierarchical quorums (group.N)");
+
+  server_lines kept;
+  std::istringstream all(*text);
+  for (std::string line; std::getline(all, line);) {
+    if (line.starts_with("server.") && !add_server_line(line, kept)) return reject_reconfig("cannot parse " + line);
+  }
+  lines.insert(kept.begin(), kept.end());  // An added line replaces the current one with its ID.
+  for (const auto id : given.remove) {
+    if (!kept.contains(id)) return reject_reconfig(fmt::format("the configuration has no server {}", id));
+    lines.erase(id);
+  }
+  const auto next = testing::read_published_config(config_text_of(lines));
+  std::set<std::pair<std::string, std::uint16_t>> addresses;
+  for (const auto& one : next.servers) {
+    if (addresses.emplace(one.quorum.host, one.quorum.port).second) continue;
+    return reject_reconfig(fmt::format("two servers would have the address {}:{}", one.quorum.host, one.quorum.port));
+  }
+  const auto serving = find_serving_voters(with, current, next);
+  for (const auto& problem : {quorum_problem("current", current, serving), quorum_problem("new", next, serving)}) {
+    if (!problem.empty()) return reject_reconfig(problem);
+  }
+  return given.dry_run ? print_raw(config_text_of(lines)) : apply_reconfig(*client, lines, current.version);
+}
+
+}  // namespace
+
+void add_reconfig_command(CLI::App& app, command_line& line) {
+  auto* command = app.add_subcommand("reconfig", "Show, add or remove the servers of an ensemble while it is running");
+  const auto given = std::make_shared<reconfig_arguments>();
+  command
+      ->add_option("--add", given->add,
+                   "Add or change a server: ID=HOST:QUORUM_PORT:ELECTION_PORT[:observer][;CLIENT_PORT]")
+      ->type_name("SERVER");
+  command->add_option("--remove", given->remove, "Remove the server with this ID")->type_name("ID");
+  command->add_flag("-n,--dry-run", given->dry_run,
+                    "Check the quorum and print the new configuration without applying it");
+  command->footer(reconfig_footer);
+  command->callback([&line, given] { line.run = [&line, given] { return reconfigure(line.with, *given); }; });
+}
+
+}  // namespace zkr::cli

@@ -20,16 +20,9 @@
 #include "zkrecipes/log_level.hpp"
 #include "zkrecipes/result.hpp"
 #include "zkrecipes/security_options.hpp"
+#include "zkrecipes/server_compatibility.hpp"
 
 namespace zkr {
-
-/// Selects which version of Apache ZooKeeper the server imitates when their protocols differ. The differences concern
-/// the result of `create2` in a `multi`, the zxids of events, whether `exists` needs the read permission, and watch
-/// types. docs/server-fidelity.md lists them.
-enum class server_compatibility {
-  apache_3_8,  ///< Behave like Apache ZooKeeper 3.8.
-  apache_3_9   ///< Behave like Apache ZooKeeper 3.9.
-};
 
 /// Selects whether a TLS server asks for client certificates. A client with a certificate has the identity
 /// `x509:SUBJECT` in ACLs.
@@ -107,7 +100,7 @@ struct server_options {
   /// The TLS port. With 0, the system picks a free port, which server::secure_port() returns.
   std::uint16_t tls_port = 0;
   bool only_tls = false;  ///< If true, the server listens only on `tls_port` and not on `port`.
-  /// The version of Apache ZooKeeper to imitate.
+  /// The server profile: which version of Apache ZooKeeper or ClickHouse Keeper to imitate.
   server_compatibility compatibility = server_compatibility::apache_3_8;
   /// The directory for snapshots and transaction logs in Apache ZooKeeper's formats (`dataDir`). It is created if it is
   /// missing. If it is empty, the data is kept only in memory.

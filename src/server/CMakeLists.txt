@@ -24,6 +24,7 @@ target_sources(
     requests/member.cpp
     requests/planner.cpp
     requests/processor.cpp
+    requests/profile.cpp
     requests/reads.cpp
     requests/replies.cpp
     requests/session_tracker.cpp
@@ -38,4 +39,4 @@ target_sources(
 
 add_subdirectory(storage)
 
-zkr_public_headers(zkrecipes_server faults.hpp server.hpp)
+zkr_public_headers(zkrecipes_server faults.hpp server.hpp server_compatibility.hpp)

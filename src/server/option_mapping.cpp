@@ -45,6 +45,8 @@ std::optional<error> find_invalid_option(const server_options& options) {
       options.tls->ca_folder.empty()) {
     return bad("tls: set ca_file or ca_folder, so that client certificates can be verified");
   }
+  if (!options.sasl_users_file.empty() && !profile_of(to_backend(options.compatibility)).knows(wire::opcode::sasl))
+    return bad("sasl_users_file cannot be used with a ClickHouse Keeper profile, because Keeper has no SASL");
   if (options.only_tls && !options.tls) return bad("only_tls needs tls");
   if (options.require_sasl && options.sasl_users_file.empty()) return bad("require_sasl needs sasl_users_file");
   return std::nullopt;
@@ -68,7 +70,7 @@ processor_options to_processor(const server_options& options, sasl_secrets users
   to.sasl_users = std::move(users);
   to.require_sasl = options.require_sasl;
   to.x509 = options.tls && options.certificates != client_certificates::ignored;
-  to.compat = options.compatibility == server_compatibility::apache_3_9 ? compatibility::v3_9 : compatibility::v3_8;
+  to.compat = to_backend(options.compatibility);
   return to;
 }
 

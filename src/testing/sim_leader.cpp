@@ -109,6 +109,7 @@ void sim_leader::loop() {
 void sim_leader::establish() {
   established_ = true;
   backend::database state;
+  if (self_.serving().behavior().keeper) state.keep_pzxid_on_removal();
   nobody sink;
   for (const auto& entry : self_.log()) state.apply(entry->what, sink);
   state.restore_zxid(epoch_ << 32U);
@@ -141,7 +142,7 @@ void sim_leader::handshake(std::size_t member, backend::connection_id from, cons
     send(member, {.what = kind::admitted, .connection = from, .session = session});
   };
   const auto asked = wire::decode_connect_request(frame);
-  if (asked && closing_.contains(asked->session_id)) return admit(0);
+  if (asked && !desk_->behavior().keeper && closing_.contains(asked->session_id)) return admit(0);
   const auto desk = desk_->open({}, world_.instant_now());
   desks_[{member, from}] = desk;
   desk_->receive(desk, frame, world_.instant_now());

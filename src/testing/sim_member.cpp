@@ -16,8 +16,8 @@ namespace {
 /// How long after SIGCONT a process has worked off what waited.
 constexpr duration wake_up = std::chrono::milliseconds(5);
 
-backend::processor_options serving_options(sim_world& world) {
-  auto options = world.server_options();
+backend::processor_options serving_options(sim_world& world, std::size_t id) {
+  auto options = world.server_options(id);
   options.touches = backend::session_touches::by_caller;
   return options;
 }
@@ -39,7 +39,7 @@ decision who_decides(wire::opcode of) {
 }  // namespace
 
 sim_member::sim_member(sim_ensemble& of, sim_world& world, std::size_t id)
-    : of_(of), world_(world), id_(id), serving_(serving_options(world), world.instant_now()) {}
+    : of_(of), world_(world), id_(id), serving_(serving_options(world, id), world.instant_now()) {}
 
 sim_member::~sim_member() = default;
 
@@ -153,6 +153,11 @@ void sim_member::receive(backend::connection_id from, const std::string& frame) 
 
   wire::reader body(frame);
   const auto header = wire::read_request_header(body);
+  // A server rejects an unknown request as soon as it reads it, ahead of earlier requests that wait for the leader.
+  if (!serving_.behavior().knows(header.type)) {
+    serving_.receive(from, frame, world_.instant_now());
+    return;
+  }
   const auto decides = who_decides(header.type);
   const bool throttled = throttles_ && header.type != wire::opcode::ping && header.type != wire::opcode::close_session;
   const bool elsewhere =
@@ -190,7 +195,12 @@ bool sim_member::heard_of(const backend::connection& from) {
 
 void sim_member::greet(backend::connection_id from, const std::string& hello) {
   auto asked = wire::decode_connect_request(hello);
-  if (!asked || asked->last_zxid_seen > serving_.state().last_zxid()) return serving_.close(from);
+  if (!asked) return serving_.close(from);
+  if (serving_.behavior().keeper) {
+    asked->session_id = 0;  // it starts a new session in any case
+  } else if (asked->last_zxid_seen > serving_.state().last_zxid()) {
+    return serving_.close(from);
+  }
   std::string frame = hello;
   if (const auto most = static_cast<std::int32_t>(longest_session_ / std::chrono::milliseconds(1));
       most != 0 && asked->timeout_ms > most) {

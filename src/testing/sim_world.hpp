@@ -2,6 +2,7 @@
 
 #include <map>
 #include <random>
+#include <vector>
 
 #include "core/virtual_scheduler.hpp"
 #include "server/requests/processor.hpp"
@@ -15,9 +16,10 @@ struct sim_world {
     duration tick_time;
     duration least_latency;
     duration most_latency;
-    bool old_servers = false;
+    server_compatibility compatibility = server_compatibility::apache_3_8;
     std::int64_t first_server_id = 1;
     std::int32_t first_sequence = 0;
+    std::vector<server_compatibility> mixed_versions = {};
   };
 
   detail::virtual_scheduler clock = detail::virtual_scheduler();
@@ -28,11 +30,12 @@ struct sim_world {
   /// The shortest timeout that a server with a limit has negotiated for each session that reconnected to it.
   std::map<std::int64_t, duration> shortened_sessions = {};
 
-  /// The settings that all servers have in common.
-  [[nodiscard]] backend::processor_options server_options() {
+  /// The settings of one server.
+  [[nodiscard]] backend::processor_options server_options(std::size_t server = 0) {
     backend::processor_options options;
     options.tick_time = std::chrono::duration_cast<std::chrono::milliseconds>(rules.tick_time);
-    options.before_3_6 = rules.old_servers;
+    options.compat =
+        backend::to_backend(server < rules.mixed_versions.size() ? rules.mixed_versions[server] : rules.compatibility);
     options.server_number = rules.first_server_id;
     if (rules.first_sequence != 0) {
       options.numbering = [this](std::string_view parent, std::int32_t creations) {

@@ -19,8 +19,9 @@ class simulation::world {
  public:
   explicit world(const simulation_options& options)
       : base{.random = std::mt19937_64(options.seed),
-             .rules = {options.tick_time, options.least_latency, options.most_latency, options.old_servers,
-                       options.first_server_id, options.first_sequence}},
+             .rules = {options.tick_time, options.least_latency, options.most_latency,
+                       options.old_servers ? server_compatibility::apache_3_5 : options.compatibility,
+                       options.first_server_id, options.first_sequence, options.mixed_versions}},
         late_cancels(options.late_cancels),
         network(base) {
     if (options.servers == 1) {

@@ -8,13 +8,14 @@ namespace {
 struct multi_header {
   opcode type = opcode::error;
   bool done = true;
+  errc code = errc::ok;
 };
 
 multi_header read_multi_header(reader& from) {
   multi_header header;
   header.type = static_cast<opcode>(from.int32());
   header.done = from.boolean();
-  static_cast<void>(from.int32());
+  header.code = static_cast<errc>(from.int32());
   return header;
 }
 
@@ -132,7 +133,13 @@ void read(reader& from, multi_reply& into) {
   while (from.ok()) {
     const multi_header header = read_multi_header(from);
     if (header.done || !from.ok()) return;
-    if (!read_result(from, header.type, into.results.emplace_back())) from.fail();
+    const bool is_read = header.type == opcode::get_data || header.type == opcode::get_children;
+    if (is_read && header.code != errc::ok) {
+      // ClickHouse Keeper reports a failed read under the type of the read, without a body.
+      into.results.emplace_back(error_result{header.code});
+    } else if (!read_result(from, header.type, into.results.emplace_back())) {
+      from.fail();
+    }
   }
 }
 

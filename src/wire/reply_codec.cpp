@@ -59,7 +59,8 @@ bool read_body(reader& from, opcode of, reply& into) {
     case opcode::sasl: into = sasl_reply{from.buffer()}; return true;
     case opcode::get_ephemerals: into = get_ephemerals_reply{from.strings()}; return true;
     case opcode::get_all_children_number: into = get_all_children_number_reply{from.int32()}; return true;
-    case opcode::add_watch: into = add_watch_reply{from.int32()}; return true;
+    // ClickHouse Keeper 26.1 sends no body.
+    case opcode::add_watch: into = add_watch_reply{from.remaining() == 0 ? 0 : from.int32()}; return true;
     case opcode::who_am_i: {
       who_am_i_reply& body = into.emplace<who_am_i_reply>();
       const std::int32_t items = from.count();

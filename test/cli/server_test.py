@@ -157,7 +157,7 @@ class printing(config_test):
 
     def test_bad_options_stop_the_start(self):
         self.fails(2, "--super-digest", "server", "--super-digest", "super")
-        self.fails(2, "--compat", "server", "--compat", "3.5")
+        self.fails(2, "--compat", "server", "--compat", "3.4")
         self.fails(1, "/no/such/users", "server", "--port", "0", "--sasl-users", "/no/such/users")
         self.fails(1, "require_sasl", "server", "--port", "0", "--require-sasl")
         self.fails(2, "--four-letter-words", "server", "--four-letter-words", "srvr,help!")

@@ -12,6 +12,7 @@ zkr_add_test(
   multi_test.cpp
   nodes_test.cpp
   operations_test.cpp
+  profiles_test.cpp
   quotas_test.cpp
   watches_test.cpp
   wire_client.cpp

@@ -17,6 +17,11 @@ using namespace std::chrono_literals;
 
 std::string super_digest() { return digest_id("super", "secret"); }
 
+server_compatibility profile_under_test() {
+  const char* name = std::getenv("ZKR_TEST_PROFILE");
+  return name == nullptr ? server_compatibility::apache_3_8 : parse_server_compatibility(name).value();
+}
+
 /// Started before the first test, ended after the last.
 class environment final : public ::testing::Environment {
  public:
@@ -31,7 +36,8 @@ class environment final : public ::testing::Environment {
                                      .reap_interval = 200ms,
                                      .max_connections_per_address = 0,
                                      .enforce_quota = true,
-                                     .super_digest = super_digest()})
+                                     .super_digest = super_digest(),
+                                     .compatibility = profile_under_test()})
                           .value());
       address = bundled->connect_string();
     }

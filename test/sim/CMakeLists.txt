@@ -40,6 +40,8 @@ zkr_add_test(
   LIBS
   zkrecipes_testing)
 
+zkr_add_test(sim_profiles ONE_THREAD profiles_test.cpp LIBS zkrecipes_testing)
+
 zkr_add_test(sim_operator ONE_THREAD operator_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
 
 add_library(zkr_lease_figures STATIC EXCLUDE_FROM_ALL lease_figures.cpp)

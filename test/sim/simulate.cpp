@@ -280,6 +280,11 @@ int run(int argc, char** argv) {
   app.add_option("--servers", what.limits.servers, "Number of servers in every run (default: random)")
       ->check(CLI::Range(1, 7));
   app.add_option("--steps", what.limits.most_steps, "Maximum number of steps in a run")->check(CLI::Range(1, 40));
+  std::vector<std::string> profiles;
+  for (const auto one : server_compatibilities) profiles.emplace_back(to_string(one));
+  std::string profile;
+  app.add_option("--compat", profile, "Server profile in every run (default: chosen by the seed)")
+      ->check(CLI::IsMember(profiles));
   app.add_option("--threads", what.threads, "Number of threads (default: 2)")->check(CLI::Range(1, 1024));
   app.add_option("--failures", what.failures, "Stop after this many failures (default: 20)")
       ->check(CLI::Range(1, 1'000'000));
@@ -290,6 +295,7 @@ int run(int argc, char** argv) {
     fmt::print(stderr, "simulate: {}\n", wrong.what());
     return 2;
   }
+  what.limits.compatibility = parse_server_compatibility(profile);
   if (!seeds.empty()) {
     if (const auto wrong = read_seeds(seeds, what); !wrong.empty()) {
       fmt::print(stderr, "simulate: --seeds: {}\n", wrong);

@@ -136,6 +136,7 @@ PUBLIC_HEADERS = {
     "testing/cut_way.hpp": "ensemble",
     "faults.hpp": "server",
     "server.hpp": "server",
+    "server_compatibility.hpp": "server",
 }
 
 # The one file that includes the header of ZooKeeper's C client; itself included in src/transport only.

@@ -164,6 +164,8 @@ struct schedule_limits {
   /// Adds an operator who runs `zkr break`, sequence counters near their end, negative session IDs and servers with different
   /// maximum session timeouts. The rest of the schedule is the same as without it.
   bool operated = false;
+  /// The server profile. If it is not set, the seed chooses one. The rest of the schedule does not depend on it.
+  std::optional<server_compatibility> compatibility = std::nullopt;
 };
 
 /// Generates a random schedule of about thirty steps within 12 s, from a randomly weighted subset of the fault types.

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "zkrecipes/client.hpp"
+#include "zkrecipes/server_compatibility.hpp"
 #include "zkrecipes/testing/cut_way.hpp"
 
 namespace zkr::testing {
@@ -37,7 +38,7 @@ struct simulation_options {
   /// The percentage of cancelled timers that still fire within 20 ms, from 0 to 100. It models a timer that is
   /// cancelled just as its thread is about to run it.
   int late_cancels = 0;
-  /// If true, the servers behave like versions before 3.6, without persistent recursive watches or `multiRead`.
+  /// If true, the servers have the profile server_compatibility::apache_3_5, whatever `compatibility` says.
   bool old_servers = false;
   /// The `myid` of the first server; the others count up from it, to at most 254. It is the top byte of session IDs, which
   /// are negative from 128 on.
@@ -45,6 +46,11 @@ struct simulation_options {
   /// The number of the first ephemeral sequential child of every znode. If it is not 0, the counters end as Apache's do:
   /// at 2147483647, which every later create gets, except that overlapping creates get -2147483648, -2147483647 and so on.
   std::int32_t first_sequence = 0;
+  /// The server profile: which version of Apache ZooKeeper or ClickHouse Keeper the servers imitate towards clients.
+  server_compatibility compatibility = server_compatibility::apache_3_8;
+  /// The profiles of the first servers of an ensemble, if they differ from `compatibility`, as during a rolling upgrade.
+  /// Do not mix Apache ZooKeeper with ClickHouse Keeper.
+  std::vector<server_compatibility> mixed_versions = {};
 };
 
 /// Runs servers and client processes on one thread in virtual time. It uses the real client, recipes and server

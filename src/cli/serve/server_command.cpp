@@ -274,8 +274,10 @@ void add_server_command(CLI::App& app, command_line& line) {
       ->each([asked](const std::string&) {
         asked->settings.push_back({"admin.enableServer", "true", "--admin"});
       });
-  add.text("--compat", "zkrecipes.compatibility", "Apache ZooKeeper version to behave like: 3.8 or 3.9 (default: 3.8)",
-           "VERSION");
+  add.text(
+      "--compat", "zkrecipes.compatibility",
+      "Server to behave like: 3.5, 3.8, 3.8.4, 3.9, optimized-watches, keeper-25, keeper-26.1 or keeper (default: 3.8)",
+      "PROFILE");
   command->footer(server_footer);
   command->callback([&line, asked] { line.run = [asked] { return run(*asked); }; });
 }

@@ -148,9 +148,13 @@ std::string read_super(settings& into, text value) {
 }
 
 std::string read_compatibility(settings& into, text value) {
-  if (value != "3.8" && value != "3.9") return fmt::format("'{}' is neither 3.8 nor 3.9", value);
-  into.server.compatibility = value == "3.9" ? server_compatibility::apache_3_9 : server_compatibility::apache_3_8;
-  return {};
+  if (const auto profile = parse_server_compatibility(value)) {
+    into.server.compatibility = *profile;
+    return {};
+  }
+  std::string names;
+  for (const auto profile : server_compatibilities) names.append(names.empty() ? "" : ", ").append(to_string(profile));
+  return fmt::format("'{}' is not a server profile; use one of {}", value, names);
 }
 
 std::string read_secure_port(settings& into, text value) {
@@ -183,9 +187,7 @@ written write_client_auth(const settings& from) {
   return "none";
 }
 
-written write_compatibility(const settings& from) {
-  return from.server.compatibility == server_compatibility::apache_3_9 ? "3.9" : "3.8";
-}
+written write_compatibility(const settings& from) { return std::string(to_string(from.server.compatibility)); }
 
 // ---- keys -----------------------------------------------------------------------------------------------------------
 

@@ -4,7 +4,9 @@
 
 namespace zkr::backend {
 
-lagging_member::lagging_member(const database& leader) : state_(leader.last_zxid()) {
+lagging_member::lagging_member(const database& leader, const profile& behavior)
+    : state_(leader.last_zxid()), watched_(behavior) {
+  if (behavior.keeper) state_.keep_pzxid_on_removal();
   for (const auto& [id, timeout] : leader.sessions()) state_.restore_session(id, timeout);
   // Parents first, children in order of their creation.
   const node* at = &leader.nodes().root();

@@ -11,7 +11,7 @@ namespace zkr::backend {
 class lagging_member {
  public:
   /// Begins with all that `leader` holds.
-  explicit lagging_member(const database& leader);
+  lagging_member(const database& leader, const profile& behavior);
   lagging_member(const lagging_member&) = delete;
   lagging_member& operator=(const lagging_member&) = delete;
 

@@ -20,6 +20,7 @@ processor_options with_defaults(processor_options options) {
 
 processor::processor(processor_options options, instant started, database state, journal* log, event_log* events)
     : options_(with_defaults(std::move(options))),
+      profile_(profile_of(options_.compat)),
       state_(std::move(state)),
       log_(log),
       events_(events != nullptr ? *events : silent_),
@@ -27,7 +28,7 @@ processor::processor(processor_options options, instant started, database state,
       next_session_(options_.first_session_id != 0 ? options_.first_session_id
                                                    : first_session_id(options_.server_number, started.wall_ms)),
       next_reap_(started.now + options_.reap_interval) {
-  take_sessions(started.now);
+  adopt_state(started.now);
 }
 
 void processor::change(processor_options options) {
@@ -41,14 +42,15 @@ void processor::change(processor_options options) {
 
 void processor::restore(database state, instant at) {
   state_ = std::move(state);
-  watches_ = {};
+  watches_ = watches(profile_);
   behind_.reset();
   lags_ = false;
   sessions_ = session_tracker(options_.tick_time);
-  take_sessions(at.now);
+  adopt_state(at.now);
 }
 
-void processor::take_sessions(time_point now) {
+void processor::adopt_state(time_point now) {
+  if (profile_.keeper) state_.keep_pzxid_on_removal();
   for (const auto& [id, timeout] : state_.sessions()) {
     sessions_.add(id, std::chrono::milliseconds(timeout), now);
     // A clock that was put back must not make ids that are in use.
@@ -207,13 +209,13 @@ void processor::greet(connection& who, std::string_view frame, instant at) {
   // A client that has seen more than this server must not be served by it: it would see time run backwards.
   if (!asked) return give_up(who, "malformed handshake");
   ++statistics_.handshakes;
-  if (asked->last_zxid_seen > who.sees->state.last_zxid()) {
+  if (!profile_.keeper && asked->last_zxid_seen > who.sees->state.last_zxid()) {
     return give_up(who, "client has seen a newer zxid than this server has");
   }
 
   session* to = nullptr;
   const duration timeout = negotiated(asked->timeout_ms);
-  if (asked->session_id == 0) {
+  if (asked->session_id == 0 || profile_.keeper) {
     const session_id id = next_session_++;
     const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count();
     transaction created{{}, create_session_record{static_cast<std::int32_t>(ms)}};
@@ -236,7 +238,7 @@ void processor::welcome(connection& who, const wire::connect_request& asked, ses
   wire::connect_reply answer;
   const std::string no_password(16, '\0');
   answer.password = no_password;
-  answer.read_only = asked.read_only ? std::optional(false) : std::nullopt;
+  answer.read_only = asked.read_only && !profile_.keeper ? std::optional(false) : std::nullopt;
   session_password password;
   if (to != nullptr) {
     sessions_.set_timeout(*to, timeout, at.now);
@@ -245,7 +247,7 @@ void processor::welcome(connection& who, const wire::connect_request& asked, ses
     answer.session_id = to->id;
     answer.timeout_ms =
         static_cast<std::int32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count());
-    answer.password = view(password);
+    if (!profile_.keeper) answer.password = view(password);
   }
   wire::append_connect_reply_frame(who.output, answer);
   ++who.sent;
@@ -295,7 +297,7 @@ bool processor::expire(session_id which, instant at) {
 }
 
 void processor::begin_lag() {
-  if (behind_ == nullptr) behind_ = std::make_unique<lagging_member>(state_);
+  if (behind_ == nullptr) behind_ = std::make_unique<lagging_member>(state_, profile_);
   lags_ = true;
 }
 
@@ -363,6 +365,7 @@ void processor::dispatch(call& of) {
     reply_empty(of, errc::session_closed_require_auth, 0);
     return give_up(of.from, "client has not authenticated");
   }
+  if (!profile_.knows(of.header.type)) return reject_unknown(of);
   switch (of.header.type) {
     case opcode::get_data: return get_data(of);
     case opcode::exists: return exists(of);
@@ -379,16 +382,12 @@ void processor::dispatch(call& of) {
     case opcode::sync: return sync(of);
     case opcode::get_acl: return get_acl(of);
     case opcode::set_acl: return set_acl(of);
-    case opcode::multi_read:
-      if (options_.before_3_6) break;
-      return multi_read(of);
+    case opcode::multi_read: return multi_read(of);
     case opcode::check_watches:
     case opcode::remove_watches: return change_watches(of);
     case opcode::set_watches:
     case opcode::set_watches2: return set_watches(of);
-    case opcode::add_watch:
-      if (options_.before_3_6) break;
-      return add_watch(of);
+    case opcode::add_watch: return add_watch(of);
     case opcode::auth: return auth(of);
     case opcode::sasl: return sasl(of);
     case opcode::get_ephemerals: return get_ephemerals(of);
@@ -403,8 +402,12 @@ void processor::dispatch(call& of) {
     case opcode::create_session:
     case opcode::error: break;
   }
-  // Apache ends the connection of a client that speaks another protocol.
-  reply_empty(of, errc::unimplemented, -1);
+  reject_unknown(of);
+}
+
+// Apache ZooKeeper replies and closes the connection. ClickHouse Keeper closes it without a reply.
+void processor::reject_unknown(const call& of) {
+  if (!profile_.keeper) reply_empty(of, errc::unimplemented, -1);
   give_up(of.from, "unknown request type");
 }
 

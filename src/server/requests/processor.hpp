@@ -15,6 +15,7 @@
 #include "server/requests/event_log.hpp"
 #include "server/requests/lagging_member.hpp"
 #include "server/requests/planner.hpp"
+#include "server/requests/profile.hpp"
 #include "server/requests/session_tracker.hpp"
 #include "server/requests/watches.hpp"
 #include "server/state/database.hpp"
@@ -24,9 +25,6 @@
 #include "wire/codec.hpp"
 
 namespace zkr::backend {
-
-/// Where Apache's versions differ on the wire, whose way to go.
-enum class compatibility { v3_8, v3_9 };
 
 /// What counts as a sign of life of a session: its client's requests, or only what `processor::touch` reports.
 enum class session_touches { by_requests, by_caller };
@@ -45,7 +43,6 @@ struct processor_options {
   sasl_secrets sasl_users;   ///< Who may prove to be who with SASL; empty: there is no SASL.
   session_touches touches = session_touches::by_requests;
   bool allow_reconfig = false;                            ///< Whether it is unimplemented and not switched off.
-  bool before_3_6 = false;                                ///< Whether addWatch and multiRead are unknown.
   bool x509 = false;                                      ///< Whether clients may have certificates.
   bool require_sasl = false;                              ///< Whether clients must do so before anything else.
   std::size_t max_watches_per_connection = 1'000'000;     ///< A connection that sets more is closed.
@@ -170,6 +167,7 @@ class processor {
   [[nodiscard]] const journal* log() const noexcept { return log_; }
   [[nodiscard]] std::uint64_t outstanding() const noexcept { return outstanding_; }
   [[nodiscard]] const processor_options& options() const noexcept { return options_; }
+  [[nodiscard]] const profile& behavior() const noexcept { return profile_; }
   [[nodiscard]] const database& state() const noexcept { return state_; }
   [[nodiscard]] const session_tracker& sessions() const noexcept { return sessions_; }
   /// Of all connections but those that lag.
@@ -198,10 +196,11 @@ class processor {
   class event_sender;
 
   // processor.cpp
-  void take_sessions(time_point now);
+  void adopt_state(time_point now);
   void greet(connection& who, std::string_view frame, instant at);
   void serve(connection& who, std::string_view frame, instant at);
   void dispatch(call& of);
+  void reject_unknown(const call& of);
   void tell(std::string_view event, session_id of, const peer& client);
   void attach(connection& who, session& to, instant at);
   void end_session(session_id which, std::int32_t cxid, instant at);
@@ -265,12 +264,13 @@ class processor {
   void check_watch_limit(connection& of);
 
   processor_options options_;
+  const profile profile_;
   database state_;
   journal* log_;
   event_log silent_;
   event_log& events_;
   session_tracker sessions_;
-  watches watches_;
+  watches watches_{profile_};
   member_view current_{state_, watches_};
   std::unique_ptr<lagging_member> behind_;  ///< From the first lag on.
   bool lags_ = false;

@@ -2,6 +2,7 @@
 
 #include "server/requests/replies.hpp"
 #include "server/state/paths.hpp"
+#include "wire/keeper.hpp"
 
 // Requests that look at the state (and may leave a watch), and those about the client itself.
 namespace zkr::backend {
@@ -30,7 +31,7 @@ void processor::exists(call& of) {
   if (!of.body.ok() || wire::is_null(asked.path)) return reply_empty(of, errc::marshalling_error);
   if (has_nul(asked.path)) return reply_empty(of, errc::bad_arguments);
   const node* found = of.from.sees->state.nodes().find(asked.path);
-  if (found != nullptr && options_.compat == compatibility::v3_9 &&
+  if (found != nullptr && profile_.exists_needs_read &&
       !permits(of.from.sees->state.acl_of(*found), perms::read, of.from.who)) {
     return reply_empty(of, errc::no_auth);  // ZOOKEEPER-2590
   }
@@ -49,6 +50,11 @@ void processor::get_data(call& of) {
   wire::get_data_request asked;
   wire::read(of.body, asked);
   if (!of.body.ok() || wire::is_null(asked.path)) return reply_empty(of, errc::marshalling_error);
+  if (profile_.keeper && asked.path == wire::keeper_feature_flags_path) {
+    reply_frame reply(*this, of);
+    reply.body().string(profile_.feature_flags);
+    return reply.body().stat({.data_length = static_cast<std::int32_t>(profile_.feature_flags.size())});
+  }
   const node* found = of.from.sees->state.nodes().find(asked.path);
   if (found == nullptr) return reply_empty(of, errc::no_node);
   if (!permits(of.from.sees->state.acl_of(*found), perms::read, of.from.who)) return reply_empty(of, errc::no_auth);
@@ -143,37 +149,40 @@ namespace {
 // Reads that follow one another as one request: each stands alone.
 class multi_reader {
  public:
-  multi_reader(const database& state, const principals& who, wire::writer& to) : state_(state), who_(who), to_(to) {}
+  multi_reader(const database& state, const principals& who, wire::writer& to, bool as_keeper)
+      : state_(state), who_(who), to_(to), as_keeper_(as_keeper) {}
 
   void operator()(const wire::get_data_request& asked) const {
-    const node* found = readable(asked.path);
+    const node* found = readable(asked.path, wire::opcode::get_data);
     if (found == nullptr) return;
     wire::write_multi_header(to_, wire::opcode::get_data);
     write_data(to_, *found);
     to_.stat(client_stat(*found));
   }
   void operator()(const wire::get_children_request& asked) const {
-    const node* found = readable(asked.path);
+    const node* found = readable(asked.path, wire::opcode::get_children);
     if (found == nullptr) return;
     wire::write_multi_header(to_, wire::opcode::get_children);
     write_children(to_, *found);
   }
 
  private:
-  const node* readable(std::string_view path) const {
+  const node* readable(std::string_view path, wire::opcode type) const {
     const node* found = state_.nodes().find(path);
-    if (found == nullptr) {
-      wire::write_multi_error(to_, errc::no_node);
-    } else if (!permits(state_.acl_of(*found), perms::read, who_)) {
-      wire::write_multi_error(to_, errc::no_auth);
-      found = nullptr;
+    if (found != nullptr && permits(state_.acl_of(*found), perms::read, who_)) return found;
+    const errc code = found == nullptr ? errc::no_node : errc::no_auth;
+    if (as_keeper_) {
+      wire::write_multi_header(to_, type, code);
+    } else {
+      wire::write_multi_error(to_, code);
     }
-    return found;
+    return nullptr;
   }
 
   const database& state_;
   const principals& who_;
   wire::writer& to_;
+  bool as_keeper_;
 };
 
 bool has_null_path(const wire::multi_read_operation& operation) {
@@ -201,7 +210,7 @@ void processor::multi_read(call& of) {
   const bool bad = only_writes || end != all.end();
   {
     reply_frame reply(*this, of, bad ? errc::marshalling_error : errc::ok);
-    const multi_reader read(of.from.sees->state, of.from.who, reply.body());
+    const multi_reader read(of.from.sees->state, of.from.who, reply.body(), profile_.keeper);
     for (auto operation = all.begin(); operation != end; ++operation) {
       // A small request can name a large node very often.
       if (of.from.output.size() > options_.max_output_bytes) break;

@@ -48,6 +48,7 @@ class processor::event_sender final : public change_sink {
 
  private:
   void tell(const watch_table::receivers& who, wire::event_type type, std::string_view path, acl_id acl);
+  void tell_roots(wire::event_type type, std::string_view path);
 
   processor& server_;
   member_view& seen_;

@@ -12,19 +12,24 @@ void processor::add_watch(call& of) {
   wire::add_watch_request asked;
   wire::read(of.body, asked);
   if (!of.body.ok()) return reply_empty(of, errc::marshalling_error);
+  if (profile_.rejects_add_watch) return reply_empty(of, errc::marshalling_error);
   switch (static_cast<wire::add_watch_mode>(asked.mode)) {
     case wire::add_watch_mode::persistent: of.from.sees->watched.add_persistent(asked.path, of.from.id); break;
     case wire::add_watch_mode::persistent_recursive: of.from.sees->watched.add_recursive(asked.path, of.from.id); break;
     default: return reply_empty(of, errc::marshalling_error);
   }
-  reply_frame(*this, of).body().int32(0);
+  if (profile_.add_watch_has_body) {
+    reply_frame(*this, of).body().int32(0);
+  } else {
+    reply_empty(of);
+  }
   check_watch_limit(of.from);
 }
 
 void processor::change_watches(call& of) {
   wire::remove_watches_request asked;
   wire::read(of.body, asked, of.header.type);
-  const bool as_3_9 = options_.compat == compatibility::v3_9;
+  const bool as_3_9 = profile_.exact_watch_types;
   if (!of.body.ok() || asked.kind < 1 || asked.kind > (as_3_9 ? 5 : 3)) return reply_empty(of, errc::marshalling_error);
   const auto kind = static_cast<watches::kind>(asked.kind);
   bool found = false;
@@ -78,6 +83,10 @@ void processor::set_watches(call& of) {
     } else {
       of.from.sees->watched.add_children(path, who);
     }
+  }
+  if (profile_.rejects_add_watch && !(asked.persistent.empty() && asked.recursive.empty())) {
+    reply_empty(of, errc::marshalling_error);
+    return check_watch_limit(of.from);
   }
   for (const std::string_view path : asked.persistent) of.from.sees->watched.add_persistent(path, who);
   for (const std::string_view path : asked.recursive) of.from.sees->watched.add_recursive(path, who);

@@ -37,6 +37,10 @@ const watch_table::watcher* watch_table::find(std::string_view path, connection_
 void watch_table::add(std::string_view path, connection_id who, watch_mode mode) {
   if (const watcher* known = find(path, who)) {
     auto& modes = const_cast<watcher*>(known)->modes;
+    if (one_mode_) {
+      if ((modes & recursive) != 0) --recursive_;
+      modes = 0;
+    }
     if (mode == watch_mode::recursive && (modes & recursive) == 0) ++recursive_;
     modes = static_cast<std::uint8_t>(modes | bit(mode));
     return;
@@ -109,11 +113,11 @@ void watch_table::fire(std::string_view path, receivers& into) {
 
 void watch_table::fire_recursive(std::string_view path, receivers& into) const {
   if (recursive_ == 0) return;
-  for (; path.size() > 1; path = parent_of(path)) collect(path, into);
-  collect("/", into);
+  for (; path.size() > 1; path = parent_of(path)) collect_recursive(path, into);
+  collect_recursive("/", into);
 }
 
-void watch_table::collect(std::string_view path, receivers& into) const {
+void watch_table::collect_recursive(std::string_view path, receivers& into) const {
   const auto on_path = by_path_.find(path);
   if (on_path == by_path_.end()) return;
   for (const watcher& one : on_path->second) {
@@ -142,6 +146,12 @@ std::vector<std::pair<std::string_view, watch_table::receivers>> watch_table::li
 void watches::add_persistent(std::string_view path, connection_id who) {
   data_.add(path, who, watch_mode::persistent);
   children_.add(path, who, watch_mode::persistent);
+}
+
+void watches::add_recursive(std::string_view path, connection_id who) {
+  data_.add(path, who, watch_mode::recursive);
+  // Before 3.9, Apache also enters it in the table of child watches, where it replaces a standard watch.
+  if (one_mode_) children_.add(path, who, watch_mode::recursive);
 }
 
 bool watches::contains(std::string_view path, connection_id who, kind which) const noexcept {
@@ -188,7 +198,7 @@ void watches::clear() noexcept {
 
 void watches::fire_node(std::string_view path) {
   data_.fire(path, of_node_);
-  data_.fire_recursive(path, of_node_);
+  if (fires_recursive_) data_.fire_recursive(path, of_node_);
   if (of_node_.size() > 1) make_unique(of_node_);
 }
 
@@ -203,6 +213,10 @@ watches::fired watches::removed(std::string_view path, std::string_view parent) 
   clear();
   fire_node(path);
   children_.fire(path, of_self_);
+  if (one_mode_) {
+    children_.fire_recursive(path, of_self_);
+    make_unique(of_self_);
+  }
   const auto told = [&](connection_id who) { return std::binary_search(of_node_.begin(), of_node_.end(), who); };
   of_self_.erase(std::remove_if(of_self_.begin(), of_self_.end(), told), of_self_.end());
   children_.fire(parent, of_parent_);

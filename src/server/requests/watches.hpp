@@ -8,6 +8,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "server/requests/profile.hpp"
 #include "server/state/path_hash.hpp"
 #include "wire/messages.hpp"
 
@@ -23,6 +24,10 @@ class watch_table {
  public:
   using receivers = std::vector<connection_id>;
 
+  watch_table() = default;
+  /// @param one_mode  whether a watch replaces the connection's earlier watch on the same path.
+  explicit watch_table(bool one_mode) : one_mode_(one_mode) {}
+
   void add(std::string_view path, connection_id who, watch_mode mode);
   /// Takes out those of `modes` (a set of bits). @return true where there was one.
   bool remove(std::string_view path, connection_id who, std::uint8_t modes);
@@ -34,6 +39,8 @@ class watch_table {
   void fire(std::string_view path, receivers& into);
   /// The same for recursive watches on the path and on all of its ancestors.
   void fire_recursive(std::string_view path, receivers& into) const;
+  /// Appends the connections that have a recursive watch on exactly this path.
+  void collect_recursive(std::string_view path, receivers& into) const;
 
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
   [[nodiscard]] std::size_t watched_paths() const noexcept { return by_path_.size(); }
@@ -52,12 +59,12 @@ class watch_table {
 
   [[nodiscard]] const watcher* find(std::string_view path, connection_id who) const noexcept;
   void forget(connection_id who, const std::string& path) noexcept;
-  void collect(std::string_view path, receivers& into) const;
 
   path_map by_path_;
   std::unordered_map<connection_id, std::unordered_set<const std::string*>> by_connection_;
   std::size_t size_ = 0;
   std::size_t recursive_ = 0;
+  bool one_mode_ = false;
 };
 
 /// All watches of a server. Knows who is to be told what, in which order; telling them is the caller's part.
@@ -66,10 +73,17 @@ class watches {
   /// What checkWatches and removeWatches name (`remove_watches_request::kind`).
   enum class kind : std::int32_t { children = 1, data = 2, any = 3, persistent = 4, recursive = 5 };
 
+  watches() = default;
+  explicit watches(const profile& behavior)
+      : data_(behavior.one_mode_per_path),
+        children_(behavior.one_mode_per_path),
+        one_mode_(behavior.one_mode_per_path),
+        fires_recursive_(!behavior.keeper) {}
+
   void add_data(std::string_view path, connection_id who) { data_.add(path, who, watch_mode::one_shot); }
   void add_children(std::string_view path, connection_id who) { children_.add(path, who, watch_mode::one_shot); }
   void add_persistent(std::string_view path, connection_id who);
-  void add_recursive(std::string_view path, connection_id who) { data_.add(path, who, watch_mode::recursive); }
+  void add_recursive(std::string_view path, connection_id who);
   [[nodiscard]] bool contains(std::string_view path, connection_id who, kind which) const noexcept;
   /// Apache 3.8's idea of it: whether anybody watches the path in that table.
   [[nodiscard]] bool contains_any(std::string_view path, kind which) const noexcept;
@@ -101,6 +115,8 @@ class watches {
 
   watch_table data_;
   watch_table children_;
+  bool one_mode_ = false;
+  bool fires_recursive_ = true;  ///< If false, the caller sends the events of recursive watches separately.
   // Kept between calls: firing allocates only where more connections watch than ever before.
   watch_table::receivers of_node_;
   watch_table::receivers of_self_;

@@ -135,12 +135,12 @@ struct multi_result_writer {
   wire::writer& to;
   const wire::multi_operation& asked;
   const applied& result;
-  compatibility compat;
+  bool stat_in_multi;
 
   void operator()(const create_record& record) const {
     const bool special = record.kind == node_kind::container || record.kind == node_kind::ttl;
     const bool asked_create2 = std::get<wire::create_request>(asked).type != wire::opcode::create;
-    const bool with_stat = special || (compat == compatibility::v3_9 && asked_create2);
+    const bool with_stat = special || (stat_in_multi && asked_create2);
     wire::write_multi_header(to, with_stat ? wire::opcode::create2 : wire::opcode::create);
     to.string(record.path);
     if (with_stat) to.stat(result.stat);
@@ -160,6 +160,10 @@ void processor::multi(call& of) {
   wire::multi_request asked;
   wire::read(of.body, asked);
   if (!of.body.ok()) return fail_write(of, errc::marshalling_error);
+  for (const auto& operation : asked.operations) {
+    const auto* create = std::get_if<wire::create_request>(&operation);
+    if (create != nullptr && !profile_.knows(create->type)) return reject_unknown(of);
+  }
   if (std::any_of(asked.operations.begin(), asked.operations.end(), lacks_path)) {
     // Apache trips over it before anything is a transaction, and still sends the end of the results.
     reply_frame reply(*this, of, errc::marshalling_error);
@@ -182,7 +186,7 @@ void processor::multi(call& of) {
     if (failed) {
       wire::write_multi_error(reply.body(), parts[i].code);
     } else {
-      std::visit(multi_result_writer{reply.body(), asked.operations[i], parts[i], options_.compat},
+      std::visit(multi_result_writer{reply.body(), asked.operations[i], parts[i], profile_.stat_in_multi},
                  record.operations[i]);
     }
   }

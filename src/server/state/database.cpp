@@ -132,7 +132,7 @@ class database::applier {
   errc remove(std::string_view path) const {
     node* parent = into_.nodes_.find(parent_of(path));
     if (parent == nullptr) return errc::no_node;
-    parent->pzxid = std::max(parent->pzxid, header_.zxid);
+    if (into_.removal_sets_pzxid_) parent->pzxid = std::max(parent->pzxid, header_.zxid);
     node* found = into_.nodes_.find(path);
     if (found == nullptr || found->first_child != nullptr || is_builtin(found->path)) return errc::no_node;
 

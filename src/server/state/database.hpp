@@ -54,6 +54,9 @@ class database {
   /// A fault, not a transaction: the next sequential child of a node gets this number. @return false without the node.
   bool set_next_sequence(std::string_view path, std::int32_t number) noexcept;
 
+  /// From now on, deleting a znode leaves the pzxid of its parent unchanged, as in ClickHouse Keeper.
+  void keep_pzxid_on_removal() noexcept { removal_sets_pzxid_ = false; }
+
   // What a snapshot holds, put into a new database.
 
   void restore_session(std::int64_t id, std::int32_t timeout_ms) { sessions_[id] = timeout_ms; }
@@ -70,6 +73,7 @@ class database {
   acl_table acls_;
   std::unordered_map<std::int64_t, std::int32_t> sessions_;
   std::int64_t last_zxid_;
+  bool removal_sets_pzxid_ = true;
 };
 
 }  // namespace zkr::backend

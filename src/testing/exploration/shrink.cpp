@@ -21,6 +21,7 @@ exploration_schedule shrink(const exploration_subject& recipe, exploration_sched
   };
   simplify([](exploration_schedule& one) { one.world.late_cancels = 0; });
   simplify([](exploration_schedule& one) { one.world.old_servers = false; });
+  simplify([](exploration_schedule& one) { one.world.compatibility = server_compatibility::apache_3_8; });
   simplify([](exploration_schedule& one) { one.clock_rates.clear(); });
   simplify([](exploration_schedule& one) { one.world.most_latency = simulation_options{}.most_latency; });
   simplify([](exploration_schedule& one) { one.world.first_server_id = 1; });

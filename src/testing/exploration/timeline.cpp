@@ -84,6 +84,9 @@ std::string timeline(const exploration_run& of) {
                                  of.schedule.contenders, of.schedule.world.servers,
                                  of.schedule.world.old_servers ? "old " : "", of.schedule.world.servers == 1 ? "" : "s",
                                  std::chrono::duration<double>(of.schedule.session_timeout).count());
+  if (const auto profile = of.schedule.world.compatibility; profile != server_compatibility::apache_3_8) {
+    text += fmt::format("the servers have the profile {}\n", to_string(profile));
+  }
   for (std::size_t i = 0; i < of.schedule.clock_rates.size(); ++i) {
     text += fmt::format("{}'s clock goes {:.4f} times as fast\n", name_of(i), of.schedule.clock_rates[i]);
   }

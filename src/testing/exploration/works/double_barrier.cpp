@@ -48,8 +48,8 @@ class double_barrier_work final : public exploration_work {
   /// A round goes on from when enough are in until all of those have gone.
   void look() override {
     const auto now = world_.find(directory);
-    if (!now || now->stat.pzxid == changed_) return;
-    changed_ = now->stat.pzxid;
+    if (!now || now->stat == changed_) return;
+    changed_ = now->stat;
     auto there = world_.nodes(directory + "/");
     there.erase(std::remove(there.begin(), there.end(), directory + "/ready"), there.end());
     // Those that went while others came, in one event, were in together for a moment.
@@ -123,7 +123,7 @@ class double_barrier_work final : public exploration_work {
   const simulation& world_;
   const int members_;
   crew<walker> all_;
-  std::int64_t changed_ = 0;     ///< The directory, at the last look.
+  stat_t changed_;               ///< The directory, at the last look.
   std::vector<std::string> in_;  ///< Whose nodes are there.
   std::set<std::string> round_;  ///< Whose were, when enough were in.
   time_point last_round_{};      ///< When one of those was last there.

@@ -19,8 +19,8 @@ class lives {
     if (world_.now() < next_look_) return false;
     next_look_ = world_.now() + std::chrono::milliseconds(100);
     const auto now = world_.find(directory_);
-    if (!now || now->stat.pzxid == changed_) return true;
-    changed_ = now->stat.pzxid;
+    if (!now || now->stat == changed_) return true;
+    changed_ = now->stat;
     for (auto& [czxid, over] : over_) over = std::min(over, world_.now());
     for (const auto& path : world_.nodes(directory_ + "/")) over_[world_.find(path)->stat.czxid] = no_deadline;
     return true;
@@ -29,7 +29,7 @@ class lives {
   /// The server loses everything: its transactions are numbered anew.
   void forget() {
     over_.clear();
-    changed_ = 0;
+    changed_ = {};
   }
 
   /// Whether that node has been gone for longer than it takes to tell a client that is connected, or to make one that is not
@@ -57,7 +57,7 @@ class lives {
   const std::string directory_;
   const duration notice_;
   time_point next_look_{};
-  std::int64_t changed_ = 0;
+  stat_t changed_;
   std::map<std::int64_t, time_point> over_;  ///< When each was found gone; no_deadline: it is there.
 };
 

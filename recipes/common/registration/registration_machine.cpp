@@ -47,6 +47,8 @@ void registration_machine::on_suspended() {
 
 /// Where it was removed meanwhile, its watch says so.
 void registration_machine::on_reconnected() {
+  // An election or a restart closes every connection, and gives every session its full timeout again, also the rival's.
+  if (wait_.limit > duration::zero()) restart_wait();
   if (node_.czxid() && was_present_ && !is_over()) say_present();
 }
 
@@ -209,11 +211,20 @@ void registration_machine::await(const stat_t& rival, duration at_most) {
   go_on("waiting");
   stage_ = stage::waiting;
   wait_.czxid = rival.czxid;
+  if (at_most <= duration::zero()) return;
+  wait_.limit = at_most;
+  restart_wait();
+}
+
+void registration_machine::restart_wait() {
+  stop(std::exchange(wait_.timer, 0));
+  wait_.is_over = false;
   const auto look_again = [this] {
     wait_.is_over = true;
-    if (stage_ == stage::waiting) look();
+    // A read alone proves nothing: a follower still answers reads while its leader, which expires sessions, is stalled.
+    if (stage_ == stage::waiting) settle();
   };
-  if (at_most > duration::zero()) wait_.timer = after(at_most, look_again, lasting::session);
+  wait_.timer = after(wait_.limit, look_again, lasting::session);
 }
 
 void registration_machine::stop_waiting() { stop(std::exchange(wait_, {}).timer); }

@@ -37,7 +37,7 @@ class registration_machine final : public settled_machine {
     std::string data;
     std::int32_t serial = 0;  ///< Grows.
   };
-  /// Waits until the rival is gone; at most so long, where `at_most` is not 0.
+  /// Waits until the rival is gone; at most so long on one connection, where `at_most` is not 0.
   struct await_rival {
     stat_t rival;
     duration at_most{};
@@ -57,6 +57,7 @@ class registration_machine final : public settled_machine {
   enum class attempt : std::uint8_t { none, made, lacks_parent, lacks_generation, refused, beaten };
   struct rival_wait {
     std::int64_t czxid = 0;
+    duration limit{};  ///< 0 if the wait is unlimited.
     tag timer = 0;
     bool is_over = false;
   };
@@ -84,6 +85,7 @@ class registration_machine final : public settled_machine {
 
   void meet(const node& rival);
   void await(const stat_t& rival, duration at_most = {});
+  void restart_wait();
   void stop_waiting();
 
   void take(const node& found);

@@ -236,13 +236,15 @@ TEST_F(RegistrationMachine, waiting_changed_waits_on_for_the_same_node) {
 
 TEST_F(RegistrationMachine, waiting_over_asks_again_and_says_so) {
   waiting(9s);
-  EXPECT_EQ(m.elapse(), lines{read});
+  EXPECT_EQ(m.elapse(), settle);
+  EXPECT_EQ(m.answer("fence", reply_value{}), lines{});
   EXPECT_EQ(m.answer("read", them()), lines{"emit 4 153 'waited'"});
 }
 
 TEST_F(RegistrationMachine, waiting_over_just_as_it_went_creates) {
   waiting(9s);
-  EXPECT_EQ(m.elapse(), lines{read});
+  EXPECT_EQ(m.elapse(), settle);
+  EXPECT_EQ(m.answer("fence", reply_value{}), lines{});
   EXPECT_EQ(m.answer("read", errc::no_node), claim);
 }
 

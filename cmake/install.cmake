@@ -72,7 +72,7 @@ install_library(zkrecipes "Client and recipes for Apache ZooKeeper" NEEDS zkreci
 install_library(zkrecipes_server "ZooKeeper server for tests" NEEDS zkrecipes-core INSIDE zlib LIBRARIES nettle)
 install_library(zkrecipes_testing "Simulation and fault injection for testing recipes" NEEDS zkrecipes zkrecipes-server)
 install_library(zkrecipes_tls "TLS for clients and servers of zkrecipes" ALWAYS_LINK NEEDS zkrecipes-core INSIDE openssl)
-install_library(zkrecipes_kerberos "Kerberos authentication for zkrecipes clients" ALWAYS_LINK NEEDS zkrecipes-core INSIDE krb5-gssapi)
+install_library(zkrecipes_kerberos "Kerberos authentication for zkrecipes clients" ALWAYS_LINK NEEDS zkrecipes-core INSIDE krb5-gssapi krb5)
 install_library(zkrecipes_prometheus "Prometheus metrics for zkrecipes clients" NEEDS zkrecipes prometheus-cpp-core)
 
 configure_package_config_file(cmake/zkrecipesConfig.cmake.in zkrecipesConfig.cmake INSTALL_DESTINATION "${config_dir}")

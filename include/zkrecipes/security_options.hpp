@@ -13,8 +13,8 @@ namespace zkr {
 ///
 /// All files are in PEM format. They are reloaded when they change, so the next connection uses a renewed certificate.
 struct tls_options {
-  /// A file with the trusted CA certificates. If both this and `ca_folder` are empty, a client uses the system's CA
-  /// certificates and a server trusts no client certificate.
+  /// A file with the trusted root or intermediate CA certificates. If both this and `ca_folder` are empty, a client uses
+  /// the system's CA certificates and a server trusts no client certificate.
   std::string ca_file = {};
   std::string ca_folder = {};  ///< A directory with trusted CA certificates, prepared with `openssl rehash`.
   /// This side's certificate, followed by any intermediate certificates. A client needs one if the servers ask for it.
@@ -45,8 +45,8 @@ struct kerberos_options {
   /// The keytab with the principal's keys. If it is empty, the client uses the ticket cache, which another program must
   /// keep up to date.
   std::string keytab = {};
-  /// The servers' principal, as `SERVICE/HOST`. If you omit the host, the client uses each server's name from
-  /// client_options::hosts.
+  /// The servers' principal, as `SERVICE[/HOST][@REALM]`. If you omit the host or write `_HOST`, the client uses each
+  /// server's name from client_options::hosts.
   std::string service = "zookeeper";
 };
 

@@ -4,9 +4,14 @@
 #include <gssapi/gssapi_krb5.h>
 #include <krb5/krb5.h>
 
+#include <algorithm>
 #include <array>
-#include <functional>
+#include <optional>
+#include <string_view>
 #include <utility>
+
+#include "core/ascii.hpp"
+#include "kerberos/ticket_cache.hpp"
 
 // SASL GSSAPI (RFC 4752), as ZooKeeper's servers have it: a context with the server, then its offer of layers, of which it takes
 // none at all.
@@ -63,16 +68,31 @@ bool nobody_answers(OM_uint32 minor) {
   return code == KRB5_KDC_UNREACH || code == KRB5_REALM_CANT_RESOLVE;
 }
 
+/// The server's name, as GSSAPI takes it.
+struct target_name {
+  std::string text;
+  bool has_realm = false;  ///< If so, the text is SERVICE/HOST@REALM. Otherwise it is SERVICE@HOST.
+};
+
+/// Reads SERVICE[/HOST][@REALM]. The server's host name replaces a missing host, and Hadoop's placeholder _HOST.
+target_name target_of(std::string_view service, std::string server) {
+  const auto at = std::min(service.find('@'), service.size());
+  const auto realm = service.substr(at);
+  const auto slash = std::min(service.find('/'), at);
+  std::string host(service.substr(slash, at - slash).substr(slash < at ? 1 : 0));
+  if (host.empty() || host == "_HOST") {
+    if (server.ends_with('.')) server.pop_back();
+    host = detail::ascii_lower(server);
+  }
+  std::string text(service.substr(0, slash));
+  if (realm.size() <= 1) return {text.append("@").append(host), false};
+  return {text.append("/").append(host).append(realm), true};
+}
+
 class kerberos_login final : public wire::sasl_login {
  public:
-  kerberos_login(kerberos_options who, const std::string& server) : who_(std::move(who)), server_(who_.service) {
-    const auto slash = server_.find('/');
-    if (slash == std::string::npos) {
-      server_ += "@" + server;
-    } else {
-      server_[slash] = '@';  // as GSSAPI writes it
-    }
-  }
+  kerberos_login(kerberos_options who, const std::string& server)
+      : who_(std::move(who)), server_(target_of(who_.service, server)) {}
   kerberos_login(const kerberos_login&) = delete;
   kerberos_login& operator=(const kerberos_login&) = delete;
   ~kerberos_login() override {
@@ -87,11 +107,11 @@ class kerberos_login final : public wire::sasl_login {
   }
 
   step take(errc code, std::optional<std::string_view> token) override {
-    if (code != errc::ok) return {kind::refused, "the server rejected the Kerberos authentication"};
+    if (code != errc::ok) return rejected("the server rejected the Kerberos authentication");
     // Without a token it has nothing more to ask, or never had.
     if (!token) {
       if (stage_ == stage::chosen) return {kind::done, {}};
-      return {kind::refused, "the server is not configured for SASL authentication"};
+      return rejected("the server is not configured for SASL authentication, or has rejected the ticket");
     }
     switch (stage_) {
       case stage::greeting: return go_on(*token);
@@ -104,9 +124,22 @@ class kerberos_login final : public wire::sasl_login {
  private:
   enum class stage { greeting, offered, chosen };
 
+  /// A cached ticket becomes useless when the key of the server or of the KDC is changed, and no error says so. After any
+  /// failure the client therefore discards its cached tickets. Returns true if new tickets could make a difference.
+  [[nodiscard]] bool discard_tickets() const {
+    if (cache_) cache_->discard();
+    return cache_had_tickets_;
+  }
+
+  [[nodiscard]] step rejected(std::string why) const {
+    if (discard_tickets()) return {kind::later, why + "; retrying with a new ticket"};
+    if (!cache_) why += "; if the server's key has changed, run kinit to get a new ticket";
+    return {kind::refused, std::move(why)};
+  }
+
   [[nodiscard]] step failed(OM_uint32 major, OM_uint32 minor) const {
-    return {nobody_answers(minor) ? kind::later : kind::unready,
-            "Kerberos authentication to " + server_ + " failed: " + words_for(major, minor)};
+    return {nobody_answers(minor) || discard_tickets() ? kind::later : kind::unready,
+            "Kerberos authentication to " + server_.text + " failed: " + words_for(major, minor)};
   }
 
   /// Whose they are, and where they come from; nothing where the library's own choice is right.
@@ -119,9 +152,11 @@ class kerberos_login final : public wire::sasl_login {
       const auto major = gss_import_name(&minor, &text, GSS_C_NT_USER_NAME, &of.made);
       if (GSS_ERROR(major)) return failed(major, minor);
     }
-    // Tickets that a keytab gives are kept for the process: the next login needs no KDC.
-    const auto kept =
-        "MEMORY:zkrecipes-" + std::to_string(std::hash<std::string>()(who_.keytab + '\n' + who_.principal));
+    if (!who_.keytab.empty()) {
+      cache_ = ticket_cache::of(who_.keytab, who_.principal);
+      cache_had_tickets_ = cache_->has_tickets();
+    }
+    const std::string kept = cache_ ? cache_->name() : "";
     std::array<gss_key_value_element_desc, 2> places{
         {{"client_keytab", who_.keytab.c_str()}, {"ccache", kept.c_str()}}};
     const gss_key_value_set_desc from{places.size(), places.data()};
@@ -134,8 +169,10 @@ class kerberos_login final : public wire::sasl_login {
   step go_on(std::string_view token) {
     OM_uint32 minor = 0;
     name to;
-    auto text = view(server_);
-    auto major = gss_import_name(&minor, &text, GSS_C_NT_HOSTBASED_SERVICE, &to.made);
+    auto text = view(server_.text);
+    auto major = gss_import_name(
+        &minor, &text, server_.has_realm ? const_cast<gss_OID>(GSS_KRB5_NT_PRINCIPAL_NAME) : GSS_C_NT_HOSTBASED_SERVICE,
+        &to.made);
     if (GSS_ERROR(major)) return failed(major, minor);
     auto theirs = view(token);
     buffer next;
@@ -143,6 +180,7 @@ class kerberos_login final : public wire::sasl_login {
         gss_init_sec_context(&minor, ours_, &context_, to.made, const_cast<gss_OID>(gss_mech_krb5), GSS_C_MUTUAL_FLAG,
                              0, GSS_C_NO_CHANNEL_BINDINGS, &theirs, nullptr, &next.made, nullptr, nullptr);
     if (GSS_ERROR(major)) return failed(major, minor);
+    if (cache_) cache_->note_ticket();
     if (major == GSS_S_COMPLETE) stage_ = stage::offered;
     return {kind::send, next.text()};
   }
@@ -168,7 +206,9 @@ class kerberos_login final : public wire::sasl_login {
   }
 
   const kerberos_options who_;
-  std::string server_;
+  const target_name server_;
+  std::shared_ptr<ticket_cache> cache_;  // null without a keytab
+  bool cache_had_tickets_ = false;
   gss_cred_id_t ours_ = GSS_C_NO_CREDENTIAL;
   gss_ctx_id_t context_ = GSS_C_NO_CONTEXT;
   stage stage_ = stage::greeting;

@@ -1,10 +1,14 @@
 #include "tls/context.hpp"
 
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <sys/stat.h>
 
 #include <algorithm>
 #include <cstring>
+#include <optional>
+
+#include "tls/pem_file.hpp"
 
 namespace zkr::tls {
 namespace {
@@ -27,6 +31,88 @@ int verification(role of) noexcept {
     case role::curious_server: break;
   }
   return SSL_VERIFY_PEER;
+}
+
+/// Verifies a chain, and accepts a trusted intermediate CA whose root is missing, as Java does.
+///
+/// Setting X509_V_FLAG_PARTIAL_CHAIN from the start would accept more: a trusted certificate that is not a CA, and an
+/// intermediate CA whose trusted root has expired or forbids the name. So the flag is set only in a second pass, after the
+/// first has found a trusted issuer and nothing above it.
+int verify_with_intermediates(X509_STORE_CTX* first, void* /*unused*/) {
+  if (X509_verify_cert(first) == 1) return 1;
+  if (X509_STORE_CTX_get_error(first) != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT) return 0;
+  const owned<X509_STORE_CTX> second(X509_STORE_CTX_new());
+  if (second == nullptr ||
+      X509_STORE_CTX_init(second.get(), X509_STORE_CTX_get0_store(first), X509_STORE_CTX_get0_cert(first),
+                          X509_STORE_CTX_get0_untrusted(first)) != 1) {
+    return 0;
+  }
+  // The parameters hold the expected name, the purpose and the security level.
+  if (X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(second.get()), X509_STORE_CTX_get0_param(first)) != 1) return 0;
+  X509_STORE_CTX_set_flags(second.get(), X509_V_FLAG_PARTIAL_CHAIN);
+  const bool verified = X509_verify_cert(second.get()) == 1;
+  X509_STORE_CTX_set_error(first, X509_STORE_CTX_get_error(second.get()));
+  return verified ? 1 : 0;
+}
+
+owned<BIO> reader_of(const std::string& text) {
+  return owned<BIO>(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
+}
+
+constexpr const char* no_certificate = "it contains no certificate";
+
+// Each of the next three functions takes the text of a PEM file. It returns what is wrong with the text, or "".
+
+std::string use_authorities(SSL_CTX* into, const std::string& text, bool name_them_to_clients) {
+  std::string no_password;
+  auto* const all = PEM_X509_INFO_read_bio(reader_of(text).get(), nullptr, give_password, &no_password);
+  if (all == nullptr) return last_error();
+  X509_STORE* const store = SSL_CTX_get_cert_store(into);
+  bool added = true;
+  const int count = sk_X509_INFO_num(all);
+  int used = 0;
+  for (int i = 0; i < count && added; ++i) {
+    const X509_INFO* const one = sk_X509_INFO_value(all, i);
+    if (one->x509 != nullptr || one->crl != nullptr) ++used;
+    if (one->crl != nullptr) added = X509_STORE_add_crl(store, one->crl) == 1;
+    if (one->x509 == nullptr) continue;
+    added = added && X509_STORE_add_cert(store, one->x509) == 1;
+    // Clients choose by these names which certificate to send.
+    if (name_them_to_clients) added = added && SSL_CTX_add_client_CA(into, one->x509) == 1;
+  }
+  sk_X509_INFO_pop_free(all, X509_INFO_free);
+  if (!added) return last_error();
+  return used == 0 ? no_certificate : "";
+}
+
+std::string use_chain(SSL_CTX* into, const std::string& text) {
+  const auto from = reader_of(text);
+  std::string no_password;
+  for (bool is_first = true;; is_first = false) {
+    const owned<X509> next(PEM_read_bio_X509_AUX(from.get(), nullptr, give_password, &no_password));
+    if (next == nullptr) {
+      if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) return last_error();
+      ERR_clear_error();
+      return is_first ? no_certificate : "";
+    }
+    const long used =
+        is_first ? SSL_CTX_use_certificate(into, next.get()) : SSL_CTX_ctrl(into, SSL_CTRL_CHAIN_CERT, 1, next.get());
+    if (used != 1) return last_error();
+  }
+}
+
+std::string use_key(SSL_CTX* into, const std::string& text, std::string password) {
+  if (text.find("PRIVATE KEY-----") == std::string::npos) return "it contains no private key";
+  const owned<EVP_PKEY> key(PEM_read_bio_PrivateKey(reader_of(text).get(), nullptr, give_password, &password));
+  if (key == nullptr) {
+    return (password.empty() ? "it cannot be read without a password: "
+                             : "it cannot be read with the given password: ") +
+           last_error();
+  }
+  if (X509_check_private_key(SSL_CTX_get0_certificate(into), key.get()) != 1) {
+    return "the key does not belong to the certificate: " + last_error();
+  }
+  return SSL_CTX_use_PrivateKey(into, key.get()) == 1 ? "" : last_error();
 }
 
 }  // namespace
@@ -60,8 +146,9 @@ owned<SSL_CTX> context::read_files(std::string& problem) const {
     return nullptr;
   }
   const tls_options& files = how_.files;
-  const auto refuse = [&problem](const std::string& file, const char* what) {
-    problem = file + ": " + what + ": " + last_error();
+  std::string cause;
+  const auto refuse = [&](const std::string& file, const char* what) {
+    problem = file + ": " + what + ": " + cause;
     return owned<SSL_CTX>();
   };
   SSL_CTX_set_min_proto_version(made.get(), TLS1_2_VERSION);
@@ -69,30 +156,29 @@ owned<SSL_CTX> context::read_files(std::string& problem) const {
                                    SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_options(made.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_verify(made.get(), verification(how_.is), nullptr);
-  SSL_CTX_set_default_passwd_cb(made.get(), give_password);
-  SSL_CTX_set_default_passwd_cb_userdata(made.get(), const_cast<std::string*>(&files.key_password));
 
-  if (!files.ca_file.empty() && SSL_CTX_load_verify_file(made.get(), files.ca_file.c_str()) != 1) {
-    return refuse(files.ca_file, "cannot read CA certificates from this file");
+  if (!files.ca_file.empty()) {
+    if (const auto text = read_pem_file(files.ca_file, cause)) cause = use_authorities(made.get(), *text, !is_client);
+    if (!cause.empty()) return refuse(files.ca_file, "cannot read CA certificates from this file");
   }
   if (!files.ca_folder.empty() && SSL_CTX_load_verify_dir(made.get(), files.ca_folder.c_str()) != 1) {
+    cause = last_error();
     return refuse(files.ca_folder, "cannot use this path as a directory of CA certificates");
   }
-  if (is_client && files.ca_file.empty() && files.ca_folder.empty()) SSL_CTX_set_default_verify_paths(made.get());
-  if (!is_client && !files.ca_file.empty()) {
-    // Clients choose by these which certificate to send.
-    SSL_CTX_set_client_CA_list(made.get(), SSL_load_client_CA_file(files.ca_file.c_str()));
+  if (!files.ca_file.empty() || !files.ca_folder.empty()) {
+    SSL_CTX_set_cert_verify_callback(made.get(), verify_with_intermediates, nullptr);
+  } else if (is_client) {
+    SSL_CTX_set_default_verify_paths(made.get());
   }
   if (files.certificate_file.empty()) return made;
-  if (SSL_CTX_use_certificate_chain_file(made.get(), files.certificate_file.c_str()) != 1) {
-    return refuse(files.certificate_file, "cannot read a certificate from this file");
-  }
-  const std::string& key = files.key_file.empty() ? files.certificate_file : files.key_file;
-  if (SSL_CTX_use_PrivateKey_file(made.get(), key.c_str(), SSL_FILETYPE_PEM) != 1) {
-    return refuse(key, files.key_password.empty() ? "cannot read a private key from this file without a password"
-                                                  : "cannot read a private key from this file with the given password");
-  }
-  return made;
+  auto text = read_pem_file(files.certificate_file, cause);
+  if (text) cause = use_chain(made.get(), *text);
+  if (!cause.empty()) return refuse(files.certificate_file, "cannot read a certificate from this file");
+  if (!files.key_file.empty()) text = read_pem_file(files.key_file, cause);
+  if (text) cause = use_key(made.get(), *text, files.key_password);
+  if (cause.empty()) return made;
+  return refuse(files.key_file.empty() ? files.certificate_file : files.key_file,
+                "cannot read a private key from this file");
 }
 
 owned<SSL> context::open(std::string& problem) {

@@ -15,6 +15,8 @@ struct deleter {
   void operator()(SSL* one) const noexcept { SSL_free(one); }
   void operator()(BIO* one) const noexcept { BIO_free(one); }
   void operator()(X509* one) const noexcept { X509_free(one); }
+  void operator()(X509_STORE_CTX* one) const noexcept { X509_STORE_CTX_free(one); }
+  void operator()(EVP_PKEY* one) const noexcept { EVP_PKEY_free(one); }
 };
 template <typename T>
 using owned = std::unique_ptr<T, deleter>;

@@ -4,13 +4,16 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <array>
 #include <ctime>
 #include <mutex>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "tls/context.hpp"
+#include "tls/pem_file.hpp"
 
 namespace zkr::tls {
 namespace {
@@ -21,6 +24,44 @@ bool is_address(const std::string& name) noexcept {
   std::array<unsigned char, sizeof(in6_addr)> ignored{};
   return inet_pton(AF_INET, name.c_str(), ignored.data()) == 1 ||
          inet_pton(AF_INET6, name.c_str(), ignored.data()) == 1;
+}
+
+/// Whether a name may be sent as SNI (RFC 6066). A Java server ends the handshake for any other name, for example one with
+/// an underscore.
+bool is_valid_sni(std::string_view name) noexcept {
+  const auto is_allowed = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-';
+  };
+  for (std::size_t start = 0; start <= name.size();) {
+    const auto label = name.substr(start, name.find('.', start) - start);
+    if (label.empty() || label.size() > 63 || label.front() == '-' || label.back() == '-') return false;
+    if (!std::all_of(label.begin(), label.end(), is_allowed)) return false;
+    start += label.size() + 1;
+  }
+  return true;
+}
+
+/// Sets the name that a client asks for, and that the server's certificate must have. Returns false if it is not usable.
+bool expect_server(SSL* ssl, const std::string& name, bool check_names) {
+  X509_VERIFY_PARAM* const checks = SSL_get0_param(ssl);
+  if (const auto ip = name.substr(0, name.find('%')); is_address(ip)) {
+    return !check_names || X509_VERIFY_PARAM_set1_ip_asc(checks, ip.c_str()) == 1;
+  }
+  // A final dot only turns off the resolver's search list. Certificates normally have the name without it.
+  auto bare = name.ends_with('.') ? name.substr(0, name.size() - 1) : name;
+  if (is_valid_sni(bare) && !is_address(bare)) {  // without the macro, for its cast
+    SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, bare.data());
+  }
+  if (!check_names) return true;
+  // OpenSSL checks nothing for an empty name, and accepts any subdomain for a name that starts with a dot.
+  if (bare.empty() || bare.front() == '.') return false;
+  return X509_VERIFY_PARAM_set1_host(checks, bare.c_str(), bare.size()) == 1 &&
+         (bare == name || X509_VERIFY_PARAM_add1_host(checks, name.c_str(), name.size()) == 1);
+}
+
+bool is_unknown_issuer(long verdict) noexcept {
+  return verdict == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY || verdict == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+         verdict == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT || verdict == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE;
 }
 
 /// Alerts that say something of our certificate; TLS 1.3 sends them when the handshake is over for us.
@@ -71,6 +112,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
   void open(context& from, const std::string& name) {
     is_client_ = from.setup().is == role::client;
     name_ = name;
+    ca_folder_ = from.setup().files.ca_folder;
     ssl_ = from.open(problem_);
     if (ssl_ == nullptr) {
       refused_ = over_ = true;
@@ -82,15 +124,9 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     SSL_set_bio(ssl_.get(), received_, to_send_);  // which owns them now
     if (!is_client_) return SSL_set_accept_state(ssl_.get());
     SSL_set_connect_state(ssl_.get());
-    if (!is_address(name)) {  // without the macro, for its cast
-      SSL_ctrl(ssl_.get(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, const_cast<char*>(name.c_str()));
-    }
-    if (!from.setup().files.check_names) return;
-    if (is_address(name)) {
-      X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_.get()), name.c_str());
-    } else {
-      SSL_set1_host(ssl_.get(), name.c_str());
-    }
+    if (expect_server(ssl_.get(), name, from.setup().files.check_names)) return;
+    problem_ = "cannot check a certificate against the host name \"" + name + "\"";
+    refused_ = over_ = true;
   }
 
   void when_readable(handler then) override {
@@ -225,10 +261,14 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     const int reason = ERR_GET_REASON(ERR_peek_error());
     const long verdict = SSL_get_verify_result(ssl_.get());
     const std::string whose = is_client_ ? "the server" : "the client";
-    if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {
+    if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED ||
+        ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_CERTIFICATE_VERIFY_FAILED) {
       refused_ = true;
       problem_ = "the certificate of " + whose + (is_client_ ? " " + name_ : "") +
                  " was rejected: " + X509_verify_cert_error_string(verdict);
+      if (is_client_ && !ca_folder_.empty() && is_unknown_issuer(verdict)) {
+        if (const auto advice = check_ca_directory(ca_folder_); !advice.empty()) problem_ += "; " + advice;
+      }
     } else if (is_about_our_certificate(reason)) {
       refused_ = true;
       problem_ = whose + " rejected our certificate, or requires one and received none: " + last_error();
@@ -300,6 +340,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
   scheduler& clock_;
   bool is_client_ = true;
   std::string name_;
+  std::string ca_folder_;
 
   mutable std::mutex mutex_;
   // Guarded by mutex_:

@@ -48,10 +48,9 @@ void native_session::on_login_answer(const protocol::arrival& what) {
     const auto reply = wire::decode_reply(what.body, wire::opcode::sasl);
     if (const auto* sasl = std::get_if<wire::sasl_reply>(&reply.body)) token = sasl->token;
   }
-  if (options_.login) return on_login_step(login_->take(what.header.code, token));
-  log_in_aside([code = what.header.code, said = std::string(token.value_or("")), has = token.has_value()](auto& with) {
-    return with.take(code, has ? std::optional<std::string_view>(said) : std::nullopt);
-  });
+  // The server closes the connection after a rejection, so another thread's verdict could come too late.
+  if (options_.login || !token) return on_login_step(login_->take(what.header.code, token));
+  log_in_aside([said = std::string(*token)](wire::sasl_login& with) { return with.take(errc::ok, said); });
 }
 
 // Kerberos may block for as long as nobody answers. The session is kept by pings meanwhile, and others are not held up.

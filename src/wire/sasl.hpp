@@ -29,7 +29,7 @@ class sasl_login {
  public:
   virtual ~sasl_login() = default;
   [[nodiscard]] virtual sasl_step begin() = 0;
-  /// @param code, token  the server's answer to what was sent.
+  /// @param code, token  the server's answer to what was sent. Without a token, the call does not block.
   [[nodiscard]] virtual sasl_step take(errc code, std::optional<std::string_view> token) = 0;
 
  protected:

@@ -17,6 +17,26 @@ zkr_add_test(
   zkr_test_servers
   OpenSSL::SSL)
 
+# It replaces getaddrinfo.
+zkr_add_test(
+  security_setups
+  certificates.cpp
+  secure_server.cpp
+  tls_setups_test.cpp
+  LIBS
+  zkrecipes
+  zkrecipes_server
+  zkrecipes_tls
+  zkr_test_servers
+  OpenSSL::SSL)
+
+# Only Java rejects a name with an underscore.
+add_test(NAME security.apache_names COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/../conformance/run-on-apache"
+                                            $<TARGET_FILE:security_setups> --gtest_filter=*underscore*)
+set_tests_properties(
+  security.apache_names PROPERTIES LABELS security SKIP_RETURN_CODE 77 TIMEOUT 200 ENVIRONMENT
+                                   "ZKR_TEST_SERVER=apache;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
+
 add_test(NAME security.apache COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/../conformance/run-on-apache" $<TARGET_FILE:security>)
 set_tests_properties(
   security.apache

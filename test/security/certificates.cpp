@@ -55,14 +55,16 @@ struct test_authority::state {
   X509* certificate = nullptr;
 };
 
-test_authority::test_authority(const std::filesystem::path& folder, const std::string& name)
+test_authority::test_authority(const std::filesystem::path& folder, const std::string& name,
+                               const test_authority* parent)
     : folder_(folder), file_(folder / (name + ".pem")), state_(new state) {
   state_->certificate = make(state_->key, "O=Example,CN=" + name, false);
   X509* const self = state_->certificate;
-  X509_set_issuer_name(self, X509_get_subject_name(self));
+  const state& signer = parent != nullptr ? *parent->state_ : *state_;
+  X509_set_issuer_name(self, X509_get_subject_name(signer.certificate));
   add_extension(self, self, NID_basic_constraints, "critical,CA:TRUE");
   add_extension(self, self, NID_key_usage, "critical,keyCertSign,cRLSign");
-  X509_sign(self, state_->key, EVP_sha256());
+  X509_sign(self, signer.key, EVP_sha256());
   std::FILE* const to = std::fopen(file_.c_str(), "w");
   PEM_write_X509(to, self);
   std::fclose(to);

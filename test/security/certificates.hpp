@@ -16,7 +16,8 @@ struct certificate_wish {
 /// An authority that signs certificates for tests: files in a folder, made anew each time.
 class test_authority {
  public:
-  test_authority(const std::filesystem::path& folder, const std::string& name);
+  /// With a `parent`, it is an intermediate authority.
+  test_authority(const std::filesystem::path& folder, const std::string& name, const test_authority* parent = nullptr);
   test_authority(const test_authority&) = delete;
   test_authority& operator=(const test_authority&) = delete;
   ~test_authority();

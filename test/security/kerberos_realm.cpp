@@ -69,6 +69,13 @@ void kerberos_realm::restart_server() {
   start_server();
 }
 
+void kerberos_realm::change_server_key() {
+  server_.reset();
+  std::filesystem::remove(folder_ / "server.keytab");
+  run("kadmin.local ktadd -k server.keytab zookeeper/localhost");
+  start_server();
+}
+
 void kerberos_realm::start_server() {
   std::vector<std::string> settings{"authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
                                     "dataDir=" + (folder_ / "data").string(), "maxSessionTimeout=30000"};

@@ -24,6 +24,8 @@ class kerberos_realm {
   /// Alice's tickets, for a while, in the cache that programs find by themselves.
   void get_tickets(const std::string& lifetime);
   void restart_server();
+  /// Gives the server a new key, removes the old one from its keytab, and restarts it.
+  void change_server_key();
   /// The one who gives tickets says nothing any more, or says it late.
   void silence(bool on);
 

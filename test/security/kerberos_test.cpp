@@ -43,6 +43,20 @@ TEST_F(kerberos, makes_several_known_in_one_process_and_again_after_a_restart) {
   EXPECT_EQ(alice.session().id, session);
 }
 
+TEST_F(kerberos, takes_a_service_with_a_realm_and_recovers_when_the_key_of_the_server_changes) {
+  for (const char* service :
+       {"zookeeper/localhost@TEST.EXAMPLE", "zookeeper/_HOST@TEST.EXAMPLE", "zookeeper@TEST.EXAMPLE"}) {
+    EXPECT_TRUE(connect(with({.principal = "bob", .keytab = realm.keytab(), .service = service}))) << service;
+  }
+  auto alice = connect(with_keys("alice")).value();
+  const auto session = alice.session().id;
+  ASSERT_TRUE(connect(with_keys("bob")));
+  realm.change_server_key();
+  EXPECT_TRUE(alice.exists("/", {}, {.timeout = 60s}));
+  EXPECT_EQ(alice.session().id, session);
+  EXPECT_TRUE(connect(with_keys("bob"))) << "a new client, in a process that has an old ticket";
+}
+
 TEST_F(kerberos, as_the_manual_has_it) {
   const auto hosts = realm.hosts();
   const auto place = [&](const char*) { return realm.keytab(); };

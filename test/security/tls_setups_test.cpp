@@ -1,0 +1,150 @@
+#include <dlfcn.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <netdb.h>
+#include <openssl/pem.h>
+#include <openssl/pkcs12.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <string>
+#include <string_view>
+
+#include "security/secure_server.hpp"
+#include "support/code_of.hpp"
+#include "zkrecipes/native.hpp"
+
+// In this program, every host name is 127.0.0.1, and no query is sent.
+extern "C" __attribute__((visibility("default"))) int getaddrinfo(const char* /*name*/, const char* service,
+                                                                  const addrinfo* hints, addrinfo** found) {
+  using function = int (*)(const char*, const char*, const addrinfo*, addrinfo**);
+  static const auto real = reinterpret_cast<function>(::dlsym(RTLD_NEXT, "getaddrinfo"));
+  return real("127.0.0.1", service, hints, found);
+}
+
+// TLS with the names, certificate chains and file formats that users bring.
+namespace zkr::testing::setups {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+
+std::string contents_of(const std::string& file) {
+  std::ifstream from(file, std::ios::binary);
+  return {std::istreambuf_iterator<char>(from), {}};
+}
+
+std::string with_crlf(std::string_view text) {
+  std::string made;
+  for (const char c : text) made += c == '\n' ? std::string("\r\n") : std::string(1, c);
+  return made;
+}
+
+std::string as_utf16(std::string_view text, bool big_endian = false) {
+  std::string made;
+  for (const char c : text) made += big_endian ? std::string{'\0', c} : std::string{c, '\0'};
+  return made;
+}
+
+struct tls_setup : ::testing::Test {
+  ~tls_setup() override { std::filesystem::remove_all(folder); }
+
+  [[nodiscard]] std::string write(const std::string& name, const std::string& bytes) const {
+    std::ofstream(folder / name, std::ios::binary) << bytes;
+    return folder / name;
+  }
+  /// Returns "" if the client connects, and otherwise the reason.
+  [[nodiscard]] std::string refusal(tls_options tls, const std::string& host = "zk.test") const {
+    const auto hosts = zookeeper.hosts();
+    const auto made =
+        connect_natively({.hosts = host + hosts.substr(hosts.find(':')), .tls = std::move(tls)}, {.timeout = 30s});
+    if (made) return {};
+    EXPECT_EQ(code_of(made), errc::auth_failed);
+    return made.error().message();
+  }
+
+  const std::filesystem::path folder = [] {
+    std::filesystem::path made = ::testing::TempDir() + "zkr-tls-setup-" + std::to_string(::getpid());
+    std::filesystem::create_directories(made);
+    return made;
+  }();
+  const test_authority root{folder, "root"};
+  const test_authority issuer{folder, "issuer", &root};
+  const test_authority sibling{folder, "sibling", &root};
+  const std::string leaf = issuer.issue("leaf", {.subject = "CN=server", .names = "DNS:zk.test,DNS:app_zk_1"});
+  const secure_server zookeeper{{.certificate = write("server.pem", contents_of(leaf) + contents_of(issuer.file())),
+                                 .trusted = root.file(),
+                                 .clients = client_certificates::taken}};
+};
+
+TEST_F(tls_setup, names_may_have_an_underscore_or_a_final_dot_and_are_still_checked) {
+  const tls_options tls{.ca_file = root.file()};
+  for (const char* name : {"app_zk_1", "zk.test.", "app_zk_1."}) EXPECT_EQ(refusal(tls, name), "") << name;
+  for (const char* name : {"app_zk_2", "other.test.", "zk.test.."}) {
+    EXPECT_THAT(refusal(tls, name), HasSubstr("hostname mismatch")) << name;
+  }
+  for (const char* name : {".", ".test"}) EXPECT_THAT(refusal(tls, name), HasSubstr("cannot check")) << name;
+}
+
+TEST_F(tls_setup, the_issuing_intermediate_is_enough_and_nothing_else_is_accepted_for_that) {
+  EXPECT_EQ(refusal({.ca_file = issuer.file()}), "");
+  EXPECT_THAT(refusal({.ca_file = issuer.file()}, "other.test"), HasSubstr("hostname mismatch"));
+  EXPECT_THAT(refusal({.ca_file = issuer.file()}, "127.0.0.1"), HasSubstr("IP address mismatch"));
+  EXPECT_THAT(refusal({.ca_file = sibling.file()}), HasSubstr("unable to get local issuer"));
+  EXPECT_THAT(refusal({.ca_file = leaf}), HasSubstr("unable to get local issuer"));
+  const test_authority impostor(folder, "issuer", &sibling);  // the same name, with another key
+  EXPECT_THAT(refusal({.ca_file = impostor.file()}), HasSubstr("was rejected"));
+}
+
+TEST_F(tls_setup, files_saved_on_windows_work) {
+  const std::string bom = "\xEF\xBB\xBF";
+  const auto ca = with_crlf(contents_of(root.file()));
+  const auto own = with_crlf(contents_of(root.issue("alice")));
+  const auto check = [&](const std::string& ca_bytes, const std::string& own_bytes) {
+    return refusal({.ca_file = write("ca", ca_bytes), .certificate_file = write("own", own_bytes)});
+  };
+  EXPECT_EQ(check(bom + ca, bom + own), "");
+  EXPECT_EQ(check("\xFF\xFE" + as_utf16(ca), "\xFE\xFF" + as_utf16(own, true)), "");
+  auto other = with_crlf(contents_of(sibling.file()));
+  EXPECT_EQ(check(bom + other + bom + ca, own), "") << "two files, concatenated";
+  other.resize(other.size() - 2);
+  EXPECT_EQ(check(other + ca, own), "") << "the first without a final line break";
+  EXPECT_EQ(check(as_utf16(ca), own), "") << "UTF-16 without a byte order mark";
+}
+
+TEST_F(tls_setup, other_formats_and_unhashed_directories_get_a_hint) {
+  BIO* const from = BIO_new_file(leaf.c_str(), "r");
+  EVP_PKEY* const key = PEM_read_bio_PrivateKey(from, nullptr, nullptr, nullptr);
+  X509* const certificate = PEM_read_bio_X509(from, nullptr, nullptr, nullptr);
+  PKCS12* const store = PKCS12_create("secret", "zk", key, certificate, nullptr, 0, 0, 0, 0, 0);
+  const auto save = [&](const char* name, auto encode, auto* object) {
+    std::string file = folder / name;
+    BIO* const to = BIO_new_file(file.c_str(), "w");
+    EXPECT_EQ(encode(to, object), 1);
+    BIO_free(to);
+    return file;
+  };
+  const auto der = save("der", i2d_X509_bio, certificate);
+  const auto der_key = save("der-key", i2d_PrivateKey_bio, key);
+  const auto p12 = save("p12", i2d_PKCS12_bio, store);
+  PKCS12_free(store);
+  X509_free(certificate);
+  EVP_PKEY_free(key);
+  BIO_free(from);
+
+  EXPECT_THAT(refusal({.ca_file = der}), HasSubstr("openssl x509 -inform DER"));
+  EXPECT_THAT(refusal({.certificate_file = leaf, .key_file = der_key}), HasSubstr("openssl pkey -inform DER"));
+  EXPECT_THAT(refusal({.ca_file = p12}), HasSubstr("PKCS#12"));
+  EXPECT_THAT(refusal({.certificate_file = p12}), HasSubstr("PKCS#12"));
+  EXPECT_THAT(refusal({.ca_file = write("jks", std::string("\xFE\xED\xFE\xED\0\0\0\2", 8))}), HasSubstr("keytool"));
+  EXPECT_THAT(refusal({.ca_file = folder / "missing"}), HasSubstr("No such file"));
+  EXPECT_THAT(refusal({.certificate_file = leaf, .key_file = root.issue("bob")}), HasSubstr("does not belong"));
+  EXPECT_THAT(refusal({.certificate_file = root.file()}), HasSubstr("contains no private key"));
+  EXPECT_THAT(refusal({.ca_folder = folder}), HasSubstr("openssl rehash"));
+  EXPECT_THAT(refusal({.ca_folder = folder / "missing"}), HasSubstr("No such file"));
+}
+
+}  // namespace
+}  // namespace zkr::testing::setups

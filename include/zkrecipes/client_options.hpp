@@ -58,8 +58,9 @@ struct client_options {
   /// The client resolves each name to all of its addresses and removes duplicates.
   std::string hosts = "127.0.0.1:2181";
   /// If true, the client follows the ensemble's dynamic configuration (`reconfig`) and replaces `hosts` with the
-  /// servers listed there. The configuration must include the client ports. This option requires the native transport,
-  /// and it cannot be combined with `tls` because the configuration does not list TLS ports.
+  /// servers listed there. If it cannot reach one of them at the listed address, it adds the others to `hosts` instead.
+  /// The configuration must include the client ports. This option requires the native transport, and it cannot be
+  /// combined with `tls` because the configuration does not list TLS ports.
   bool follow_servers = false;
   /// The session timeout to request. The server clamps it to its own limits, which are 2 to 20 ticks by default.
   ///
@@ -134,6 +135,13 @@ struct client_options {
   /// The transport to use. If it is unset, the environment variable `ZKRECIPES_TRANSPORT` selects it, and the default
   /// is the native transport.
   std::optional<client_transport> transport = std::nullopt;
+
+  /// Maximum total size of the paths of one session's ephemeral znodes, from 1 to 1,000,000,000 bytes. Each path counts
+  /// with its chroot plus 4 bytes. A create or a transaction that would exceed the limit fails with errc::too_large.
+  ///
+  /// Apache ZooKeeper logs the end of a session as one transaction that lists these paths. If the servers cannot read that
+  /// transaction, the ensemble goes down, so keep this limit below their `jute.maxbuffer` (1 MiB by default).
+  std::size_t max_ephemeral_bytes = 1'048'000;
 
   /// Parses options from a URI such as `zk://host1,host2:2182/app?session_timeout=10s&auth=digest:user:password`.
   ///

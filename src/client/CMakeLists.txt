@@ -18,6 +18,7 @@ target_sources(
     core/client_core.cpp
     core/core_calls.cpp
     core/core_chroot.cpp
+    core/core_ephemerals.cpp
     core/core_polls.cpp
     core/core_session.cpp
     core/core_trees.cpp
@@ -32,6 +33,8 @@ target_sources(
     lease/lease_checks.cpp
     lease/lease_keeper.cpp
     lease/lease_proof.cpp
+    session/ephemeral_budget.cpp
+    session/followed_servers.cpp
     session/host_list.cpp
     session/session_machine.cpp
     session/session_ticket.cpp

@@ -41,10 +41,7 @@ result<client> client_access::connect(client_options options, const transport::f
                  "start_mode::wait cannot be used in a simulation; use start_mode::background");
   }
   auto made = make(*core);
-  // Names may be known later, too.
-  if (auto started = (*core)->start(); !started && (waits || started.error().code() != errc::resolve_failed)) {
-    return started.error();
-  }
+  if (auto started = (*core)->start(); !started) return started.error();
   if (!waits) return made;
 
   // The first request waits for the session, is answered by it, and shows whether the chroot is there.
@@ -56,6 +53,7 @@ result<client> client_access::connect(client_options options, const transport::f
     root = made.exists("/", {}, {.timeout = deadline - clock.now(), .stop = wait.stop});  // the saved session is over
   }
   if (root) return made;
+  if (auto problem = (*core)->start_problem()) return *std::move(problem);
   auto why = root.error();
   const auto& chroot = (*core)->chroot();
   if (why.code() == errc::no_auth) return made;  // from 3.9.2 on exists needs READ: there is a root

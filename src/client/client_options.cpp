@@ -34,6 +34,8 @@ result<void> client_options::validate() const {
   if (loss_timeout && *loss_timeout <= 0s) return bad("loss_timeout: must be greater than 0");
   if (max_in_flight < 1 || max_in_flight > 16'384)
     return bad("max_in_flight: must be between 1 and 16384, not " + std::to_string(max_in_flight));
+  if (max_ephemeral_bytes < 1 || max_ephemeral_bytes > 1'000'000'000)
+    return bad("max_ephemeral_bytes: must be between 1 and 1000000000, not " + std::to_string(max_ephemeral_bytes));
   if (max_watch_bytes < 1 || max_watch_bytes > 100'000'000)
     return bad("max_watch_bytes: must be between 1 and 100000000, not " + std::to_string(max_watch_bytes));
   if (max_request_bytes < 262'144 || max_request_bytes > 1'000'000'000)

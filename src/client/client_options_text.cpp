@@ -115,6 +115,7 @@ constexpr std::array all_options{
     named_option{"loss_timeout", set<&options::loss_timeout>},
     named_option{"max_in_flight", set<&options::max_in_flight>},
     named_option{"max_request_bytes", set<&options::max_request_bytes>},
+    named_option{"max_ephemeral_bytes", set<&options::max_ephemeral_bytes>},
     named_option{"max_watch_bytes", set<&options::max_watch_bytes>},
     named_option{"on_session_loss", set<&options::on_session_loss>},
     named_option{"operation_timeout", set<&options::operation_timeout>},

@@ -51,6 +51,8 @@ void start_create(client_core& core, std::string path, std::string data, create_
         const auto& reply = std::get<wire::create_reply>(body);
         return created{std::string(reply.path), reply.stat.value_or(stat_t{})};
       });
+  one->creates_ephemeral =
+      mode.flags == wire::create_flags::ephemeral || mode.flags == wire::create_flags::ephemeral_sequential;
   send(core, one, std::move(refused), std::move(to), wait);
 }
 

@@ -32,7 +32,8 @@ result<client> sim_process::connect(client_options options) {
   options.runtime = runtime_;
   return client_access::connect(std::move(options), [this, host = host_](const transport::transport_options& how,
                                                                          transport::sink& sink, scheduler& clock) {
-    return make_sim_transport(how, sink, clock, network_, host, shuffled_servers(), world_.random);
+    return make_sim_transport(how, sink, clock, network_, host, shuffled_servers(), world_.random,
+                              world_.rules.load_balancer);
   });
 }
 

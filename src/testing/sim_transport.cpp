@@ -96,11 +96,12 @@ std::unique_ptr<transport::transport> make_sim_transport(transport::transport_op
                                                          transport::sink& reports_to, scheduler& clock,
                                                          sim_network& network, std::shared_ptr<sim_host> host,
                                                          const std::vector<std::size_t>& servers,
-                                                         std::mt19937_64& random) {
-  options.hosts = hosts_of(servers);
-  const auto connect = [&network, &clock, host = std::move(host)](const transport::server_address& to) {
+                                                         std::mt19937_64& random, bool load_balancer) {
+  options.hosts = load_balancer ? hosts_of({0}) : hosts_of(servers);
+  const auto connect = [&network, &clock, &random, host = std::move(host), servers,
+                        load_balancer](const transport::server_address& to) {
     auto made = std::make_shared<sim_stream>(network, clock);
-    made->connect(host, to.port - first_port);
+    made->connect(host, load_balancer ? servers[random() % servers.size()] : to.port - first_port);
     return made;
   };
   return std::make_unique<sim_transport>(std::make_shared<transport::native_session>(

@@ -20,6 +20,7 @@ struct sim_world {
     std::int64_t first_server_id = 1;
     std::int32_t first_sequence = 0;
     std::vector<server_compatibility> mixed_versions = {};
+    bool load_balancer = false;
   };
 
   detail::virtual_scheduler clock = detail::virtual_scheduler();

@@ -21,7 +21,7 @@ class simulation::world {
       : base{.random = std::mt19937_64(options.seed),
              .rules = {options.tick_time, options.least_latency, options.most_latency,
                        options.old_servers ? server_compatibility::apache_3_5 : options.compatibility,
-                       options.first_server_id, options.first_sequence, options.mixed_versions}},
+                       options.first_server_id, options.first_sequence, options.mixed_versions, options.load_balancer}},
         late_cancels(options.late_cancels),
         network(base) {
     if (options.servers == 1) {

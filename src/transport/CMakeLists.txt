@@ -1,6 +1,8 @@
 target_sources(
   zkrecipes
   PRIVATE
+    addresses/background_resolver.cpp
+    addresses/reachability.cpp
     c_calls.cpp
     c_session.cpp
     c_session_requests.cpp

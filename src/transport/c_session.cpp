@@ -53,21 +53,51 @@ result<void> c_session::open() {
   log_->on_first([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->post_drain();
   });
-  auto found = resolve(*servers, names_);
-  if (!found) return std::move(found).error();
+  std::vector<server_address> numeric;
+  if (!has_host_names(*servers)) {
+    auto found = resolve(*servers, names_);
+    if (!found) return std::move(found).error();
+    numeric = std::move(found->addresses);
+  }
+  bool has_addresses = false;
   {
     const std::scoped_lock lock(mutex_);
     if (opened_ || closing_)
       return error(errc::invalid_state, "connect", {}, "the transport is already open or has been closed");
-    opened_ = busy_ = true;
-    servers_ = *std::move(servers);
-    addresses_ = std::move(found->addresses);
-    if (options_.session_id != 0) arm_lookup();  // else every fresh attempt looks them up
+    opened_ = true;
+    if (servers_.empty()) {  // otherwise set_servers() came first
+      servers_ = *servers;
+      addresses_ = std::move(numeric);
+    }
+    busy_ = has_addresses = !addresses_.empty();
+    if (has_addresses && options_.session_id != 0) arm_lookup();  // else every fresh attempt looks them up
   }
-  log_problems(found->problems);
+  if (!has_addresses) {
+    {
+      const std::scoped_lock delivering(delivery_);
+      if (!muted_) sink_.on_trouble(describe_pending_lookup(*servers));
+    }
+    look_names_up();
+    return {};
+  }
   auto started = start_handle();
   if (started) arm_deadline();
   return started;
+}
+
+// With busy_ set: the session has got its first addresses, after open() has returned.
+void c_session::start_first_handle() {
+  {
+    const std::scoped_lock delivering(delivery_);
+    if (!muted_) sink_.on_trouble({});
+  }
+  if (const auto started = start_handle(); !started) return report_open_failure(started.error());
+  arm_deadline();
+}
+
+void c_session::report_open_failure(const error& why) {
+  const std::scoped_lock delivering(delivery_);
+  if (!muted_) sink_.on_open_failed(why);
 }
 
 void c_session::log_problems(const std::vector<std::string>& problems) {
@@ -237,7 +267,7 @@ void c_session::on_deadline() {
     if (current_) current_->retired = true;
     old = std::move(current_);
   }
-  // Closing a handle waits for its threads, and looking up names for the network: not on the scheduler.
+  // Closing a handle waits for its threads, so it must not happen on the scheduler.
   auto* const handle = old.release();
   try {
     detail::start_thread("zkr-connect", [self = shared_from_this(), handle] {
@@ -260,24 +290,17 @@ void c_session::replace(std::unique_ptr<c_handle> old) {
     log_->push({4, "the handshake timed out; trying the next server"});
     end_handle(std::move(old), errc::connection_loss);
   }
-  std::vector<server_name> servers;
   {
     const std::scoped_lock lock(mutex_);
-    busy_ = false;  // a close() need not wait for the lookup
-    idle_.notify_all();
-    if (closing_) return;
-    servers = servers_;
-  }
-  auto found = resolve(servers, {names_.find, [](auto&) {}});
-  log_problems(found ? found->problems : std::vector{found.error().detail()});  // better the old addresses than none
-  {
-    const std::scoped_lock lock(mutex_);
-    if (closing_) return;
-    busy_ = true;
-    if (found && servers == servers_) addresses_ = in_order_of(addresses_, std::move(found->addresses));
+    if (closing_) {
+      busy_ = false;
+      idle_.notify_all();
+      return;
+    }
   }
   (void)start_handle();  // it has logged what went wrong; another deadline, another attempt
   arm_deadline();
+  look_names_up();
 }
 
 }  // namespace zkr::transport

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/spinning_mutex.hpp"
+#include "transport/addresses/background_resolver.hpp"
 #include "transport/c_library.hpp"
 #include "transport/owned_request.hpp"
 #include "transport/pending_calls.hpp"
@@ -88,7 +89,9 @@ class c_session : public std::enable_shared_from_this<c_session> {
   void change_servers();
   void report_left();
   void look_names_up();
-  void on_lookup(const std::vector<server_name>& servers, result<resolved_servers> found);
+  void on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress);
+  void start_first_handle();
+  void report_open_failure(const error& why);
   void arm_lookup();
   [[nodiscard]] taken_call take(pending_call& call, errc code, time_point received, const wire::reply& body = {});
   void deliver(taken_call& call, const wire::reply& body, std::int64_t zxid);
@@ -147,7 +150,7 @@ class c_session : public std::enable_shared_from_this<c_session> {
   bool pumping_ = false;  // the first of them is being given to the library, or another list of servers is
 
   std::vector<server_name> servers_;
-  std::vector<server_address> addresses_;
+  std::vector<server_address> addresses_;  // empty until the first host name is resolved
   std::size_t first_address_ = 0;
   bool addresses_changed_ = false;  // the handle has an older list
   bool leaving_ = false;            // the connection's server is in the list no more: nothing is sent until it is left

@@ -1,8 +1,6 @@
 #include <algorithm>
-#include <system_error>
 #include <utility>
 
-#include "core/thread.hpp"
 #include "transport/c_session.hpp"
 #include "transport/peer_socket.hpp"
 
@@ -35,9 +33,12 @@ result<void> c_session::set_servers(const std::string& hosts) {
   if (!found) return std::move(found).error();
   c_handle* handle = nullptr;
   zhandle_t* zh = nullptr;
+  bool is_first = false;
   {
     const std::scoped_lock lock(mutex_);
     if (closing_) return error(errc::closed, "set_servers");
+    is_first = opened_ && addresses_.empty();
+    if (is_first) busy_ = true;
     servers_ = *std::move(servers);
     addresses_ = std::move(found->addresses);
     addresses_changed_ = true;
@@ -48,6 +49,7 @@ result<void> c_session::set_servers(const std::string& hosts) {
     }
   }
   log_problems(found->problems);
+  if (is_first) start_first_handle();
   if (handle != nullptr) {
     const auto at = peer_of(zh);
     const std::scoped_lock lock(mutex_);
@@ -70,7 +72,7 @@ bool c_session::leave_server() {
     if (leaving_ || left_ || closing_ || over_ || !current_) return false;
     if (!connected_) {
       // A server that takes connections and answers nothing keeps the library for 2/3 T. Given another list, it leaves it.
-      if (!settled_ || addresses_.size() < 2) return false;
+      if (!settled_) return false;
       std::rotate(addresses_.begin(), addresses_.begin() + 1, addresses_.end());
       addresses_changed_ = true;
       lock.unlock();
@@ -87,7 +89,7 @@ bool c_session::leave_server() {
     {
       const std::scoped_lock lock(mutex_);
       const auto here = std::find(addresses_.begin(), addresses_.end(), *at);
-      gone = addresses_.size() > 1 && here != addresses_.end();
+      gone = here != addresses_.end();
       if (gone) {
         std::rotate(addresses_.begin(), here + 1, addresses_.end());
         addresses_changed_ = true;
@@ -166,33 +168,40 @@ void c_session::look_names_up() {
   {
     const std::scoped_lock lock(mutex_);
     if (looking_up_ || closing_ || over_ || connected_) return;
-    if (std::none_of(servers_.begin(), servers_.end(), needs_lookup)) return;
+    if (!has_host_names(servers_)) return;
     looking_up_ = true;
     servers = servers_;
   }
-  try {
-    detail::start_thread("zkr-resolve", [self = shared_from_this(), servers = std::move(servers)] {
-      self->on_lookup(servers, resolve(servers, {self->names_.find, [](auto&) {}}));
-    }).detach();
-  } catch (const std::system_error&) {  // no thread to be had
-    const std::scoped_lock lock(mutex_);
-    looking_up_ = false;
-    arm_lookup();
-  }
+  const auto report = [weak = weak_from_this(), servers](const lookup_progress& progress) {
+    if (const auto self = weak.lock()) self->on_lookup(servers, progress);
+  };
+  if (resolve_in_background(servers, names_, report)) return;
+  lookup_progress nothing;
+  nothing.failure.emplace(errc::resolve_failed, "connect", "", "cannot start a thread to resolve the host names");
+  on_lookup(servers, nothing);
 }
 
-void c_session::on_lookup(const std::vector<server_name>& servers, result<resolved_servers> found) {
+void c_session::on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress) {
+  bool is_first = false;
   {
     const std::scoped_lock lock(mutex_);
-    looking_up_ = false;
+    if (progress.complete()) looking_up_ = false;
     if (closing_ || over_) return;
-    if (found && servers == servers_ && !same_set(addresses_, found->addresses)) {
-      addresses_ = in_order_of(addresses_, std::move(found->addresses));
-      addresses_changed_ = true;
+    if (servers == servers_) {
+      is_first = addresses_.empty();
+      auto merged = progress.merged_with(addresses_);
+      if (!same_set(addresses_, merged)) {
+        addresses_ = std::move(merged);
+        addresses_changed_ = true;
+      }
     }
-    arm_lookup();
+    // The log uses the scheduler, which may be gone as soon as the lock is released.
+    log_problems(progress.failure && !is_first ? std::vector{progress.failure->detail()} : progress.problems);
+    if (is_first && !progress.failure) busy_ = true;
+    if (progress.complete() && !addresses_.empty()) arm_lookup();
   }
-  log_problems(found ? found->problems : std::vector{found.error().detail()});  // the old ones then, as good as none
+  if (is_first && progress.failure) return report_open_failure(*progress.failure);
+  if (is_first) return start_first_handle();
   pump();
 }
 

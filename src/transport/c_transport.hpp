@@ -8,7 +8,7 @@ namespace zkr::transport {
 /// The production transport: libzookeeper-mt, its asynchronous functions only.
 ///
 /// What it does with what the seam leaves open, because of the library below:
-/// - open() looks up the host names and blocks meanwhile. The addresses hold for the session; the attempts at a first
+/// - Host names are resolved in the background. The addresses hold for the session; the attempts at a first
 ///   connection look them up anew. A `handshake_timeout` of zero or less leaves all waiting to the library (2/3 of the
 ///   session time-out a server), as does a resumed session.
 /// - submit() refuses anything with `overloaded` beyond 20,000 requests in flight, and `auth` with connection_loss

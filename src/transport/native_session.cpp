@@ -39,18 +39,25 @@ void native_session::log(int level, const std::string& line) {
 result<void> native_session::open() {
   auto servers = check_options(options_);
   if (!servers) return std::move(servers).error();
-  auto found = resolve(*servers, here_.names);
-  if (!found) return std::move(found).error();
+  std::vector<server_address> numeric;
+  if (!has_host_names(*servers)) {
+    auto found = resolve(*servers, here_.names);
+    if (!found) return std::move(found).error();
+    numeric = std::move(found->addresses);
+  }
   {
     const std::scoped_lock lock(mutex_);
-    if (!servers_.empty() || over_)
+    if (std::exchange(opened_, true) || over_)
       return error(errc::invalid_state, "connect", {}, "the transport is already open or has been closed");
-    servers_ = *std::move(servers);
-    addresses_ = std::move(found->addresses);
+    if (!servers_.empty()) return {};  // set_servers() came first, and has begun to connect
+    servers_ = *servers;
+    addresses_ = numeric;
   }
-  here_.clock.post([self = shared_from_this(), problems = std::move(found->problems)] {
-    for (const auto& problem : problems) self->log(4, "cannot resolve a server address: " + problem);
-    self->connect();
+  here_.clock.post([self = shared_from_this(), servers = *std::move(servers), resolved = !numeric.empty()] {
+    if (self->link_) return;
+    if (resolved) return self->connect();
+    self->to_sink([&](sink& to) { to.on_trouble(describe_pending_lookup(servers)); });
+    self->look_names_up();
   });
   return {};
 }
@@ -58,15 +65,15 @@ result<void> native_session::open() {
 bool native_session::leave_server() {
   if (!is_own_process()) return false;
   link on;
+  bool behind_one_name = false;
   {
     const std::scoped_lock lock(mutex_);
-    if (over_ || leaving_ || !link_ || protocol_.connection() == 0 || addresses_.size() < 2) return false;
+    if (over_ || leaving_ || protocol_.connection() == 0) return false;
     on = link_;
+    behind_one_name = servers_.size() == 1;
   }
-  here_.clock.post([self = shared_from_this(), on] {
-    if (self->link_ == on) self->lose_connection("switching to another server", parting::wanted);
-  });
-  return true;
+  here_.clock.post([self = shared_from_this(), on, behind_one_name] { self->on_leave_wanted(on, behind_one_name); });
+  return on != nullptr;
 }
 
 result<void> native_session::set_servers(const std::string& hosts) {

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "core/spinning_mutex.hpp"
+#include "transport/addresses/background_resolver.hpp"
+#include "transport/addresses/connect_failures.hpp"
 #include "transport/attempts.hpp"
 #include "transport/login.hpp"
 #include "transport/protocol.hpp"
@@ -84,6 +86,8 @@ class native_session final : public std::enable_shared_from_this<native_session>
   void arm();
   void look_after();
   void look_names_up();
+  void on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress);
+  void on_leave_wanted(const link& from, bool behind_one_name);
   void begin_closing(unique_function<void()> done);
   void finish_closing();
   void drop_link();
@@ -110,13 +114,15 @@ class native_session final : public std::enable_shared_from_this<native_session>
   bool over_ = false;     // expired, refused, or closing
   bool closing_ = false;
   std::vector<server_name> servers_;
-  std::vector<server_address> addresses_;
-  bool looking_up_ = false;
+  std::vector<server_address> addresses_;  // empty until the first host name is resolved
+  bool opened_ = false;
 
   // Of the scheduler's thread alone:
   std::string received_;  // the beginning of a frame
   std::size_t next_address_ = 0;
+  bool looking_up_ = false;
   attempts attempts_;
+  connect_failures failures_;  // since the last connection
   std::shared_ptr<wire::sasl_login> login_;
   session_event greeting_;    // not told before the login is done
   std::size_t refusals_ = 0;  // of servers in a row, for reasons that stay

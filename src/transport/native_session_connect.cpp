@@ -1,8 +1,6 @@
 #include <algorithm>
-#include <system_error>
 #include <utility>
 
-#include "core/thread.hpp"
 #include "transport/native_connection.hpp"
 
 // Connecting, pinging, and reconnecting after a connection is lost.
@@ -48,6 +46,16 @@ void native_session::leave_if_answered() {
   lose_connection("the server was removed from the server list", parting::wanted);
 }
 
+void native_session::on_leave_wanted(const link& from, bool behind_one_name) {
+  if (behind_one_name) {
+    const auto now = here_.clock.now();
+    const bool limits_itself = attempts_.in_a_hurry(attempt_at_) && !protocol_.connected();
+    attempts_.hurry(now, protocol_.timeout());
+    if (limits_itself) return;
+  }
+  if (from && link_ == from) lose_connection("switching to another server", parting::wanted);
+}
+
 // A host often has an IPv4 and an IPv6 address while its server listens on one of them. If that one has rejected us, a failure
 // at the other is no reason to keep trying.
 void native_session::count_refusal(const std::string& why) {
@@ -70,11 +78,17 @@ void native_session::lose_connection(const std::string& why, parting how) {
   std::deque<protocol::question> unanswered;
   bool connected = false;
   std::size_t servers = 0;
-  const auto where = link_->to.ip + ":" + std::to_string(link_->to.port) + ": ";
+  const auto where = host_and_port(link_->to.ip, link_->to.port) + ": ";
   count_refusal(why);
   {
     const std::scoped_lock lock(mutex_);
     connected = open_;
+    failures_.keep_only(addresses_);
+  }
+  if (connected) {
+    failures_.clear();
+  } else if (how == parting::unwanted) {
+    failures_.add(link_->to, why, link_->wire && link_->wire->refused());
   }
   drop_link();
   {
@@ -83,7 +97,7 @@ void native_session::lose_connection(const std::string& why, parting how) {
     servers = addresses_.size();
   }
   if (connected || !quiet_) log(connected ? 4 : 6, where + why);
-  if (!connected) to_sink([&](sink& to) { to.on_trouble(where + why); });
+  if (!connected) to_sink([&](sink& to) { to.on_trouble(failures_.most_telling()); });
   // Who has a session may find a server that takes him, or get another certificate in time. Who has none yet is told at once.
   if (refusals_ >= servers && protocol_.connection() == 0) {
     return end({.what = session_event::kind::auth_failed, .reason = refusal_});
@@ -160,7 +174,7 @@ void native_session::arm() {
 void native_session::look_after() {
   if (!link_) return;
   const auto now = here_.clock.now();
-  if (!protocol_.connected()) return lose_connection("the handshake timed out");
+  if (!protocol_.connected()) return lose_connection(connect_failures::handshake_timed_out);
   {
     std::unique_lock lock(mutex_);
     const auto due = protocol_.due(now);
@@ -175,26 +189,45 @@ void native_session::look_after() {
   arm();
 }
 
+// ---- host names -----------------------------------------------------------------------------------------------------
+
 void native_session::look_names_up() {
   std::vector<server_name> servers;
   {
     const std::scoped_lock lock(mutex_);
-    if (looking_up_ || std::none_of(servers_.begin(), servers_.end(), needs_lookup)) return;
-    looking_up_ = true;
+    if (over_ || looking_up_ || !has_host_names(servers_)) return;
     servers = servers_;
   }
-  try {
-    detail::start_thread("zkr-resolve", [self = shared_from_this(), servers = std::move(servers)] {
-      auto found = resolve(servers, {self->here_.names.find, [](auto&) {}});
-      const std::scoped_lock lock(self->mutex_);
-      self->looking_up_ = false;
-      if (!found || servers != self->servers_) return;  // better the old addresses than none
-      self->addresses_ = in_order_of(self->addresses_, std::move(found->addresses));
-    }).detach();
-  } catch (const std::system_error&) {  // no thread to be had
+  const auto report = [back = back_, weak = weak_from_this(), servers](const lookup_progress& progress) {
+    const std::scoped_lock lock(back->mutex);
+    if (back->clock == nullptr) return;
+    back->clock->post([weak, servers, progress] {
+      if (const auto self = weak.lock()) self->on_lookup(servers, progress);
+    });
+  };
+  looking_up_ = true;
+  if (resolve_in_background(servers, here_.names, report)) return;
+  lookup_progress nothing;
+  nothing.failure.emplace(errc::resolve_failed, "connect", "", "cannot start a thread to resolve the host names");
+  on_lookup(servers, nothing);
+}
+
+void native_session::on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress) {
+  if (progress.complete()) looking_up_ = false;
+  bool is_first = false;
+  {
     const std::scoped_lock lock(mutex_);
-    looking_up_ = false;
+    if (over_ || servers != servers_) return;
+    is_first = addresses_.empty();
+    addresses_ = progress.merged_with(addresses_);
   }
+  if (protocol_.connection() == 0 && !quiet_) {
+    for (const auto& problem : progress.problems) log(4, "cannot resolve a server address: " + problem);
+  }
+  if (!is_first) return;
+  if (progress.failure) return to_sink([&](sink& to) { to.on_open_failed(*progress.failure); });
+  to_sink([](sink& to) { to.on_trouble({}); });
+  connect();
 }
 
 }  // namespace zkr::transport

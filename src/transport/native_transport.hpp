@@ -35,7 +35,7 @@ class native_transport : public transport {
 /// wires of theirs.
 ///
 /// What it does with what the seam leaves open:
-/// - open() looks up the host names and blocks meanwhile; they are looked up again whenever all addresses have failed.
+/// - Host names are resolved in the background: at first, after a lost connection, and whenever all addresses have failed.
 /// - Each attempt to connect has `handshake_timeout` (2/3 of the session time-out where that is zero or less), from the
 ///   first packet to the answer, and less where a session's time runs out: see `attempts`, also for the pauses.
 /// - Watches and credentials are the client's to repeat.

@@ -78,6 +78,10 @@ result<std::vector<server_name>> parse_hosts(std::string_view hosts) {
   return servers;
 }
 
+std::string host_and_port(const std::string& host, std::uint16_t port) {
+  return (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + std::to_string(port);
+}
+
 bool needs_lookup(const server_name& server) {
   in_addr ignored{};
   return !is_ipv6(server.host) && inet_pton(AF_INET, server.host.c_str(), &ignored) != 1;

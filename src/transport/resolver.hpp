@@ -39,6 +39,9 @@ struct server_address {
 /// @par Errors  invalid_argument; the message quotes the entry and says what is wrong with it.
 [[nodiscard]] result<std::vector<server_name>> parse_hosts(std::string_view hosts);
 
+/// Formats a server as parse_hosts() reads it: "host:port", or "[IPv6]:port".
+[[nodiscard]] std::string host_and_port(const std::string& host, std::uint16_t port);
+
 /// The numeric addresses of a host, of all families. Blocks.
 using lookup = std::function<result<std::vector<std::string>>(const std::string& host)>;
 /// getaddrinfo.

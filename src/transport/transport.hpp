@@ -81,8 +81,10 @@ class sink {
   virtual void on_reply(std::uint64_t id, errc code, const wire::reply& body, const reply_info& info) = 0;
   /// A line of diagnosis; `level` as in syslog (3 error, 4 warning, 6 info, 7 debug).
   virtual void on_log(int level, std::string_view line) = 0;
-  /// An attempt to connect has failed: where, and why.
+  /// There is no connection yet, and `what` is the best explanation so far.
   virtual void on_trouble(std::string_view /*what*/) {}
+  /// None of the host names given to open() could be resolved. The transport makes no further attempt.
+  virtual void on_open_failed(const error& /*why*/) {}
 };
 
 struct transport_options {
@@ -104,7 +106,7 @@ class transport {
 
   [[nodiscard]] virtual capabilities what_it_can() const noexcept = 0;
 
-  /// Begins to connect. Called once.
+  /// Begins to connect, and does not block: host names are resolved in the background. Called once.
   virtual result<void> open() = 0;
 
   /// Sends a request, after those submitted before. What `of` refers to need not outlive the call. The reply comes to
@@ -117,7 +119,9 @@ class transport {
 
   /// Drops the connection (or the attempt to come back) for another server; outstanding requests fail with connection_loss.
   ///
-  /// @return       false where it stays: it cannot (capability), there is no other server, or no session yet.
+  /// A single address may be a load balancer, so the transport reconnects even if it knows no other address.
+  ///
+  /// @return       false where it stays: it cannot (capability), or there is no session yet.
   /// @par Threads  as submit().
   virtual bool leave_server() { return false; }
 

@@ -41,10 +41,7 @@ class security(tool_test):
         self.fails(1, "was rejected: ", "--cacert", self.file("other.pem"), "get", "/")
         self.fails(1, "rejected our certificate, or requires one", "get", "/")
         self.fails(1, "check that this is a TLS port", "--servers", self.servers, "--timeout", "300ms", "get", "/")
-        # The error describes the last attempt, so the server must have only one address. localhost may also be ::1.
-        address = self.env["ZKR_SERVERS"].replace("localhost", "127.0.0.1")
-        self.fails(1, "this port requires TLS", "--timeout", "300ms", "get", "/",
-                   env={"ZKR_TLS_CA_FILE": "", "ZKR_SERVERS": address})
+        self.fails(1, "this port requires TLS", "--timeout", "300ms", "get", "/", env={"ZKR_TLS_CA_FILE": ""})
 
     def test_by_tls_alone(self):
         config = self.folder / "zoo.cfg"

@@ -68,3 +68,13 @@ zkr_add_test(
   LIBS
   zkrecipes
   zkrecipes_server)
+
+# It replaces getaddrinfo.
+zkr_add_test(
+  faults_network
+  ephemeral_limit_test.cpp
+  names_test.cpp
+  ../unit/transport/scripted_server.cpp
+  LIBS
+  zkrecipes
+  zkrecipes_server)

@@ -47,12 +47,12 @@ TEST_F(stalled_server, is_left_for_another_and_the_lock_is_held_throughout) {
   EXPECT_EQ(zk.session().generation, session.generation);
 }
 
-// libzookeeper gives a silent connection up 2/3 T after it has last heard something: here, the answer to the heartbeat before.
-TEST_F(stalled_server, is_not_left_where_there_is_no_other) {
+TEST_F(stalled_server, is_left_behind_a_single_address_too) {
   client zk = connect("127.0.0.1" + port);
   mutex own(zk, {.path = "/lock"});
   const auto lock = own.acquire().value();
-  EXPECT_GT(stay_of(zk), T * 45 / 100);
+  EXPECT_LT(stay_of(zk), T / 2);
+  EXPECT_TRUE(eventually([&] { return zk.commit(transaction{}.only_while(lock).check("/")).has_value(); }));
 }
 
 }  // namespace

@@ -75,13 +75,14 @@ INSTANTIATE_TEST_SUITE_P(all, stalled_server,
                          ::testing::Values(fault::pauses, fault::is_cut_off, fault::hears_nothing, fault::is_not_heard,
                                            fault::loses_the_ensemble));
 
-TEST(sim_stalled_server, is_not_left_where_there_is_no_other) {
+TEST(sim_stalled_server, behind_a_single_address_is_left_but_not_stormed) {
   ensemble_world at;
   holder one(at.world, {at.follower()});
   at.world.lag_server(one.server, slow);
   EXPECT_TRUE(at.world.run_until([&] { return !one.lock.held(); }));
   at.world.run_for(20 * T);
-  EXPECT_EQ(one.moves(), 0U);
+  EXPECT_GE(one.moves(), 1U);
+  EXPECT_LE(one.moves(), 5U);
 }
 
 // Answers come, and too late on every server: moving helps nobody, and costs the ensemble a session's move each time.

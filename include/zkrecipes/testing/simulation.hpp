@@ -51,6 +51,9 @@ struct simulation_options {
   /// The profiles of the first servers of an ensemble, if they differ from `compatibility`, as during a rolling upgrade.
   /// Do not mix Apache ZooKeeper with ClickHouse Keeper.
   std::vector<server_compatibility> mixed_versions = {};
+  /// If true, each client knows a single address. It forwards each connection to one of the client's servers at random,
+  /// like a load balancer without health checks.
+  bool load_balancer = false;
 };
 
 /// Runs servers and client processes on one thread in virtual time. It uses the real client, recipes and server

@@ -37,6 +37,7 @@ class call : public std::enable_shared_from_this<call> {
   watch_handler watch;  ///< One-shot; moves to the watch table with the reply.
   std::optional<std::weak_ptr<const void>> watch_owner;
   bool has_watch = false;
+  bool creates_ephemeral = false;  ///< A create in an ephemeral mode. Transactions do not set it.
   /// The watch is for a node and all below it, and stays (core_trees.cpp). This call is kept for as long, with its handler.
   bool whole_tree = false;
   bool internal = false;         ///< From the reserve: not counted against max_in_flight.
@@ -54,7 +55,8 @@ class call : public std::enable_shared_from_this<call> {
   std::uint64_t place = 0;  ///< In the order of submission; 0: it is urgent.
   time_point submitted;     ///< When it was called.
   time_point deadline = no_deadline;
-  bool sent = false;  ///< In this or an earlier attempt.
+  bool sent = false;                ///< In this or an earlier attempt.
+  std::size_t ephemeral_bytes = 0;  ///< What the request has reserved in the session's ephemeral_budget.
 
   struct stopper {
     std::weak_ptr<client_core> core;

@@ -32,8 +32,11 @@ class call_queue {
   /// The transport has taken nothing in this epoch, and will not before the next.
   void refused_in(std::uint64_t epoch) noexcept { refused_in_ = epoch; }
 
+  /// While the queue is held, only urgent calls are sent. The others keep their order.
+  void hold(bool on) noexcept { held_ = on; }
+
   [[nodiscard]] bool has_to_send() const noexcept {
-    return refused_in_ != epoch_ && !(urgent_.empty() && others_.empty());
+    return refused_in_ != epoch_ && (!urgent_.empty() || (!others_.empty() && (!held_ || others_.front()->urgent)));
   }
   /// Calls of users that have not ended.
   [[nodiscard]] std::size_t users() const noexcept { return users_; }
@@ -50,6 +53,7 @@ class call_queue {
   std::uint64_t places_ = 0;
   std::uint64_t epoch_ = 1;
   std::uint64_t refused_in_ = 0;
+  bool held_ = false;
 };
 
 }  // namespace zkr::detail

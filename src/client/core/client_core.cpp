@@ -144,19 +144,22 @@ result<void> client_core::start() {
   }
   if (ends_another) log(log_level::info, "closing the abandoned session in case the servers still have it");
   const auto link = std::make_shared<session_link>(shared_from_this(), make_transport_, how, runtime().clock());
-  std::string newer;
   {
     section held(*this);
     if (machine_.info().state == session_state::closed) return error(errc::closed, "connect");
+    if (hosts_ != how.hosts) {  // set_servers() came in between; start again with the new list
+      runtime().clock().post([weak = weak_from_this()] {
+        if (const auto self = weak.lock()) (void)self->start();
+      });
+      return {};
+    }
     queue_.transport_changed();
     link_ = link;
     can_ = link->wire().what_it_can();
-    newer = hosts_;
     const bool another_follows = !ends_another || options_.on_session_loss == session_loss::reopen;
     if (another_follows && machine_.begin()) announce(held, errc::ok);
   }
   auto opened = link->wire().open();
-  if (opened && newer != how.hosts) opened = link->wire().set_servers(newer);
   if (!opened) {
     section held(*this);
     if (link_ == link) session_over(held, opened.error().code());

@@ -8,6 +8,7 @@
 
 #include "client/core/call_queue.hpp"
 #include "client/lease/lease_keeper.hpp"
+#include "client/session/ephemeral_budget.hpp"
 #include "client/session/session_machine.hpp"
 #include "client/watch/root_audit.hpp"
 #include "client/watch/watch_budget.hpp"
@@ -58,6 +59,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
   /// Whether recipes may use a session that was resumed.
   [[nodiscard]] bool session_adopted() const;
   result<void> set_servers(const std::string& hosts);
+  /// The current server list, without the chroot.
+  [[nodiscard]] std::string servers() const;
   void add_auth(const auth_entry& entry);
   void remove_auth(const auth_entry& entry);
 
@@ -75,6 +78,9 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void on_looked(const stat_call& one);
   void on_watch_restored(const stat_call& one);
   void on_root_audited(const stat_call& one);
+  /// A read that recounts the session's ephemeral znodes has finished.
+  void on_recount_answer(std::uint64_t generation, const ephemeral_budget::question& asked,
+                         const ephemeral_budget::answer& found);
   void on_grant_read(const lease_keeper::znode_read& asked, const result<node>& found);
 
   void take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who);
@@ -112,6 +118,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] std::optional<error> chroot_problem() const;
   /// Why the last attempt to connect has failed; "": none has, since there was a connection.
   [[nodiscard]] std::string trouble() const;
+  /// Why a client that was started with start_mode::wait has closed itself before its first connection, if it has.
+  [[nodiscard]] std::optional<error> start_problem() const;
   /// What the transport of the current session can, or of the last one.
   [[nodiscard]] transport::capabilities what_it_can() const;
   [[nodiscard]] bool forked() const noexcept;
@@ -168,6 +176,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   // Reports of the transport, by way of its link.
   void on_session_event(const session_link& from, const transport::session_event& event);
   void on_trouble(const session_link& from, std::string_view what);
+  void on_open_failed(const session_link& from, const error& why);
   void on_watch_event(const session_link& from, const transport::watch_event& event);
   void on_reply(const session_link& from, std::uint64_t id, errc code, const wire::reply& body,
                 const transport::reply_info& info);
@@ -220,6 +229,11 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] bool has_to_send() const noexcept;
   [[nodiscard]] std::shared_ptr<call> next_to_send(std::vector<std::shared_ptr<call>>& dropped);
 
+  // core_ephemerals.cpp, with the lock held:
+  [[nodiscard]] bool admit_ephemerals(const std::shared_ptr<call>& one, std::unique_lock<spinning_mutex>& lock);
+  void count_ephemerals(call& one, errc code, bool outcome_unknown, const wire::reply& body);
+  void continue_recount();
+
   void pump(std::unique_lock<spinning_mutex> from);
   void perform(effects& todo);
   void tell_load();
@@ -251,6 +265,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   std::optional<error> chroot_problem_;               ///< Why it could not be made.
   std::string trouble_;                               ///< Why the last attempt to connect has failed,
   std::string refusal_;                               ///< and why the servers, or we, refused the last session.
+  std::optional<error> start_problem_;
   std::string hosts_;
   std::shared_ptr<session_link> link_;
   transport::capabilities can_;
@@ -272,6 +287,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   bool adopted_ = false;
   std::vector<auth_entry> auth_;
   std::int64_t last_zxid_ = 0;
+  ephemeral_budget ephemerals_{options_.max_ephemeral_bytes, chroot_.size()};
   lease_keeper keeper_;
   std::map<executor*, std::shared_ptr<strand>> strands_;
   std::vector<listening> listeners_;

@@ -96,6 +96,10 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
   if (pumping_) return;
   pumping_ = true;
   while (auto one = next_to_send(dropped)) {
+    if (!admit_ephemerals(one, lock)) {
+      dropped.push_back(std::move(one));
+      continue;
+    }
     auto link = link_;
     const auto sent_before = one->sent;
     const auto epoch = queue_.epoch();
@@ -114,7 +118,9 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
     }
     dropped.push_back(one);
     lock.lock();
-    if (!in_flight_.take(id) || one->at == call::stage::done) continue;  // the session has ended meanwhile
+    if (!in_flight_.take(id)) continue;  // the session has ended meanwhile
+    ephemerals_.release(std::exchange(one->ephemeral_bytes, 0));
+    if (one->at == call::stage::done) continue;
     one->sent = sent_before;
     if (not_now(taken)) {
       queue_.refused_in(epoch);  // it knows more than we do; its next event says what, and may have come already
@@ -215,6 +221,7 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
       return session_over(held, errc::session_lost);
     }
     if (greeting_) return on_chroot_looked_for(held, code);
+    if (one) count_ephemerals(*one, code, lost_on_the_way(code) || code == errc::request_timeout, body);
     const bool answered = info.connection != 0 && !lost_on_the_way(code);
     const auto proof = one && answered ? proof_of(one->type, code, body) : lease_proof::nothing;
     if (one && one->heartbeat != 0 && one->at != call::stage::done) {

@@ -20,6 +20,35 @@ void client_core::on_trouble(const session_link& from, std::string_view what) {
   if (&from == link_.get()) trouble_ = what;
 }
 
+void client_core::on_open_failed(const session_link& from, const error& why) {
+  bool connect_waits = false;
+  {
+    section held(*this);
+    if (&from != link_.get()) return;
+    connect_waits = options_.start == start_mode::wait && machine_.info().generation == 1 && !machine_.unended();
+    if (connect_waits) {
+      start_problem_ = why;
+    } else {
+      session_over(held, why.code());
+    }
+  }
+  if (connect_waits) {
+    (void)begin_close();
+  } else {
+    log(log_level::error, why.message());
+  }
+}
+
+std::optional<error> client_core::start_problem() const {
+  const std::scoped_lock lock(mutex_);
+  return start_problem_;
+}
+
+std::string client_core::servers() const {
+  const std::scoped_lock lock(mutex_);
+  return hosts_;
+}
+
 std::string client_core::trouble() const {
   const std::scoped_lock lock(mutex_);
   return trouble_;
@@ -33,6 +62,7 @@ void client_core::take_session_event(section& held, const transport::session_eve
       queue_.transport_changed();
       trouble_.clear();
       refusal_.clear();
+      if (event.resumed && machine_.info().id == 0) ephemerals_.session_resumed();
       machine_.connected(event);
       if (event.resumed) {
         keeper_.reattached(event);
@@ -89,6 +119,8 @@ void client_core::session_over(section& held, errc cause) {
   arm_loss_timer();
   keeper_.session_over(error(errc::session_lost, "lease"));
   last_zxid_ = 0;
+  ephemerals_.session_over();
+  queue_.hold(false);
   const auto code = cause == errc::auth_failed ? errc::auth_failed : errc::session_lost;
   // What was on its way or waiting belonged to this session. Nothing of it is repeated on the next.
   if (none_yet) {

@@ -1,8 +1,12 @@
 #include "client/core/server_follower.hpp"
 
+#include <algorithm>
 #include <system_error>
+#include <utility>
+#include <vector>
 
 #include "client/core/start_call.hpp"
+#include "client/session/followed_servers.hpp"
 #include "core/thread.hpp"
 
 // ZooKeeper's dynamic configuration (3.5): a node that every server has, outside of any chroot.
@@ -23,6 +27,14 @@ std::string_view taken_until(std::string_view& from, char end) {
 std::string_view host_of(std::string_view address) {
   if (!address.starts_with('[')) return address.substr(0, address.find(':'));
   return address.substr(0, address.find(']') + 1);
+}
+
+/// The value of the line "version=", which changes with each `reconfig`. Without that line, the whole text stands for it.
+std::string version_of(std::string_view text) {
+  for (auto rest = text; !rest.empty();) {
+    if (const auto line = taken_until(rest, '\n'); line.starts_with("version=")) return std::string(line);
+  }
+  return std::string(text);
 }
 
 class server_follower final : public session_listener, public std::enable_shared_from_this<server_follower> {
@@ -63,25 +75,59 @@ class server_follower final : public session_listener, public std::enable_shared
 
   void take(const std::string& text) {
     const auto client = client_.lock();
-    auto servers = servers_of_configuration(text);
-    if (!client || !servers || servers == last_) return;
-    last_ = servers;
-    // Names are looked up, which may take its time: on a thread that nobody needs.
-    auto change = [weak = client_, servers = *std::move(servers)] {
-      const auto to = weak.lock();
-      if (!to) return;
-      const auto changed = to->set_servers(servers);
-      if (!changed && changed.error().code() != errc::closed) to->observer().on_background_error(changed.error());
+    auto listed = servers_of_configuration(text);
+    // A simulation has neither threads nor a real network.
+    if (!client || !listed || !client->runtime().may_block() || text == followed_) return;
+    if (std::exchange(busy_, true)) {
+      look_again_ = true;
+      return;
+    }
+    // Servers may describe the same configuration differently, each with another address for itself. If each description
+    // replaced the list, the client could move from server to server forever.
+    const bool may_remove = followed_.empty() || version_of(text) != version_of(followed_);
+    // Name lookups and probes take time. The thread does not keep the client alive meanwhile.
+    auto change = [weak = weak_from_this(), to = client_, current = client->servers(), listed = *std::move(listed),
+                   text, may_remove] {
+      auto chosen = choose_followed_servers(current, listed, may_remove);
+      const auto core = to.lock();
+      if (!core) return;
+      if (chosen.hosts != current) {
+        if (const auto changed = core->set_servers(chosen.hosts); !changed) {
+          if (changed.error().code() == errc::closed) return;
+          chosen.problems.push_back(chosen.hosts + ": " + changed.error().message());
+        }
+      }
+      core->inner_strand()->run([weak, text, problems = std::move(chosen.problems)] {
+        if (const auto self = weak.lock()) self->on_changed(text, problems);
+      });
     };
     try {
       start_thread("zkr-resolve", std::move(change)).detach();
     } catch (const std::system_error&) {
-      last_.reset();  // the next look tries again
+      busy_ = false;  // the next look tries again
     }
   }
 
+  void on_changed(const std::string& text, const std::vector<std::string>& problems) {
+    const auto client = client_.lock();
+    if (!client) return;
+    busy_ = false;
+    if (problems.empty()) followed_ = text;
+    for (const auto& one : problems) {
+      if (std::find(reported_.begin(), reported_.end(), one) != reported_.end()) continue;
+      client->observer().on_log(log_level::warning,
+                                "follow_servers: keeping the current servers, because the client cannot use " + one);
+    }
+    reported_ = problems;
+    if (std::exchange(look_again_, false)) look();
+  }
+
   const std::weak_ptr<client_core> client_;
-  std::optional<std::string> last_;  // on the inner strand, as the next
+  // On the inner strand:
+  std::string followed_;               ///< The last configuration whose servers were all usable.
+  std::vector<std::string> reported_;  ///< The problems with the last configuration.
+  bool busy_ = false;                  ///< A thread is examining a configuration.
+  bool look_again_ = false;
   bool waits_ = false;
 };
 

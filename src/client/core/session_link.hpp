@@ -34,6 +34,10 @@ class session_link final : public transport::sink, public std::enable_shared_fro
   }
   void on_log(int level, std::string_view line) override;
   void on_trouble(std::string_view what) override { core_->on_trouble(*this, what); }
+  void on_open_failed(const error& why) override {
+    const deferred_work here;
+    core_->on_open_failed(*this, why);
+  }
 
  private:
   const std::shared_ptr<client_core> core_;

@@ -223,13 +223,13 @@ TEST_P(any_transport_servers, leaving_goes_round_the_list) {
   EXPECT_GE(third.connections(), 1);
 }
 
-TEST_P(any_transport_servers, the_only_server_is_not_left) {
+TEST_P(any_transport_servers, the_only_address_is_connected_to_again) {
   scripted_server server;
   ASSERT_TRUE(open(server.address()));
   EXPECT_TRUE(sink.wait_connected());
-  EXPECT_FALSE(tested->leave_server());
-  EXPECT_EQ(ask(wire::remove_request{"/a"}).code, errc::ok);
-  EXPECT_THAT(sink.kinds(), ElementsAre(kind::connected));
+  EXPECT_TRUE(tested->leave_server());
+  ASSERT_TRUE(sink.wait_connected(2));
+  expect_same_session();
   close();
   EXPECT_FALSE(tested->leave_server());
 }

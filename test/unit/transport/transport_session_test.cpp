@@ -13,7 +13,6 @@ namespace zkr::transport {
 namespace {
 
 using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 using kind = session_event::kind;
 
 class any_transport_session : public any_transport_test {};
@@ -48,9 +47,6 @@ TEST_P(any_transport_session, refuses_options_that_make_no_sense) {
   EXPECT_EQ(open("127.0.0.1:2181").error().code(), errc::invalid_argument);
   options.session_timeout = 6s;
   EXPECT_EQ(open("127.0.0.1:").error().code(), errc::invalid_argument);
-  const auto unknown = open("no-such-host.invalid:2181");
-  EXPECT_EQ(unknown.error().code(), errc::resolve_failed);
-  EXPECT_THAT(unknown.error().message(), HasSubstr("no-such-host.invalid"));
   for (const auto* chroot : {"app", "/app/", "/", "/a//b", "/a/../b"}) {
     options.chroot = chroot;
     EXPECT_EQ(open("127.0.0.1:2181").error().code(), errc::invalid_path) << chroot;

@@ -1,0 +1,107 @@
+#include "client/session/ephemeral_budget.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace zkr::detail {
+namespace {
+
+constexpr std::size_t path_length_bytes = 4;
+/// A sequence number has ten digits. After the counter has overflowed, it may have a minus sign as well.
+constexpr std::size_t sequence_digits = 10;
+constexpr std::size_t recount_reads_in_flight = 256;
+/// A program that keeps hitting the limit causes a few recounts at once, and after that one per interval.
+constexpr auto recount_interval = std::chrono::seconds(1);
+constexpr int recount_burst = 3;
+
+std::string path_of_child(const std::string& parent, std::string_view name) {
+  return std::string(parent == "/" ? "" : parent).append("/").append(name);
+}
+
+}  // namespace
+
+std::size_t ephemeral_budget::cost(std::string_view path, bool sequential) const noexcept {
+  return path_length_bytes + chroot_bytes_ + path.size() + (sequential ? sequence_digits : 0);
+}
+
+bool ephemeral_budget::reserve(std::size_t bytes) noexcept {
+  if (state_.inherited || used() + bytes > limit_) return false;
+  state_.reserved += bytes;
+  return true;
+}
+
+void ephemeral_budget::add(std::string_view path) {
+  if (state_.paths.emplace(path).second) state_.counted += cost(path);
+}
+
+void ephemeral_budget::add_unnamed(std::string_view prefix) {
+  const auto slash = prefix.rfind('/');
+  const std::string parent(prefix.substr(0, std::max<std::size_t>(slash, 1)));
+  ++state_.unnamed[parent][std::string(prefix.substr(slash + 1))];
+  state_.counted += cost(prefix, true);
+}
+
+void ephemeral_budget::remove(std::string_view path) {
+  if (state_.paths.erase(std::string(path)) != 0) state_.counted -= cost(path);
+}
+
+bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, time_point now) {
+  if (bytes > limit_ || submitted <= state_.recounted_at) return false;
+  // A recount that has made much room is paid for by the creates that have filled that room again.
+  if (state_.rested_at < now || state_.freed > limit_ / 8) state_.rested_at = now;
+  if (state_.rested_at > now + (recount_burst - 1) * recount_interval) return false;
+  state_.rested_at += recount_interval;
+  state_.recounted_at = now;
+  state_.freed = 0;
+  using kind = question::kind;
+  state_.to_ask.push_back({kind::sync, "/"});  // so that a follower shows the deletes of other clients
+  if (std::exchange(state_.inherited, false)) state_.to_ask.push_back({kind::ephemerals, "/"});
+  for (const auto& [parent, prefixes] : state_.unnamed) state_.to_ask.push_back({kind::children, parent});
+  for (const auto& path : state_.paths) state_.to_ask.push_back({kind::exists, path});
+  return true;
+}
+
+std::optional<ephemeral_budget::question> ephemeral_budget::next_question() {
+  if (state_.to_ask.empty() || state_.asked >= recount_reads_in_flight) return std::nullopt;
+  auto next = std::move(state_.to_ask.front());
+  state_.to_ask.pop_front();
+  ++state_.asked;
+  return next;
+}
+
+void ephemeral_budget::take_answer(const question& asked, const answer& found) {
+  --state_.asked;
+  if (found.code != errc::ok && found.code != errc::no_node) return;  // What cannot be checked still counts.
+  switch (asked.what) {
+    case question::kind::sync: return;
+    case question::kind::ephemerals:
+      for (const auto& path : found.names) add(path);
+      return;
+    case question::kind::children: return name_children(asked.path, found.names);
+    case question::kind::exists:
+      if (found.is_ours) return;
+      state_.freed += cost(asked.path);
+      return remove(asked.path);
+  }
+}
+
+// Replaces the unnamed znodes of a parent with the children that could be them, and asks who owns those children.
+void ephemeral_budget::name_children(const std::string& parent, const std::vector<std::string>& names) {
+  const auto entry = state_.unnamed.extract(parent);
+  if (!entry) return;
+  const auto& prefixes = entry.mapped();
+  for (const auto& [prefix, count] : prefixes) state_.counted -= count * cost(path_of_child(parent, prefix), true);
+  for (const std::string_view name : names) {
+    const auto has_prefix = [&](std::size_t suffix) {
+      return name.size() >= suffix && prefixes.contains(name.substr(0, name.size() - suffix));
+    };
+    if (!has_prefix(sequence_digits) && !has_prefix(sequence_digits + 1)) continue;
+    auto path = path_of_child(parent, name);
+    if (state_.paths.contains(path)) continue;
+    add(path);
+    state_.to_ask.push_back({question::kind::exists, std::move(path)});
+  }
+}
+
+}  // namespace zkr::detail

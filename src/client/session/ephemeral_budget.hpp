@@ -1,0 +1,91 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+#include <vector>
+
+#include "zkrecipes/clock.hpp"
+#include "zkrecipes/errc.hpp"
+
+namespace zkr::detail {
+
+/// Keeps an upper bound on the total size of the paths of one session's ephemeral znodes (`max_ephemeral_bytes`).
+///
+/// The bound is too high if another client has deleted one of the znodes, or if a create whose reply was lost was never
+/// applied. Before the client refuses a create, it therefore recounts: it asks the server which of the znodes still exist. A
+/// recount uses only requests that every server knows, except in a session that was resumed from another process.
+///
+/// The class performs no I/O and is not synchronized. Paths are relative to the chroot.
+class ephemeral_budget {
+ public:
+  ephemeral_budget(std::size_t limit, std::size_t chroot_bytes) noexcept : limit_(limit), chroot_bytes_(chroot_bytes) {}
+
+  /// The size of a path in the server's log, including the number that a sequential create appends.
+  [[nodiscard]] std::size_t cost(std::string_view path, bool sequential = false) const noexcept;
+  [[nodiscard]] std::size_t used() const noexcept { return state_.counted + state_.reserved; }
+  [[nodiscard]] bool has_paths() const noexcept { return !state_.paths.empty(); }
+
+  /// Reserves room for a request that is about to be sent. Returns false if there is none, or if that is not known yet.
+  [[nodiscard]] bool reserve(std::size_t bytes) noexcept;
+  /// The request has been answered, or was not sent.
+  void release(std::size_t bytes) noexcept { state_.reserved -= bytes; }
+  /// The session owns the znode, or may own it.
+  void add(std::string_view path);
+  /// The reply to a sequential create was lost, so the znode's name is unknown.
+  void add_unnamed(std::string_view prefix);
+  void remove(std::string_view path);
+
+  /// The session comes from another process, and may already own znodes.
+  void session_resumed() noexcept { state_.inherited = true; }
+  void session_over() { state_ = {}; }
+
+  // ---- recounts ----
+
+  struct question {
+    enum class kind : std::uint8_t { sync, ephemerals, children, exists };
+    kind what = kind::sync;
+    std::string path;
+  };
+  struct answer {
+    errc code = errc::ok;
+    bool is_ours = false;                 ///< For `exists`: whether this session owns the znode.
+    std::vector<std::string> names = {};  ///< For `children` and `ephemerals`.
+  };
+
+  /// Starts a recount for a request of `bytes`. Returns false if a recount cannot help, if one has begun since the request
+  /// was submitted, or if there have been too many.
+  [[nodiscard]] bool begin_recount(std::size_t bytes, time_point submitted, time_point now);
+  [[nodiscard]] bool recounting() const noexcept { return state_.asked > 0 || !state_.to_ask.empty(); }
+  /// The next read to send, if any. Each must be answered by one call of take_answer(), unless the session ends.
+  [[nodiscard]] std::optional<question> next_question();
+  void take_answer(const question& asked, const answer& found);
+
+ private:
+  void name_children(const std::string& parent, const std::vector<std::string>& names);
+
+  struct session_state {
+    std::unordered_set<std::string> paths;
+    /// For each parent and each name prefix, the number of sequential creates whose replies were lost.
+    std::map<std::string, std::map<std::string, std::size_t, std::less<>>> unnamed;
+    std::size_t counted = 0;   ///< The cost of `paths` and `unnamed`.
+    std::size_t reserved = 0;  ///< The cost of the creates in flight.
+    bool inherited = false;
+    std::deque<question> to_ask;
+    std::size_t asked = 0;
+    std::size_t freed = 0;  ///< By the latest recount.
+    time_point recounted_at = time_point::min();
+    time_point rested_at = time_point::min();  ///< Each recount moves this time forward; see begin_recount().
+  };
+
+  const std::size_t limit_;
+  const std::size_t chroot_bytes_;
+  session_state state_;
+};
+
+}  // namespace zkr::detail

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "transport/resolver.hpp"
+
+// Resolves host names without blocking the caller. A lookup can take half a minute and cannot be cancelled, so nothing ever
+// waits for these threads, not even at exit.
+namespace zkr::transport {
+
+/// What the lookups of a server list have found so far.
+struct lookup_progress {
+  std::vector<server_address> addresses;  ///< Arranged, without duplicates.
+  std::vector<std::string> pending;       ///< The names whose lookups are still running.
+  std::vector<std::string> problems;      ///< The failures since the previous report.
+  std::optional<error> failure;           ///< Set if all lookups have finished and none has found an address.
+
+  [[nodiscard]] bool complete() const noexcept { return pending.empty(); }
+  /// Returns the list that replaces `known`. A pending name keeps its old addresses, and a failure changes nothing.
+  [[nodiscard]] std::vector<server_address> merged_with(const std::vector<server_address>& known) const;
+};
+
+/// Looks up each name on a thread of its own, and calls `report` from another thread, one call at a time.
+///
+/// A slow name does not hold up the others: they are reported without it, and it follows in a later report. A report that is
+/// not complete has at least one address, and the last report is complete.
+///
+/// @return false if no thread could be started. Then `report` is never called.
+[[nodiscard]] bool resolve_in_background(std::vector<server_name> servers, resolver how,
+                                         std::function<void(const lookup_progress&)> report);
+
+/// Whether any server of the list has a host name instead of a numeric address.
+[[nodiscard]] bool has_host_names(const std::vector<server_name>& servers);
+
+/// Describes a connection attempt that has to wait for the lookups of `servers`.
+[[nodiscard]] std::string describe_pending_lookup(const std::vector<server_name>& servers);
+
+}  // namespace zkr::transport

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdint>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "transport/resolver.hpp"
+
+namespace zkr::transport {
+
+/// Remembers the latest failure at each address, and selects the one that says most about why there is no connection. For
+/// example, "this port requires TLS" at 127.0.0.1 says more than "Connection refused" at ::1.
+class connect_failures {
+ public:
+  static constexpr const char* handshake_timed_out = "the handshake timed out";
+
+  /// @param rejected  whether either side has rejected the other's certificate.
+  void add(const server_address& at, const std::string& why, bool rejected) {
+    std::erase_if(latest_, [&](const failure& one) { return one.at == at; });
+    latest_.insert(latest_.begin(), failure{at, why, rejected ? stage::rejected : stage_of(why)});
+  }
+  /// Forgets the addresses that are no longer in use.
+  void keep_only(const std::vector<server_address>& addresses) {
+    std::erase_if(latest_, [&](const failure& one) {
+      return std::find(addresses.begin(), addresses.end(), one.at) == addresses.end();
+    });
+  }
+  void clear() noexcept { latest_.clear(); }
+
+  /// Returns "ADDRESS: REASON" for the attempt that got furthest, and for the newest of several such attempts.
+  [[nodiscard]] std::string most_telling() const {
+    const auto best = std::max_element(latest_.begin(), latest_.end(),
+                                       [](const failure& a, const failure& b) { return a.reached < b.reached; });
+    return best == latest_.end() ? std::string() : host_and_port(best->at.ip, best->at.port) + ": " + best->why;
+  }
+
+ private:
+  /// How far an attempt got.
+  enum class stage : std::uint8_t { no_route, refused, silent, accepted, rejected };
+  struct failure {
+    server_address at;
+    std::string why;
+    stage reached;
+  };
+
+  static stage stage_of(const std::string& why) {
+    const auto is = [&](int code) { return why == std::generic_category().message(code); };
+    if (is(ENETUNREACH) || is(EADDRNOTAVAIL) || is(EAFNOSUPPORT)) return stage::no_route;
+    if (is(ECONNREFUSED) || is(EHOSTUNREACH)) return stage::refused;
+    return why == handshake_timed_out || is(ETIMEDOUT) ? stage::silent : stage::accepted;
+  }
+
+  std::vector<failure> latest_;  // the newest first
+};
+
+}  // namespace zkr::transport

@@ -180,6 +180,12 @@ class breaking(contenders_test):
         report = self.doctor("/job")
         self.assertEqual((report["problems"], report["warnings"]), ([], []))
         self.assertIn("no READ permission", report["not_looked_at"][0])
+        self.assertIn("1 server, incomplete: 1 check skipped", self.succeeds("doctor", "/job"))
+
+    def test_the_queue_of_another_program_is_an_unknown_layout(self):
+        self.succeeds("create", "/e")
+        self.create_all(self.session(), ["/e/leader_election-"] * 2)
+        self.assertEqual(self.succeeds("who", "/e").splitlines()[-1], "unknown layout: cannot tell who holds or waits")
 
 
 class semaphores(contenders_test):

@@ -216,6 +216,16 @@ class sessions(operators_test):
         self.assertEqual((status, out), (0, "0 sessions\n"))
         self.assertIn(f"cannot list the connections on {closed}", err)
 
+    def test_without_a_quorum_there_is_no_count(self):
+        lost = "This ZooKeeper instance is not currently serving requests\n"
+        status, out, err = self.says("sessions", self.plays(lost, cons=lost, dump=lost))
+        self.assertEqual((status, out), (1, ""))
+        self.assertIn("not part of a quorum", err)
+
+    def test_a_stalled_server_does_not_hide_the_sessions_of_the_others(self):
+        servers = [self.plays(srvr("leader"), cons="\n", dump="\t0x1\n"), self.plays(None)]
+        self.assertIn("1 session", self.says("--timeout", f"{300 * FACTOR}ms", "sessions", servers=servers)[1])
+
     def test_nonsense(self):
         odd = self.plays(srvr("leader"), cons="](\n[](\n /x[1](sid=0x1,to=\x1b[2J,est=,recved=9999999999999999999999)\n(", dump="\t0x\n0x1:")
         status, out, _ = self.says("sessions", odd)

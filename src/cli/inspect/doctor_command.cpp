@@ -57,7 +57,13 @@ std::string text_of(const diagnosis& found, std::size_t servers) {
   for (const auto& one : found.warnings()) text += "warning: " + line(one);
   for (const auto& one : found.skipped()) text += fmt::format("not checked: {}\n", printable(one));
   text += counted(servers, "server") + ", ";
-  text += found.problems().empty() ? "no problem" : counted(found.problems().size(), "problem");
+  if (!found.skipped().empty())
+    text += fmt::format("incomplete: {} skipped, ", counted(found.skipped().size(), "check"));
+  if (!found.problems().empty()) {
+    text += counted(found.problems().size(), "problem");
+  } else {
+    text += found.skipped().empty() ? "no problem" : "the others passed";
+  }
   if (!found.warnings().empty()) text += ", " + counted(found.warnings().size(), "warning");
   return text + '\n';
 }

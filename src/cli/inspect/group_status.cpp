@@ -18,6 +18,13 @@ bool is_instance(const read_node& one) { return parse_service_instance(one.node.
 bool is_receipt(const read_node& one) { return node_name(one.path).starts_with("receipt-"); }
 bool is_publisher(const read_node& one) { return node_name(one.path).starts_with("publisher-"); }
 
+/// Whether the name ends in a sequence number. Such znodes form a queue, whose rules depend on the program.
+bool is_numbered(const read_node& one) {
+  const auto name = node_name(one.path);
+  const auto digits = name.size() - (name.find_last_not_of("0123456789") + 1);
+  return digits == 10 && name[name.size() - digits] == '0';
+}
+
 std::vector<std::string> below(const std::string& path, const std::vector<std::string>& names) {
   std::vector<std::string> paths;
   paths.reserve(names.size());
@@ -101,6 +108,7 @@ result<lock_status> read_group(client& with, const std::string& path, const call
   if (present > 0 && present == std::count_if(nodes.begin(), nodes.end(), is_receipt)) {
     return of("shared_value", mode::writer, std::move(nodes), is_receipt);
   }
+  if (present > 0 && std::any_of(nodes.begin(), nodes.end(), is_numbered)) return lock_status();
   if (present > 0) {
     const bool brokers = path.ends_with("/brokers/ids");
     return of(brokers ? "broker_registry" : "membership", brokers ? mode::broker : mode::member, std::move(nodes),

@@ -225,6 +225,7 @@ std::string lock_status_table(const lock_status& what) {
     }
   }
   for (const auto& path : what.unknown) text += fmt::format("not a contender: {}\n", printable(path));
+  if (what.recipe.empty() && !what.unknown.empty()) return text + "unknown layout: cannot tell who holds or waits\n";
   return text + verdict;
 }
 

@@ -40,6 +40,7 @@ const surveyed_session* session_survey::find(std::int64_t id) const {
 
 session_survey survey_sessions(const std::vector<known_server>& servers, time_point until) {
   session_survey survey;
+  const auto timeout = until - boot_clock::now();
   std::map<std::int64_t, surveyed_session> by_id;
   std::vector<server_state> states;
   std::vector<std::string> forbidding;
@@ -50,6 +51,8 @@ session_survey survey_sessions(const std::vector<known_server>& servers, time_po
     const auto& cons = replies[i][1];
     if (cons.forbidden()) {
       forbidding.push_back(name);
+    } else if (cons.not_serving()) {
+      survey.problems.push_back(name + " is not serving because it is not part of a quorum");
     } else if (!cons.problem.empty()) {
       survey.problems.push_back(fmt::format("{}: {}", name, cons.problem));
     } else {
@@ -70,9 +73,10 @@ session_survey survey_sessions(const std::vector<known_server>& servers, time_po
 
   forbidding.clear();
   for (const auto i : leader_first(states)) {
-    const auto dump = query_servers({servers[i]}, {"dump"}, until).front().front();
+    // A stalled server may have used up the first deadline.
+    const auto dump = query_servers({servers[i]}, {"dump"}, deadline_after(boot_clock::now(), timeout)).front().front();
     if (dump.forbidden()) forbidding.push_back(servers[i].name);
-    if (!dump.problem.empty()) continue;
+    if (!dump.problem.empty() || dump.not_serving()) continue;
     survey.told = survey.told_owners = true;
     survey.leader_told = is_leading(states[i]);
     for (auto& [id, known] : read_sessions(dump.text).by_id) {

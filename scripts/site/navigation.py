@@ -20,7 +20,7 @@ PAGE_GROUPS = [
     ("Guarantees and performance", 1.0, docs("promises leases benchmarks")),
     ("Operations", 1.2, [*docs("production ensemble kubernetes observability troubleshooting upgrading"), "compose/README.md"]),
     ("Testing", 0.9, docs("testing simulation")),
-    ("The tool and the server", 0.9, docs("tool server server-fidelity compatibility")),
+    ("The tool and the server", 0.9, docs("tool copying server server-fidelity compatibility")),
     ("Examples", 0.3, ["examples/*"]),
     ("Recipe protocols", 0.5, ["recipes/*"]),
     ("Design", 0.5, ["docs/design/README.md", "docs/design/*"]),

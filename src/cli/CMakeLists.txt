@@ -92,23 +92,27 @@ target_sources(
     serve/reconfig_command.cpp
     serve/server_command.cpp
     serve/server_request.cpp
-    trees/copy.cpp
-    trees/copying.cpp
+    transfer/copy.cpp
+    transfer/copy_commands.cpp
+    transfer/copying.cpp
+    transfer/end_options.cpp
+    transfer/export_command.cpp
+    transfer/export_file.cpp
+    transfer/helper_login.cpp
+    transfer/import_command.cpp
+    transfer/import_file.cpp
+    transfer/importer.cpp
+    transfer/live_tree.cpp
+    transfer/location.cpp
+    transfer/mirror.cpp
+    transfer/mirror_pass.cpp
+    transfer/node_removal.cpp
+    transfer/node_source.cpp
+    transfer/sequence_counters.cpp
     trees/edit.cpp
-    trees/export_command.cpp
-    trees/export_file.cpp
     trees/find.cpp
     trees/grep.cpp
-    trees/import_command.cpp
-    trees/import_file.cpp
-    trees/importer.cpp
-    trees/live_tree.cpp
-    trees/location.cpp
-    trees/mirror.cpp
-    trees/mirror_pass.cpp
     trees/node_line.cpp
-    trees/node_removal.cpp
-    trees/node_source.cpp
     trees/read_ahead.cpp
     trees/tree_changes.cpp
     trees/tree_commands.cpp

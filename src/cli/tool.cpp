@@ -142,10 +142,11 @@ int run_tool(int argc, char** argv) {
   add_common_options(app, line.with);
   add_defaults_file(app);
   // Declared until the chosen one is among them (for --help: all). Declaring all took a fifth of a server's start.
-  constexpr std::array commands{add_server_command,   add_elect_command,    add_lock_command,      add_break_command,
-                                add_register_command, add_read_commands,    add_write_commands,    add_config_command,
-                                add_status_command,   add_ensemble_command, add_reconfig_command,  add_data_command,
-                                add_access_commands,  add_tree_commands,    add_operator_commands, add_manual_commands};
+  constexpr std::array commands{add_server_command,   add_elect_command,    add_lock_command,     add_break_command,
+                                add_register_command, add_read_commands,    add_write_commands,   add_config_command,
+                                add_status_command,   add_ensemble_command, add_reconfig_command, add_data_command,
+                                add_access_commands,  add_copy_commands,    add_tree_commands,    add_operator_commands,
+                                add_manual_commands};
   const auto is_chosen = [&](CLI::App* command) { return command->get_name() == chosen_word; };
   bool known = chosen_word.empty();
   for (auto* declare : commands) {

@@ -219,6 +219,7 @@ result<client_options> client_options::from_env(std::string_view prefix) {
       continue;
     }
     if (prefix == "ZKR_" && std::find(given.begin(), given.end(), name) != given.end()) continue;
+    if (prefix == "ZKR_" && (name.starts_with("SOURCE_") || name.starts_with("TARGET_"))) continue;
     const named_option* known = name == detail::ascii_upper(name) ? find(detail::ascii_lower(name)) : nullptr;
     if (known == nullptr) return bad_text("environment: " + quoted(full_name) + " does not match any option");
     if (const char* complaint = known->set(made, value); complaint != nullptr)

@@ -2,6 +2,7 @@
 
 #include "client/commit_call.hpp"
 #include "client/core/start_call.hpp"
+#include "client/null_data.hpp"
 #include "client/request_rules.hpp"
 #include "client/watcher.hpp"
 
@@ -25,6 +26,8 @@ void set_watch(call& one, read_options&& options) {
 constexpr auto nothing = [](const wire::reply&) {};
 constexpr auto stat_of = [](const wire::reply& body) { return std::get<wire::stat_reply>(body).stat; };
 
+wire::buffer buffer_of(const std::optional<std::string>& data) { return data ? wire::buffer(*data) : wire::buffer(); }
+
 create_options with_acl(create_options options) {
   if (options.acl.empty()) options.acl = open_acl();
   return options;
@@ -32,9 +35,10 @@ create_options with_acl(create_options options) {
 
 // ---- one function an operation: what it asks, and what it makes of the reply ----------------------------------------
 
-void start_create(client_core& core, std::string path, std::string data, create_options options, handler<created> done,
-                  delivery to, const call_options& wait) {
-  auto refused = detail::why_refuse_create("create", path, data.size(), options, core.largest_request_bytes());
+void start_create(client_core& core, std::string path, std::optional<std::string> data, create_options options,
+                  handler<created> done, delivery to, const call_options& wait) {
+  auto refused =
+      detail::why_refuse_create("create", path, data ? data->size() : 0, options, core.largest_request_bytes());
   const auto mode = detail::wire_mode(options.mode);
   const auto ttl = std::chrono::duration_cast<std::chrono::milliseconds>(options.ttl).count();
   auto one = make_call<created>(
@@ -42,7 +46,7 @@ void start_create(client_core& core, std::string path, std::string data, create_
       [data = std::move(data), acl = with_acl(std::move(options)).acl, mode, ttl](const call& self) -> wire::request {
         return wire::create_request{.type = mode.type,
                                     .path = self.path,
-                                    .data = data,
+                                    .data = buffer_of(data),
                                     .acl = acl,
                                     .flags = static_cast<std::int32_t>(mode.flags),
                                     .ttl_ms = mode.type == wire::opcode::create_ttl ? ttl : -1};
@@ -70,6 +74,18 @@ void start_get(client_core& core, std::string path, read_options options, handle
   send(core, one, std::move(refused), std::move(to), wait);
 }
 
+void start_get_nullable(client_core& core, std::string path, handler<detail::nullable_node> done, delivery to) {
+  auto refused = detail::why_refuse_path("get", path);
+  auto one = make_call<detail::nullable_node>(
+      wire::opcode::get_data, "get", std::move(path), std::move(done),
+      [](const call& self) -> wire::request { return wire::get_data_request{.path = self.path}; },
+      [](const wire::reply& body) {
+        const auto& reply = std::get<wire::get_data_reply>(body);
+        return detail::nullable_node{{std::string(reply.data.value_or(std::string_view())), reply.stat}, !reply.data};
+      });
+  send(core, one, std::move(refused), std::move(to), {});
+}
+
 void start_exists(client_core& core, std::string path, read_options options, handler<stat_t> done, delivery to,
                   const call_options& wait) {
   auto refused = detail::why_refuse_path("exists", path);
@@ -94,13 +110,13 @@ void start_children(client_core& core, std::string path, read_options options, h
   send(core, one, std::move(refused), std::move(to), wait);
 }
 
-void start_set(client_core& core, std::string path, std::string data, std::int32_t version, handler<stat_t> done,
-               delivery to, const call_options& wait) {
-  auto refused = detail::why_refuse_write("set", path, data.size(), core.largest_request_bytes());
+void start_set(client_core& core, std::string path, std::optional<std::string> data, std::int32_t version,
+               handler<stat_t> done, delivery to, const call_options& wait) {
+  auto refused = detail::why_refuse_write("set", path, data ? data->size() : 0, core.largest_request_bytes());
   auto one = make_call<stat_t>(
       wire::opcode::set_data, "set", std::move(path), std::move(done),
       [data = std::move(data), version](const call& self) -> wire::request {
-        return wire::set_data_request{.path = self.path, .data = data, .version = version};
+        return wire::set_data_request{.path = self.path, .data = buffer_of(data), .version = version};
       },
       stat_of);
   send(core, one, std::move(refused), std::move(to), wait);
@@ -355,6 +371,27 @@ operations operations::on(executor& handlers) const { return {core_, &handlers, 
 
 operations operations::pinned() const {
   return {core_, handlers_, generation_ != 0 ? generation_ : session().generation};
+}
+
+void detail::async_get_nullable(const operations& client, std::string path, handler<nullable_node> done) {
+  handled<nullable_node>(client, "get", std::move(done),
+                         [&](const auto& core, handler<nullable_node> then, delivery to) {
+                           start_get_nullable(*core, std::move(path), std::move(then), std::move(to));
+                         });
+}
+
+void detail::async_create_nullable(const operations& client, std::string path, std::optional<std::string> data,
+                                   create_options options, handler<created> done) {
+  handled<created>(client, "create", std::move(done), [&](const auto& core, handler<created> then, delivery to) {
+    start_create(*core, std::move(path), std::move(data), std::move(options), std::move(then), std::move(to), {});
+  });
+}
+
+void detail::async_set_nullable(const operations& client, std::string path, std::optional<std::string> data,
+                                std::int32_t version, handler<stat_t> done) {
+  handled<stat_t>(client, "set", std::move(done), [&](const auto& core, handler<stat_t> then, delivery to) {
+    start_set(*core, std::move(path), std::move(data), version, std::move(then), std::move(to), {});
+  });
 }
 
 }  // namespace zkr

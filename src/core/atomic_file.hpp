@@ -18,6 +18,10 @@ struct atomic_file_options {
   /// Create the file with mode 0600, and never through a symbolic link. Otherwise the mode is 0666 minus the umask.
   bool owner_only = true;
   file_sync sync = file_sync::file_and_directory;
+  /// Gives the file the mode, owner, group and POSIX ACL of the file that it replaces, as far as the process may. A new
+  /// file gets the mode 0666 minus the umask. `suffix` and `owner_only` are ignored: the temporary file is unique, and if
+  /// the file system allows it, has no name until the commit, so that a killed process leaves nothing behind.
+  bool keep_permissions = false;
 };
 
 /// A system call that failed.
@@ -47,11 +51,12 @@ class atomic_file {
   [[nodiscard]] int get() const noexcept { return file_.get(); }
 
  private:
+  [[nodiscard]] std::optional<file_failure> open_like_target();
   [[nodiscard]] file_failure temporary_failure(const char* step) const;
 
   std::string target_;
   atomic_file_options options_;
-  std::string temporary_;  ///< Empty unless the temporary file exists.
+  std::string temporary_;  ///< Empty unless the temporary file exists and has a name.
   descriptor file_;
 };
 

@@ -29,6 +29,21 @@ class security(tool_test):
         said = wait_until(lambda: server.out().count("\n") == lines and server.out(), "its addresses")
         return int(said.splitlines()[-1].removesuffix(", by TLS").replace(":", " ").split()[-1])
 
+    def test_each_end_of_a_copy_has_its_own_settings(self):
+        secure = f"localhost:{self.serve('--port', '0', '--tls-port', '0', '--require-sasl')}"
+        self.succeeds("create", "/a", "x")
+        self.succeeds("cp", "/a", f"{secure}/a", "--target-cacert", self.file("ca.pem"), "--target-cert", self.file("alice.pem"),
+                      "--target-login", "bob", "--target-password-file", self.file("password"))
+        self.succeeds("mirror", f"{secure}/a", "/b", "--source-tls", env={
+            "ZKR_SOURCE_TLS_CA_FILE": self.file("ca.pem"), "ZKR_SOURCE_TLS_CERTIFICATE_FILE": self.file("alice.pem"),
+            "ZKR_SOURCE_LOGIN_USER": "bob", "ZKR_SOURCE_PASSWORD": "secret"})
+        known = ("--cacert", self.file("ca.pem"), "--cert", self.file("alice.pem"), "--login", "bob", "--password-file",
+                 self.file("password"))
+        self.fails(1, "rejected our certificate, or requires one", *known, "cp", f"{secure}/a", "/c", "--source-cacert",
+                   self.file("ca.pem"))
+        self.succeeds(*known, "mv", f"{secure}/a", "/c", "--target-no-tls", "--target-no-auth")
+        self.assertEqual([self.succeeds("get", path) for path in ("/b", "/c")], ["x", "x"])
+
     def test_who_we_are(self):
         port = self.serve("--port", "0", "--tls-port", "0")
         self.env = {"ZKR_SERVERS": f"localhost:{port}", "ZKR_TLS_CA_FILE": self.file("ca.pem")}

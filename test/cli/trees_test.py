@@ -23,6 +23,10 @@ OPEN = "world:anyone:cdrwa"
 
 
 class trees_test(tool_test):
+    def setUp(self):
+        super().setUp()
+        self.env["XDG_STATE_HOME"] = str(self.folder / "state")
+
     def second_server(self, *options, port=0):
         """Gives its address."""
         server = self.start(TOOL, "server", "--port", str(port), "--tick-time", f"{TICK_MS * FACTOR}ms", *options)
@@ -261,8 +265,10 @@ class mirroring(trees_test):
 
     def wait_for_equality(self, source="/a", target="/b"):
         def equal():
-            found = self.zkr("export", target, env={"ZKR_SERVERS": self.other}).stdout.decode()
-            return found.replace(f'"{target}', f'"{source}') == self.succeeds("export", source)
+            # The target's counters may be higher than the source's.
+            found, wanted = (re.sub(r',"next_sequence":\d+', "", self.zkr("export", path, env={"ZKR_SERVERS": at}).stdout.decode())
+                             for path, at in ((target, self.other), (source, self.servers)))
+            return found.replace(f'"{target}', f'"{source}') == wanted
         wait_until(equal, "both to be equal")
 
     def test_follows(self):

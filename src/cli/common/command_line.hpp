@@ -33,6 +33,7 @@ void add_ensemble_command(CLI::App& app, command_line& line);
 void add_reconfig_command(CLI::App& app, command_line& line);
 void add_data_command(CLI::App& app, command_line& line);
 void add_config_command(CLI::App& app, command_line& line);
+void add_copy_commands(CLI::App& app, command_line& line);
 void add_tree_commands(CLI::App& app, command_line& line);
 void add_operator_commands(CLI::App& app, command_line& line);
 

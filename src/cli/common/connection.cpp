@@ -67,6 +67,19 @@ std::optional<client> connect_or_complain(const connection_settings& with) {
   return std::move(*connected);
 }
 
+result<client> connect_without_size_limit(const connection_settings& with) {
+  client_options options = make_client_options(with);
+  options.max_request_bytes = 1'000'000'000;
+  return client::connect(std::move(options), {.timeout = with.timeout.value_or(default_timeout)});
+}
+
+std::optional<client> connect_for_trees(const connection_settings& with) {
+  auto connected = connect_without_size_limit(with);
+  if (connected) return *std::move(connected);
+  complain_about_connecting(connected.error(), with);
+  return std::nullopt;
+}
+
 int complain(const error& why, std::string_view advice) {
   auto line = printable(why.message());
   if (why.code() == errc::no_auth && line.find("--auth") == std::string::npos) {

@@ -41,6 +41,11 @@ inline constexpr duration default_timeout = std::chrono::seconds(15);
 /// Connects, and says on standard error why not where it cannot.
 [[nodiscard]] std::optional<client> connect_or_complain(const connection_settings& with);
 
+/// Connects a client that can write znodes of any size. The server decides how large a request may be.
+[[nodiscard]] result<client> connect_without_size_limit(const connection_settings& with);
+/// The same, but prints the reason on standard error if it fails.
+[[nodiscard]] std::optional<client> connect_for_trees(const connection_settings& with);
+
 /// Prints one line about a failure, followed by `advice` on what to do. @return exit_status::failure.
 int complain(const error& why, std::string_view advice = {});
 /// The same for a failed connect: says what to look at.

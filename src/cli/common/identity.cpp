@@ -34,19 +34,19 @@ int refuse(const std::string& why) {
 }
 
 /// From the file, the environment or the terminal; never from the command line, which everybody on the machine can read.
-std::optional<std::string> read_password(const connection_settings& with) {
+std::optional<std::string> read_password(const connection_settings& with, const std::string& prefix) {
   if (!with.password_file.empty()) {
     auto text = read_file(with.password_file);
     if (text) text->erase(std::min(text->find_first_of("\r\n"), text->size()));
     return text;
   }
-  for (const char* const variable : {"ZKR_PASSWORD", "ZKR_LOGIN_PASSWORD"}) {
-    if (const char* const given = std::getenv(variable)) return std::string(given);
+  for (const char* const variable : {"PASSWORD", "LOGIN_PASSWORD"}) {
+    if (const char* const given = std::getenv((prefix + variable).c_str())) return std::string(given);
   }
   const int terminal = ::open("/dev/tty", O_RDWR | O_CLOEXEC);
   if (terminal < 0) {
     refuse("no password was given for " + printable(with.login->user) +
-           ", and there is no terminal to prompt on; use --password-file or set ZKR_PASSWORD");
+           ", and there is no terminal to prompt on; use --password-file or set " + prefix + "PASSWORD");
     return std::nullopt;
   }
   ::close(terminal);
@@ -146,8 +146,8 @@ void add_identity_options(CLI::App& app, connection_settings& with) {
       ->group(group);
 }
 
-int prepare_identity(connection_settings& with) {
-  if (const char* const user = std::getenv("ZKR_AUTH")) with.auth.emplace_back(user);
+int prepare_identity(connection_settings& with, const std::string& prefix) {
+  if (const char* const user = std::getenv((prefix + "AUTH").c_str())) with.auth.emplace_back(user);
   for (const std::string& one : with.auth) {
     if (const auto colon = one.find(':'); colon == 0 || colon == std::string::npos) {
       fmt::print(stderr,
@@ -156,7 +156,7 @@ int prepare_identity(connection_settings& with) {
     }
   }
   if (with.login) {
-    auto password = read_password(with);
+    auto password = read_password(with, prefix);
     if (!password) return exit_status::failure;
     if (password->empty()) return refuse("the password for " + printable(with.login->user) + " is empty");
     with.login->password = *std::move(password);
@@ -166,7 +166,8 @@ int prepare_identity(connection_settings& with) {
     if (const int status = load_kerberos(); status != exit_status::ok) return status;
   }
   if (!with.tls) return exit_status::ok;
-  if (const char* const password = std::getenv("ZKR_TLS_KEY_PASSWORD")) with.tls->key_password = password;
+  if (const char* const password = std::getenv((prefix + "TLS_KEY_PASSWORD").c_str()))
+    with.tls->key_password = password;
   return load_tls();
 }
 

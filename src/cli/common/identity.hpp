@@ -14,6 +14,7 @@ void add_identity_options(CLI::App& app, connection_settings& with);
 
 /// Makes what they name ready: reads passwords, also from the terminal, and loads TLS. Says on standard error why not where it
 /// cannot. @return an exit status.
-[[nodiscard]] int prepare_identity(connection_settings& with);
+/// @param prefix  of the environment variables that hold secrets.
+[[nodiscard]] int prepare_identity(connection_settings& with, const std::string& prefix = "ZKR_");
 
 }  // namespace zkr::cli

@@ -15,6 +15,11 @@ namespace zkr::cli {
 /// Metadata as lines "name value", one each, times in UTC.
 [[nodiscard]] std::string stat_lines(const stat_t& stat);
 [[nodiscard]] nlohmann::ordered_json stat_json(const stat_t& stat);
+/// The number that the next sequential child gets, which is the number of children ever created. The server stores that
+/// number, and reports cversion = 2 * creations - numChildren, which overflows 32 bits halfway through the range.
+[[nodiscard]] inline std::int64_t next_sequence_number(const stat_t& stat) noexcept {
+  return (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) / 2U;
+}
 /// Data as a JSON member: "data" where it is UTF-8, else "data_base64".
 void put_data(nlohmann::ordered_json& into, const std::string& data);
 /// One JSON text and a line end to standard output. @return the exit status.

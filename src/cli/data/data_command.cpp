@@ -10,7 +10,7 @@
 #include "cli/common/text.hpp"
 #include "cli/data/data_request.hpp"
 #include "cli/data/data_text.hpp"
-#include "cli/trees/whole_trees.hpp"
+#include "cli/transfer/whole_trees.hpp"
 #include "server/storage/checksum.hpp"
 #include "server/storage/inspection.hpp"
 

@@ -1,14 +1,16 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <cstdio>
+#include <limits>
 #include <vector>
 
 #include "cli/common/connection.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "cli/data/data_request.hpp"
-#include "cli/trees/export_file.hpp"
+#include "cli/transfer/export_file.hpp"
 #include "server/storage/checksum.hpp"
 #include "server/storage/inspection.hpp"
 
@@ -17,6 +19,9 @@ namespace {
 
 exported_node exported(const backend::database& of, const backend::node& which) {
   exported_node node{.path = std::string(which.path), .data = which.data, .acl = of.acl_of(which)};
+  if (which.null_data) node.data.reset();
+  // A counter that has wrapped around is exhausted.
+  node.next_sequence = which.creations < 0 ? std::numeric_limits<std::int32_t>::max() : which.creations;
   switch (backend::kind_of(which.owner)) {
     case backend::node_kind::persistent: break;
     case backend::node_kind::ephemeral: node.kind = create_mode::ephemeral; break;

@@ -4,6 +4,7 @@
 #include <limits>
 #include <set>
 
+#include "cli/common/stat_text.hpp"
 #include "cli/inspect/diagnosis.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -15,12 +16,6 @@ constexpr std::int32_t counter_end = std::numeric_limits<std::int32_t>::max();
 constexpr std::int64_t warning_percent = 50;
 /// From here on the exit status reports the counter too, so that monitoring notices it in time.
 constexpr std::int64_t problem_percent = 90;
-
-/// The number that the next sequential child gets, which is the number of children ever created. The server stores that
-/// number, and reports cversion = 2 * creations - numChildren, which overflows 32 bits halfway through the range.
-std::int64_t next_sequence_number(const stat_t& stat) {
-  return (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) / 2U;
-}
 
 std::string counter_remedy(const std::string& path) {
   if (path == "/") {

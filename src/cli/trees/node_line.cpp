@@ -4,19 +4,19 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <nlohmann/json.hpp>
 #include <optional>
 
 #include "cli/common/acl_text.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/files/json_text.hpp"
 #include "core/base64.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
 namespace {
-
-using json = nlohmann::ordered_json;
 
 struct kind_name {
   create_mode kind;
@@ -27,7 +27,7 @@ constexpr std::array kind_names{kind_name{create_mode::persistent, "persistent"}
                                 kind_name{create_mode::container, "container"}, kind_name{create_mode::ttl, "ttl"}};
 
 // As text where a person can read it as such.
-void put_readable(json& into, const std::string& data) {
+void put_readable(nlohmann::ordered_json& into, const std::string& data) {
   std::string one_line = data;
   std::replace_if(
       one_line.begin(), one_line.end(), [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
@@ -37,9 +37,9 @@ void put_readable(json& into, const std::string& data) {
 
 error wrong_line(std::string what) { return error(errc::invalid_argument, {}, {}, std::move(what)); }
 
-result<void> take_acl(const json& from, exported_node& into) {
+result<void> take_acl(const nlohmann::json& from, exported_node& into) {
   if (!from.is_array()) return wrong_line("'acl' must be an array");
-  for (const json& text : from) {
+  for (const nlohmann::json& text : from) {
     const auto one = text.is_string() ? parse_acl(text.get_ref<const std::string&>()) : std::nullopt;
     if (!one)
       return wrong_line(text.dump() +
@@ -51,12 +51,29 @@ result<void> take_acl(const json& from, exported_node& into) {
   return {};
 }
 
-result<void> take_member(const std::string& name, const json& value, exported_node& into) {
+template <typename Integer>
+result<void> take_integer(const std::string& name, const nlohmann::json& value, std::uint64_t least, std::uint64_t most,
+                          Integer& into) {
+  if (!value.is_number_unsigned() || value.get<std::uint64_t>() < least || value.get<std::uint64_t>() > most) {
+    return wrong_line(fmt::format("'{}' must be an integer from {} to {}", name, least, most));
+  }
+  into = value.get<Integer>();
+  return {};
+}
+
+result<void> take_member(const std::string& name, const nlohmann::json& value, exported_node& into) {
+  constexpr std::uint64_t largest_int32 = std::numeric_limits<std::int32_t>::max();
   if (name == "acl") return take_acl(value, into);
-  if (name == "ttl_ms") {
-    if (!value.is_number_integer() || value.get<std::int64_t>() <= 0)
-      return wrong_line("'ttl_ms' must be a positive integer");
-    into.ttl_ms = value.get<std::int64_t>();
+  if (name == "ttl_ms") return take_integer(name, value, 1, (std::uint64_t{1} << 40U) - 1, into.ttl_ms);
+  if (name == "next_sequence") return take_integer(name, value, 0, largest_int32, into.next_sequence);
+  if (name == "export_end") return take_integer(name, value, 1, largest_int32, into.export_total);
+  if (name == "export_start") {
+    if (!value.is_boolean()) return wrong_line("'export_start' must be true or false");
+    into.starts_export = value.get<bool>();
+    return {};
+  }
+  if (name == "data" && value.is_null()) {
+    into.data.reset();
     return {};
   }
   if (name != "path" && name != "kind" && name != "data" && name != "data_base64") {
@@ -85,25 +102,31 @@ int rank_in_path(char c) noexcept { return c == '/' ? 0 : static_cast<unsigned c
 }  // namespace
 
 result<std::string> to_line(const exported_node& which) {
-  json object{{"path", which.path}};
+  nlohmann::ordered_json object{{"path", which.path}};
   if (which.kind != create_mode::persistent) {
     object["kind"] = std::find_if(kind_names.begin(), kind_names.end(), [&which](const kind_name& known) {
                        return known.kind == which.kind;
                      })->name;
   }
   if (which.kind == create_mode::ttl) object["ttl_ms"] = which.ttl_ms;
-  json& list = object["acl"] = json::array();
+  auto& list = object["acl"] = nlohmann::ordered_json::array();
   for (const acl_entry& one : which.acl) list.push_back(acl_text(one));
-  if (!which.data.empty()) put_readable(object, which.data);
+  if (!which.data) object["data"] = nullptr;
+  if (which.data && !which.data->empty()) put_readable(object, *which.data);
+  if (which.next_sequence > 0) object["next_sequence"] = which.next_sequence;
+  if (which.starts_export) object["export_start"] = true;
+  if (which.export_total > 0) object["export_end"] = which.export_total;
   try {
     return object.dump() + '\n';
-  } catch (const json::type_error&) {
+  } catch (const nlohmann::json::type_error&) {
     return error(errc::invalid_argument, "export", which.path, "the znode's path or ACL is not valid UTF-8");
   }
 }
 
 result<exported_node> parse_line(std::string_view line) {
-  const json object = json::parse(line, nullptr, false);
+  const auto parsed = parse_json(line);
+  if (!parsed) return wrong_line("expected a JSON object; " + parsed.error().detail());
+  const nlohmann::json& object = *parsed;
   if (!object.is_object()) return wrong_line("expected a JSON object");
   exported_node node;
   for (const auto& [name, value] : object.items()) {

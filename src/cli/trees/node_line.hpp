@@ -13,10 +13,13 @@ namespace zkr::cli {
 
 struct exported_node {
   std::string path;
-  create_mode kind = create_mode::persistent;  ///< Or ephemeral, container, ttl.
-  std::int64_t ttl_ms = 0;                     ///< Of a ttl node.
-  std::string data;
-  acl_list acl;
+  create_mode kind = create_mode::persistent;       ///< Or ephemeral, container, ttl.
+  std::int64_t ttl_ms = 0;                          ///< Of a ttl node.
+  std::optional<std::string> data = std::string();  ///< Unset if the znode has null data.
+  acl_list acl = {};
+  std::int64_t next_sequence = 0;  ///< The number that the znode's next sequential child gets.
+  bool starts_export = false;      ///< This is the first line of an export.
+  std::uint64_t export_total = 0;  ///< In the last line of an export: its number of lines. Otherwise 0.
 };
 
 /// With its line end.
@@ -29,7 +32,7 @@ struct exported_node {
 [[nodiscard]] bool comes_before(std::string_view path, std::string_view other) noexcept;
 /// Whether a path is `top`, or leads through it.
 [[nodiscard]] bool is_at_or_below(std::string_view path, std::string_view top) noexcept;
-/// Nodes that every server makes for itself. They are not exported.
+/// Whether every server creates this znode for itself. The path must include any chroot.
 [[nodiscard]] bool is_of_server(std::string_view path) noexcept;
 
 }  // namespace zkr::cli

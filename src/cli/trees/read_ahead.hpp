@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "client/null_data.hpp"
 #include "zkrecipes/operations.hpp"
 
 namespace zkr::cli {
@@ -22,12 +23,12 @@ class read_ahead {
       : from_(std::move(from)), next_(std::move(next)) {}
 
   /// The next node. Not to be called for more than there are.
-  [[nodiscard]] result<node> take();
+  [[nodiscard]] result<detail::nullable_node> take();
 
  private:
   struct reading {
     std::int32_t bytes;
-    std::future<result<node>> answer;
+    std::future<result<detail::nullable_node>> answer;
   };
 
   operations from_;

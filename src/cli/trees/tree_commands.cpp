@@ -5,49 +5,9 @@
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/text.hpp"
-#include "cli/trees/whole_trees.hpp"
 
 namespace zkr::cli {
 namespace {
-
-constexpr const char* copy_footer =
-    R"(SOURCE and TARGET are each a PATH on the servers of --servers, or HOSTS/PATH on other servers, for example
-zk1.new,zk2.new:2181/app. Both connections use the same credentials.
-TARGET is the path of the copy itself, not of its parent. Missing parent znodes are created.
-Ephemeral znodes are skipped. Container and TTL znodes are copied as persistent znodes, because a server does not
-report these types to clients.
-
-Examples:
-  zkr cp /app /backup/app                       Copy, but change nothing if one of the znodes already exists
-  zkr cp /app zk1.new,zk2.new/app --dry-run     Show what a copy to another ensemble would change
-  zkr cp zk1.old/app /app --replace             Copy from another ensemble and overwrite existing znodes)";
-
-constexpr const char* move_footer =
-    R"(SOURCE and TARGET are each a PATH on the servers of --servers, or HOSTS/PATH on other servers, for example
-zk1.new,zk2.new:2181/app. TARGET is the new path itself, not its parent.
-The command first copies the whole subtree and then deletes the source znodes. If a source znode is modified after
-it was copied, the command keeps it, reports it on standard error and exits with status 1.
-If SOURCE contains an ephemeral znode, nothing is moved.
-A move is not atomic, but at any moment either SOURCE or TARGET is complete. If the command is interrupted, run it
-again; it skips the znodes that it has already copied.
-
-Examples:
-  zkr mv /app/old-name /app/new-name
-  zkr mv /app zk1.new,zk2.new/app)";
-
-constexpr const char* mirror_footer =
-    R"(SOURCE and TARGET are each a PATH on the servers of --servers, or HOSTS/PATH on other servers, for example
-zk1.new,zk2.new:2181/app.
-The command creates the znodes that TARGET lacks, overwrites those whose data or ACL differs, and deletes those
-that SOURCE does not have. It ignores /zookeeper and the ephemeral znodes on both sides.
-
-With --follow, the command keeps all data of SOURCE in memory and applies each change to TARGET as it sees it.
-After an outage it compares both subtrees again, which also undoes changes that other clients made to TARGET.
-ZooKeeper has no watch for ACLs, so a changed ACL is copied with the next change to its znode.
-
-Examples:
-  zkr mirror /app zk1.new,zk2.new/app --dry-run
-  zkr mirror /app zk1.new,zk2.new/app --follow)";
 
 constexpr const char* find_footer =
     R"(A znode is printed if it meets all the given conditions. Parents are printed before their children.
@@ -91,64 +51,6 @@ If the original data does not end with a newline, the final newline that editors
 
 Example:
   EDITOR='code --wait' zkr edit /app/config)";
-
-/// SOURCE or TARGET.
-void add_location(CLI::App& command, const char* name, location& into, const char* meaning) {
-  command
-      .add_option_function<std::string>(
-          name, [&into](const std::string& text) { into = parse_location(text).value_or(location()); }, meaning)
-      ->required()
-      ->check(CLI::Validator(
-          [](const std::string& text) {
-            const auto good = parse_location(text);
-            return good ? std::string() : printable(good.error().detail());
-          },
-          ""))
-      ->type_name("");
-}
-
-void add_locations(CLI::App& command, location& source, location& target) {
-  add_location(command, "SOURCE", source, "Root of the source subtree, as PATH or HOSTS/PATH");
-  add_location(command, "TARGET", target, "Root of the target subtree, as PATH or HOSTS/PATH");
-}
-
-void add_copy(CLI::App& app, command_line& line) {
-  auto* command = app.add_subcommand("cp", "Copy a znode and its descendants, within or between ensembles");
-  const auto given = std::make_shared<copy_request>();
-  add_locations(*command, given->source, given->target);
-  add_copy_wishes(*command, given->how);
-  command->footer(copy_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return copy_tree(line.with, *given); }; });
-}
-
-void add_move(CLI::App& app, command_line& line) {
-  auto* command = app.add_subcommand("mv", "Move a znode and its descendants, within or between ensembles");
-  const auto given = std::make_shared<copy_request>();
-  given->moves = true;
-  add_locations(*command, given->source, given->target);
-  command->add_flag("--replace", given->how.replace,
-                    "Overwrite target znodes that already exist with different data or ACLs");
-  command->add_flag("-n,--dry-run", given->how.dry_run,
-                    "Print the changes to TARGET without making them (+ create, ~ overwrite)");
-  command->footer(move_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return copy_tree(line.with, *given); }; });
-}
-
-void add_mirror(CLI::App& app, command_line& line) {
-  auto* command = app.add_subcommand("mirror", "Make one subtree identical to another, once or continuously");
-  const auto given = std::make_shared<mirror_request>();
-  add_locations(*command, given->source, given->target);
-  auto* follow =
-      command->add_flag("--follow", given->follow, "Keep applying the changes of SOURCE to TARGET, until interrupted");
-  command->add_flag("--allow-empty", given->allow_empty,
-                    "Allow deleting all descendants of TARGET if SOURCE has no children");
-  command
-      ->add_flag("-n,--dry-run", given->dry_run,
-                 "Print the changes without making them (+ create, ~ overwrite, - delete)")
-      ->excludes(follow);
-  command->footer(mirror_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return mirror_tree(line.with, *given); }; });
-}
 
 std::optional<std::uint64_t> parse_number(std::string_view text, int base) {
   std::uint64_t number = 0;
@@ -261,9 +163,6 @@ void add_edit(CLI::App& app, command_line& line) {
 }  // namespace
 
 void add_tree_commands(CLI::App& app, command_line& line) {
-  add_copy(app, line);
-  add_move(app, line);
-  add_mirror(app, line);
   add_find(app, line);
   add_grep(app, line);
   add_watch(app, line);

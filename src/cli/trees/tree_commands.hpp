@@ -4,29 +4,11 @@
 #include <optional>
 #include <string>
 
+#include "cli/common/connection.hpp"
 #include "cli/common/signals.hpp"
-#include "cli/trees/copying.hpp"
-#include "cli/trees/location.hpp"
 
-// Commands for whole trees: what the command line says of each, and what does it. All give the tool's exit status.
+// The arguments and entry points of find, grep, watch and edit. Each function returns the tool's exit status.
 namespace zkr::cli {
-
-struct copy_request {
-  location source;
-  location target;
-  copy_wishes how;
-  bool moves = false;
-};
-int copy_tree(const connection_settings& settings, const copy_request& asked);
-
-struct mirror_request {
-  location source;
-  location target;
-  bool dry_run = false;
-  bool allow_empty = false;
-  bool follow = false;
-};
-int mirror_tree(const connection_settings& settings, const mirror_request& asked);
 
 struct find_request {
   std::string path;

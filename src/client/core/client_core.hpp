@@ -100,6 +100,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
   [[nodiscard]] session_info session() const;
   [[nodiscard]] bool closed() const;
+  /// The highest zxid that a reply in the current session has shown.
+  [[nodiscard]] std::int64_t last_zxid() const;
   /// The strand of an executor on this client; nullptr: the client's own.
   [[nodiscard]] std::shared_ptr<strand> strand_of(executor* where);
   /// The library's own strand (deferred_work.hpp).

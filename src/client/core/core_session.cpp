@@ -227,6 +227,11 @@ session_info client_core::session() const {
   return machine_.info();
 }
 
+std::int64_t client_core::last_zxid() const {
+  const std::scoped_lock lock(mutex_);
+  return last_zxid_;
+}
+
 bool client_core::closed() const { return session().state == session_state::closed; }
 
 }  // namespace zkr::detail

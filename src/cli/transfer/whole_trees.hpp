@@ -1,7 +1,7 @@
 #pragma once
 
 #include "cli/common/command_line.hpp"
-#include "cli/trees/copying.hpp"
+#include "cli/transfer/copying.hpp"
 
 // `zkr export` and `zkr import`.
 namespace zkr::cli {
@@ -9,7 +9,9 @@ namespace zkr::cli {
 void add_export_command(CLI::App& app, command_line& line);
 void add_import_command(CLI::App& app, command_line& line);
 
-/// --keep, --replace and --dry-run.
+/// Adds --counters.
+void add_counter_option(CLI::App& command, counter_policy& into);
+/// Adds --keep, --replace, --dry-run and --counters.
 void add_copy_wishes(CLI::App& command, copy_wishes& into);
 
 }  // namespace zkr::cli

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -9,7 +10,8 @@
 
 namespace zkr::cli {
 
-/// Where an export goes: standard output, or a file that is there completely or not at all.
+/// The output of an export. A regular file is replaced atomically, also behind symbolic links. Anything else is written
+/// in place. The first and the last line are marked, so that a reader can detect a truncated export.
 class export_file {
  public:
   /// @param name  "": standard output.
@@ -21,15 +23,18 @@ class export_file {
   // Each gives the tool's exit status, and has said on standard error why it failed.
 
   int open();
-  int add(const exported_node& which);
+  int add(exported_node which);
   int finish();
 
  private:
-  int fail(const std::string& name, int code);
+  int write_pending();
+  [[nodiscard]] int fail(int code) const;
 
   std::string name_;
   std::optional<detail::atomic_file> replacement_;  ///< Unset if the output is written in place.
   std::FILE* to_ = nullptr;
+  std::optional<exported_node> pending_;  ///< It is held back because it may be the last znode.
+  std::uint64_t added_ = 0;
 };
 
 }  // namespace zkr::cli

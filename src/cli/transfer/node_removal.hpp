@@ -16,11 +16,13 @@ struct doomed_node {
   std::int64_t mzxid = 0;
   std::int32_t version = any_version;
   std::int32_t aversion = any_version;
+  std::int64_t next_sequence = 0;
 };
 
 struct removal_report {
   std::size_t removed = 0;
-  std::size_t left = 0;  ///< They have changed, or have children that stay.
+  std::size_t unknown = 0;  ///< The number of deletes whose outcome is unknown.
+  std::size_t left = 0;     ///< They have changed, or have children that stay.
   std::string first_left;
   std::optional<error> failure;  ///< It was the end.
 };

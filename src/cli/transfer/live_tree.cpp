@@ -1,4 +1,4 @@
-#include "cli/trees/live_tree.hpp"
+#include "cli/transfer/live_tree.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -9,6 +9,7 @@
 
 #include "cli/common/acl_text.hpp"
 #include "cli/common/future_handler.hpp"
+#include "cli/common/stat_text.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -48,14 +49,14 @@ result<acl_list> whole(result<acl_list> list, const std::string& path) {
 
 }  // namespace
 
-result<std::vector<tree_node>> list_whole_tree(const client& from, const std::string& path, progress& shown) {
+result<std::vector<tree_node>> list_whole_tree(const tree_end& of, progress& shown) {
   shown.begin("reading the tree");
   // The server may lag behind what its users have been told of.
-  if (auto synced = operations(from).sync(path); !synced) return std::move(synced).error();
-  auto nodes =
-      read_tree(from, path, {.max_in_flight = most_nodes_asked, .max_nodes = std::numeric_limits<std::size_t>::max()},
-                {.timeout = duration::max()});
-  if (nodes) std::erase_if(*nodes, [](const tree_node& one) { return is_of_server(one.path); });
+  if (auto synced = operations(of.with).sync(of.path); !synced) return std::move(synced).error();
+  auto nodes = read_tree(of.with, of.path,
+                         {.max_in_flight = most_nodes_asked, .max_nodes = std::numeric_limits<std::size_t>::max()},
+                         {.timeout = duration::max()});
+  if (nodes && of.chroot.empty()) std::erase_if(*nodes, [](const tree_node& one) { return is_of_server(one.path); });
   return nodes;
 }
 
@@ -74,10 +75,18 @@ result<live_tree> live_tree::open(const client& from, std::vector<tree_node> nod
   tree.entries_.reserve(nodes.size());
   tree.known_.reserve(nodes.size());
   for (const tree_node& one : nodes) {
-    tree.entries_.emplace_back().path = moved_path(one.path, tree.top_, tree.as_);
+    tree.entries_.push_back(
+        {.path = moved_path(one.path, tree.top_, tree.as_), .next_sequence = next_sequence_number(one.stat)});
     tree.known_.push_back({one.stat.mzxid, one.stat.version, one.stat.aversion, one.stat.data_length, 0});
   }
   tree.link_parents();
+  // A token is the czxid of an ephemeral znode. Creating or deleting such a znode sets the pzxid of its parent.
+  std::int64_t highest_token = 0;
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (tree.entries_[i].has_gap()) highest_token = std::max(highest_token, nodes[i].stat.pzxid);
+  }
+  tree.highest_token_ = highest_token;
+  nodes = std::vector<tree_node>();
   if (auto read = tree.read_lists(shown); !read) return std::move(read).error();
   return tree;
 }
@@ -96,7 +105,7 @@ result<void> live_tree::read_lists(progress& shown) {
     shown.add();
     if (!list && list.error().code() == errc::no_node) continue;  // nor will it be there to be read
     if (!list) return std::move(list).error();
-    entries_[first].is_open = everybody_may_create(*list);
+    entries_[first].public_perms = public_permissions(*list);
     known_[first].list = lists.find_or_add(*std::move(list));
   }
   return {};
@@ -114,7 +123,9 @@ void live_tree::expect(std::vector<std::size_t> which) {
 result<exported_node> live_tree::read(std::size_t which) {
   auto found = ahead_->take();
   if (!found) return std::move(found).error();
-  exported_node node{.path = entries_[which].path, .data = std::move(found->data), .acl = {}};
+  exported_node node{.path = entries_[which].path, .data = std::move(found->data)};
+  if (found->is_null) node.data.reset();
+  node.next_sequence = next_sequence_number(found->stat);
   if (found->stat.ephemeral_owner != 0) node.kind = create_mode::ephemeral;
   known& as_read = known_[which];
   as_read.mzxid = found->stat.mzxid;
@@ -135,7 +146,8 @@ std::vector<doomed_node> live_tree::sources() const {
   std::vector<doomed_node> nodes;
   nodes.reserve(entries_.size());
   for (std::size_t i = 0; i < entries_.size(); ++i) {
-    nodes.push_back({source_path(i), known_[i].mzxid, known_[i].version, known_[i].aversion});
+    nodes.push_back(
+        {source_path(i), known_[i].mzxid, known_[i].version, known_[i].aversion, entries_[i].next_sequence});
   }
   return nodes;
 }

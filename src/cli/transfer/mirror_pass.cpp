@@ -1,9 +1,10 @@
-#include "cli/trees/mirror_pass.hpp"
+#include "cli/transfer/mirror_pass.hpp"
 
 #include <fmt/format.h>
 
 #include <unordered_set>
 
+#include "cli/common/stat_text.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -13,8 +14,8 @@ bool is_ephemeral(const tree_node& one) noexcept { return one.stat.ephemeral_own
 
 /// All but what belongs to the servers themselves: quotas too, which count what is there.
 result<std::vector<tree_node>> list_own(const tree_end& of, progress& shown) {
-  auto nodes = list_whole_tree(of.with, of.path, shown);
-  if (nodes && of.path == "/") {
+  auto nodes = list_whole_tree(of, shown);
+  if (nodes && of.whole_path() == "/") {
     std::erase_if(*nodes, [](const tree_node& one) { return is_at_or_below(one.path, "/zookeeper"); });
   }
   return nodes;
@@ -43,7 +44,8 @@ result<void> mirror_pass::open(std::vector<tree_node> nodes) {
   auto tree = live_tree::open(from_.with, std::move(nodes), from_.path, to_.path, live_tree::kinds::lasting, shown_);
   if (!tree) return std::move(tree).error();
   tree_ = *std::move(tree);
-  work_.emplace(to_.with, *tree_, "mirror", existing_nodes::replaced, login_.entry(), shown_);
+  work_.emplace(to_, *tree_, "mirror", existing_nodes::replaced, login_, shown_);
+  if (counters_ == counter_policy::skip) work_->skip_counters();
   return {};
 }
 
@@ -61,12 +63,14 @@ result<void> mirror_pass::compare(bool may_empty) {
                              "--allow-empty if you intend that",
                              surplus_.size()));
   }
-  work_->look_at(*there);
-  *there = {};  // there may be many
+  if (auto looked = work_->look_at(*there); !looked) return looked;
+  *there = std::vector<tree_node>();  // there may be many
   return work_->compare();
 }
 
-result<void> mirror_pass::take(std::vector<tree_node> written, std::vector<doomed_node> removed) {
+result<void> mirror_pass::take(std::vector<tree_node> written, std::vector<doomed_node> removed,
+                               std::set<std::string> parents) {
+  if (counters_ != counter_policy::skip) parents_ = std::move(parents);
   surplus_ = std::move(removed);
   if (auto opened = open(std::move(written)); !opened) return opened;
   return work_->look();
@@ -83,17 +87,36 @@ std::string mirror_pass::intention() const {
   return fmt::format("would create {} nodes, set {}, remove {}", plan.created, plan.set, surplus_.size());
 }
 
+// A cache does not refresh the metadata of a znode whose children change, so the counters are read from the servers.
+result<void> mirror_pass::raise_parent_counters() {
+  std::vector<counter_goal> goals;
+  for (const std::string& path : parents_) {
+    const auto found = operations(from_.with).exists(path);
+    if (!found && found.error().code() != errc::no_node) return found.error();
+    if (found) goals.push_back({moved_path(path, from_.path, to_.path), next_sequence_number(*found)});
+  }
+  return raise_counters(to_.with, std::move(goals), shown_);
+}
+
 result<void> mirror_pass::write() {
-  if (auto added = login_.add_to(to_.with, *tree_); !added) return added;
+  has_written_ = true;
   if (auto written = work_->write(); !written) return written;
+  if (auto raised = raise_parent_counters(); !raised) return raised;
   shown_.begin("removed", surplus_.size());
   auto report = remove_nodes(to_.with, surplus_, shown_);
   removed_ = report.removed;
+  unknown_removals_ = report.unknown;
   if (report.failure) return *std::move(report.failure);
   if (report.left > 0)
     return error(errc::not_empty, "mirror", report.first_left,
                  "cannot delete the znode, because another client has created children under it");
   return {};
+}
+
+std::string mirror_pass::to_go_on() const {
+  if (!has_written_) return {};
+  return fmt::format("{}{}; {}", unknown_outcomes(work_->unknown_writes() + unknown_removals_), done(),
+                     how_to_continue(*work_, ""));
 }
 
 std::string mirror_pass::done() const {

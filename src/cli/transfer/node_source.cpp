@@ -1,6 +1,4 @@
-#include "cli/trees/node_source.hpp"
-
-#include <algorithm>
+#include "cli/transfer/node_source.hpp"
 
 #include "zkrecipes/path.hpp"
 
@@ -14,18 +12,23 @@ std::size_t node_source::link_parents() {
     if (!above.empty()) {
       entry& nearest = entries_[above.back()];
       if (nearest.path == one.path) return i;
-      nearest.has_children = true;
-      if (nearest.path == parent_path(one.path)) one.parent = above.back();
+      nearest.has_descendants = true;
+      if (nearest.path == parent_path(one.path)) {
+        one.parent = above.back();
+        ++nearest.children;
+      }
     }
     above.push_back(i);
   }
   return no_parent;
 }
 
-bool everybody_may_create(const acl_list& list) noexcept {
-  return std::any_of(list.begin(), list.end(), [](const acl_entry& one) {
-    return one.scheme == "world" && one.id == "anyone" && (one.perms & perms::create) != 0;
-  });
+std::int32_t public_permissions(const acl_list& list) noexcept {
+  std::int32_t all = 0;
+  for (const acl_entry& one : list) {
+    if (one.scheme == "world" && one.id == "anyone") all |= one.perms;
+  }
+  return all;
 }
 
 }  // namespace zkr::cli

@@ -5,44 +5,46 @@
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
-#include "cli/trees/export_file.hpp"
-#include "cli/trees/live_tree.hpp"
-#include "cli/trees/location.hpp"
-#include "cli/trees/whole_trees.hpp"
+#include "cli/transfer/export_file.hpp"
+#include "cli/transfer/live_tree.hpp"
+#include "cli/transfer/location.hpp"
+#include "cli/transfer/whole_trees.hpp"
 
 namespace zkr::cli {
 namespace {
 
 constexpr const char* export_footer =
     R"(The output has one JSON object per line for each znode, with parents before their children. `zkr import` reads
-this format. Ephemeral znodes are included and marked as ephemeral.
+this format. Ephemeral znodes are included and marked as ephemeral. The first line has the field export_start and
+the last line has export_end, so that `zkr import` can detect a truncated file.
 Container and TTL znodes are exported as persistent znodes, because a server does not report these types to
 clients. To preserve them, run `zkr data export` on the data directory of a server.
 
 Examples:
   zkr export > all.jsonl
-  zkr export /app -o app.jsonl            Write app.jsonl only if the whole export succeeds
+  zkr export /app -o app.jsonl            Replace app.jsonl atomically, and keep its mode
   zkr export /app | grep '"path":"/app/hosts/')";
 
 int export_nodes(const connection_settings& settings, const std::string& path, const std::string& output) {
-  const auto with = connect_for_trees(settings);
-  if (!with) return exit_status::failure;
+  export_file to(output);  // first, so that /dev/fd/N cannot name the connection
+  int status = to.open();
+  if (status != exit_status::ok) return status;
+  const auto from = connect_end({{}, path}, settings);
+  if (!from) return exit_status::failure;
   progress shown;
-  auto nodes = list_whole_tree(*with, path, shown);
+  auto nodes = list_whole_tree(*from, shown);
   if (!nodes) return shown.fail(nodes.error());
-  auto tree = live_tree::open(*with, *std::move(nodes), path, path, live_tree::kinds::all, shown);
+  auto tree = live_tree::open(from->with, *std::move(nodes), path, path, live_tree::kinds::all, shown);
   if (!tree) return shown.fail(tree.error());
   std::vector<std::size_t> all(tree->entries().size());
   std::iota(all.begin(), all.end(), std::size_t{0});
   shown.begin("exported", all.size());
   if (output.empty() && ::isatty(STDOUT_FILENO) != 0) shown.end();  // it would stand among the nodes
   tree->expect(std::move(all));
-  export_file to(output);
-  int status = to.open();
   for (std::size_t i = 0; status == exit_status::ok && i < tree->entries().size(); ++i) {
-    const auto node = tree->read(i);
+    auto node = tree->read(i);
     if (!node && node.error().code() != errc::no_node) return shown.fail(node.error());
-    if (node) status = to.add(*node);
+    if (node) status = to.add(*std::move(node));
     shown.add();
   }
   return status == exit_status::ok ? to.finish() : status;

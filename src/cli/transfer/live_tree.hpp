@@ -5,18 +5,19 @@
 #include <vector>
 
 #include "cli/common/progress.hpp"
-#include "cli/trees/node_removal.hpp"
-#include "cli/trees/node_source.hpp"
+#include "cli/transfer/location.hpp"
+#include "cli/transfer/node_removal.hpp"
+#include "cli/transfer/node_source.hpp"
 #include "cli/trees/read_ahead.hpp"
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/tree.hpp"
 
 namespace zkr::cli {
 
-/// A node and all below it, up to date, but for what every server makes for itself.
+/// Lists a znode and its descendants, without the znodes that every server creates for itself. In a chroot, a znode named
+/// /zookeeper belongs to the user.
 /// @par Errors  no_auth: not all of it may be read.
-[[nodiscard]] result<std::vector<tree_node>> list_whole_tree(const client& from, const std::string& path,
-                                                             progress& shown);
+[[nodiscard]] result<std::vector<tree_node>> list_whole_tree(const tree_end& of, progress& shown);
 
 /// What `path` becomes where `from` becomes `to`: it is `from` or below it.
 [[nodiscard]] std::string moved_path(std::string_view path, std::string_view from, std::string_view to);

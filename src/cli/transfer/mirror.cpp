@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdio>
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "cli/common/exit_status.hpp"
@@ -12,10 +13,11 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/common/wakeup.hpp"
-#include "cli/trees/mirror_pass.hpp"
+#include "cli/transfer/copy_commands.hpp"
+#include "cli/transfer/mirror_pass.hpp"
 #include "cli/trees/tree_changes.hpp"
-#include "cli/trees/tree_commands.hpp"
 #include "core/thread.hpp"
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
 namespace zkr::cli {
@@ -25,10 +27,14 @@ constexpr int first_pause_ms = 1000;
 constexpr int longest_pause_ms = 10'000;
 
 int mirror_once(const tree_end& from, tree_end& to, const mirror_request& asked) {
-  helper_login login;
+  helper_login login(to);
   progress shown;
-  mirror_pass pass(from, to, login, shown);
+  mirror_pass pass(from, to, login, asked.counters, shown);
   auto done = pass.compare(asked.allow_empty);
+  if (const auto checked = done ? pass.check() : result<void>(); !checked) {
+    shown.end();
+    return refuse_copy("mirror", checked.error().detail());
+  }
   if (done && asked.dry_run) {
     shown.end();
     return print_raw(pass.lines() + pass.intention() + "\n");
@@ -72,10 +78,12 @@ class signal_watch {
 /// Keeps a tree equal to what a cache shows of another.
 class follower {
  public:
-  follower(tree_end& from, tree_end& to, bool may_empty)
+  follower(tree_end& from, tree_end& to, const mirror_request& asked)
       : from_(from),
         to_(to),
-        may_empty_(may_empty),
+        may_empty_(asked.allow_empty),
+        counters_(asked.counters),
+        login_(to),
         cache_(from.with, {.path = from.path, .max_nodes = std::numeric_limits<std::size_t>::max()}),
         changes_(cache_.observe([this](const tree_snapshot&) { news_.set(); })),
         sessions_(to.with.watch_session([this](const session_info&) { news_.set(); })) {}
@@ -96,6 +104,7 @@ class follower {
   tree_end& from_;
   tree_end& to_;
   bool may_empty_;
+  counter_policy counters_;
   wakeup news_;
   helper_login login_;
   progress shown_;
@@ -124,8 +133,9 @@ result<std::string> follower::catch_up() {
   const auto session = to_.with.session().generation;
   if (session != session_) mirrored_ = nullptr;
 
-  mirror_pass pass(from_, to_, login_, shown_);
+  mirror_pass pass(from_, to_, login_, counters_, shown_);
   auto done = mirrored_ ? find_changes(*now, pass) : pass.compare(may_empty_);
+  if (done && is_first_) done = pass.check();  // Later passes carry the counters over at any cost.
   std::string lines = done ? pass.lines() : "";
   if (done) done = pass.write();
   shown_.end();
@@ -141,29 +151,42 @@ result<std::string> follower::catch_up() {
 result<void> follower::find_changes(const tree_snapshot& now, mirror_pass& pass) {
   std::vector<tree_node> written;
   std::vector<doomed_node> removed;
+  std::set<std::string> parents;
+  const bool is_whole_ensemble = from_.whole_path() == "/";
   const auto lasts = [](const cached_node* one) { return one != nullptr && one->node->stat.ephemeral_owner == 0; };
   for_each_change(*mirrored_, now, [&](const std::string& path, const cached_node* was, const cached_node* is) {
+    if (is_whole_ensemble && is_at_or_below(path, "/zookeeper")) return;
+    if (path != from_.path && (was == nullptr || is == nullptr || was->node->stat.czxid != is->node->stat.czxid)) {
+      parents.emplace(parent_path(path));
+    }
     if (lasts(is)) {
       written.push_back({.path = path, .data = {}, .stat = is->node->stat});
     } else if (lasts(was)) {
       removed.push_back({.path = moved_path(path, from_.path, to_.path)});
     }
   });
-  return pass.take(std::move(written), std::move(removed));
+  for (const doomed_node& one : removed) parents.erase(moved_path(one.path, to_.path, from_.path));
+  return pass.take(std::move(written), std::move(removed), std::move(parents));
 }
 
-int mirror_on_and_on(tree_end& from, tree_end& to, bool may_empty, duration patience) {
+int interrupted_before_complete(const std::string& advice) {
+  return complain(error(errc::cancelled, "mirror", {}, "interrupted before TARGET was complete"), advice);
+}
+
+int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) {
   const signal_watch signals(from.with, to.with);
-  follower follow(from, to, may_empty);
-  if (const auto started = follow.start({.timeout = patience}); !started) {
-    return signals.has_come() ? exit_status::ok : complain(started.error());
+  follower follow(from, to, asked);
+  if (const auto started = follow.start({.timeout = from.settings.timeout.value_or(default_timeout)}); !started) {
+    return signals.has_come() ? interrupted_before_complete("") : complain(started.error());
   }
   std::string complaint;
   int pause = first_pause_ms;
   for (bool has_begun = false;;) {
     follow.news().clear();
     const auto lines = follow.catch_up();
-    if (signals.has_come() || (!lines && lines.error().code() == errc::cancelled)) return exit_status::ok;
+    if (signals.has_come() || (!lines && lines.error().code() == errc::cancelled)) {
+      return lines || has_begun ? exit_status::ok : interrupted_before_complete(follow.to_go_on());
+    }
     if (!lines && !has_begun) return complain(lines.error(), follow.to_go_on());
     if (lines) {
       has_begun = true;
@@ -185,14 +208,8 @@ int mirror_on_and_on(tree_end& from, tree_end& to, bool may_empty, duration pati
 
 }  // namespace
 
-int mirror_tree(const connection_settings& settings, const mirror_request& asked) {
-  std::optional<tree_ends> ends;
-  if (const int status = connect_to_both(settings, "mirror", asked.source, asked.target, ends); status != 0) {
-    return status;
-  }
-  auto& [from, to] = *ends;
-  if (!asked.follow) return mirror_once(from, to, asked);
-  return mirror_on_and_on(from, to, asked.allow_empty, settings.timeout.value_or(default_timeout));
+int mirror_tree(tree_ends& ends, const mirror_request& asked) {
+  return asked.follow ? mirror_on_and_on(ends.from, ends.to, asked) : mirror_once(ends.from, ends.to, asked);
 }
 
 }  // namespace zkr::cli

@@ -1,10 +1,11 @@
-#include "cli/trees/node_removal.hpp"
+#include "cli/transfer/node_removal.hpp"
 
 #include <deque>
 #include <future>
 
 #include "cli/common/future_handler.hpp"
 #include "cli/common/signals.hpp"
+#include "cli/common/stat_text.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -19,7 +20,8 @@ struct request {
 };
 
 bool is_as_seen(const doomed_node& one, const stat_t& now) noexcept {
-  return now.mzxid == one.mzxid && now.version == one.version && now.aversion == one.aversion;
+  return now.mzxid == one.mzxid && now.version == one.version && now.aversion == one.aversion &&
+         next_sequence_number(now) == one.next_sequence;
 }
 
 }  // namespace
@@ -39,6 +41,7 @@ removal_report remove_nodes(const client& with, const std::vector<doomed_node>& 
     const doomed_node& one = *removals.front().which;
     removals.pop_front();
     shown.add();
+    if (!done && done.error().outcome() == outcome::unknown) ++report.unknown;
     if (done) {
       ++report.removed;
     } else if (done.error().code() == errc::not_empty || done.error().code() == errc::bad_version) {

@@ -7,9 +7,9 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/trees/import_file.hpp"
-#include "cli/trees/location.hpp"
-#include "cli/trees/whole_trees.hpp"
+#include "cli/transfer/import_file.hpp"
+#include "cli/transfer/location.hpp"
+#include "cli/transfer/whole_trees.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -18,7 +18,9 @@ namespace {
 
 constexpr const char* import_footer =
     R"(FILE is the output of `zkr export` or `zkr data export`. The whole file is validated before any znode is created.
-Missing parent znodes are created, and ephemeral znodes are skipped.
+A truncated export is rejected. Missing parent znodes are created, and ephemeral znodes are skipped.
+Data, ACLs and sequence counters are imported. Versions, timestamps and zxids are not, so fencing tokens can decrease
+on another ensemble; see docs/copying.md.
 
 Examples:
   zkr import app.jsonl --dry-run          Show what would change
@@ -30,6 +32,7 @@ struct import_arguments {
   std::string file = "-";
   std::string under = "/";
   copy_wishes how;
+  bool allow_incomplete = false;
 };
 
 int import_nodes(const connection_settings& settings, const import_arguments& given) {
@@ -37,28 +40,27 @@ int import_nodes(const connection_settings& settings, const import_arguments& gi
     fmt::print(stderr, "zkr: --under: {}\n", printable(good.error().message()));
     return exit_status::usage;
   }
-  auto from = import_file::open(given.file, given.under);
-  if (!from) return exit_status::failure;
-  auto with = connect_for_trees(settings);
-  if (!with) return exit_status::failure;
-  helper_login login;
+  auto from = import_file::open(given.file, given.under, given.allow_incomplete);
+  if (!from) {
+    fmt::print(stderr, "zkr: {}\n", printable(from.error().detail()));
+    return exit_status::failure;
+  }
+  if (const std::string edited = from->edit_warning(); !edited.empty()) warn_about_copy("import", edited);
+  auto to = connect_end({{}, given.under}, settings);
+  if (!to) return exit_status::failure;
+  helper_login login(*to);
   progress shown;
-  importer work(*with, *from, "import", given.how.existing(), login.entry(), shown);
-  if (const auto looked = work.look(); !looked) return shown.fail(looked.error());
+  importer work(*to, *from, "import", given.how.existing(), login, shown);
+  auto looked = work.look();
+  if (looked) looked = work.examine_root();
+  if (!looked) return shown.fail(looked.error());
   constexpr copy_purpose purpose{"import", "already exist", "--keep to skip them or --replace to overwrite them",
                                  "--keep"};
-  if (const auto ended = make_nodes(work, *with, *from, given.how, login, purpose, shown)) return *ended;
+  if (const auto ended = make_nodes(work, given.how, purpose, shown)) return *ended;
   return print_raw(work.done() + ephemerals_left_out(*from) + "\n");
 }
 
 }  // namespace
-
-void add_copy_wishes(CLI::App& command, copy_wishes& into) {
-  auto* keep = command.add_flag("--keep", into.keep, "Skip znodes that already exist");
-  command.add_flag("--replace", into.replace, "Overwrite the data and ACLs of znodes that already exist")
-      ->excludes(keep);
-  command.add_flag("-n,--dry-run", into.dry_run, "Print the changes without making them (+ create, ~ overwrite)");
-}
 
 void add_import_command(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("import", "Create znodes from the output of `zkr export`");
@@ -66,6 +68,7 @@ void add_import_command(CLI::App& app, command_line& line) {
   command->add_option("FILE", given->file, "File to import (default: -, which is standard input)")->type_name("");
   command->add_option("--under", given->under, "Create the imported znodes under PATH (default: /)")->type_name("PATH");
   add_copy_wishes(*command, given->how);
+  command->add_flag("--allow-incomplete", given->allow_incomplete, "Import an export even if its last line is missing");
   command->footer(import_footer);
   command->callback([&line, given] { line.run = [&line, given] { return import_nodes(line.with, *given); }; });
 }

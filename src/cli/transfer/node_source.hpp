@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,8 +20,18 @@ class node_source {
     std::uint64_t offset = 0;        ///< Of its line in a file.
     std::size_t line = 0;            ///< That line's number.
     std::size_t parent = no_parent;  ///< Where it stands in `entries`.
-    bool has_children = false;
-    bool is_open = false;  ///< Everybody may create children.
+    std::int64_t next_sequence = 0;
+    std::int32_t children = 0;      ///< The number of entries whose parent this is.
+    std::int32_t public_perms = 0;  ///< The permissions that its ACL gives to world:anyone.
+    bool has_descendants = false;
+
+    /// Whether the znode has had children that are not copied, because they were deleted or are ephemeral.
+    [[nodiscard]] bool has_gap() const noexcept { return next_sequence > children; }
+    /// Whether creating its descendants or raising its counter needs permissions that not every client has.
+    [[nodiscard]] bool is_restricted() const noexcept {
+      const std::int32_t needed = has_gap() ? perms::create | perms::remove : has_descendants ? perms::create : 0;
+      return (public_perms & needed) != needed;
+    }
   };
 
   virtual ~node_source() = default;
@@ -28,6 +39,11 @@ class node_source {
   [[nodiscard]] const std::vector<entry>& entries() const noexcept { return entries_; }
   /// How many were left out, for such nodes end with their sessions.
   [[nodiscard]] std::size_t ephemerals() const noexcept { return ephemerals_; }
+  /// Whether the source has no record of the counters, so that they were inferred from the names of sequential znodes.
+  [[nodiscard]] bool has_inferred_counters() const noexcept { return has_inferred_counters_; }
+  /// An upper bound of the fencing tokens that were issued in the subtree. It is 0 if there cannot have been a lock, and
+  /// unset if the source does not have zxids.
+  [[nodiscard]] std::optional<std::int64_t> highest_token() const noexcept { return highest_token_; }
 
   /// What `read` will be asked for, in that order: indexes of `entries`.
   virtual void expect(std::vector<std::size_t> which) = 0;
@@ -46,9 +62,11 @@ class node_source {
 
   std::vector<entry> entries_;
   std::size_t ephemerals_ = 0;
+  bool has_inferred_counters_ = false;
+  std::optional<std::int64_t> highest_token_;
 };
 
-/// Whether a list lets everybody create children.
-[[nodiscard]] bool everybody_may_create(const acl_list& list) noexcept;
+/// Returns the permissions that an ACL gives to world:anyone.
+[[nodiscard]] std::int32_t public_permissions(const acl_list& list) noexcept;
 
 }  // namespace zkr::cli

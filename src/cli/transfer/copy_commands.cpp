@@ -1,0 +1,183 @@
+#include "cli/transfer/copy_commands.hpp"
+
+#include <fmt/format.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "cli/common/command_line.hpp"
+#include "cli/common/exit_status.hpp"
+#include "cli/common/text.hpp"
+#include "cli/transfer/end_options.hpp"
+#include "cli/transfer/whole_trees.hpp"
+
+namespace zkr::cli {
+namespace {
+
+constexpr const char* ends_footer =
+    R"(SOURCE and TARGET are each a PATH on the servers of --servers, or HOSTS/PATH on other servers, for example
+zk1.new,zk2.new:2181/app. TARGET is the path of the new znode itself, not of its parent. Missing parents are created.
+Both connections use the global TLS settings and credentials, unless you give an end its own. The secrets of one
+end can also be in ZKR_SOURCE_AUTH, ZKR_SOURCE_PASSWORD and ZKR_SOURCE_TLS_KEY_PASSWORD, or in ZKR_TARGET_AUTH etc.
+
+Data, ACLs and sequence counters are copied. Versions, timestamps and zxids are not, so fencing tokens can decrease
+on another ensemble; see docs/copying.md. Container and TTL znodes become persistent znodes, because a server does
+not report these types to clients.
+
+)";
+
+constexpr const char* copy_footer = R"(Ephemeral znodes are skipped.
+
+Examples:
+  zkr cp /app /backup/app                       Copy, but change nothing if one of the znodes already exists
+  zkr cp /app zk1.new,zk2.new/app --dry-run     Show what a copy to another ensemble would change
+  zkr cp zk1.old/app /app --replace             Copy from another ensemble and overwrite existing znodes
+  zkr cp /app zk1.new:2281/app --target-cacert ca.pem --target-login ann)";
+
+constexpr const char* move_footer =
+    R"(The command first copies the whole subtree and then deletes the source znodes. If a source znode is modified after
+it was copied, the command keeps it, reports it on standard error and exits with status 1.
+If SOURCE contains an ephemeral znode, nothing is moved.
+A move is not atomic, but at any moment either SOURCE or TARGET is complete. If the command is interrupted, run it
+again to continue.
+
+Examples:
+  zkr mv /app/old-name /app/new-name
+  zkr mv /app zk1.new,zk2.new/app)";
+
+constexpr const char* mirror_footer =
+    R"(The command creates the znodes that TARGET lacks, overwrites those whose data or ACL differs, and deletes those
+that SOURCE does not have. It ignores the server's /zookeeper and the ephemeral znodes on both sides.
+
+With --follow, the command keeps all data of SOURCE in memory and applies each change to TARGET as it sees it.
+After an outage it compares both subtrees again, which also undoes changes that other clients made to TARGET.
+ZooKeeper has no watch for ACLs, so a changed ACL is copied with the next change to its znode. A sequence counter
+can lag behind too. Before clients switch to TARGET, stop them and run the command once more without --follow.
+
+Examples:
+  zkr mirror /app zk1.new,zk2.new/app --dry-run
+  zkr mirror /app zk1.new,zk2.new/app --follow)";
+
+struct end_arguments {
+  location source;
+  location target;
+  end_options source_options{"source"};
+  end_options target_options{"target"};
+};
+
+void add_location(CLI::App& command, const char* name, location& into, const char* meaning) {
+  command
+      .add_option_function<std::string>(
+          name, [&into](const std::string& text) { into = parse_location(text).value_or(location()); }, meaning)
+      ->required()
+      ->check(CLI::Validator(
+          [](const std::string& text) {
+            const auto good = parse_location(text);
+            return good ? std::string() : printable(good.error().detail());
+          },
+          ""))
+      ->type_name("");
+}
+
+int connect_and_run(const std::string& verb, const connection_settings& global, end_arguments& given,
+                    const std::function<int(tree_ends&)>& run) {
+  if (verb == "mv" && given.source.path == "/") {
+    return refuse_copy(verb, "the root znode cannot be moved; use zkr cp to copy it", exit_status::usage);
+  }
+  connection_settings for_source = global;
+  connection_settings for_target = global;
+  if (const int status = given.source_options.apply(for_source); status != exit_status::ok) return status;
+  if (const int status = given.target_options.apply(for_target); status != exit_status::ok) return status;
+  auto from = connect_end(given.source, std::move(for_source));
+  if (!from) return exit_status::failure;
+  auto to = connect_end(given.target, std::move(for_target));
+  if (!to) return exit_status::failure;
+  const auto overlap = ends_overlap(*from, *to);
+  if (!overlap) return complain(overlap.error(), "could not check whether SOURCE and TARGET overlap");
+  if (*overlap) {
+    return refuse_copy(verb, "SOURCE and TARGET are the same znode, or one is a descendant of the other",
+                       exit_status::usage);
+  }
+  tree_ends ends{*std::move(from), *std::move(to)};
+  return run(ends);
+}
+
+/// Adds a command that takes SOURCE and TARGET, and calls `run` when both are connected.
+CLI::App& add_two_ended(CLI::App& app, command_line& line, const std::string& verb, const char* meaning,
+                        const char* footer, const std::function<int(tree_ends&)>& run) {
+  auto* command = app.add_subcommand(verb, meaning);
+  const auto given = std::make_shared<end_arguments>();
+  add_location(*command, "SOURCE", given->source, "Root of the source subtree, as PATH or HOSTS/PATH");
+  add_location(*command, "TARGET", given->target, "Root of the target subtree, as PATH or HOSTS/PATH");
+  given->source_options.add_to(*command);
+  given->target_options.add_to(*command);
+  command->footer(std::string(ends_footer) + footer);
+  command->callback([&line, verb, given, run] {
+    line.run = [&line, verb, given, run] { return connect_and_run(verb, line.with, *given, run); };
+  });
+  return *command;
+}
+
+void add_copy(CLI::App& app, command_line& line) {
+  const auto how = std::make_shared<copy_wishes>();
+  add_copy_wishes(add_two_ended(app, line, "cp", "Copy a znode and its descendants, within or between ensembles",
+                                copy_footer, [how](tree_ends& ends) { return copy_tree(ends, *how); }),
+                  *how);
+}
+
+void add_move(CLI::App& app, command_line& line) {
+  const auto how = std::make_shared<copy_wishes>();
+  auto& command = add_two_ended(app, line, "mv", "Move a znode and its descendants, within or between ensembles",
+                                move_footer, [how](tree_ends& ends) { return move_tree(ends, *how); });
+  command.add_flag("--replace", how->replace, "Overwrite target znodes that already exist with different data or ACLs");
+  command.add_flag("-n,--dry-run", how->dry_run,
+                   "Print the changes to TARGET without making them (+ create, ~ overwrite)");
+  add_counter_option(command, how->counters);
+}
+
+void add_mirror(CLI::App& app, command_line& line) {
+  const auto given = std::make_shared<mirror_request>();
+  auto& command = add_two_ended(app, line, "mirror", "Make one subtree identical to another, once or continuously",
+                                mirror_footer, [given](tree_ends& ends) { return mirror_tree(ends, *given); });
+  auto* follow =
+      command.add_flag("--follow", given->follow, "Keep applying the changes of SOURCE to TARGET, until interrupted");
+  command.add_flag("--allow-empty", given->allow_empty,
+                   "Allow deleting all descendants of TARGET if SOURCE has no children");
+  command
+      .add_flag("-n,--dry-run", given->dry_run,
+                "Print the changes without making them (+ create, ~ overwrite, - delete)")
+      ->excludes(follow);
+  add_counter_option(command, given->counters);
+}
+
+}  // namespace
+
+void add_counter_option(CLI::App& command, counter_policy& into) {
+  command
+      .add_option_function<std::string>(
+          "--counters",
+          [&into](const std::string& text) { into = text == "carry" ? counter_policy::carry : counter_policy::skip; },
+          fmt::format("`carry` copies the sequence counters however long it takes, and `skip` does not copy them\n"
+                      "(default: copy them, but change nothing if that takes more than {} increments)",
+                      most_counter_steps))
+      ->check(CLI::IsMember({"carry", "skip"}).description(""))
+      ->type_name("MODE");
+}
+
+void add_copy_wishes(CLI::App& command, copy_wishes& into) {
+  auto* keep = command.add_flag("--keep", into.keep, "Keep the data and ACLs of znodes that already exist");
+  command.add_flag("--replace", into.replace, "Overwrite the data and ACLs of znodes that already exist")
+      ->excludes(keep);
+  command.add_flag("-n,--dry-run", into.dry_run, "Print the changes without making them (+ create, ~ overwrite)");
+  add_counter_option(command, into.counters);
+}
+
+void add_copy_commands(CLI::App& app, command_line& line) {
+  add_copy(app, line);
+  add_move(app, line);
+  add_mirror(app, line);
+}
+
+}  // namespace zkr::cli

@@ -1,0 +1,130 @@
+#include "cli/transfer/copying.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "cli/common/connection.hpp"
+#include "cli/common/stat_text.hpp"
+#include "cli/common/text.hpp"
+
+namespace zkr::cli {
+namespace {
+
+constexpr const char* counter_consequence =
+    "the target would reuse sequence numbers, so sequential creates can fail and applications such as ClickHouse can "
+    "lose data";
+
+void warn_about_tokens(const importer& work) {
+  constexpr const char* consequence =
+      "a resource that checks fencing tokens would reject new lock holders and accept old ones; see \"Fencing tokens\" "
+      "in "
+      "docs/copying.md";
+  const auto& entries = work.source().entries();
+  const auto highest = work.source().highest_token();
+  if (highest && *highest > work.target_zxid()) {
+    warn_about_copy(work.verb(),
+                    fmt::format("fencing tokens can decrease, because SOURCE may have issued tokens up to {} and the "
+                                "ensemble of TARGET is at zxid {}; {}",
+                                *highest, work.target_zxid(), consequence));
+  } else if (!highest && std::any_of(entries.begin(), entries.end(), [](const auto& one) { return one.has_gap(); })) {
+    warn_about_copy(work.verb(),
+                    fmt::format("if these znodes were used for locks or elections on another ensemble, fencing tokens "
+                                "can decrease; {}",
+                                consequence));
+  }
+}
+
+}  // namespace
+
+int refuse_copy(std::string_view verb, std::string_view why, int status) {
+  fmt::print(stderr, "zkr: {}: nothing was done: {}\n", verb, printable(why));
+  return status;
+}
+
+void warn_about_copy(std::string_view verb, std::string_view what) {
+  fmt::print(stderr, "zkr: {}: warning: {}\n", verb, printable(what));
+}
+
+result<void> check_counters_and_tokens(importer& work, counter_policy policy) {
+  std::int64_t steps = 0;
+  std::int64_t most = 0;
+  std::string costliest;
+  for (const counter_goal& goal : work.counter_goals()) {
+    const std::int64_t missing = std::max<std::int64_t>(0, goal.next_sequence - goal.assumed);
+    steps += missing;
+    if (missing > most) costliest = goal.path;
+    most = std::max(most, missing);
+  }
+  const bool is_too_costly = policy == counter_policy::automatic && steps > most_counter_steps;
+  const bool is_inferred = work.source().has_inferred_counters();
+  // Inferred counters are only a guess, and the files of earlier releases must remain importable.
+  if (is_too_costly && !is_inferred) {
+    return error(
+        errc::too_large, work.verb(), {},
+        fmt::format("carrying the sequence counters over takes {} increments ({} for {}), and the default limit "
+                    "is {}; without the counters, {}; copy the server's data directory instead (see "
+                    "docs/copying.md), or use --counters carry to wait or --counters skip to accept this",
+                    steps, most, costliest, most_counter_steps, counter_consequence));
+  }
+  if (is_too_costly || policy == counter_policy::skip) {
+    work.skip_counters();
+    if (steps > 0) {
+      warn_about_copy(work.verb(),
+                      fmt::format("the sequence counters are not carried over (for example that of {}); {}; "
+                                  "to keep them, use --counters carry or copy the server's data directory",
+                                  costliest, counter_consequence));
+    }
+  } else if (is_inferred) {
+    warn_about_copy(
+        work.verb(),
+        "the file does not record sequence counters, so each continues after the highest sequential name in "
+        "the file, and the numbers of deleted znodes can be reused; export again to keep the counters");
+  }
+  warn_about_tokens(work);
+  return {};
+}
+
+std::string unknown_outcomes(std::size_t writes) {
+  return writes == 0 ? "" : fmt::format("the outcome of {} writes is unknown; ", writes);
+}
+
+std::string how_to_continue(const importer& work, std::string_view option) {
+  std::string needed(option);
+  if (const std::string login = work.login_to_continue(); !login.empty()) {
+    needed += (needed.empty() ? "" : " and ") + login;
+  }
+  return fmt::format("to continue, run the command again{}{}", needed.empty() ? "" : " with ", needed);
+}
+
+std::string ephemerals_left_out(const node_source& from) {
+  return from.ephemerals() > 0 ? fmt::format(", left out {} ephemeral", from.ephemerals()) : "";
+}
+
+std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy_purpose& purpose, progress& shown) {
+  const std::size_t total = work.source().entries().size();
+  if (const auto in_the_way = work.in_the_way(); in_the_way > 0 && how.existing() == existing_nodes::refused) {
+    shown.end();
+    return refuse_copy(purpose.verb, fmt::format("{} of {} znodes {} (the first is {}); use {}", in_the_way, total,
+                                                 purpose.exist, work.first_in_the_way(), purpose.ways));
+  }
+  if (const auto checked = check_counters_and_tokens(work, how.counters); !checked) {
+    shown.end();
+    return refuse_copy(purpose.verb, checked.error().detail());
+  }
+  if (how.dry_run) {
+    shown.end();
+    const auto plan = work.plan();
+    return print_raw(fmt::format("{}would create {} nodes, set {}\n", plan.lines, plan.created, plan.set));
+  }
+  const auto written = work.write();
+  shown.end();
+  if (written) return std::nullopt;
+  // After --replace, a second run with --keep would leave the remaining znodes as they were.
+  const std::string_view option = how.existing() == existing_nodes::refused ? purpose.again : "";
+  return complain(written.error(), fmt::format("{}{} of {}; {}", unknown_outcomes(work.unknown_writes()), work.done(),
+                                               total, how_to_continue(work, option)));
+}
+
+}  // namespace zkr::cli

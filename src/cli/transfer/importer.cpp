@@ -1,0 +1,438 @@
+#include "cli/transfer/importer.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <numeric>
+#include <utility>
+
+#include "cli/common/acl_text.hpp"
+#include "cli/common/future_handler.hpp"
+#include "cli/common/signals.hpp"
+#include "cli/common/stat_text.hpp"
+#include "cli/transfer/live_tree.hpp"
+#include "cli/trees/read_ahead.hpp"
+#include "client/core/access.hpp"
+#include "client/null_data.hpp"
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/tree.hpp"
+
+namespace zkr::cli {
+namespace {
+
+// What is sent before the first answer is waited for.
+constexpr std::size_t most_requests = 2000;
+constexpr std::size_t most_request_bytes = std::size_t{16} << 20U;
+// What is longer goes alone: where a server does not take it, the end of the connection takes nothing else along.
+constexpr std::size_t usual_bytes = 1'000'000;
+
+std::size_t data_bytes(const exported_node& node) { return node.data ? node.data->size() : 0; }
+
+error ephemeral_target(std::string_view verb, const std::string& path) {
+  return error(errc::node_exists, verb, path, "the target znode is ephemeral and cannot be overwritten");
+}
+
+std::optional<std::string> nullable_data(detail::nullable_node found) {
+  if (found.is_null) return std::nullopt;
+  return std::move(found.data);
+}
+
+result<detail::nullable_node> get_nullable(const client& with, const std::string& path) {
+  std::future<result<detail::nullable_node>> answer;
+  detail::async_get_nullable(with, path, future_handler(answer));
+  return answer.get();
+}
+
+}  // namespace
+
+// ---- what is there --------------------------------------------------------------------------------------------------
+
+result<void> importer::prepare() {
+  const auto& entries = from_.entries();
+  states_.assign(entries.size(), state::unknown);
+  counters_.assign(entries.size(), 0);
+  for (const auto& one : entries) {
+    if (to_.chroot.empty() && is_of_server(one.path) && there_ != existing_nodes::kept) {
+      return error(errc::node_exists, verb_, one.path,
+                   "this znode belongs to the target's server and cannot be overwritten; choose another target path");
+    }
+  }
+  const bool is_restricted =
+      std::any_of(entries.begin(), entries.end(), [](const auto& one) { return one.is_restricted(); });
+  return is_restricted ? login_.authenticate() : result<void>();
+}
+
+result<void> importer::note_existing(std::size_t which, const stat_t& stat) {
+  if (stat.ephemeral_owner != 0 && there_ == existing_nodes::replaced)
+    return ephemeral_target(verb_, entry(which).path);
+  found_.emplace_back(which, stat);
+  counters_[which] = next_sequence_number(stat);
+  states_[which] = state::exists;
+  return {};
+}
+
+result<void> importer::look() {
+  const auto& entries = from_.entries();
+  shown_.begin("checked", entries.size());
+  if (auto prepared = prepare(); !prepared) return prepared;
+  if (auto synced = with_.sync(); !synced) return synced;
+  std::deque<std::pair<std::size_t, std::future<result<stat_t>>>> asked;
+  const auto take = [&]() -> result<void> {
+    const std::size_t which = asked.front().first;
+    const auto found = asked.front().second.get();
+    asked.pop_front();
+    // no_auth: from 3.9.2 on exists needs READ; there is a node
+    if (!found && found.error().code() != errc::no_node && found.error().code() != errc::no_auth) return found.error();
+    if (found) return note_existing(which, *found);
+    states_[which] = found.error().code() == errc::no_auth ? state::exists : state::missing;
+    return {};
+  };
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    shown_.add();
+    const std::size_t parent = entries[i].parent;
+    if (parent != node_source::no_parent && states_[parent] == state::missing) {
+      states_[i] = state::missing;
+      continue;
+    }
+    if (asked.size() == most_requests) {
+      if (auto taken = take(); !taken) return taken;
+    }
+    asked.emplace_back(i, std::future<result<stat_t>>());
+    with_.async_exists(entries[i].path, future_handler(asked.back().second));
+  }
+  while (!asked.empty()) {
+    if (auto taken = take(); !taken) return taken;
+  }
+  return {};
+}
+
+result<void> importer::look_at(const std::vector<tree_node>& there) {
+  if (auto prepared = prepare(); !prepared) return prepared;
+  const auto& entries = from_.entries();
+  states_.assign(entries.size(), state::missing);
+  auto one = there.begin();
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    while (one != there.end() && comes_before(one->path, entries[i].path)) ++one;
+    if (one == there.end() || one->path != entries[i].path) continue;
+    if (auto noted = note_existing(i, one->stat); !noted) return noted;
+  }
+  return {};
+}
+
+result<void> importer::compare() {
+  std::vector<std::size_t> both;
+  std::vector<tree_node> nodes;
+  const auto existing = std::exchange(found_, {});
+  for (const auto& [which, stat] : existing) {
+    if (stat.ephemeral_owner != 0) return ephemeral_target(verb_, entry(which).path);
+    both.push_back(which);
+    nodes.push_back({.path = entry(which).path, .data = {}, .stat = stat});
+  }
+  if (both.empty()) return {};
+  auto there = live_tree::open(with_, std::move(nodes), "/", "/", live_tree::kinds::all, shown_);
+  if (!there) return std::move(there).error();
+  shown_.begin("compared", both.size());
+  std::vector<std::size_t> all(both.size());
+  std::iota(all.begin(), all.end(), std::size_t{0});
+  there->expect(std::move(all));
+  from_.expect(both);
+  for (std::size_t i = 0; i < both.size(); ++i) {
+    const auto wanted = from_.read(both[i]);
+    const auto is = there->read(i);
+    shown_.add();
+    for (const error* problem :
+         std::array<const error*, 2>{wanted ? nullptr : &wanted.error(), is ? nullptr : &is.error()}) {
+      if (problem != nullptr && problem->code() != errc::no_node) return *problem;
+    }
+    if (!is) {
+      states_[both[i]] = state::missing;
+      counters_[both[i]] = 0;
+    } else if (!wanted) {
+      states_[both[i]] = state::same;
+    } else if (wanted->data == is->data && (wanted->acl == is->acl || has_temporary_acl(is->acl, wanted->acl))) {
+      states_[both[i]] = state::same;
+      equal_.push_back(existing[i]);
+      if (wanted->acl != is->acl) deferred_acls_.push_back(both[i]);
+    }
+  }
+  return {};
+}
+
+// An interrupted run leaves such an ACL behind.
+bool importer::has_temporary_acl(acl_list there, const acl_list& wanted) const {
+  if (there.size() != wanted.size() + 1 || !login_.is_temporary(there.back())) return false;
+  there.pop_back();
+  return there == wanted;
+}
+
+result<void> importer::examine_root() {
+  if (states_.empty() || entry(0).path != "/" || states_[0] != state::exists || there_ == existing_nodes::replaced)
+    return {};
+  from_.expect({0});
+  const auto wanted = from_.read(0);
+  if (!wanted) return wanted.error();
+  if (wanted->acl != open_acl()) {
+    const auto list = with_.get_acl("/");
+    if (!list && list.error().code() != errc::no_auth) return list.error();
+    if (!list || *list != wanted->acl) return {};
+  }
+  const bool has_data = wanted->data && !wanted->data->empty();
+  const auto found = get_nullable(with_, "/");
+  if (!found && found.error().code() != errc::no_auth) return found.error();
+  const bool is_equal = found && nullable_data(*found) == wanted->data;
+  if (found && found->data.empty() && !is_equal) {
+    states_[0] = state::empty_root;
+    root_version_ = found->stat.version;
+  } else if (is_equal || !has_data) {
+    states_[0] = state::same;
+  }
+  return {};
+}
+
+std::size_t importer::in_the_way() const {
+  return static_cast<std::size_t>(std::count(states_.begin(), states_.end(), state::exists));
+}
+
+std::string importer::first_in_the_way() const {
+  const auto first = std::find(states_.begin(), states_.end(), state::exists);
+  return first == states_.end() ? "" : entry(static_cast<std::size_t>(first - states_.begin())).path;
+}
+
+bool importer::is_to_be_written(std::size_t which) const {
+  const state now = states_[which];
+  return now == state::missing || now == state::empty_root ||
+         (now == state::exists && there_ == existing_nodes::replaced);
+}
+
+std::vector<counter_goal> importer::counter_goals() const {
+  std::vector<std::int64_t> expected = counters_;
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    if (states_[i] == state::missing && entry(i).parent != node_source::no_parent) ++expected[entry(i).parent];
+  }
+  // A child can vanish from the source before it is copied, so the goals include counters that are expected to suffice.
+  std::vector<counter_goal> goals;
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    const bool is_quota = to_.chroot.empty() && is_at_or_below(entry(i).path, "/zookeeper");
+    if (entry(i).next_sequence > counters_[i] && !is_quota) {
+      goals.push_back({entry(i).path, entry(i).next_sequence, expected[i]});
+    }
+  }
+  return goals;
+}
+
+std::int64_t importer::target_zxid() const { return recipe_access::core(with_)->last_zxid(); }
+
+importer::plan_text importer::plan() const {
+  plan_text text;
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    if (!is_to_be_written(i)) continue;
+    const bool missing = states_[i] == state::missing;
+    ++(missing ? text.created : text.set);
+    text.lines += fmt::format("{} {}\n", missing ? '+' : '~', entry(i).path);
+  }
+  return text;
+}
+
+// ---- writing --------------------------------------------------------------------------------------------------------
+
+result<void> importer::write() {
+  signal_source signals({SIGTERM, SIGINT, SIGHUP});
+  std::vector<std::size_t> wanted;
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    if (is_to_be_written(i)) wanted.push_back(i);
+  }
+  shown_.begin("wrote", wanted.size());
+  from_.expect(std::move(wanted));
+  for (std::size_t i = 0; i < states_.size() && !failure_; ++i) {
+    if (signals.read()) fail(error(errc::cancelled, verb_, {}, "interrupted by a signal"));
+    if (!failure_) write_entry(i);
+  }
+  take_all();
+  if (!failure_ && carries_counters_) {
+    if (auto raised = raise_counters(with_, counter_goals(), shown_); !raised) fail(std::move(raised).error());
+  }
+  if (!failure_) apply_deferred_acls();
+  if (failure_) return *failure_;
+  return {};
+}
+
+void importer::write_entry(std::size_t which) {
+  if (states_[which] == state::same) return;
+  if (!is_to_be_written(which)) return keep(which);
+  auto node = from_.read(which);
+  if (!node && node.error().code() == errc::no_node) {
+    states_[which] = state::unknown;
+    counters_[which] = entry(which).next_sequence;  // It has no counter to carry over either.
+    return;
+  }
+  if (!node) return fail(node.error());
+  const std::size_t bytes = data_bytes(*node);
+  while (!under_way_.empty() &&
+         (under_way_.size() >= most_requests || bytes_under_way_ + bytes > most_request_bytes || bytes > usual_bytes)) {
+    take_first();
+  }
+  if (failure_) return;
+  if (states_[which] == state::exists) {
+    replace(which, *std::move(node));
+  } else if (states_[which] == state::empty_root) {
+    detail::async_set_nullable(with_, "/", std::move(node->data), root_version_,
+                               sending<stat_t>(which, effect::data_set, bytes));
+  } else {
+    create(which, *std::move(node));
+  }
+  shown_.add();
+  if (bytes > usual_bytes) take_all();
+}
+
+bool importer::needs_temporary_acl(std::size_t which, const acl_list& list) const {
+  const acl_entry& helper = login_.entry();
+  constexpr std::int32_t needed = perms::create | perms::remove;
+  return entry(which).is_restricted() && std::none_of(list.begin(), list.end(), [&helper](const acl_entry& one) {
+           return one.scheme == helper.scheme && one.id == helper.id && (one.perms & needed) == needed;
+         });
+}
+
+void importer::create(std::size_t which, exported_node node) {
+  const std::string parent(parent_path(node.path));
+  if (entry(which).parent == node_source::no_parent && parent.size() > 1 && parent != last_parent_) {
+    if (const auto made = ensure_path(with_, parent); !made) return fail(made.error());
+    last_parent_ = parent;
+  }
+  if (needs_temporary_acl(which, node.acl)) {
+    node.acl.push_back(login_.entry());
+    deferred_acls_.push_back(which);
+  }
+  const std::size_t bytes = data_bytes(node);
+  detail::async_create_nullable(
+      with_, entry(which).path, std::move(node.data),
+      {.mode = node.kind, .acl = std::move(node.acl), .ttl = std::chrono::milliseconds(node.ttl_ms)},
+      sending<created>(which, effect::created, bytes));
+}
+
+void importer::replace(std::size_t which, exported_node node) {
+  auto on_reply = sending<stat_t>(which, effect::data_set, data_bytes(node));
+  if ((entry(which).public_perms & perms::write) == 0) under_way_.back().fallback = node;
+  detail::async_set_nullable(with_, entry(which).path, std::move(node.data), any_version, std::move(on_reply));
+  if (needs_temporary_acl(which, node.acl)) {
+    deferred_acls_.push_back(which);
+  } else {
+    with_.async_set_acl(entry(which).path, std::move(node.acl), any_version, sending<void>(which, effect::acl_set));
+  }
+}
+
+void importer::keep(std::size_t which) {
+  ++kept_;
+  if (!entry(which).is_restricted()) return;
+  const auto list = with_.get_acl(entry(which).path);
+  if (!list && list.error().code() == errc::no_auth) return;
+  if (!list) return fail(list.error());
+  const auto wanted = from_.acl(which);
+  if (!wanted) return fail(wanted.error());
+  if (has_temporary_acl(*list, *wanted)) {
+    deferred_acls_.push_back(which);
+  } else if (!list->empty() && *list != *wanted && login_.is_temporary(list->back()) && hides_its_hash(list->back())) {
+    fail(error(errc::no_auth, verb_, entry(which).path,
+               "an interrupted run left a temporary entry in this ACL; continue as the same user on the same host, or "
+               "remove the entry with zkr acl set and --auth"));
+  }
+}
+
+void importer::apply_deferred_acls() {
+  for (const std::size_t which : deferred_acls_) {
+    auto list = from_.acl(which);
+    if (!list) fail(list.error());
+    if (under_way_.size() >= most_requests) take_first();
+    if (failure_) break;
+    with_.async_set_acl(entry(which).path, *std::move(list), any_version, sending<void>(which, effect::acl_set));
+  }
+  take_all();
+  if (!failure_) deferred_acls_.clear();
+}
+
+result<void> importer::rewrite_equal_nodes() {
+  shown_.begin("confirmed", equal_.size());
+  read_ahead ahead(with_, [this, next = std::size_t{0}]() mutable -> std::optional<read_ahead::request> {
+    if (next == equal_.size()) return std::nullopt;
+    const auto& [which, stat] = equal_[next++];
+    return read_ahead::request{entry(which).path, stat.data_length};
+  });
+  for (const auto& [which, stat] : equal_) {
+    auto found = ahead.take();
+    if (!found) fail(found.error());
+    if (found && found->stat.mzxid != stat.mzxid) {
+      fail(error(errc::bad_version, verb_, entry(which).path, "another client has modified the target znode"));
+    }
+    while (under_way_.size() >= most_requests || bytes_under_way_ > most_request_bytes) take_first();
+    if (failure_) break;
+    const std::size_t bytes = found->data.size();
+    detail::async_set_nullable(with_, entry(which).path, nullable_data(*std::move(found)), stat.version,
+                               sending<stat_t>(which, effect::rewritten, bytes));
+    shown_.add();
+  }
+  take_all();
+  if (failure_) return *failure_;
+  return {};
+}
+
+template <typename T>
+handler<T> importer::sending(std::size_t which, effect then, std::size_t bytes) {
+  request& one = under_way_.emplace_back(request{which, then, bytes, {}});
+  bytes_under_way_ += bytes;
+  std::promise<result<void>> promise;
+  one.answer = promise.get_future();
+  return [promise = std::move(promise)](const result<T>& given) mutable {
+    promise.set_value(given ? result<void>() : result<void>(given.error()));
+  };
+}
+
+bool importer::was_unnecessary(const request& denied) {
+  const std::string& path = entry(denied.which).path;
+  if (denied.then == effect::acl_set) {
+    const auto list = with_.get_acl(path);
+    const auto wanted = from_.acl(denied.which);
+    return list && wanted && *list == *wanted;
+  }
+  if (!denied.fallback) return denied.then == effect::rewritten;
+  auto found = get_nullable(with_, path);
+  return found && nullable_data(*std::move(found)) == denied.fallback->data;
+}
+
+void importer::take_first() {
+  request& one = under_way_.front();
+  const auto answer = one.answer.get();
+  const errc code = answer ? errc::ok : answer.error().code();
+  const bool is_kept = (code == errc::node_exists && there_ == existing_nodes::kept) ||
+                       (code == errc::no_auth && !failure_ && was_unnecessary(one));
+  if (answer && one.then == effect::created) ++created_;
+  if (answer && one.then == effect::data_set) ++set_;
+  if (is_kept && one.then != effect::acl_set) ++kept_;
+  if (!answer && !is_kept) {
+    if (answer.error().outcome() == outcome::unknown) ++unknown_;
+    const bool too_long = one.bytes > usual_bytes && code == errc::connection_loss;
+    fail(too_long ? error(errc::too_large, verb_, entry(one.which).path,
+                          fmt::format("the server closed the connection on a write of {} bytes; check the server's "
+                                      "jute.maxbuffer limit",
+                                      one.bytes))
+                  : answer.error());
+  }
+  bytes_under_way_ -= one.bytes;
+  under_way_.pop_front();
+}
+
+void importer::take_all() {
+  while (!under_way_.empty()) take_first();
+}
+
+void importer::fail(error why) {
+  if (!failure_) failure_ = std::move(why);
+}
+
+std::string importer::done() const {
+  std::string text = fmt::format("created {} nodes", created_);
+  if (set_ > 0) text += fmt::format(", set {}", set_);
+  if (kept_ > 0) text += fmt::format(", kept {}", kept_);
+  return text;
+}
+
+}  // namespace zkr::cli

@@ -1,0 +1,128 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <future>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cli/common/progress.hpp"
+#include "cli/transfer/helper_login.hpp"
+#include "cli/transfer/location.hpp"
+#include "cli/transfer/node_source.hpp"
+#include "cli/transfer/sequence_counters.hpp"
+#include "zkrecipes/client.hpp"
+#include "zkrecipes/tree.hpp"
+
+namespace zkr::cli {
+
+/// What happens to target znodes that already exist.
+enum class existing_nodes { refused, kept, replaced };
+
+/// Writes the znodes of a source to a target. It pipelines its requests: a server applies the requests of one session in
+/// order, so parents exist before their children.
+class importer {
+ public:
+  /// @param verb   the command's name for error messages. It must be a literal.
+  /// @param login  gets temporary access to each znode whose ACL would keep the importer from completing it.
+  importer(tree_end& to, node_source& from, std::string_view verb, existing_nodes there, helper_login& login,
+           progress& shown)
+      : to_(to), with_(to.with), from_(from), verb_(verb), there_(there), login_(login), shown_(shown) {}
+
+  /// Finds out which target znodes exist.
+  result<void> look();
+  /// The same, from a fresh listing of the target subtree.
+  result<void> look_at(const std::vector<tree_node>& there);
+  /// Finds out which existing znodes already equal their source. They are neither in the way nor written.
+  result<void> compare();
+  /// Decides about the root of the ensemble or chroot, which always exists. If it has no data, it receives the source's
+  /// data. It is in the way only if the source's data or ACL would otherwise be lost.
+  result<void> examine_root();
+  /// Returns the number of existing znodes that are in the way.
+  [[nodiscard]] std::size_t in_the_way() const;
+  [[nodiscard]] std::string first_in_the_way() const;
+  struct plan_text {
+    std::string lines;  ///< "+ /a" for a znode to create, "~ /b" for a znode to overwrite.
+    std::size_t created = 0;
+    std::size_t set = 0;
+  };
+  /// Returns what `write` would do.
+  [[nodiscard]] plan_text plan() const;
+  /// Returns the counters that creating the missing children may leave too low.
+  [[nodiscard]] std::vector<counter_goal> counter_goals() const;
+  void skip_counters() noexcept { carries_counters_ = false; }
+  /// Writes the znodes, raises their counters and applies the deferred ACLs. It stops at the first failure.
+  result<void> write();
+  /// Writes their own data again to the znodes that `compare` found equal, which changes their versions. A move does this
+  /// before it deletes its source. Otherwise two moves in opposite directions could each delete the other's only copy.
+  result<void> rewrite_equal_nodes();
+
+  /// Returns the progress so far, such as "created 7 nodes, set 2, kept 1".
+  [[nodiscard]] std::string done() const;
+  /// Returns the number of writes that may have been applied although `done` does not count them.
+  [[nodiscard]] std::size_t unknown_writes() const noexcept { return unknown_; }
+  /// Returns the credentials that a second run needs to apply the deferred ACLs, or "".
+  [[nodiscard]] std::string login_to_continue() const { return deferred_acls_.empty() ? "" : login_.to_continue(); }
+  [[nodiscard]] const node_source& source() const noexcept { return from_; }
+  [[nodiscard]] std::string_view verb() const noexcept { return verb_; }
+  /// Returns the latest zxid that the client has seen from the target's servers.
+  [[nodiscard]] std::int64_t target_zxid() const;
+
+ private:
+  enum class state : char { unknown, missing, exists, same, empty_root };
+  enum class effect { created, data_set, acl_set, rewritten };
+  struct request {
+    std::size_t which;
+    effect then;
+    std::size_t bytes;
+    std::future<result<void>> answer;
+    /// The data of an overwrite that the ACL may forbid. That is no failure if the znode already has this data.
+    std::optional<exported_node> fallback = {};
+  };
+
+  [[nodiscard]] const node_source::entry& entry(std::size_t which) const { return from_.entries()[which]; }
+  result<void> prepare();
+  result<void> note_existing(std::size_t which, const stat_t& stat);
+  [[nodiscard]] bool is_to_be_written(std::size_t which) const;
+  [[nodiscard]] bool has_temporary_acl(acl_list there, const acl_list& wanted) const;
+  [[nodiscard]] bool needs_temporary_acl(std::size_t which, const acl_list& list) const;
+  void write_entry(std::size_t which);
+  void create(std::size_t which, exported_node node);
+  void replace(std::size_t which, exported_node node);
+  void keep(std::size_t which);
+  void apply_deferred_acls();
+  template <typename T>
+  handler<T> sending(std::size_t which, effect then, std::size_t bytes = 0);
+  [[nodiscard]] bool was_unnecessary(const request& denied);
+  void take_first();
+  void take_all();
+  void fail(error why);
+
+  const tree_end& to_;
+  client& with_;
+  node_source& from_;
+  std::string_view verb_;
+  existing_nodes there_;
+  helper_login& login_;
+  progress& shown_;
+  bool carries_counters_ = true;
+  std::vector<state> states_;
+  std::vector<std::int64_t> counters_;                 ///< The counter of each target znode, or 0 if it is unknown.
+  std::vector<std::pair<std::size_t, stat_t>> found_;  ///< The existing znodes whose metadata is readable, in order.
+  std::vector<std::pair<std::size_t, stat_t>> equal_;  ///< Those of them that `compare` found equal.
+  std::int32_t root_version_ = any_version;
+  std::deque<request> under_way_;
+  std::size_t bytes_under_way_ = 0;
+  std::string last_parent_;  ///< The parent that was last created because the source lacks it.
+  std::vector<std::size_t> deferred_acls_;
+  std::size_t created_ = 0;
+  std::size_t set_ = 0;
+  std::size_t kept_ = 0;
+  std::size_t unknown_ = 0;
+  std::optional<error> failure_;
+};
+
+}  // namespace zkr::cli

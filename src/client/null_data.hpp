@@ -1,0 +1,23 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "zkrecipes/operations.hpp"
+
+// ZooKeeper distinguishes null data from empty data, and so do Java clients. The public operations do not. These forms
+// do, so that the tool can copy a znode exactly.
+namespace zkr::detail {
+
+struct nullable_node : node {
+  bool is_null = false;  ///< The data is null. `data` is then empty.
+};
+
+void async_get_nullable(const operations& client, std::string path, handler<nullable_node> done);
+void async_create_nullable(const operations& client, std::string path, std::optional<std::string> data,
+                           create_options options, handler<created> done);
+void async_set_nullable(const operations& client, std::string path, std::optional<std::string> data,
+                        std::int32_t version, handler<stat_t> done);
+
+}  // namespace zkr::detail

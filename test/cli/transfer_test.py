@@ -1,0 +1,309 @@
+#!/usr/bin/env python3
+"""Tests that cp, mv, mirror, export and import lose nothing. Usage: transfer_test.py ZKR"""
+
+import json
+import os
+import signal
+import stat
+import subprocess
+import unittest
+
+import apache
+from faulty_relay import fault, relays
+from tool import FACTOR, PLAIN, TOOL, wait_until
+from tree_model import OPEN, digest_entry, subtree, tree_client, znode
+from trees_test import trees_test
+
+READ_ONLY = ((1, b"world", b"anyone"),)
+QUEUE = {"/q": znode(None, counter=900), "/q/n-0000000004": znode(b""), "/q/empty": znode(b"\xff", counter=7),
+         "/q/locked": znode(None, READ_ONLY, 3)}
+
+
+def json_lines(*nodes):
+    return "".join(json.dumps(node) + "\n" for node in nodes).encode()
+
+
+class transfer_test(trees_test):
+    def setUp(self):
+        super().setUp()
+        self.here = self.client(self.servers)
+
+    def client(self, address):
+        client = tree_client(address)
+        self.addCleanup(client.close)
+        return client
+
+    def other(self):
+        _, address = self.second_server()
+        return address, self.client(address)
+
+    def warnings(self, *words, **more):
+        """Runs a command that must succeed, and returns its standard error."""
+        run = self.zkr(*words, **more)
+        self.assertEqual(run.returncode, 0, run.stderr)
+        return run.stderr.decode()
+
+    def interrupted(self, planned, *words):
+        """Runs a command against the test's server, with a fault."""
+        if not hasattr(self, "relays"):
+            self.relays = relays()
+            self.addCleanup(self.relays.close)
+            self.relayed = self.relays.add(self.servers)
+        return self.relays.run([TOOL, "--servers", self.relayed, *words], PLAIN | self.env, planned)
+
+
+class roots(transfer_test):
+    def test_an_empty_root_receives_the_data(self):
+        address, there = self.other()
+        self.here.write({"/app": znode(b"top"), "/app/child": znode(b"c")})
+        self.assertEqual(self.succeeds("mv", "/app", f"{address}/"), "moved 2 nodes\n")
+        self.assertEqual(there.tree(), {"/": znode(b"top", counter=1), "/child": znode(b"c")})
+
+    def test_a_root_is_in_the_way_if_data_or_an_acl_would_be_lost(self):
+        guarded = (*OPEN, (1, b"ip", b"10.0.0.1"))
+        self.here.write({"/data": znode(b"new"), "/acl": znode(b"", guarded), "/chroot": znode(b"old")})
+        chroot = {"ZKR_SERVERS": f"{self.servers}/chroot"}
+        before = self.here.tree()
+        for source in ("/data", "/acl"):
+            for verb in ("cp", "mv"):
+                self.fails(1, "(the first is /)", verb, self.servers + source, "/", env=chroot)
+        self.fails(1, "(the first is /)", "import", data=json_lines({"path": "/", "data": "new"}), env=chroot)
+        self.assertEqual(self.succeeds("cp", f"{self.servers}/data", "/", "--keep", env=chroot), "created 0 nodes, kept 1\n")
+        self.assertEqual(self.here.tree(), before)
+        self.succeeds("mv", f"{self.servers}/acl", "/", "--replace", env=chroot)
+        self.assertEqual(self.here.tree()["/chroot"], znode(b"", guarded))
+
+    def test_a_users_znode_named_zookeeper(self):
+        self.here.write({"/app": znode(), "/app/zookeeper": znode(b"mine"), "/app/zookeeper/config": znode(b"too")})
+        chroot = {"ZKR_SERVERS": f"{self.servers}/app"}
+        self.succeeds("import", "--under", "/import", data=self.succeeds("export", env=chroot).encode())
+        for verb in ("cp", "mirror"):
+            self.succeeds(verb, "/", f"{self.servers}/{verb}", env=chroot)
+        tree = self.here.tree()
+        for copy in ("/import", "/cp", "/mirror"):
+            self.assertEqual(subtree(tree, copy), subtree(tree, "/app"))
+        address, there = self.other()
+        for words in (["cp"], ["mv", "--replace"], ["mirror"]):
+            self.fails(1, "/zookeeper: node_exists (this znode belongs to the target's server", *words, "/app", f"{address}/")
+        self.assertEqual(there.tree(), {"/": znode()})
+        self.fails(2, "belongs to the server", "mv", "/zookeeper", "/x")
+
+    def test_an_ephemeral_target_is_not_overwritten(self):
+        self.here.write({"/a": znode(b"lasting")})
+        self.ephemeral("/b")
+        self.fails(1, "ephemeral", "cp", "/a", "/b", "--replace")
+
+
+class counters(transfer_test):
+    def test_every_command_carries_counters_and_null_data(self):
+        self.here.write(QUEUE)
+        self.succeeds("cp", "/q", "/cp")
+        self.succeeds("mirror", "/q", "/mirror")
+        self.warnings("import", "--under", "/import", data=self.succeeds("export", "/q").encode())
+        self.succeeds("mv", "/q", "/mv")
+        tree, copies = self.here.tree(), ["/cp", "/mirror", "/import/q", "/mv"]
+        for copy in copies:
+            self.assertEqual(subtree(tree, copy), subtree(QUEUE, "/q"))
+        self.assertEqual(self.here.next_numbers(copies), [900] * 4)
+
+    def test_a_data_directory_exports_the_same_as_its_server(self):
+        _, address = self.second_server("--data", str(self.folder / "data"))
+        self.client(address).write(QUEUE)
+        self.assertEqual(self.succeeds("data", "export", str(self.folder / "data")),
+                         self.succeeds("export", env={"ZKR_SERVERS": address}))
+
+    def test_a_costly_counter_is_refused_before_the_first_write(self):
+        address, ask = self.faulty_server()
+        self.env["ZKR_SERVERS"] = address
+        self.make("/q", at=address)
+        ask("/set_next_sequence", {"path": "/q", "number": 2_000_000_000})
+        commands = [["cp", "/q", "/cp"], ["mirror", "/q", "/mirror"], ["import", "--under", "/import"], ["mv", "/q", "/mv"]]
+        exported = self.succeeds("export", "/q").encode()
+        for words in [*commands, ["cp", "/q", "/cp", "-n"], ["mirror", "/q", "/mirror", "--follow"]]:
+            self.fails(1, "lose data; copy the server's data directory instead", *words, data=exported)
+        self.assertEqual(self.succeeds("ls", "/"), "q\nzookeeper\n")
+        carrying = self.start(TOOL, "mv", "/q", "/carried", "--counters", "carry", env=self.env)
+        client = self.client(address)
+        wait_until(lambda: client.exists("/carried") and client.tree("/carried")["/carried"].counter, "the first increments")
+        carrying.send(signal.SIGINT)
+        self.assertEqual(carrying.wait(), 1)
+        self.assertEqual((list(client.tree("/carried")), client.exists("/q")), (["/carried"], True))
+        for words in commands:
+            self.assertIn("the sequence counters are not carried over", self.warnings(*words, "--counters", "skip", data=exported))
+
+    def test_a_file_without_counters_continues_after_the_highest_name(self):
+        old = json_lines({"path": "/q"}, {"path": "/q/n-0000000004"}, {"path": "/q/lock-0000000011", "kind": "ephemeral"},
+                         {"path": "/q/backup-1700000000"})
+        self.assertIn("does not record sequence counters", self.warnings("import", data=old))
+        self.assertEqual(self.here.next_numbers(["/q"]), [12])
+        self.assertIn("not carried over", self.warnings("import", data=json_lines({"path": "/r"}, {"path": "/r/0900000000"})))
+
+    def test_a_follower_raises_the_counter_for_ephemeral_children(self):
+        self.here.write({"/a": znode()})
+        follower = self.start(TOOL, "mirror", "/a", "/b", "--follow", env=self.env)
+        wait_until(follower.out, "the first pass")
+        self.ephemeral("/a/lock")
+        wait_until(lambda: self.here.tree("/b") == {"/b": znode(counter=1)}, "the counter")
+
+    def test_warns_only_if_fencing_tokens_can_decrease(self):
+        address, there = self.other()
+        self.here.write({"/plain": znode(b"x"), "/locks": znode(counter=40)})
+        self.succeeds("cp", "/plain", f"{address}/plain")
+        self.succeeds("cp", "/locks", "/same-ensemble")
+        for words in (["cp", "-n"], ["mirror"], ["mv"]):
+            self.assertIn("fencing tokens can decrease", self.warnings(*words, "/locks", f"{address}/locks"))
+        self.assertIn("fencing tokens can decrease",
+                      self.warnings("import", "--servers", address, data=self.succeeds("export", "/same-ensemble").encode()))
+        there.write({"/busy": znode(counter=200)})
+        self.succeeds("cp", "/same-ensemble", f"{address}/ahead")
+
+    @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "needs Apache ZooKeeper")
+    def test_to_and_from_apache(self):
+        server = apache.apache_server(str(self.folder))
+        self.addCleanup(server.process.kill)
+        self.here.write(QUEUE)
+        self.warnings("mv", "/q", f"{server.address}/q")
+        there = self.client(server.address)
+        self.assertEqual(there.tree("/q"), QUEUE)
+        self.warnings("cp", f"{server.address}/q", "/back")
+        self.assertEqual(there.next_numbers(["/q"]) + self.here.next_numbers(["/back"]), [900, 900])
+        server.stop()
+
+
+class interruptions(transfer_test):
+    def test_a_killed_copy_can_be_completed_despite_its_acls(self):
+        tree = {"/a": znode(b"", READ_ONLY, 5), "/a/b": znode(b"1", READ_ONLY), "/a/c": znode(b"2")}
+        self.here.write(tree)
+        self.assertEqual(self.interrupted(fault(1, True, True, True), "cp", "/a", "/b")[0], -signal.SIGKILL)
+        self.assertEqual(self.interrupted(None, "cp", "/a", "/b", "--keep"), (0, ""))
+        self.assertEqual(subtree(self.here.tree(), "/b"), subtree(tree, "/a"))
+        self.assertEqual(stat.S_IMODE((self.folder / "state/zkr/import-key").stat().st_mode), 0o600)
+
+    def test_a_lost_reply_is_reported_as_unknown(self):
+        self.here.write({"/a": znode(b"new"), "/b": znode(b"old")})
+        for words in (["cp", "/a", "/b", "--replace"], ["mirror", "/a", "/c"], ["mv", "/a", "/d"]):
+            status, said = self.interrupted(fault(0, True, True, False), *words)
+            self.assertEqual(status, 1)
+            self.assertRegex(said, r"the outcome of \d writes is unknown; .*run the command again\n$")
+
+    def test_opposite_moves_do_not_delete_each_others_copy(self):
+        address, ask = self.faulty_server()
+        self.env["ZKR_SERVERS"] = address
+        self.make("/a", "/b", data="only copy", at=address)
+        ask("/faults", {"at": "remove", "path": "/a", "action": "delay_request", "delay_ms": 4000 * FACTOR})
+        first = self.start(TOOL, "mv", "/a", "/b", env=self.env)
+        ask("/faults/1/wait")
+        self.succeeds("mv", "/b", "/a")
+        ask("/step_clock", {"ms": 4000 * FACTOR})
+        self.assertEqual(first.wait(), 1)
+        self.assertEqual(self.succeeds("get", "/a"), "only copy")
+
+
+class output_files(transfer_test):
+    def setUp(self):
+        super().setUp()
+        self.here.write({"/a": znode(b"secret"), "/a/b": znode(), "/a/c": znode()})
+        self.exported = self.succeeds("export", "/a")
+        self.directory = self.folder / "backups"
+        self.directory.mkdir()
+        self.file = self.directory / ("x" * 255)
+        self.file.write_text("previous", "ascii")
+
+    def test_the_mode_and_the_owner_stay(self):
+        owner = (4321, 1234) if os.getuid() == 0 else (os.getuid(), os.getgid())
+        os.chown(self.file, *owner)
+        for mode in (0o600, 0o664, 0o400):
+            self.file.chmod(mode)
+            self.succeeds("export", "/a", "-o", self.file)
+            now = self.file.stat()
+            self.assertEqual((stat.S_IMODE(now.st_mode), now.st_uid, now.st_gid), (mode, *owner))
+        subprocess.run([TOOL, "export", "-o", self.directory / "new"], env=PLAIN | self.env, umask=0o027, check=True)
+        self.assertEqual(stat.S_IMODE((self.directory / "new").stat().st_mode), 0o640)
+
+    def test_the_file_behind_a_link_is_replaced_atomically(self):
+        link, dangling, loop = (self.folder / name for name in ("link", "dangling", "loop"))
+        link.symlink_to(f"backups/{self.file.name}")
+        for name in (link, self.file):
+            # The requests are a sync, three listings, three ACLs and then the data.
+            self.assertEqual(self.interrupted(fault(8, False, True, True), "export", "/a", "-o", name)[0], -signal.SIGKILL)
+            self.assertEqual(self.file.read_text("ascii"), "previous")
+        self.succeeds("export", "/a", "-o", link)
+        self.assertEqual((link.is_symlink(), self.file.read_text("ascii")), (True, self.exported))
+        dangling.symlink_to("backups/new")
+        self.succeeds("export", "/a", "-o", dangling)
+        self.assertEqual((self.directory / "new").read_text("ascii"), self.exported)
+        loop.symlink_to("loop")
+        self.fails(1, "symbolic links", "export", "/a", "-o", loop)
+
+    def test_two_exports_to_one_file(self):
+        address, ask = self.faulty_server()
+        self.make("/slow", data="x" * 100, at=address)
+        ask("/faults", {"at": "get", "path": "/slow", "action": "delay_request", "delay_ms": 4000 * FACTOR})
+        slow = self.start(TOOL, "--servers", address, "export", "/slow", "-o", self.file)
+        ask("/faults/1/wait")
+        self.succeeds("export", "/a", "-o", self.file)
+        self.assertEqual(self.file.read_text("ascii"), self.exported)
+        ask("/step_clock", {"ms": 4000 * FACTOR})
+        self.assertEqual(slow.wait(), 0)
+        self.assertEqual(self.file.read_text("ascii"), self.succeeds("--servers", address, "export", "/slow"))
+        self.assertEqual(list(self.directory.iterdir()), [self.file])
+
+    def test_streams_are_written_in_place(self):
+        self.assertEqual(self.succeeds("export", "/a", "-o", "/dev/stdout"), self.exported)
+        with self.file.open("ab") as appended:
+            subprocess.run([TOOL, "export", "/a", "-o", "/dev/stdout"], env=PLAIN | self.env, stdout=appended, check=True)
+        self.assertEqual(self.file.read_text("ascii"), "previous" + self.exported)
+        fifo = self.folder / "fifo"
+        os.mkfifo(fifo)
+        reader = self.start("cat", fifo)
+        self.succeeds("export", "/a", "-o", fifo)
+        self.assertEqual((reader.wait(), reader.out(), fifo.is_fifo()), (0, self.exported, True))
+        self.fails(1, "No space left", "export", "/a", "-o", "/dev/full")
+        self.fails(1, "Is a directory", "export", "/a", "-o", self.directory)
+
+    def test_a_truncated_export_is_refused(self):
+        first, second, last = self.exported.encode().splitlines(keepends=True)
+        for cut in (first, first + second, first + self.succeeds("export", "/a/c").encode()):
+            self.fails(1, "the export is incomplete", "import", "--under", "/x", data=cut)
+        self.fails(1, "line 3: ", "import", "--under", "/x", data=first + second + last[:-2])
+        self.assertFalse(self.here.exists("/x"))
+        self.warnings("import", "--under", "/x", "--allow-incomplete", data=first + second)
+        self.assertIn("had 3 znodes when it was written, but the input has 2",
+                      self.warnings("import", "--under", "/filtered", data=first + last))
+
+    def test_import_reads_what_editors_save(self):
+        self.succeeds("set", "/a/b", "é日本")
+        text = self.succeeds("export", "/a").replace("\n", "\r\n")
+        for encoding in ("utf-8-sig", "utf-16"):
+            self.file.write_bytes(text.encode(encoding))
+            self.succeeds("import", self.file, "--under", f"/{encoding}/file")
+            self.succeeds("import", "--under", f"/{encoding}/pipe", data=text.encode(encoding))
+            for way in ("file", "pipe"):
+                self.assertEqual(subtree(self.here.tree(), f"/{encoding}/{way}/a"), subtree(self.here.tree(), "/a"))
+        self.fails(1, "nested deeper", "import", data=b'{"path":"/x","acl":' + b"[" * 400_000 + b"]" * 400_000 + b"}")
+        self.fails(1, "line 1: ", "import", data=b'{"path":"/x","data":"caf\xe9"}')
+        self.fails(1, "more than once", "import", data=b'{"path":"/x","data":"a","data":"b"}')
+        self.fails(1, "'ttl_ms' must be", "import", data=json_lines({"path": "/x", "kind": "ttl", "ttl_ms": 1 << 62}))
+
+
+class credentials(transfer_test):
+    def test_each_end_has_its_own(self):
+        address, there = self.other()
+        there.authenticate(b"bob:two")
+        self.here.authenticate(b"ann:one")
+        self.here.write({"/hers": znode(b"", (digest_entry(b"ann:one"),)), "/hers/a": znode(b"x")})
+        there.write({"/his": znode(b"", (digest_entry(b"bob:two"),))})
+        self.succeeds("cp", "--source-auth", "digest:eve:x", "--source-auth", "digest:ann:one", "/hers/a", f"{address}/his/cp",
+                      "--target-auth", "digest:bob:two")
+        self.succeeds("mirror", "/hers/a", f"{address}/his/mirror", env={"ZKR_TARGET_AUTH": "digest:bob:two"})
+        both = ["--auth", "digest:ann:one", "--auth", "digest:bob:two"]
+        for instead in (["--target-auth", "digest:eve:x"], ["--target-no-auth"]):
+            self.fails(1, "no_auth", *both, "cp", "/hers/a", f"{address}/his/denied", *instead)
+        self.fails(2, "cannot be combined", "cp", "/a", "/b", "--source-no-auth", "--source-auth", "digest:a:b")
+        self.succeeds("mv", "/hers/a", f"{address}/his/mv", "--target-auth", "digest:bob:two", env={"ZKR_AUTH": "digest:ann:one"})
+        self.assertEqual({path: node.data for path, node in there.tree("/his").items()},
+                         {"/his": b"", "/his/cp": b"x", "/his/mirror": b"x", "/his/mv": b"x"})
+
+
+if __name__ == "__main__":
+    unittest.main()

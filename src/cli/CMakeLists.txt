@@ -17,6 +17,8 @@ set_source_files_properties(common/module.cpp PROPERTIES COMPILE_DEFINITIONS "ZK
 target_sources(
   zkr_cli
   PRIVATE
+    arguments.cpp
+    defaults_file.cpp
     manual.cpp
     manual_command.cpp
     tool.cpp
@@ -36,6 +38,8 @@ target_sources(
     common/stat_text.cpp
     common/text.cpp
     common/text_table.cpp
+    files/defaults_text.cpp
+    files/dotenv.cpp
     files/input_file.cpp
     files/json_text.cpp
     files/line_reader.cpp
@@ -62,6 +66,7 @@ target_sources(
     nodes/access_commands.cpp
     nodes/config_command.cpp
     nodes/config_file.cpp
+    nodes/config_json.cpp
     nodes/config_watch.cpp
     nodes/read_commands.cpp
     nodes/tree_acl.cpp

@@ -2,7 +2,9 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <new>
 
+#include "cli/common/exit_status.hpp"
 #include "cli/tool.hpp"
 
 namespace {
@@ -31,5 +33,10 @@ int main(int argc, char** argv) {
     if (next > STDERR_FILENO) ::close(next);
   }
   let_errors_be_lost();
-  return zkr::cli::run_tool(argc, argv);
+  try {
+    return zkr::cli::run_tool(argc, argv);
+  } catch (const std::bad_alloc&) {
+    std::fputs("zkr: out of memory\n", stderr);
+    return zkr::cli::exit_status::failure;
+  }
 }

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "cli/arguments.hpp"
+
 namespace zkr::cli {
 namespace {
 
@@ -63,16 +65,33 @@ constexpr const char* for_bash = R"bash(# bash completion for zkr
 _zkr() {
   local -A table=(
 @WORDS@  )
-  local values=' @VALUES@ ' word=${COMP_WORDS[COMP_CWORD]} command= i one
-  local -a asked=(zkr)
-  for ((i = 1; i < COMP_CWORD; ++i)); do
+  local values=' @VALUES@ ' command= i one value rest=${COMP_LINE-}
+  # bash also splits the line at : and =. Join the pieces that have no space between them.
+  local -a words=() asked=(zkr)
+  for ((i = 0; i <= COMP_CWORD; ++i)); do
     one=${COMP_WORDS[i]}
+    if ((i > 0)) && [[ -n $rest && $rest == "$one"* && $rest != [[:space:]]* ]]; then
+      words[-1]+=$one
+    else
+      words+=("$one")
+    fi
+    rest=${rest#*"$one"}
+  done
+  local word=${words[-1]} piece=${COMP_WORDS[COMP_CWORD]}
+  if [[ $piece == [:=] ]]; then piece=; fi
+  for ((i = 1; i < ${#words[@]} - 1; ++i)); do
+    one=${words[i]}
     if [[ $one == -- ]]; then
       mapfile -t COMPREPLY < <(compgen -c -- "$word")
       return
-    elif [[ $values == *" $one "* ]]; then
-      if [[ -z $command ]]; then asked+=("$one" "${COMP_WORDS[i + 1]}"); fi
-      ((++i))
+    elif [[ $one == --*=* || $values == *" $one "* ]]; then
+      if [[ $one == --*=* ]]; then value=${one#*=} one=${one%%=*}; else value=${words[++i]}; fi
+      if [[ $value == \"*\" || $value == \'*\' ]]; then value=${value:1:-1}; fi
+      if [[ $value =~ ^\$\{?([A-Za-z_][A-Za-z0-9_]*)\}?$ ]]; then value=${!BASH_REMATCH[1]}; fi
+      if [[ $value == \~/* ]]; then value=$HOME${value:1}; fi
+      if [[ " ${table[-]} " == *" $one "* && $one != --timeout && $one != --version ]]; then asked+=("$one" "$value"); fi
+    elif [[ $one == --tls || $one == --kerberos ]]; then
+      asked+=("$one")
     elif [[ -n ${table["${command:+$command }$one-"]} ]]; then
       command=${command:+$command }$one
     fi
@@ -81,7 +100,7 @@ _zkr() {
     local folder=${word%/*}
     mapfile -t COMPREPLY < <("${asked[@]}" --timeout 1s ls "${folder:-/}" 2>/dev/null | while IFS= read -r one; do
       one=$folder/$one
-      if [[ $one == "$word"* ]]; then printf '%q\n' "$one"; fi
+      if [[ $one == "$word"* ]]; then printf '%q\n' "${one:${#word}-${#piece}}"; fi
     done)
     compopt -o nospace
     return
@@ -97,7 +116,7 @@ constexpr const char* for_zsh = R"zsh(#compdef zkr
 _zkr() {
   local -A table=(
 @WORDS@  )
-  local values=' @VALUES@ ' word=${words[CURRENT]} command= one
+  local values=' @VALUES@ ' word=${words[CURRENT]} command= one value
   local -a asked=(zkr) offered
   local -i i
   for ((i = 2; i < CURRENT; ++i)); do
@@ -105,9 +124,14 @@ _zkr() {
     if [[ $one == -- ]]; then
       _command_names -e
       return
-    elif [[ $values == *" $one "* ]]; then
-      if [[ -z $command ]]; then asked+=("$one" "${words[i + 1]}"); fi
-      ((++i))
+    elif [[ $one == --*=* || $values == *" $one "* ]]; then
+      if [[ $one == --*=* ]]; then value=${one#*=} one=${one%%=*}; else ((++i)); value=${words[i]}; fi
+      value=${(Q)value}
+      if [[ $value =~ '^\$\{?([A-Za-z_][A-Za-z0-9_]*)\}?$' ]]; then value=${(P)match[1]}; fi
+      if [[ $value == \~/* ]]; then value=$HOME${value:1}; fi
+      if [[ $'\n'${table[-]} == *$'\n'$one:* && $one != --timeout && $one != --version ]]; then asked+=("$one" "$value"); fi
+    elif [[ $one == --tls || $one == --kerberos ]]; then
+      asked+=("$one")
     elif [[ -n ${table[${command:+$command }$one-]} ]]; then
       command=${command:+$command }$one
     fi
@@ -177,9 +201,23 @@ std::string fish_completion(const std::vector<known_command>& commands) {
       text += fmt::format("complete -c zkr{} {}{} -d '{}'\n", when, what, word.takes_value ? " -r" : "", word.meaning);
     }
   }
-  return text + R"(function __zkr_nodes
+  std::string forwarded;  // the global options that say how to connect
+  for (const auto& word : commands.front().words) {
+    if (word.takes_value && word.text != "--timeout") forwarded += " " + word.text;
+  }
+  return text + "function __zkr_nodes\n  set -l forwarded" + forwarded + R"(
+  set -l asked
+  set -l previous ''
+  for one in (commandline -opc)
+    if contains -- $previous $forwarded
+      set -a asked $previous $one
+    else if contains -- $one --tls --kerberos; or contains -- (string replace -r -- '=.*' = $one) $forwarded=
+      set -a asked $one
+    end
+    set previous $one
+  end
   set -l folder (string replace -r '/[^/]*$' '' -- (commandline -ct))
-  for one in (zkr --timeout 1s ls (test -n "$folder"; and echo $folder; or echo /) 2>/dev/null)
+  for one in (zkr $asked --timeout 1s ls (test -n "$folder"; and echo $folder; or echo /) 2>/dev/null)
     echo $folder/$one
   end
 end
@@ -218,13 +256,6 @@ std::string options_of(const CLI::App& app) {
   return text;
 }
 
-const CLI::App* find(const CLI::App& app, const std::string& name) {
-  for (const auto* one : app.get_subcommands([](const CLI::App*) { return true; })) {
-    if (one->get_name() == name) return one;
-  }
-  return nullptr;
-}
-
 }  // namespace
 
 std::vector<known_command> all_commands(const CLI::App& app) {
@@ -241,7 +272,7 @@ std::string completion_for(const std::string& shell, const std::vector<known_com
 }
 
 std::string manual_page(const CLI::App& app, const std::string& command, const std::string& version) {
-  const CLI::App* const what = command.empty() ? &app : find(app, command);
+  const CLI::App* const what = command.empty() ? &app : find_command(app, command);
   if (what == nullptr) return {};
   const std::string name = command.empty() ? "zkr" : "zkr-" + command;
   const auto below = what->get_subcommands([](const CLI::App*) { return true; });

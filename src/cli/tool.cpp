@@ -5,16 +5,15 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <cstdlib>
-#include <iterator>
-#include <sstream>
-#include <string_view>
+#include <string>
+#include <vector>
 
+#include "cli/arguments.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/identity.hpp"
 #include "cli/common/text.hpp"
-#include "core/saved_text.hpp"
+#include "cli/defaults_file.hpp"
 #include "zkrecipes/version.hpp"
 
 namespace zkr::cli {
@@ -34,60 +33,6 @@ Examples:
   zkr elect /app/worker -- worker --all             Run `worker --all` on one host at a time
   zkr lock /jobs/nightly --once-per 24h -- backup   From cron on several hosts: run `backup` once a day)";
 
-/// The index of the command's name: the first argument that is neither an option nor its value.
-std::size_t command_index(const std::vector<std::string>& arguments) {
-  constexpr std::array<std::string_view, 13> with_value{
-      "--servers", "--session-timeout", "--timeout",       "--cacert", "--cert",      "--key",
-      "--auth",    "--login",           "--password-file", "--keytab", "--principal", "--kerberos-service",
-      "--config"};
-  std::size_t at = 0;
-  while (at < arguments.size() && arguments[at].starts_with("-")) {
-    at += std::find(with_value.begin(), with_value.end(), arguments[at]) != with_value.end() ? 2 : 1;
-  }
-  return at;
-}
-
-/// Takes what stands behind `--` off, where the command runs it. The parser would look for names of our own in there.
-std::vector<std::string> split_command(std::vector<std::string>& arguments) {
-  const auto index = command_index(arguments);
-  constexpr std::array<std::string_view, 3> runners{"elect", "lock", "register"};
-  if (index >= arguments.size()) return {};
-  if (std::find(runners.begin(), runners.end(), arguments[index]) == runners.end()) return {};
-  const auto dashes = std::find(arguments.begin(), arguments.end(), "--");
-  if (dashes == arguments.end()) return {};
-  std::vector<std::string> command(dashes + 1, arguments.end());
-  arguments.erase(dashes, arguments.end());
-  return command;
-}
-
-/// The same where there is no `--`, as with flock: what stands behind the first argument that is no option.
-/// @param name  the index of the command's name.
-std::vector<std::string> split_at_path(const CLI::App& app, std::vector<std::string>& arguments, std::size_t name) {
-  const auto* const command = app.get_subcommand(arguments[name]);
-  std::size_t at = name;
-  for (int positional = 0; positional < 2; ++positional) {  // PATH, and what follows it
-    for (++at; at < arguments.size() && arguments[at].starts_with('-'); ++at) {
-      const auto* option = command->get_option_no_throw(arguments[at]);
-      if (option == nullptr) option = app.get_option_no_throw(arguments[at]);
-      if (option != nullptr && option->get_items_expected_max() > 0) ++at;
-    }
-  }
-  if (at >= arguments.size()) return {};
-  std::vector<std::string> rest(arguments.begin() + static_cast<std::ptrdiff_t>(at), arguments.end());
-  arguments.resize(at);
-  return rest;
-}
-
-/// However an editor saved it.
-class defaults_file final : public CLI::ConfigINI {
- public:
-  std::vector<CLI::ConfigItem> from_config(std::istream& from) const override {
-    const std::string saved(std::istreambuf_iterator<char>(from), {});
-    std::istringstream plain(detail::decode_saved(saved).value_or(saved));
-    return CLI::ConfigINI::from_config(plain);
-  }
-};
-
 void add_common_options(CLI::App& app, connection_settings& with) {
   app.add_option("--servers", with.servers,
                  "Servers to connect to: HOST[:PORT],...[/CHROOT] or a zk:// URI (default: 127.0.0.1:2181)")
@@ -105,17 +50,6 @@ void add_common_options(CLI::App& app, connection_settings& with) {
   add_identity_options(app, with);
 }
 
-/// Defaults of the options above, one a line, as `servers = zk1,zk2`: what several commands share.
-void add_defaults_file(CLI::App& app) {
-  const char* const named = std::getenv("ZKR_CONFIG");
-  app.config_formatter(std::make_shared<defaults_file>());
-  app.set_config("--config", named == nullptr ? "" : named,
-                 "Read defaults for the global options from FILE, as lines like `servers = zk1,zk2`\n"
-                 "(default: the file that ZKR_CONFIG names)",
-                 named != nullptr && *named != '\0')
-      ->type_name("FILE");
-}
-
 int usage_error(const CLI::App& app, const CLI::ParseError& problem) {
   const auto chosen = app.get_subcommands();
   fmt::print(stderr, "zkr: {}; see zkr {}--help\n", printable(problem.what()),
@@ -129,9 +63,6 @@ int run_tool(int argc, char** argv) {
   command_line line;
   line.signals = inherited_signals::take_over();
   std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
-  line.command = split_command(arguments);
-  const auto index = command_index(arguments);
-  const auto chosen_word = index < arguments.size() ? arguments[index] : std::string();
 
   CLI::App app("Read and write ZooKeeper znodes, run commands under a lock or an election, and inspect or run servers.",
                "zkr");
@@ -141,21 +72,22 @@ int run_tool(int argc, char** argv) {
   app.fallthrough();
   add_common_options(app, line.with);
   add_defaults_file(app);
-  // Declared until the chosen one is among them (for --help: all). Declaring all took a fifth of a server's start.
+  const std::size_t index = command_index(app, arguments);
+  const bool has_command = index < arguments.size();
+  // Commands are declared only until the chosen one is among them. Declaring all took a fifth of a server's start.
+  const bool needs_all = !has_command || may_read_defaults(arguments);
   constexpr std::array commands{add_server_command,   add_elect_command,    add_lock_command,     add_break_command,
                                 add_register_command, add_read_commands,    add_write_commands,   add_config_command,
                                 add_status_command,   add_ensemble_command, add_reconfig_command, add_data_command,
                                 add_access_commands,  add_copy_commands,    add_tree_commands,    add_operator_commands,
                                 add_manual_commands};
-  const auto is_chosen = [&](CLI::App* command) { return command->get_name() == chosen_word; };
-  bool known = chosen_word.empty();
   for (auto* declare : commands) {
     declare(app, line);
-    known = known || !app.get_subcommands(is_chosen).empty();
-    if (known && !chosen_word.empty()) break;
+    if (!needs_all && find_command(app, arguments[index]) != nullptr) break;
   }
-  if (!known) {  // the parser would only say that a command is missing
-    fmt::print(stderr, "zkr: unknown command '{}'; see zkr --help\n", printable(chosen_word));
+  if (has_command &&
+      find_command(app, arguments[index]) == nullptr) {  // the parser would say that a command is missing
+    fmt::print(stderr, "zkr: unknown command '{}'; see zkr --help\n", printable(arguments[index]));
     return exit_status::usage;
   }
   app.footer(footer);  // now: commands inherit it
@@ -164,7 +96,13 @@ int run_tool(int argc, char** argv) {
     command->footer(own + (own.empty() ? "" : "\n\n") + "For the global options, such as --servers, see zkr --help.");
   }
 
-  if (chosen_word == "lock" && line.command.empty()) line.command = split_at_path(app, arguments, index);
+  if (has_command) line.command = take_wrapped_command(app, arguments, index);
+  if (!line.command.empty() && line.command.front().empty()) {
+    fmt::print(stderr, "zkr: COMMAND must not be empty; see zkr {} --help\n", arguments[index]);
+    return exit_status::usage;
+  }
+  separate_empty_values(app, arguments);
+  reject_empty_values(app);
   std::reverse(arguments.begin(), arguments.end());  // as the parser wants them
   try {
     app.parse(arguments);

@@ -72,7 +72,7 @@ bool is_local(const published_server& server, const member_configs& known) {
 member_config with_dynamic_file_of(const member_config& own, const fs::path& own_folder, const member_config& model) {
   std::map<int, std::string> changed;
   const auto file = own_folder / model.dynamic_file().filename();  // The name contains the version, so it must stay.
-  for (const auto& [key, value, line] : own.settings.list) {
+  for (const auto& [key, value, line, separator] : own.settings.list) {
     if (key == "dynamicConfigFile") changed[line] = backend::format_property(key, file.string());
   }
   return member_config::parse(with_lines(own.text, changed), model.dynamic_text);
@@ -86,7 +86,7 @@ std::optional<member_config> lost_configuration(const fs::path& folder, const me
   if (lost == nullptr) return std::nullopt;
   const auto own = [&folder](std::size_t which) { return folder / fmt::format("member-{}", which); };
   std::map<int, std::string> changed;
-  for (const auto& [key, value, line] : from.settings.list) {
+  for (const auto& [key, value, line, separator] : from.settings.list) {
     if (lost->client && (key == "clientPort" || key == "clientPortAddress")) {
       changed[line] = {};  // The server.N line has the client address.
       continue;

@@ -3,6 +3,7 @@
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import unittest
@@ -38,6 +39,25 @@ class manual(tool_test):
             self.assertLessEqual(set(offered), set(found), words)
             if "--" not in words:
                 self.assertEqual(found, offered, words)
+
+    def test_completion_asks_the_servers_that_the_line_names(self):
+        self.succeeds("create", "/app/host:80")
+        self.env["ZKR_SERVERS"] = "zk://"  # invalid, so only the option can lead to a server
+        self.env["MINE"] = self.servers
+        for line in (f"zkr --servers {self.servers} get", f"zkr --servers={self.servers} get", "zkr --servers $MINE get",
+                     f"zkr get --timeout 9s --servers {self.servers}", f"zkr --servers '{self.servers}' get"):
+            for typed, offered in (("/app/o", "/app/one"), ("/app/host:8", "80"), ("/app/host:", "80")):
+                pieces = re.findall(r"'[^']*'|[:=]|[^ :=]+", f"{line} {typed}")  # as COMP_WORDBREAKS splits it
+                found = self.shell("bash", f"source <(zkr completion bash); compopt() {{ :; }}; "
+                                   f"COMP_WORDS=({shlex.join(pieces)}); COMP_LINE={shlex.quote(f'{line} {typed}')}; "
+                                   f"COMP_CWORD={len(pieces) - 1}; _zkr; printf '%s\\n' \"${{COMPREPLY[@]}}\"")
+                self.assertEqual(found, [offered], line)
+            found = self.shell("zsh", "compdef() { :; }; source <(zkr completion zsh); compadd() { shift 4; print -l $@ }; "
+                               f"words=({shlex.join(line.split())} /app/); CURRENT=$#words; _zkr")
+            self.assertIn("/app/one", found, line)
+            if "$" not in line:
+                found = self.shell("fish", f'zkr completion fish | source; complete -C "{line} /app/on"')
+                self.assertEqual(found, ["/app/one"], line)
 
     def test_zsh(self):
         self.shell("zsh", "zkr completion zsh >$HOME/_zkr && zsh -n $HOME/_zkr")

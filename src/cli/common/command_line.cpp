@@ -6,12 +6,16 @@
 
 namespace zkr::cli {
 
-CLI::Option* add_path(CLI::App& app, std::string& path) {
+CLI::Validator path_validator() {
   const auto valid = [](const std::string& text) {
     const auto checked = check_path(text);
     return checked ? std::string() : printable(checked.error().message());
   };
-  return app.add_option("PATH", path, "Path of the znode")->required()->check(CLI::Validator(valid, ""))->type_name("");
+  return CLI::Validator(valid, "");
+}
+
+CLI::Option* add_path(CLI::App& app, std::string& path) {
+  return app.add_option("PATH", path, "Path of the znode")->required()->check(path_validator())->type_name("");
 }
 
 CLI::Option* add_acl(CLI::App& app, acl_list& acl) {

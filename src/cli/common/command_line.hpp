@@ -40,6 +40,8 @@ void add_operator_commands(CLI::App& app, command_line& line);
 /// The last of them: they tell about the others.
 void add_manual_commands(CLI::App& app, command_line& line);
 
+/// Accepts a valid path of a znode.
+CLI::Validator path_validator();
 /// The positional PATH of most commands.
 CLI::Option* add_path(CLI::App& app, std::string& path);
 

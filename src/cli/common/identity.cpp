@@ -36,8 +36,8 @@ int refuse(const std::string& why) {
 /// From the file, the environment or the terminal; never from the command line, which everybody on the machine can read.
 std::optional<std::string> read_password(const connection_settings& with, const std::string& prefix) {
   if (!with.password_file.empty()) {
-    auto text = read_file(with.password_file);
-    if (text) text->erase(std::min(text->find_first_of("\r\n"), text->size()));
+    auto text = read_text_file(with.password_file);
+    if (text) text->erase(std::min(text->find('\n'), text->size()));
     return text;
   }
   for (const char* const variable : {"PASSWORD", "LOGIN_PASSWORD"}) {

@@ -8,11 +8,17 @@
 
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/files/json_text.hpp"
 
 namespace zkr::cli {
 namespace {
 
 constexpr std::size_t runs_kept = 100;
+
+/// JSON cannot hold an ID that is not UTF-8, so its invalid bytes are replaced.
+std::string stored_runs(const job_runs& runs) {
+  return runs_json(runs).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
 
 }  // namespace
 
@@ -44,8 +50,11 @@ result<job_runs> read_runs(operations on, const std::string& lock, const call_op
   if (!node && node.error().code() == errc::no_node) return job_runs();
   if (!node) return node.error();
   job_runs runs;
-  const auto all = nlohmann::json::parse(node->data, nullptr, false);
-  for (const auto& one : all.is_array() ? all : nlohmann::json::array({nullptr})) {
+  error no_history(errc::data_inconsistency, "runs", path,
+                   "the znode's data is not a job history written by zkr lock --once-per");
+  const auto all = parse_json(node->data);
+  if (!all || !all->is_array()) return no_history;
+  for (const auto& one : *all) {
     const auto number = [&one](const char* name) {
       const auto found = one.find(name);
       return found != one.end() && found->is_number_integer() ? std::optional(found->get<std::int64_t>())
@@ -53,9 +62,7 @@ result<job_runs> read_runs(operations on, const std::string& lock, const call_op
     };
     const bool whole = one.is_object() && one.contains("id") && one["id"].is_string() && number("scheduled_ms") &&
                        number("started_ms") && number("took_ms") && number("status");
-    if (!whole)
-      return error(errc::data_inconsistency, "runs", path,
-                   "the znode's data is not a job history written by zkr lock --once-per");
+    if (!whole) return no_history;
     runs.push_back({.id = one["id"].get<std::string>(),
                     .scheduled_ms = *number("scheduled_ms"),
                     .started_ms = *number("started_ms"),
@@ -72,16 +79,16 @@ result<void> remember_run(operations on, const std::string& lock, const grant& h
     auto runs = read_runs(on, lock, wait);
     if (!runs) return runs.error();
     // There already: the answer to its write was lost.
-    if (!runs->empty() && runs->front().id == run.id && runs->front().started_ms == run.started_ms) return {};
+    if (!runs->empty() && stored_runs({runs->front()}) == stored_runs({run})) return {};
     const bool first = runs->empty();
     runs->insert(runs->begin(), run);
     runs->resize(std::min(runs->size(), runs_kept));
     transaction writes;
     writes.only_while(held);
     if (first) {
-      writes.create(path, runs_json(*runs).dump(), {.acl = acl});
+      writes.create(path, stored_runs(*runs), {.acl = acl});
     } else {
-      writes.set(path, runs_json(*runs).dump());
+      writes.set(path, stored_runs(*runs));
     }
     const auto written = on.commit(std::move(writes), wait);
     if (written) return {};

@@ -2,15 +2,36 @@
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <utility>
+#include <vector>
 
 #include "cli/common/exit_status.hpp"
+#include "cli/common/text.hpp"
 #include "core/base64.hpp"
+#include "core/saved_text.hpp"
 
 namespace zkr::cli {
+namespace {
+
+void add_base64_fields(nlohmann::ordered_json& value) {
+  if (!value.is_structured()) return;
+  for (auto& inner : value) add_base64_fields(inner);
+  if (!value.is_object()) return;
+  std::vector<std::pair<std::string, std::string>> added;
+  for (const auto& [name, field] : value.get_ref<const nlohmann::ordered_json::object_t&>()) {
+    if (field.is_string() && !detail::is_utf8(field.get_ref<const std::string&>())) {
+      added.emplace_back(name + "_base64", detail::to_base64(field.get_ref<const std::string&>()));
+    }
+  }
+  for (auto& [name, encoded] : added) value.emplace(name, std::move(encoded));
+}
+
+}  // namespace
 
 std::string utc(std::int64_t milliseconds) {
   auto seconds = static_cast<std::time_t>(milliseconds / 1000);
@@ -49,19 +70,29 @@ nlohmann::ordered_json stat_json(const stat_t& stat) {
 }
 
 void put_data(nlohmann::ordered_json& into, const std::string& data) {
-  try {
-    (void)nlohmann::json(data).dump();  // strict: it is the library that knows UTF-8
+  if (detail::is_utf8(data)) {
     into["data"] = data;
-  } catch (const nlohmann::json::type_error&) {
+  } else {
     into["data_base64"] = detail::to_base64(data);
   }
 }
 
-int print_json(const nlohmann::ordered_json& what) {
-  return print_raw(what.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
+std::string json_line(const nlohmann::ordered_json& what) {
+  try {
+    return what.dump();
+  } catch (const nlohmann::json::type_error&) {  // a string is not UTF-8
+    nlohmann::ordered_json complete = what;
+    add_base64_fields(complete);
+    return complete.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  }
 }
 
+int print_json(const nlohmann::ordered_json& what) { return print_raw(json_line(what) + "\n"); }
+
 int print_raw(std::string_view bytes) {
+  static const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
+  const std::string escaped = is_terminal ? printable_lines(bytes) : std::string();
+  if (is_terminal) bytes = escaped;
   if (std::fwrite(bytes.data(), 1, bytes.size(), stdout) == bytes.size() && std::fflush(stdout) == 0) {
     return exit_status::ok;
   }

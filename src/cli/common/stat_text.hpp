@@ -22,9 +22,13 @@ namespace zkr::cli {
 }
 /// Data as a JSON member: "data" where it is UTF-8, else "data_base64".
 void put_data(nlohmann::ordered_json& into, const std::string& data);
+/// Formats JSON on one line. A field NAME that is not UTF-8 gets replacement characters, and a field NAME_base64 is added
+/// with its exact bytes.
+[[nodiscard]] std::string json_line(const nlohmann::ordered_json& what);
 /// One JSON text and a line end to standard output. @return the exit status.
 int print_json(const nlohmann::ordered_json& what);
-/// Bytes to standard output. @return the exit status; says on standard error why it failed.
+/// Writes bytes to standard output. If that is a terminal, control characters are escaped.
+/// @return the exit status; says on standard error why it failed.
 int print_raw(std::string_view bytes);
 
 }  // namespace zkr::cli

@@ -2,35 +2,23 @@
 
 #include <fmt/format.h>
 
+#include "core/saved_text.hpp"
+
 namespace zkr::cli {
 namespace {
 
-/// Bytes of the UTF-8 character at the beginning of `text`; 0 where there is none, or only half of one, or a C1 control.
-std::size_t character_bytes(std::string_view text) {
-  const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
-  const auto continued = [&](std::size_t count) {
-    if (text.size() <= count) return false;
-    for (std::size_t i = 1; i <= count; ++i) {
-      if ((byte(i) & 0xC0U) != 0x80U) return false;
-    }
-    return true;
-  };
-  const auto first = byte(0);
-  if (first < 0x80) return first >= 0x20 && first != 0x7F ? 1 : 0;
-  if (first >= 0xC2 && first <= 0xDF && continued(1)) return first == 0xC2 && byte(1) < 0xA0 ? 0 : 2;
-  if (first >= 0xE0 && first <= 0xEF && continued(2)) return first == 0xE0 && byte(1) < 0xA0 ? 0 : 3;
-  if (first >= 0xF0 && first <= 0xF4 && continued(3)) return 4;
-  return 0;
-}
-
-}  // namespace
-
-std::string printable(std::string_view text) {
+/// Escapes invalid UTF-8, and the control characters for which `is_kept`, given the text from there on, returns false.
+template <typename Predicate>
+std::string escape_controls(std::string_view text, Predicate is_kept) {
   std::string safe;
+  safe.reserve(text.size());
   while (!text.empty()) {
-    const auto bytes = character_bytes(text);
-    if (bytes == 0) {
-      safe += fmt::format("\\x{:02x}", static_cast<unsigned char>(text.front()));
+    const auto first = static_cast<unsigned char>(text.front());
+    const std::size_t bytes = detail::utf8_character_bytes(text);
+    const bool is_control =
+        first < 0x20 || first == 0x7F || (bytes == 2 && first == 0xC2 && static_cast<unsigned char>(text[1]) < 0xA0);
+    if (bytes == 0 || (is_control && !is_kept(text))) {
+      safe += fmt::format("\\x{:02x}", first);
       text.remove_prefix(1);
     } else {
       safe += text.substr(0, bytes);
@@ -38,6 +26,18 @@ std::string printable(std::string_view text) {
     }
   }
   return safe;
+}
+
+}  // namespace
+
+std::string printable(std::string_view text) {
+  return escape_controls(text, [](std::string_view) { return false; });
+}
+
+std::string printable_lines(std::string_view text) {
+  return escape_controls(text, [](std::string_view rest) {
+    return rest.front() == '\n' || rest.front() == '\t' || rest.starts_with("\r\n");
+  });
 }
 
 }  // namespace zkr::cli

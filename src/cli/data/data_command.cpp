@@ -38,7 +38,7 @@ class output {
 
   void add(const json& object) {
     if (status_ != exit_status::ok) return;
-    text_ += json_text_ ? object.dump(-1, ' ', false, json::error_handler_t::replace) : object_line(object);
+    text_ += json_text_ ? json_line(object) : object_line(object);
     text_ += '\n';
     if (text_.size() >= piece_bytes) flush();
   }
@@ -229,6 +229,7 @@ void add_data_command(CLI::App& app, command_line& line) {
   add_zxid(*logging, "--from", asked->from, "First transaction to print (default: the oldest)");
   add_zxid(*logging, "--to", asked->to, "Last transaction to print (default: the newest)");
   logging->add_option("--path", asked->path, "Print only transactions that affect PATH or its descendants")
+      ->check(path_validator())
       ->type_name("PATH");
   add_export_command(app, line);
   add_import_command(app, line);

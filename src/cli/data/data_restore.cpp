@@ -74,9 +74,11 @@ int restore_folder(const folder_request& asked) {
                printable(asked.moment));
     return exit_status::usage;
   }
+  const std::string output_in_use =
+      printable(asked.output) + " already exists and is not empty; give --output a new directory";
   std::error_code unreadable;
   if (std::filesystem::exists(asked.output, unreadable) && !std::filesystem::is_empty(asked.output, unreadable)) {
-    return refuse_restore(printable(asked.output) + " already exists and is not empty; give --output a new directory");
+    return refuse_restore(output_in_use);
   }
   const looked_at at(asked);
   if (!zxid) zxid = find_moment(at.folder(), *time_ms);
@@ -87,6 +89,12 @@ int restore_folder(const folder_request& asked) {
   const auto files = backend::make_posix_file_system();
   const auto made = backend::data_folder::open(*files, asked.output, "");
   if (!made) return complain(made.error());
+  // Another restore or a server may have started to use the directory while this one was loading.
+  const auto locks = made->lock();
+  if (!locks) return complain(locks.error());
+  const auto snapshots = made->list_snapshots();
+  if (!snapshots) return complain(snapshots.error());
+  if (!snapshots->empty()) return refuse_restore(output_in_use);
   if (const auto saved = backend::save_snapshot(*made, state); !saved) return complain(saved.error());
   return print_raw(fmt::format("{} has the state after transaction {}: {} sessions, {} nodes\n",
                                printable(asked.output), hex(*zxid), state.sessions().size(), state.nodes().size()));

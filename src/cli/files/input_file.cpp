@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <atomic>
+
 #include "core/saved_text.hpp"
 
 namespace zkr::cli {
@@ -20,6 +22,11 @@ std::string input_name(const std::string& name) { return name == "-" ? "standard
 
 result<detail::descriptor> open_input(const std::string& name) {
   const std::string shown = input_name(name);
+  // A second reader would find no input left, and could mistake that for empty data.
+  static std::atomic<bool> is_stdin_taken{false};
+  if (name == "-" && is_stdin_taken.exchange(true)) {
+    return error(errc::invalid_argument, {}, {}, "two arguments read from standard input; use a file for one of them");
+  }
   detail::descriptor file(name == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
                                       : ::open(name.c_str(), O_RDONLY | O_CLOEXEC));
   if (!file) return detail::cannot_read(shown);

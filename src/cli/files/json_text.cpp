@@ -26,7 +26,8 @@ class checked_json_builder final : public nlohmann::json::json_sax_t {
  public:
   using json = nlohmann::json;
 
-  checked_json_builder(std::string_view text, json& document) : text_(text), next_(&document) {}
+  checked_json_builder(std::string_view text, json_fractions fractions, json& document)
+      : text_(text), fractions_(fractions), next_(&document) {}
 
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
 
@@ -34,7 +35,9 @@ class checked_json_builder final : public nlohmann::json::json_sax_t {
   bool boolean(bool value) override { return add(value); }
   bool number_integer(number_integer_t value) override { return add(value); }
   bool number_unsigned(number_unsigned_t value) override { return add(value); }
-  bool number_float(number_float_t value, const string_t& /*spelling*/) override { return add(value); }
+  bool number_float(number_float_t value, const string_t& spelling) override {
+    return fractions_ == json_fractions::as_strings ? add(spelling) : add(value);
+  }
   bool string(string_t& value) override { return add(std::move(value)); }
   bool binary(binary_t& /*value*/) override { return false; }  // JSON text has no binary values
   bool start_object(std::size_t /*size*/) override { return start(json::object()); }
@@ -83,6 +86,7 @@ class checked_json_builder final : public nlohmann::json::json_sax_t {
   }
 
   std::string_view text_;
+  json_fractions fractions_;
   json* next_;               ///< Where the next value goes, unless it is an element of an array.
   std::vector<json*> open_;  ///< The arrays and objects that have not ended, outermost first.
   std::string problem_;
@@ -90,13 +94,13 @@ class checked_json_builder final : public nlohmann::json::json_sax_t {
 
 }  // namespace
 
-result<nlohmann::json> parse_json(std::string_view text) {
+result<nlohmann::json> parse_json(std::string_view text, json_fractions fractions) {
   // The library takes a NUL byte for the end of the text, and would ignore the rest.
   if (const std::size_t nul = text.find('\0'); nul != std::string_view::npos) {
     return error(errc::invalid_argument, {}, {}, json_syntax_error(text, nul, "unexpected NUL byte"));
   }
   nlohmann::json document;
-  checked_json_builder builder(text, document);
+  checked_json_builder builder(text, fractions, document);
   if (!nlohmann::json::sax_parse(text, &builder)) return error(errc::invalid_argument, {}, {}, builder.problem());
   return result<nlohmann::json>(std::move(document));
 }

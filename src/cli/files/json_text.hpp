@@ -7,10 +7,14 @@
 
 namespace zkr::cli {
 
+/// A double does not keep the spelling of a number such as 1.10, nor all digits of a huge integer. A string does.
+enum class json_fractions { as_doubles, as_strings };
+
 /// Parses one JSON document from a file, a znode or a request. Unlike the JSON library, it rejects a document that is nested
 /// deeper than `max_json_depth` or that has the same key twice in one object.
 /// @par Errors  invalid_argument: the detail says what is wrong. For a syntax error it gives the column, and it starts with
 /// "line N: " if the text contains a line feed. It never quotes a value.
-[[nodiscard]] result<nlohmann::json> parse_json(std::string_view text);
+[[nodiscard]] result<nlohmann::json> parse_json(std::string_view text,
+                                                json_fractions fractions = json_fractions::as_doubles);
 
 }  // namespace zkr::cli

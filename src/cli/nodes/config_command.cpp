@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -11,7 +12,9 @@
 #include "cli/common/read_file.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/files/input_file.hpp"
 #include "cli/nodes/config_file.hpp"
+#include "cli/nodes/config_json.hpp"
 #include "cli/nodes/config_watch.hpp"
 
 namespace zkr::cli {
@@ -23,8 +26,8 @@ constexpr const char* config_footer =
     R"(A configuration is a set of keys and values. Each update publishes a new numbered version, called a generation.
 Updates are atomic: a reader sees either the whole old generation or the whole new one.
 Changes are printed as "+ KEY=VALUE" (added), "~ KEY=VALUE" (changed) and "- KEY" (removed).
-The text format has one KEY=VALUE per line. In a value, write a backslash as \\, a line feed as \n and a
-carriage return as \r.
+`get` prints one KEY=VALUE per line. In a value, it writes a backslash as \\, a line feed as \n and a carriage
+return as \r. `publish` reads this format, Java properties, .env files and JSON.
 
 Examples:
   zkr config publish /app/config settings.txt            Replace the whole configuration
@@ -37,6 +40,7 @@ struct arguments {
   std::string path;
   std::string key;
   std::string file = "-";
+  config_format format = config_format::detect;
   std::vector<std::string> pairs;
   std::vector<std::string> removed;
   std::uint64_t generation = 0;  // 0: the current one
@@ -75,9 +79,9 @@ int get(config_store& store, const arguments& given, const call_options& wait) {
         error(errc::no_node, "config", given.path, fmt::format("the configuration has no key '{}'", given.key)));
   }
   if (!given.json) return print_raw(format_config(*content));
-  json object{{"generation", generation}, {"content", json::object()}};
-  for (const auto& [key, value] : *content) object["content"][key] = value;
-  return print_json(object);
+  const auto document = config_json(generation, *content);
+  if (!document) return complain(error(errc::invalid_argument, "config", given.path, document.error().detail()));
+  return print_json(*document);
 }
 
 int history(config_store& store, const arguments& given, const call_options& wait) {
@@ -216,30 +220,47 @@ std::optional<std::uint64_t> generation_of(config_store& store, const config_con
   return held && *held == content ? std::optional(current) : std::nullopt;
 }
 
+/// Prints warnings and errors on standard error.
+std::optional<config_content> read_config_file(const arguments& given) {
+  const auto text = read_text_file(given.file, max_data_bytes);
+  if (!text) return std::nullopt;
+  const auto report_on_file = [&given](const std::string& what) {
+    fmt::print(stderr, "zkr: {}: {}\n", printable(input_name(given.file)), printable(what));
+  };
+  auto file = given.format == config_format::detect ? parse_named_config_file(*text, given.file)
+                                                    : parse_config_file(*text, given.format);
+  if (!file) {
+    report_on_file(file.error().detail());
+    return std::nullopt;
+  }
+  for (const std::string& warning : file->warnings) report_on_file(warning);
+  return std::move(file->content);
+}
+
 void add_publish(CLI::App& config, command_line& line) {
   const auto given = std::make_shared<arguments>();
   auto* action =
       add_publication(config, "publish", "Publish a new generation that replaces the whole configuration", given);
+  action->add_option("FILE", given->file, "File with the keys and values (default: standard input)")->type_name("");
+  const std::map<std::string, config_format> formats{{"lines", config_format::lines},
+                                                     {"properties", config_format::properties},
+                                                     {"env", config_format::env},
+                                                     {"json", config_format::json}};
   action
-      ->add_option("FILE", given->file,
-                   "File with KEY=VALUE lines or the output of `get --json` (default: standard input)")
-      ->type_name("");
+      ->add_option_function<std::string>(
+          "--format", [given, formats](const std::string& name) { given->format = formats.at(name); },
+          "Format of FILE: lines (as `get` prints them), properties (Java), env (.env) or json\n"
+          "(default: detect it from the name and the content of the file)")
+      ->check(CLI::Validator(
+          [formats](const std::string& name) {
+            return formats.contains(name) ? "" : "must be lines, properties, env or json, not '" + name + "'";
+          },
+          ""))
+      ->type_name("FORMAT");
   action->callback([&line, given] {
     line.run = [&line, given] {
-      const auto text = read_file(given->file);
-      if (!text) return exit_status::failure;
-      auto content = parse_config_file(*text);
-      const auto at = line_in_another_encoding(*text);
-      if (!content) {
-        fmt::print(stderr, "zkr: {}: {}{}\n", printable(given->file), content.error().detail(),
-                   at == 0 ? "" : fmt::format("; line {} is not UTF-8", at));
-        return exit_status::failure;
-      }
-      if (at != 0) {
-        fmt::print(stderr,
-                   "zkr: {}: line {} is not UTF-8; its bytes are published unchanged, so check the file's encoding\n",
-                   printable(given->file), at);
-      }
+      auto content = read_config_file(*given);
+      if (!content) return exit_status::failure;
       return with_store(line.with, *given, [&](config_store& store, const arguments& asked, const call_options& wait) {
         if (const auto same = generation_of(store, *content, asked, wait))
           return print_changes(*same, {}, asked.form());

@@ -1,17 +1,27 @@
 #pragma once
 
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "zkrecipes/recipes/config_store.hpp"
 
+// The files that `zkr config publish` reads. docs/tool.md describes the formats and how they are detected.
 namespace zkr::cli {
 
-/// What a file for `zkr config publish` holds, however an editor saved it: lines KEY=VALUE with any line ends, in UTF-8
-/// or marked as UTF-16; or what `zkr config get --json` has printed.
-/// @par Errors  invalid_argument: `detail` says what is wrong; also where there is no key at all.
-[[nodiscard]] result<config_content> parse_config_file(std::string_view saved);
+enum class config_format { detect, lines, properties, env, json };
 
-/// The first line that is in no encoding that can be told: neither UTF-8 nor marked as UTF-16; 0: there is none.
-[[nodiscard]] std::size_t line_in_another_encoding(std::string_view saved);
+struct config_file {
+  config_content content;
+  std::vector<std::string>
+      warnings;  ///< Where the result may differ from what the author meant; at most one of each kind.
+};
+
+/// @param text  the result of `read_text`.
+/// @par Errors  invalid_argument: the detail says what is wrong and in which line. A file without keys is an error too.
+[[nodiscard]] result<config_file> parse_config_file(std::string_view text, config_format format);
+
+/// Like `parse_config_file`, but takes the format from the file's name if that indicates one.
+[[nodiscard]] result<config_file> parse_named_config_file(std::string_view text, std::string_view name);
 
 }  // namespace zkr::cli

@@ -62,8 +62,9 @@ int print_changes(std::uint64_t generation, const std::vector<config_difference>
     all.push_back(
         {{"key", change.key}, {"before", value_or_null(change.before)}, {"after", value_or_null(change.after)}});
   }
-  const json object{{"generation", generation}, {"changes", std::move(all)}};
-  return print_raw(object.dump(-1, ' ', false, json::error_handler_t::replace) + "\n");
+  json object{{"generation", generation}};
+  object["changes"] = std::move(all);
+  return print_json(object);
 }
 
 int watch_config(const connection_settings& with, const std::string& path, config_form how) {

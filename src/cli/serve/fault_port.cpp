@@ -5,6 +5,7 @@
 #include <optional>
 #include <random>
 
+#include "cli/files/json_text.hpp"
 #include "cli/serve/fault_json.hpp"
 #include "cli/serve/http.hpp"
 
@@ -30,9 +31,12 @@ bool same(const std::string& one, const std::string& other) {
   return differs == 0;
 }
 
+/// Returns null if the body is not valid JSON.
+nlohmann::json json_body(const http_request& from) { return parse_json(from.body).value_or(nullptr); }
+
 /// One whole number as the only member of the body.
 std::optional<std::int64_t> number_of(const http_request& from, const char* member) {
-  const nlohmann::json body = nlohmann::json::parse(from.body, nullptr, false);
+  const nlohmann::json body = json_body(from);
   if (!body.is_object() || body.size() != 1 || !body.contains(member) || !body[member].is_number_integer()) return {};
   if (body[member].is_number_unsigned() && body[member].get<std::uint64_t>() > INT64_MAX) return {};
   return body[member].get<std::int64_t>();
@@ -119,7 +123,7 @@ struct fault_port::impl {
   }
 
   http_answer add_rule(const http_request& from) {
-    const auto rule = rule_from(nlohmann::json::parse(from.body, nullptr, false));
+    const auto rule = rule_from(json_body(from));
     const auto id = rule ? faults.add(*rule) : result<fault_id>(rule.error());
     return id ? say({{"id", *id}}) : refuse(400, id.error().message());
   }
@@ -143,7 +147,7 @@ struct fault_port::impl {
   }
 
   http_answer set_next_sequence(const http_request& from) {
-    const nlohmann::json body = nlohmann::json::parse(from.body, nullptr, false);
+    const nlohmann::json body = json_body(from);
     const bool fits = body.is_object() && body.size() == 2 && body.contains("path") && body["path"].is_string() &&
                       body.contains("number") && body["number"].is_number_integer() && body["number"] >= INT32_MIN &&
                       body["number"] <= INT32_MAX;

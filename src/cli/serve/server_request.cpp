@@ -67,12 +67,12 @@ result<backend::configuration> read_settings(const server_request& asked) {
   backend::configuration from;
   std::string bad = from.set("clientPort", "2181", "default");
   if (!asked.file.empty()) {
-    const auto text = read_file(asked.file);
+    const auto text = read_text_file(asked.file);
     if (!text) return unreadable(asked.file);
     bad = from.read(*text, asked.file);
     if (!bad.empty()) return wrong(std::move(bad));
     if (const std::string& members = from.dynamic_file(); !members.empty()) {
-      const auto more = read_file(members);
+      const auto more = read_text_file(members);
       if (!more) return unreadable(members);
       bad = from.read_members(*more, members);
       if (!bad.empty()) return wrong(std::move(bad));

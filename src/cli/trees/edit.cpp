@@ -16,6 +16,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/trees/tree_commands.hpp"
+#include "core/saved_text.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -89,6 +90,18 @@ int run_editor(const std::string& file, const inherited_signals& signals, signal
   }
 }
 
+/// Removes what an editor adds on its own: a byte order mark, the encoding that the mark stands for, and a final line ending.
+void undo_editor_additions(const std::string& original, std::string& edited) {
+  const auto encoding = detail::detect_encoding(edited);
+  if (encoding.mark_bytes > 0 && detail::detect_encoding(original).mark_bytes == 0 && detail::is_utf8(original)) {
+    auto text = detail::to_utf8(std::string_view(edited).substr(encoding.mark_bytes), encoding);
+    if (text) edited = *std::move(text);
+  }
+  if (edited == original || original.ends_with('\n') || !edited.ends_with('\n')) return;
+  edited.pop_back();
+  if (edited.ends_with('\r') && !original.ends_with('\r')) edited.pop_back();
+}
+
 /// Writes if the node is still what it was: also if it was made anew, which lets versions begin anew.
 result<stat_t> write_back(client& with, const std::string& path, std::string data, const stat_t& seen) {
   auto now = with.exists(path);
@@ -122,9 +135,11 @@ int edit_node(const connection_settings& settings, const std::string& path, cons
   }
   const int ended = run_editor(file.name(), signals, arriving);
   auto after = read_file(file.name());
-  if (!after) return exit_status::failure;
-  // Most editors end the last line.
-  if (!before.data.ends_with('\n') && after->ends_with('\n')) after->pop_back();
+  if (!after) {
+    file.keep(true);
+    return exit_status::failure;
+  }
+  undo_editor_additions(before.data, *after);
   const bool is_changed = *after != before.data;
   file.keep(is_changed);
   if (ended != exit_status::ok) {
@@ -138,6 +153,11 @@ int edit_node(const connection_settings& settings, const std::string& path, cons
   auto with = connect_for_trees(settings);
   if (!with) return complain_of_text(file, "edit: cannot connect to a server");
   const auto written = write_back(*with, path, *std::move(after), before.stat);
+  if (!written && written.error().outcome() == outcome::unknown) {
+    fmt::print(stderr, "zkr: {}; check with zkr get whether the znode was written; the edited text is in {}\n",
+               printable(written.error().message()), printable(file.name()));
+    return exit_status::failure;
+  }
   if (!written) return complain_of_text(file, written.error().message());
   file.keep(false);
   return print_raw(fmt::format("{}\n", written->version));

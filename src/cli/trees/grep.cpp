@@ -65,22 +65,8 @@ bool is_text(const std::string& data) {
          std::mbstowcs(nullptr, data.c_str(), 0) != static_cast<std::size_t>(-1);
 }
 
-/// A line as it is; on a terminal without what would control that.
-std::string for_output(std::string_view line, bool is_terminal) {
-  if (!is_terminal) return std::string(line);
-  std::string safe;
-  for (std::size_t start = 0;;) {
-    const auto tab = std::min(line.find('\t', start), line.size());
-    safe += printable(line.substr(start, tab - start));
-    if (tab == line.size()) return safe;
-    safe += '\t';
-    start = tab + 1;
-  }
-}
-
 /// What is to be printed of a node: a line each line that matches.
-std::string search(const std::string& path, const std::string& data, const pattern& what, bool names_only,
-                   bool is_terminal) {
+std::string search(const std::string& path, const std::string& data, const pattern& what, bool names_only) {
   std::string found;
   for (std::size_t start = 0; start < data.size();) {
     const auto end = std::min(data.find('\n', start), data.size());
@@ -89,7 +75,7 @@ std::string search(const std::string& path, const std::string& data, const patte
     if (!what.matches(line)) continue;
     if (names_only) return path + '\n';
     if (found.empty() && !is_text(data)) return path + ": binary data matches\n";
-    found += fmt::format("{}:{}\n", path, for_output(line, is_terminal));
+    found += fmt::format("{}:{}\n", path, line);
   }
   return found;
 }
@@ -125,7 +111,7 @@ int grep_nodes(const connection_settings& settings, const grep_request& wanted) 
     const auto node = ahead.take();
     if (!node && node.error().code() == errc::no_node) continue;
     if (!node) return complain(node.error());
-    lines += search(one.path, node->data, what, wanted.names_only, is_terminal);
+    lines += search(one.path, node->data, what, wanted.names_only);
     if (lines.empty()) continue;
     status = exit_status::ok;
     if (is_terminal || lines.size() > most_unprinted) {

@@ -117,21 +117,23 @@ std::size_t end_of_key(std::string_view line) {
   return line.size();
 }
 
-std::string split(std::string_view line, property_line& into) {
+std::string split(std::string_view line, property_spaces spaces, property_line& into) {
   const std::size_t end = end_of_key(line);
   std::string_view value = without_leading(line.substr(end));
-  if (!value.empty() && (value.front() == '=' || value.front() == ':')) value = without_leading(value.substr(1));
+  into.separator = value.starts_with('=') || value.starts_with(':') ? value.front() : ' ';
+  if (into.separator != ' ') value = without_leading(value.substr(1));
   std::string bad = unescape(line.substr(0, end), into.key);
-  std::string text;
-  if (bad.empty()) bad = unescape(value, text);
-  into.key = trimmed(into.key);
-  into.value = trimmed(text);
+  if (bad.empty()) bad = unescape(value, into.value);
+  if (spaces == property_spaces::trimmed) {
+    into.key = trimmed(into.key);
+    into.value = trimmed(into.value);
+  }
   return bad;
 }
 
 }  // namespace
 
-properties parse_properties(std::string_view text) {
+properties parse_properties(std::string_view text, property_spaces spaces) {
   properties read;
   const auto decoded = detail::decode_saved(text);
   if (!decoded) {
@@ -146,13 +148,13 @@ properties parse_properties(std::string_view text) {
     property_line one;
     one.line = from.number();
     std::string whole(line);
-    while (is_continued(whole)) {
+    while (is_continued(line)) {
       whole.pop_back();
       if (!from.take(line)) break;
       whole.append(without_leading(line));
     }
     if (whole.empty()) continue;
-    if (std::string bad = split(whole, one); !bad.empty()) {
+    if (std::string bad = split(whole, spaces, one); !bad.empty()) {
       read.bad = {one.line, std::move(bad)};
       break;
     }

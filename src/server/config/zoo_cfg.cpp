@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <fstream>
 #include <limits>
 
+#include "core/whole_file.hpp"
 #include "server/config/setting_rules.hpp"
 
 namespace zkr::backend {
@@ -138,10 +138,8 @@ bool is_pem(const std::string& file, const std::string& type) {
 }
 
 std::string first_line(const std::string& file) {
-  std::ifstream from(file);
-  std::string line;
-  std::getline(from, line);
-  return line.substr(0, line.find('\r'));
+  const std::string text = detail::read_settings_file(file).value_or("");
+  return text.substr(0, text.find('\n'));
 }
 
 }  // namespace

@@ -1,0 +1,96 @@
+#include "cli/arguments.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+namespace zkr::cli {
+namespace {
+
+/// Empty data and payloads, a pattern that matches every line, and a list that allows no four-letter command.
+constexpr std::array<std::string_view, 4> may_be_empty{"DATA", "--payload", "PATTERN", "--four-letter-words"};
+
+/// Whether `name` is an option with a value, of this command or of one that encloses it.
+bool option_has_value(const CLI::App& command, const std::string& name) {
+  for (const CLI::App* scope = &command; scope != nullptr; scope = scope->get_parent()) {
+    if (const auto* option = scope->get_option_no_throw(name)) return option->get_items_expected_max() > 0;
+  }
+  return false;
+}
+
+/// Whether the argument after `word` is the value of an option in `word`, which starts with a hyphen.
+bool is_followed_by_value(const CLI::App& command, const std::string& word) {
+  if (word.starts_with("--")) return option_has_value(command, word);
+  for (std::size_t at = 1; at < word.size(); ++at) {  // short options can be combined, as in -xw 5
+    if (option_has_value(command, {'-', word[at]})) return at + 1 == word.size();
+  }
+  return false;
+}
+
+/// Returns the index of the first argument from `at` on that is neither an option nor its value.
+std::size_t skip_options(const CLI::App& command, const std::vector<std::string>& arguments, std::size_t at) {
+  while (at < arguments.size() && arguments[at].starts_with('-')) {
+    at += is_followed_by_value(command, arguments[at]) ? 2 : 1;
+  }
+  return std::min(at, arguments.size());
+}
+
+}  // namespace
+
+const CLI::App* find_command(const CLI::App& app, const std::string& name) {
+  const auto found = app.get_subcommands([&name](const CLI::App* command) { return command->get_name() == name; });
+  return found.empty() ? nullptr : found.front();
+}
+
+std::size_t command_index(const CLI::App& app, const std::vector<std::string>& arguments) {
+  return skip_options(app, arguments, 0);
+}
+
+std::vector<std::string> take_wrapped_command(const CLI::App& app, std::vector<std::string>& arguments,
+                                              std::size_t index) {
+  const std::string name = arguments[index];
+  if (name != "elect" && name != "lock" && name != "register") return {};
+  const auto at = [&arguments](std::size_t i) { return arguments.begin() + static_cast<std::ptrdiff_t>(i); };
+  std::vector<std::string> wrapped;
+  if (const auto dashes = std::find(at(index), arguments.end(), "--"); dashes != arguments.end()) {
+    wrapped.assign(dashes + 1, arguments.end());
+    arguments.erase(dashes, arguments.end());
+  }
+  if (name != "lock" || !wrapped.empty()) return wrapped;
+  const CLI::App& lock = *find_command(app, name);
+  const std::size_t path = skip_options(lock, arguments, index + 1);
+  const std::size_t start = skip_options(lock, arguments, path + 1);
+  wrapped.assign(at(start), arguments.end());
+  arguments.resize(start);
+  return wrapped;
+}
+
+void separate_empty_values(const CLI::App& app, std::vector<std::string>& arguments) {
+  const CLI::App* command = &app;
+  for (std::size_t at = 0; at < arguments.size() && arguments[at] != "--"; ++at) {
+    std::string& word = arguments[at];
+    if (!word.starts_with('-')) {
+      if (const auto* inner = find_command(*command, word)) command = inner;
+    } else if (word.starts_with("--") && word.ends_with('=') &&
+               option_has_value(*command, word.substr(0, word.size() - 1))) {
+      word.pop_back();
+      arguments.emplace(arguments.begin() + static_cast<std::ptrdiff_t>(++at));
+    } else if (is_followed_by_value(*command, word)) {
+      ++at;
+    }
+  }
+}
+
+void reject_empty_values(CLI::App& app) {
+  const CLI::Validator not_empty(
+      [](const std::string& value) { return std::string(value.empty() ? "the value must not be empty" : ""); }, "");
+  for (CLI::Option* option : app.get_options()) {
+    const bool is_exempt =
+        std::find(may_be_empty.begin(), may_be_empty.end(), option->get_name()) != may_be_empty.end();
+    // Unlike a check, a transformation runs before the option's own checks.
+    if (option->get_items_expected_max() > 0 && !is_exempt) option->transform(not_empty);
+  }
+  for (CLI::App* command : app.get_subcommands({})) reject_empty_values(*command);
+}
+
+}  // namespace zkr::cli

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <cstddef>
+#include <string>
+#include <vector>
+
+// Prepares the arguments for the parser. Which options exist, and which of them take a value, is read from the parser.
+namespace zkr::cli {
+
+/// Returns the index of the command's name: the first argument that is neither a global option nor its value. Returns the
+/// number of arguments if there is no such argument.
+[[nodiscard]] std::size_t command_index(const CLI::App& app, const std::vector<std::string>& arguments);
+
+/// Removes and returns the COMMAND that `elect`, `lock` or `register` will run, because the parser would look for the tool's
+/// own options in it. COMMAND follows `--`. For `lock` it can also follow PATH directly, as with flock(1).
+/// @param index  the result of `command_index`; `app` must have that command.
+[[nodiscard]] std::vector<std::string> take_wrapped_command(const CLI::App& app, std::vector<std::string>& arguments,
+                                                            std::size_t index);
+
+/// Replaces `--option=` with `--option` and an empty argument. The parser would take the next argument as the value.
+void separate_empty_values(const CLI::App& app, std::vector<std::string>& arguments);
+
+/// Makes an empty value a usage error for every option and positional argument of `app` and its commands, except for the
+/// few where an empty value has a meaning. An empty value usually comes from a shell variable that is not set.
+void reject_empty_values(CLI::App& app);
+
+/// Returns the command of `app` with this name, or null.
+[[nodiscard]] const CLI::App* find_command(const CLI::App& app, const std::string& name);
+
+}  // namespace zkr::cli

@@ -1,0 +1,361 @@
+#!/usr/bin/env python3
+"""Tests of the tool's arguments and of the files that it reads. Usage: input_test.py ZKR [CLASS]"""
+
+import base64
+import contextlib
+import gzip
+import json
+import os
+import pty
+import re
+import resource
+import subprocess
+import tty
+import unittest
+import urllib.request
+
+from tool import TOOL, tool_test, wait_until
+
+# The ways in which editors, PowerShell and other tools save the same text.
+SAVED = {
+    "UTF-8": lambda text: text.encode(),
+    "UTF-8 with BOM": lambda text: text.encode("utf-8-sig"),
+    "CRLF": lambda text: text.replace("\n", "\r\n").encode(),
+    "CR": lambda text: text.replace("\n", "\r").encode(),
+    "mixed line endings": lambda text: text.replace("\n", "\r", 1).encode(),
+    "no final newline": lambda text: text.rstrip("\n").encode(),
+    "empty lines at the end": lambda text: text.encode() + b"\n\r\n",
+    "joined files with BOM": lambda text: b"".join(line.encode("utf-8-sig") for line in text.splitlines(True)),
+    "UTF-16LE with CRLF": lambda text: ("\ufeff" + text.replace("\n", "\r\n")).encode("utf-16-le"),
+    "UTF-16BE": lambda text: ("\ufeff" + text).encode("utf-16-be"),
+    "UTF-16LE without BOM": lambda text: text.encode("utf-16-le"),
+    "UTF-32": lambda text: text.encode("utf-32"),
+}
+# The ways that cannot be read, by the words that the message must have.
+UNREADABLE = {
+    "gzip": lambda text: gzip.compress(text.encode()),
+    "invalid UTF-16": lambda text: text.encode("utf-16")[:-1],
+    "Rich Text Format": lambda text: b"{\\rtf1\\ansi " + text.encode() + b"}",
+}
+
+
+class input_test(tool_test):
+    def write(self, name, content):
+        file = self.folder / name
+        file.write_bytes(content if isinstance(content, bytes) else content.encode())
+        return str(file)
+
+    def another_server(self, *words):
+        """Returns the address of a new server, and all that it has printed."""
+        server = self.start(TOOL, "server", "--port", "0", *words)
+        said = wait_until(lambda: server.out().endswith("\n") and server.out() or not server.running(), "the address")
+        self.assertTrue(server.running(), server.err())
+        return re.search(r"listening on (\S+)", said)[1], said
+
+    def content(self, path="/c"):
+        return json.loads(self.succeeds("config", "get", path, "--json"))["content"]
+
+
+class arguments(input_test):
+    def options_with_values(self, *command):
+        """Yields (command, option) for the command and those below it, as --help lists them."""
+        options, _, below = self.succeeds(*command, "--help").partition("Subcommands:")
+        for option in re.findall(r"^  (?:-\w,)?(--[a-z-]+) [A-Z]", options, re.MULTILINE):
+            yield command, option
+        for name in re.findall(r"^  ([a-z]+) {2,}", below.partition("\n\n")[0], re.MULTILINE):
+            yield from self.options_with_values(*command, name)
+
+    def test_every_option_rejects_an_empty_value(self):
+        found = list(self.options_with_values())
+        self.assertIn((("data", "restore"), "--output"), found)
+        for command, option in found:
+            if option not in ("--payload", "--four-letter-words"):
+                self.fails(2, f"{option}: the value must not be empty", *(command or ["whoami"]), option, "")
+
+    def test_an_empty_value_changes_nothing(self):
+        self.succeeds("create", "/a", "precious")
+        self.succeeds("config", "set", "/c", "a=1")
+        for words in (["set", "/a", "--file", ""], ["set", "--file=", "/a"], ["--servers=", "set", "/a", "x"],
+                      ["set", "/a", "x", "--version", ""], ["rm", "/a", ""], ["config", "publish", "/c", ""],
+                      ["config", "get", "/c", ""], ["config", "set", "/c", "a=2", "--expect="], ["import", ""],
+                      ["data", "check", ""], ["server", "", "--print-config"], ["status", ""], ["man", ""],
+                      ["break", "/a", ""], ["lock", "/l", "--", ""], ["lock", "/l", ""]):
+            self.fails(2, "must not be empty", *words, data=b"a=3\n")
+        self.fails(2, "unknown command ''", "", "ls", "/")
+        self.assertEqual((self.succeeds("get", "/a"), self.content()), ("precious", {"a": "1"}))
+
+    def test_empty_values_that_have_a_meaning(self):
+        self.succeeds("create", "/a", "")
+        self.succeeds("create", "/b", "x")
+        self.assertEqual(self.succeeds("grep", "", "/b"), "/b:x\n")
+        self.assertIn("4lw.commands.whitelist=\n", self.succeeds("server", "--four-letter-words", "", "--print-config"))
+        for dashes in (["--"], []):
+            self.assertEqual(self.zkr("lock", "/l", *dashes, "printf", "[%s]", "", "--id=").stdout, b"[][--id=]")
+        self.succeeds("ls", "/", env={"ZKR_CONFIG": "", "ZKR_TLS": "", "ZKR_LOGIN_USER": ""})
+
+    def test_combined_short_options_before_the_path_of_a_lock(self):
+        self.assertEqual(self.zkr("lock", "-xw", "50", "/l", "echo", "-n", "ran").stdout, b"ran")
+
+    def test_standard_input_is_read_only_once(self):
+        self.succeeds("create", "/a", "precious")
+        self.fails(1, "two arguments read from standard input", "--login", "ann", "--password-file", "-", "set", "/a",
+                   "--file", "-", data=b"secret\nnew data")
+
+    def test_a_path_that_can_match_nothing(self):
+        self.fails(2, "trailing '/'", "data", "log", str(self.folder), "--path", "/app/")
+
+
+class defaults(input_test):
+    def identities(self, text):
+        return {line for line in self.succeeds("--config", self.write("defaults", text), "whoami").splitlines()
+                if line.startswith("digest:")}
+
+    def test_several_servers(self):
+        other, _ = self.another_server()
+        self.succeeds("--servers", other, "create", "/other")
+        for line in (f"servers={other},{other}", f'servers = "{other},{other}" ; both', f"servers = {other} # one",
+                     f'[default]\n"servers" = ["{other}"]', f"servers=zk://{other},{other}"):
+            self.assertEqual(self.succeeds("--config", self.write("defaults", line), "ls", "/"), "other\nzookeeper\n", line)
+
+    def test_a_password_is_taken_whole(self):
+        for i, password in enumerate(["a;b", "a,b", "a b c", "a#b", "a=b", "it's", "[a]", "a,b:c", "a\\n", "a,"]):
+            self.succeeds("--auth", f"digest:ann:{password}", "create", f"/p{i}", "--acl", "auth::cdrwa")
+            self.succeeds("--config", self.write("defaults", f"auth = digest:ann:{password}\n"), "get", f"/p{i}")
+        self.succeeds("--auth", "digest:ann:a ; b", "create", "/q", "--acl", "auth::cdrwa")
+        self.succeeds("--config", self.write("defaults", "auth = 'digest:ann:a ; b' ; a comment\n"), "get", "/q")
+
+    def test_lists(self):
+        for text in ("auth = digest:a:1 digest:b:2", "auth=digest:a:1,digest:b:2", "auth=digest:a:1\nverbose=false\nauth=digest:b:2",
+                     'auth = ["digest:a:1", "digest:b:2"]', "auth = [digest:a:1,\n  digest:b:2]"):
+            self.assertEqual(self.identities(text), {"digest:a", "digest:b"}, text)
+
+    def test_a_section_applies_only_to_its_command(self):
+        file = self.write("defaults", "create.parents\n[lock]\nwait = 0\n[server]\nport = 1\n[config.publish]\nformat = env\n")
+        self.assertEqual(self.succeeds("--config", file, "create", "/a/b"), "/a/b\n")
+        self.succeeds("--config", file, "config", "publish", "/c", data=b'A="x"\n')
+        self.assertEqual(self.content(), {"A": "x"})
+
+    def test_mistakes_are_errors(self):
+        for text, says in [("server=a", "line 1: unknown key 'server'"), ("\nacl=auth::r", "line 2: unknown key 'acl'"),
+                           ("[lock]\nalc=x", "zkr lock has no such option"), ("[lokc]\nacl=x", "no such command"),
+                           ("[lock]\nservers=a", "move it before the first section"), ("servers=", "has no value"),
+                           ("servers", "has no value"), ("servers=a\nservers=b", "line 2: 'servers' is already set in line 1"),
+                           ("auth: digest:ann:secret=", "line 1: expected KEY = VALUE"), ('auth="digest:ann:secret', "quote"),
+                           ('servers=["a", "b"]', "takes one value"), ("auth=[digest:ann:secret,", "no closing ]"),
+                           ("config=other", "cannot be set in a file"), ("timeout=soon", "is not a duration")]:
+            file = self.write("defaults", text)
+            self.fails(2, says, "--config", file, "create", "/a")
+            run = self.zkr("create", "/a", env={"ZKR_CONFIG": file})
+            self.assertEqual(run.returncode, 2, text)
+            self.assertNotIn(b"secret", run.stderr)
+        self.assertEqual(self.succeeds("ls", "/"), "zookeeper\n")
+        self.succeeds("ls", "--help", env={"ZKR_CONFIG": self.write("defaults", "server=a")})
+
+
+class formats(input_test):
+    def publish(self, name, text, *words):
+        """Returns the published content and the warnings."""
+        run = self.zkr("config", "publish", "/c", self.write(name, text), *words)
+        self.assertEqual(run.returncode, 0, (text, run.stderr))
+        return self.content(), run.stderr.decode()
+
+    def test_junk_replaces_nothing_under_any_name(self):
+        self.succeeds("config", "set", "/c", "db=jdbc:x?ssl=true", "limit=20")
+        good = self.succeeds("config", "get", "/c", "--json")
+        junk = [good[:-8], good.replace("}}", ",}}"), good + good, json.dumps(json.loads(good), indent=2)[:-1], '["a=b"]',
+                "{'db': 'x?ssl=true'}", '<html><a href="/login">502</a></html>\n', '<?xml version="1.0"?>\n',
+                "---\ndb: x?ssl=true\n", "db:\n  url: x?ssl=true\n", "- name=x\n", "[db]\nurl=x\n", "404 page not found\n",
+                "Forbidden", "a=1\n<<<<<<< HEAD\nb=2\n=======\nb=3\n>>>>>>> other\n", b"\0" * 100]
+        for name in ("app", "app.properties", "app.env", "app.json"):
+            for text in junk:
+                says = "line " if isinstance(text, str) and "\n" in text else ""
+                self.fails(1, says, "config", "publish", "/c", self.write(name, text))
+        for text in ("db: jdbc:x?ssl=true\n", "Moved to http://host/login?next=/\n", 'name = "x"\n', "path=C:\\temp\n",
+                     'PASS="a b"\n', "LIMIT=20 # checked\n", '{"error": "not found"}', "db: x\n"):
+            self.fails(1, "--format", "config", "publish", "/c", data=text.encode())
+        self.assertEqual(self.succeeds("config", "get", "/c", "--json"), good)
+
+    def test_dotenv(self):
+        text = ('# comment\nexport DB=shop\n  PASS = "a b # c" # d\nLIMIT=20 # checked\nCOLOR=#fff\nNONE= # nothing\n'
+                "RAW='a\\n$B\"'\nESCAPES=\"a\\n\\\"\\\\\\$B\\d\"\nPEM=\"one\ntwo\"\nWIN=C:\\temp \nexport=1\nURL=a=b#c\n")
+        meant = {"DB": "shop", "PASS": "a b # c", "LIMIT": "20", "COLOR": "#fff", "NONE": "", "RAW": 'a\\n$B"',
+                 "ESCAPES": 'a\n"\\$B\\d', "PEM": "one\ntwo", "WIN": "C:\\temp", "export": "1", "URL": "a=b#c"}
+        for name in (".env", ".env.production", "settings"):
+            self.assertEqual(self.publish(name, text), (meant, ""))
+        self.assertEqual(self.publish("x", 'A="x"\n', "--format", "env"), ({"A": "x"}, ""))
+        self.assertEqual(self.publish(".env", 'A="x"\n', "--format", "lines"), ({"A": '"x"'}, ""))
+        content, warnings = self.publish(".env", "A=1\nB=${A}\nA=2\n")
+        self.assertEqual(content, {"A": "2", "B": "${A}"})
+        self.assertRegex(warnings, "line 2: variables are not expanded.*\n.*line 3: the key appears more than once")
+        for text, says in [('A="1\n2"\nB="x\n', "line 3: the value has no closing quote"), ("A='x'y\n", "line 1: only a comment")]:
+            self.fails(1, says, "config", "publish", "/c", self.write(".env", text))
+
+    def test_java_properties(self):
+        stored = "#Mon Mar 02\n! comment\nlimit = 20\nurl=jdbc\\:x\\=y\nname=caf\\u00e9\nlist=a,\\\n    b\na\\ b\\:c=\\ x \n"
+        meant = {"limit": "20", "url": "jdbc:x=y", "name": "caf\u00e9", "list": "a,b", "a b:c": " x "}
+        for name in ("app.properties", "settings"):
+            self.assertEqual(self.publish(name, stored), (meant, ""))
+        self.assertEqual(self.publish("app.properties", 'a: 1\nb 2\nc\nd="x" # y\ne=\\t\\q\n'),
+                         ({"a": "1", "b": "2", "c": "", "d": '"x" # y', "e": "\tq"}, ""))
+        content, warnings = self.publish("app.properties", "a=caf\u00e9\n".encode("latin-1"))
+        self.assertEqual(content, {"a": "caf\u00e9"})
+        self.assertIn("ISO 8859-1", warnings)
+        self.fails(1, "line 2: \\u must be", "config", "publish", "/c", self.write("app.properties", "a=1\nb=C:\\users\n"))
+        self.fails(1, "--format lines", "config", "publish", "/c", self.write("app.properties", "db:host=x\n"))
+
+    def test_json(self):
+        flat = '{"a": "x", "b": 1.10, "c": true, "d": 123456789012345678901234567890}'
+        meant = {"a": "x", "b": "1.10", "c": "true", "d": "123456789012345678901234567890"}
+        self.assertEqual(self.publish("app.json", flat), (meant, ""))
+        self.assertEqual(self.publish("app", "\n " + flat, "--format", "json"), (meant, ""))
+        for text, says in [('{"a": {"b": 1}}', "'a' is a JSON object"), ('{"a": null}', "'a' is a JSON null"),
+                           ('{"a": 1, "a": 2}', "more than once"), ('{"content": {"a": "1"}, "b": "2"}', "'b' would be ignored"),
+                           ('{"a=b": "1"}', "invalid key")]:
+            self.fails(1, says, "config", "publish", "/c", self.write("app.json", text))
+
+    def test_the_output_of_get_is_read_back(self):
+        pairs = {"{tenant}.limit": "1", "my key": "a\\b\nc", "db:host": "<x>", "list[0]": '{"a": "b"}', "colour": "#fff"}
+        self.succeeds("config", "set", "/source", *(f"{key}={value}" for key, value in pairs.items()))
+        for name in ("backup", "backup.json", "backup.env"):
+            for form in ([], ["--json"]):
+                self.assertEqual(self.publish(name, self.succeeds("config", "get", "/source", *form)), (pairs, ""))
+        content, warnings = self.publish("backup", 'etag="abc"\n')
+        self.assertEqual(content, {"etag": '"abc"'})
+        self.assertIn("line 1: the quotes or the comment are published", warnings)
+
+    def test_a_json_backup_keeps_bytes_that_are_not_utf8(self):
+        changes = json.loads(self.succeeds("config", "set", "/source", b"a=caf\xe9", "b=1", "--json"))["changes"]
+        self.assertEqual(base64.b64decode(changes[0]["after_base64"]), b"caf\xe9")
+        backup = self.succeeds("config", "get", "/source", "--json")
+        self.publish("backup", backup)
+        self.assertEqual(self.zkr("config", "get", "/c", "a").stdout, b"caf\xe9")
+        self.fails(1, "different values", "config", "publish", "/c", data=backup.replace("caf", "tea").encode())
+        self.succeeds("config", "set", "/source", b"\xe9=1")
+        self.fails(1, "is not UTF-8", "config", "get", "/source", "--json")
+
+
+class saved_files(input_test):
+    """Every kind of file, saved in every way, gives the same result or a message that names the cause."""
+
+    def check(self, name, text, result_of, expected, command):
+        for way, save in SAVED.items():
+            with self.subTest(way):
+                self.assertEqual(result_of(self.write(name, save(text))), expected)
+        for says, save in UNREADABLE.items():
+            with self.subTest(says):
+                run = self.zkr(*command, self.write(name, save(text)))
+                self.assertIn(run.returncode, (1, 2))
+                self.assertIn(says, run.stderr.decode())
+
+    def test_configurations(self):
+        def published(file):
+            self.succeeds("config", "publish", "/c", file)
+            return self.content()
+
+        for name, text in [("app", "a=caf\u00e9\nb=1\\n2\n"), ("app.env", 'export a=caf\u00e9\nb="1\n2"\n'),
+                           ("app.properties", "a = caf\u00e9\nb = 1\\n\\\n  2\n"),
+                           ("app.json", '{\n"a": "caf\u00e9",\n"b": "1\\n2"}\n')]:
+            self.check(name, text, published, {"a": "caf\u00e9", "b": "1\n2"}, ["config", "publish", "/c"])
+
+    def test_defaults(self):
+        self.check("defaults", "auth = digest:j\u00fcrgen:x\ntimeout = 50s\n",
+                   lambda file: "digest:j\u00fcrgen\n" in self.succeeds("whoami", "--config", file), True, ["whoami", "--config"])
+
+    def test_server_configuration(self):
+        printed = lambda file: re.findall("^(?:tickTime|dataDir)=.*", self.succeeds("server", "--print-config", file), re.MULTILINE)
+        self.check("zoo.cfg", "tickTime=1234\ndataDir=/caf\u00e9\n", lambda file: set(printed(file)),
+                   {"tickTime=1234", "dataDir=/caf\u00e9"}, ["server", "--print-config"])
+
+    def test_password(self):
+        address, _ = self.another_server("--sasl-users", self.write("users", 'user_ann="secret"\n'))
+        login = ["--servers", address, "whoami", "--login", "ann", "--password-file"]
+        self.check("password", "secret\n", lambda file: "sasl:ann\n" in self.succeeds(*login, file), True, login)
+
+    def test_sasl_users(self):
+        def accepts_bob(file):
+            address, _ = self.another_server("--sasl-users", file)
+            return "sasl:bob\n" in self.succeeds("--servers", address, "--login", "bob", "whoami", env={"ZKR_PASSWORD": "b"})
+
+        self.check("users", 'user_ann="a"\nuser_bob="b";\n', accepts_bob, True, ["server", "--port", "0", "--sasl-users"])
+
+    def test_the_data_of_a_znode_stays_exact(self):
+        self.succeeds("create", "/a")
+        for save in (SAVED | UNREADABLE).values():
+            saved = save("caf\u00e9\nx\n")
+            self.succeeds("set", "/a", "--file", self.write("data", saved))
+            self.assertEqual(self.zkr("get", "/a").stdout, saved)
+
+    def test_edit_removes_what_the_editor_adds(self):
+        self.succeeds("create", "/a", "old")
+        for way in ("UTF-8 with BOM", "CRLF", "UTF-16LE with CRLF"):
+            self.succeeds("edit", "/a", env={"VISUAL": "cp " + self.write("new", SAVED[way](way + "\n"))})
+            self.assertEqual(self.succeeds("get", "/a"), way)
+
+
+class output(input_test):
+    def on_terminal(self, *words):
+        ours, theirs = pty.openpty()
+        tty.setraw(theirs)
+        with open(ours, "rb", buffering=0) as terminal:
+            subprocess.run([TOOL, *words], stdout=theirs, env=os.environ | self.env, check=True)
+            os.close(theirs)
+            shown = b""
+            with contextlib.suppress(OSError):  # EIO marks the end
+                while piece := terminal.read(65536):
+                    shown += piece
+        return shown
+
+    def test_data_cannot_control_a_terminal(self):
+        data = b"a\x1b[2J\xc2\x9b\rb\tc\xc3\xa9\r\n"
+        self.succeeds("create", "/a", data)
+        self.succeeds("config", "set", "/c", b"k=" + data)
+        self.assertEqual(self.on_terminal("get", "/a"), b"a\\x1b[2J\\xc2\\x9b\\x0db\tc\xc3\xa9\r\n")
+        self.assertEqual(self.zkr("get", "/a").stdout, data)
+        for words in (["config", "get", "/c"], ["config", "get", "/c", "k"], ["grep", "a", "/a"], ["get", "/a", "--json"]):
+            self.assertNotRegex(self.on_terminal(*words), rb"\x1b|\x9b", words)
+
+    def test_a_job_whose_id_is_not_utf8_is_recorded(self):
+        self.assertEqual(self.zkr("lock", "/job", "--once-per", "1h", "--id", b"caf\xe9", "--", "true").returncode, 0)
+        self.assertEqual([run["id"] for run in json.loads(self.succeeds("history", "/job", "--json"))], ["caf\ufffd"])
+
+    def test_a_lost_reply_is_reported_as_an_unknown_outcome(self):
+        self.env["ZKR_SERVERS"], said = self.another_server("--faults")
+        url, token = re.search(r"faults on (\S+) token (\S+)", said).groups()
+        self.succeeds("create", "/a", "old")
+        editor = {"VISUAL": "cp " + self.write("new", "edited"), "TMPDIR": str(self.folder)}
+        for at, words in [("set", ["set", "/a", "x"]), ("create", ["create", "/b"]), ("remove", ["rm", "/b"]),
+                          ("set", ["edit", "/a"])]:
+            rule = json.dumps({"at": at, "action": "close_after"}).encode()
+            request = urllib.request.Request(url + "/faults", rule, {"Authorization": "Bearer " + token})
+            urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
+            run = self.zkr(*words, env=editor)
+            self.assertEqual(run.returncode, 1, words)
+            self.assertIn(b"outcome unknown", run.stderr)
+            self.assertNotIn(b"nothing was", run.stderr)
+        self.assertEqual(self.succeeds("get", "/a"), "edited")
+
+
+class limits(input_test):
+    def test_a_huge_file_is_rejected_without_being_read(self):
+        huge = self.write("huge", "")
+        os.truncate(huge, 2 << 30)
+        for words, limit in [(["create", "/a", "--file"], 256), (["config", "publish", "/c"], 256), (["ls", "/", "--config"], 16),
+                             (["server", "--print-config"], 16), (["server", "--port", "0", "--sasl-users"], 16),
+                             (["ls", "/", "--login", "ann", "--password-file"], 16)]:
+            run = subprocess.run([TOOL, *words, huge], capture_output=True, check=False, env=os.environ | self.env,
+                                 preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (1 << 30, 1 << 30)))
+            self.assertIn(run.returncode, (1, 2), words)
+            self.assertIn(f"larger than the limit of {limit} MiB", run.stderr.decode())
+
+    def test_deep_json_is_rejected(self):
+        deep = "[" * 400000 + "]" * 400000
+        self.succeeds("create", "/job-runs", "--file", self.write("deep", deep))
+        self.fails(1, "not a job history", "history", "/job")
+        run = self.zkr("lock", "/job", "--once-per", "1h", "--", "true")
+        self.assertEqual(run.returncode, 1)
+        self.assertIn(b"not a job history", run.stderr)
+        self.fails(1, "limit of 200 levels", "config", "publish", "/c", data=('{"content":{"a":' + deep + "}}").encode())
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -84,13 +84,16 @@ TEST_F(descendants, the_command_dies_with_both_supervising_processes) {
   ASSERT_TRUE(runner);
   runner->run(no_deadline, {}, {});
   ASSERT_TRUE(testing::eventually([&] { return running("sleep").size() == 1; }));
-  const pid_t parent = running("sleep").front().parent;
+  const process_info command = running("sleep").front();
   // A stopped reaper cannot react to the death of the supervisor.
   kill(runner->pid(), SIGSTOP);
   ASSERT_EQ(waitpid(runner->pid(), nullptr, WUNTRACED), runner->pid());
-  kill(parent, SIGKILL);
+  kill(command.parent, SIGKILL);
   kill(runner->pid(), SIGKILL);
-  EXPECT_TRUE(testing::eventually([&] { return running("sleep").empty(); }));
+  // A listing of descendants can miss a process while it moves to a new parent, so only its exit status is proof.
+  int status = 0;
+  ASSERT_TRUE(testing::eventually([&] { return waitpid(command.pid, &status, WNOHANG) == command.pid; }));
+  EXPECT_EQ(WTERMSIG(status), SIGKILL);
   EXPECT_TRUE(testing::eventually([&] {
     const auto report = runner->read();
     return report && report->what == supervisor::report::kind::unsupervised;

@@ -10,6 +10,7 @@
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/output_end.hpp"
+#include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/common/wakeup.hpp"

@@ -169,7 +169,7 @@ session_id session_of(const processor& server, connection_id id) {
   return found == server.connections().end() ? 0 : found->second.last_session;
 }
 
-json watches(const question& of) {
+json watch_list(const question& of) {
   std::map<session_id, json> by_session;
   for (const auto& [path, who] : of.server.watched().data().listing()) {
     for (const connection_id id : who) by_session[session_of(of.server, id)].push_back(path);
@@ -255,7 +255,7 @@ constexpr std::array commands{
     command{{"system_properties", "sysp"}, system_properties},
     command{{"voting_view"}, voting_view},
     command{{"watch_summary", "wchs"}, watch_summary},
-    command{{"watches", "wchc"}, watches},
+    command{{"watches", "wchc"}, watch_list},
     command{{"watches_by_path", "wchp"}, watches_by_path},
     command{{"zabstate"}, zab_state},
 };

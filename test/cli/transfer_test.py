@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Tests that cp, mv, mirror, export and import lose nothing. Usage: transfer_test.py ZKR"""
 
+import contextlib
 import json
 import os
 import signal
@@ -32,6 +33,11 @@ class transfer_test(trees_test):
         client = tree_client(address)
         self.addCleanup(client.close)
         return client
+
+    def second_server(self, *options, port=0):
+        # Sessions must outlive the steps of the server's clock that end a delay.
+        timeout = f"{60 * FACTOR}s"
+        return super().second_server("--min-session-timeout", timeout, "--max-session-timeout", timeout, *options, port=port)
 
     def other(self):
         _, address = self.second_server()
@@ -88,6 +94,10 @@ class roots(transfer_test):
         self.assertEqual(there.tree(), {"/": znode()})
         self.fails(2, "belongs to the server", "mv", "/zookeeper", "/x")
 
+    def test_the_servers_configuration_is_not_silently_left_out(self):
+        for words in (["cp", "/zookeeper/config", "/x"], ["mirror", "/zookeeper/config", "/x"], ["export", "/zookeeper/config"]):
+            self.fails(1, "belongs to the server", *words)
+
     def test_an_ephemeral_target_is_not_overwritten(self):
         self.here.write({"/a": znode(b"lasting")})
         self.ephemeral("/b")
@@ -107,10 +117,12 @@ class counters(transfer_test):
         self.assertEqual(self.here.next_numbers(copies), [900] * 4)
 
     def test_a_data_directory_exports_the_same_as_its_server(self):
-        _, address = self.second_server("--data", str(self.folder / "data"))
+        server, address = self.second_server("--data", str(self.folder / "data"))
         self.client(address).write(QUEUE)
-        self.assertEqual(self.succeeds("data", "export", str(self.folder / "data")),
-                         self.succeeds("export", env={"ZKR_SERVERS": address}))
+        exported = self.succeeds("export", env={"ZKR_SERVERS": address})
+        server.send(signal.SIGTERM)
+        server.wait()
+        self.assertEqual(self.succeeds("data", "export", str(self.folder / "data")), exported)
 
     def test_a_costly_counter_is_refused_before_the_first_write(self):
         address, ask = self.faulty_server()
@@ -196,7 +208,55 @@ class interruptions(transfer_test):
         self.succeeds("mv", "/b", "/a")
         ask("/step_clock", {"ms": 4000 * FACTOR})
         self.assertEqual(first.wait(), 1)
+        self.assertIn("1 remain in SOURCE", first.err())
         self.assertEqual(self.succeeds("get", "/a"), "only copy")
+
+
+class changing_sources(transfer_test):
+    def setUp(self):
+        super().setUp()
+        self.address, self.ask = self.faulty_server()
+        self.env["ZKR_SERVERS"] = self.address
+        self.here = self.client(self.address)
+        self.pauses = 0
+
+    @contextlib.contextmanager
+    def paused_before_reading(self, path, *words):
+        """Runs a command that has listed its source, and waits before it reads the data of `path`."""
+        self.ask("/faults", {"at": "get", "path": path, "action": "delay_request", "delay_ms": 4000 * FACTOR})
+        self.pauses += 1
+        command = self.start(TOOL, *words, env=self.env)
+        self.ask(f"/faults/{self.pauses}/wait")
+        yield command
+        self.ask("/step_clock", {"ms": 4000 * FACTOR})
+
+    def test_a_recreated_znode_is_moved_with_its_new_acl(self):
+        self.here.write({"/a": znode(), "/a/x": znode(b"old")})
+        with self.paused_before_reading("/a/x", "mv", "/a", "/b") as move:
+            self.succeeds("rm", "/a/x")
+            self.succeeds("create", "/a/x", "new", "--acl", "world:anyone:r")
+        self.assertEqual(move.wait(), 1)  # The counter of /a has changed.
+        self.assertEqual(self.here.tree("/b")["/b/x"], znode(b"new", READ_ONLY))
+
+    def test_a_znode_that_became_ephemeral_is_not_moved(self):
+        self.here.write({"/a": znode(), "/a/x": znode()})
+        with self.paused_before_reading("/a/x", "mv", "/a", "/b") as move:
+            self.succeeds("rm", "/a/x")
+            self.ephemeral("/a/x", at=self.address)
+        self.assertEqual(move.wait(), 1)
+        self.assertEqual((list(self.here.tree("/a")), list(self.here.tree("/b"))), (["/a", "/a/x"], ["/b"]))
+
+    def test_a_source_that_is_deleted_meanwhile_is_a_failure(self):
+        backup = self.folder / "backup"
+        backup.write_text("previous", "ascii")
+        for words in (["export", "/a", "-o", backup], ["cp", "/a", "/cp"], ["mv", "/a", "/mv"]):
+            with self.subTest(words[0]):
+                self.here.write({"/a": znode(), "/a/x": znode()})
+                with self.paused_before_reading("/a/x", *words) as command:
+                    self.succeeds("rm", "-r", "/a")
+                self.assertEqual(command.wait(), 1)
+                self.assertIn("another client deleted the subtree", command.err())
+        self.assertEqual(backup.read_text("ascii"), "previous")
 
 
 class output_files(transfer_test):

@@ -61,6 +61,9 @@ int copy_or_move(tree_ends& ends, const copy_wishes& how, bool moves) {
   if (looked) looked = work.examine_root();
   if (!looked) return shown.fail(looked.error());
   if (const auto ended = make_nodes(work, how, purpose, shown)) return *ended;
+  if (const auto remains = tree->check_top_remains(purpose.verb); !remains) {
+    return complain(remains.error(), work.done() + ", but TARGET may be incomplete");
+  }
   if (!moves) return print_raw(work.done() + ephemerals_left_out(*tree) + "\n");
   if (const auto claimed = work.rewrite_equal_nodes(); !claimed) {
     shown.end();

@@ -47,7 +47,9 @@ int export_nodes(const connection_settings& settings, const std::string& path, c
     if (node) status = to.add(*std::move(node));
     shown.add();
   }
-  return status == exit_status::ok ? to.finish() : status;
+  if (status != exit_status::ok) return status;
+  if (const auto remains = tree->check_top_remains("export"); !remains) return shown.fail(remains.error());
+  return to.finish();
 }
 
 }  // namespace

@@ -50,6 +50,10 @@ result<acl_list> whole(result<acl_list> list, const std::string& path) {
 }  // namespace
 
 result<std::vector<tree_node>> list_whole_tree(const tree_end& of, progress& shown) {
+  if (of.chroot.empty() && of.path == "/zookeeper/config") {
+    return error(errc::invalid_argument, "transfer", of.path,
+                 "this znode belongs to the server; use zkr get to read it");
+  }
   shown.begin("reading the tree");
   // The server may lag behind what its users have been told of.
   if (auto synced = operations(of.with).sync(of.path); !synced) return std::move(synced).error();
@@ -68,16 +72,18 @@ std::string moved_path(std::string_view path, std::string_view from, std::string
 
 result<live_tree> live_tree::open(const client& from, std::vector<tree_node> nodes, std::string top, std::string as,
                                   kinds which, progress& shown) {
-  live_tree tree(from, std::move(top), std::move(as));
+  live_tree tree(from, std::move(top), std::move(as), which);
   if (which == kinds::lasting) {
     tree.ephemerals_ = std::erase_if(nodes, [](const tree_node& one) { return one.stat.ephemeral_owner != 0; });
   }
+  if (!nodes.empty() && nodes.front().path == tree.top_) tree.top_czxid_ = nodes.front().stat.czxid;
   tree.entries_.reserve(nodes.size());
   tree.known_.reserve(nodes.size());
   for (const tree_node& one : nodes) {
     tree.entries_.push_back(
         {.path = moved_path(one.path, tree.top_, tree.as_), .next_sequence = next_sequence_number(one.stat)});
-    tree.known_.push_back({one.stat.mzxid, one.stat.version, one.stat.aversion, one.stat.data_length, 0});
+    tree.known_.push_back(
+        {one.stat.czxid, one.stat.mzxid, one.stat.version, one.stat.aversion, one.stat.data_length, 0});
   }
   tree.link_parents();
   // A token is the czxid of an ephemeral znode. Creating or deleting such a znode sets the pzxid of its parent.
@@ -123,6 +129,9 @@ void live_tree::expect(std::vector<std::size_t> which) {
 result<exported_node> live_tree::read(std::size_t which) {
   auto found = ahead_->take();
   if (!found) return std::move(found).error();
+  if (found->stat.ephemeral_owner != 0 && kinds_ == kinds::lasting) {
+    return error(errc::no_node, "get", source_path(which), "the znode was replaced with an ephemeral znode");
+  }
   exported_node node{.path = entries_[which].path, .data = std::move(found->data)};
   if (found->is_null) node.data.reset();
   node.next_sequence = next_sequence_number(found->stat);
@@ -130,7 +139,9 @@ result<exported_node> live_tree::read(std::size_t which) {
   known& as_read = known_[which];
   as_read.mzxid = found->stat.mzxid;
   as_read.version = found->stat.version;
-  if (std::exchange(as_read.aversion, found->stat.aversion) != found->stat.aversion) {
+  // The ACL version starts again at 0 if the znode is deleted and recreated.
+  const bool is_recreated = std::exchange(as_read.czxid, found->stat.czxid) != found->stat.czxid;
+  if (std::exchange(as_read.aversion, found->stat.aversion) != found->stat.aversion || is_recreated) {
     auto list = whole(from_.get_acl(source_path(which)), source_path(which));
     if (!list) return std::move(list).error();
     as_read.list = static_cast<std::uint32_t>(lists_.size());
@@ -138,6 +149,14 @@ result<exported_node> live_tree::read(std::size_t which) {
   }
   node.acl = lists_[as_read.list];
   return node;
+}
+
+result<void> live_tree::check_top_remains(std::string_view verb) {
+  if (!top_czxid_) return {};
+  const auto now = from_.exists(top_);
+  if (!now && now.error().code() != errc::no_node) return now.error();
+  if (now && now->czxid == *top_czxid_) return {};
+  return error(errc::no_node, verb, top_, "another client deleted the subtree while it was being read");
 }
 
 std::string live_tree::source_path(std::size_t which) const { return moved_path(entries_[which].path, as_, top_); }

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/common/progress.hpp"
@@ -16,7 +17,7 @@ namespace zkr::cli {
 
 /// Lists a znode and its descendants, without the znodes that every server creates for itself. In a chroot, a znode named
 /// /zookeeper belongs to the user.
-/// @par Errors  no_auth: not all of it may be read.
+/// @par Errors  no_auth: not all of it may be read. invalid_argument: the path is the server's /zookeeper/config.
 [[nodiscard]] result<std::vector<tree_node>> list_whole_tree(const tree_end& of, progress& shown);
 
 /// What `path` becomes where `from` becomes `to`: it is `from` or below it.
@@ -37,19 +38,24 @@ class live_tree final : public node_source {
   [[nodiscard]] result<exported_node> read(std::size_t which) override;
   [[nodiscard]] result<acl_list> acl(std::size_t which) override { return lists_[known_[which].list]; }
 
+  /// Fails if another client has deleted the top znode since it was listed. The znodes that `read` returned are then an
+  /// arbitrary part of the subtree.
+  [[nodiscard]] result<void> check_top_remains(std::string_view verb);
+
   /// The nodes that the entries come from, as `read` has given them.
   [[nodiscard]] std::vector<doomed_node> sources() const;
 
  private:
   struct known {
+    std::int64_t czxid = 0;
     std::int64_t mzxid = 0;
     std::int32_t version = 0;
     std::int32_t aversion = 0;
     std::int32_t bytes = 0;
     std::uint32_t list = 0;  ///< In `lists_`, which most nodes share.
   };
-  live_tree(operations from, std::string top, std::string as)
-      : from_(std::move(from)), top_(std::move(top)), as_(std::move(as)) {}
+  live_tree(operations from, std::string top, std::string as, kinds which)
+      : from_(std::move(from)), top_(std::move(top)), as_(std::move(as)), kinds_(which) {}
 
   result<void> read_lists(progress& shown);
   [[nodiscard]] std::string source_path(std::size_t which) const;
@@ -57,7 +63,9 @@ class live_tree final : public node_source {
   operations from_;
   std::string top_;
   std::string as_;
-  std::vector<known> known_;  ///< Of each entry.
+  kinds kinds_;
+  std::optional<std::int64_t> top_czxid_;  ///< Unset if the top znode is not among the entries.
+  std::vector<known> known_;               ///< Of each entry.
   std::vector<acl_list> lists_;
   std::vector<std::size_t> expected_;
   std::optional<read_ahead> ahead_;

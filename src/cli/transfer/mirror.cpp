@@ -97,6 +97,8 @@ class follower {
   result<std::string> catch_up();
   /// After a failure: it has to be tried again, though there be no news.
   [[nodiscard]] bool is_to_be_repeated() const noexcept { return is_to_be_repeated_; }
+  /// Whether the first pass has succeeded, so that the target has been complete once.
+  [[nodiscard]] bool has_begun() const noexcept { return !is_first_; }
   [[nodiscard]] const std::string& to_go_on() const noexcept { return to_go_on_; }
 
  private:
@@ -182,15 +184,14 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
   }
   std::string complaint;
   int pause = first_pause_ms;
-  for (bool has_begun = false;;) {
+  for (;;) {
     follow.news().clear();
     const auto lines = follow.catch_up();
     if (signals.has_come() || (!lines && lines.error().code() == errc::cancelled)) {
-      return lines || has_begun ? exit_status::ok : interrupted_before_complete(follow.to_go_on());
+      break;
     }
-    if (!lines && !has_begun) return complain(lines.error(), follow.to_go_on());
+    if (!lines && !follow.has_begun()) return complain(lines.error(), follow.to_go_on());
     if (lines) {
-      has_begun = true;
       complaint.clear();
       pause = first_pause_ms;
       if (const int printed = print_raw(*lines); printed != exit_status::ok) return printed;
@@ -201,10 +202,11 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
     const bool repeat = follow.is_to_be_repeated();
     pollfd polled[] = {{signals.fd(), POLLIN, 0}, {repeat ? -1 : follow.news().fd(), POLLIN, 0}, when_nobody_reads};
     ::poll(polled, 3, repeat ? pause : -1);
-    if (polled[0].revents != 0) return exit_status::ok;
+    if (polled[0].revents != 0) break;
     if (polled[2].revents != 0) return exit_status::failure;
     if (repeat) pause = std::min(2 * pause, longest_pause_ms);
   }
+  return follow.has_begun() ? exit_status::ok : interrupted_before_complete(follow.to_go_on());
 }
 
 }  // namespace

@@ -6,11 +6,9 @@ Usage: config_scale_test.py ZKR. ZKR_TEST_CONFIG_KEYS sets the larger number of 
 
 import json
 import os
-import resource
-import subprocess
 import unittest
-from pathlib import Path
 
+from cost import HAS_GNU_TIME, check_linear_growth, measure
 from tool import TOOL, tool_test
 
 KEYS = int(os.environ.get("ZKR_TEST_CONFIG_KEYS", "30000"))
@@ -20,14 +18,7 @@ LINE_FORMATS = {"txt": "key.{0}=value {0}\n", "conf": "key.{0} = value {0}\n", "
 
 class config_scale(tool_test):
     def measure(self, *words):
-        """Returns the CPU seconds and the peak memory in MiB of one run."""
-        before = resource.getrusage(resource.RUSAGE_CHILDREN)
-        # A direct child of Python would inherit Python's peak memory.
-        run = subprocess.run(["/usr/bin/time", "-f", "%M", TOOL, "config", *words], env=os.environ | self.env,
-                             stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, check=False)
-        after = resource.getrusage(resource.RUSAGE_CHILDREN)
-        self.assertEqual(run.returncode, 0, run.stderr)
-        return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime, int(run.stderr) / 1024
+        return measure([TOOL, "config", *words], self.env)
 
     def costs(self, keys):
         found = {}
@@ -44,15 +35,9 @@ class config_scale(tool_test):
                          json.loads(texts["json"])["content"])
         return found
 
-    @unittest.skipUnless(Path("/usr/bin/time").exists(), "needs GNU time")
+    @unittest.skipUnless(HAS_GNU_TIME, "needs GNU time")
     def test_ten_times_the_keys_cost_about_ten_times_as_much(self):
-        few, many = self.costs(KEYS // 10), self.costs(KEYS)
-        print(f"\n{'':24}{KEYS // 10:>14} keys{KEYS:>14} keys")
-        for name in few:
-            print(f"{name:24}" + "".join(f"{cpu:7.2f} s{memory:6.0f} MiB" for cpu, memory in (few[name], many[name])))
-        for name in few:
-            self.assertLess(many[name][0], 25 * few[name][0] + 0.1, name)
-            self.assertLess(many[name][1], 12 * few[name][1], name)
+        check_linear_growth(self, self.costs, KEYS, "keys")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,9 @@ import unittest
 
 from tool import TOOL, tool_test
 
+# Otherwise fish would also load the completions of an installed zkr.
+ONLY_SOURCED = "set fish_complete_path; "
+
 
 class manual(tool_test):
     def setUp(self):
@@ -42,7 +45,7 @@ class manual(tool_test):
 
     def test_completion_asks_the_servers_that_the_line_names(self):
         self.succeeds("create", "/app/host:80")
-        self.env["ZKR_SERVERS"] = "zk://"  # invalid, so only the option can lead to a server
+        self.env["ZKR_SERVERS"] += "/nowhere"  # so only the option can lead to the znodes
         self.env["MINE"] = self.servers
         for line in (f"zkr --servers {self.servers} get", f"zkr --servers={self.servers} get", "zkr --servers $MINE get",
                      f"zkr get --timeout 9s --servers {self.servers}", f"zkr --servers '{self.servers}' get"):
@@ -56,7 +59,7 @@ class manual(tool_test):
                                f"words=({shlex.join(line.split())} /app/); CURRENT=$#words; _zkr")
             self.assertIn("/app/one", found, line)
             if "$" not in line:
-                found = self.shell("fish", f'zkr completion fish | source; complete -C "{line} /app/on"')
+                found = self.shell("fish", f'{ONLY_SOURCED}zkr completion fish | source; complete -C "{line} /app/on"')
                 self.assertEqual(found, ["/app/one"], line)
 
     def test_zsh(self):
@@ -71,7 +74,7 @@ class manual(tool_test):
         self.assertIn("--name:Match znodes whose name matches a shell pattern, such as '*.json'", said)
 
     def test_fish(self):
-        said = self.shell("fish", 'zkr completion fish | source; complete -C "zkr loc"; complete -C "zkr config rol"; '
+        said = self.shell("fish", ONLY_SOURCED + 'zkr completion fish | source; complete -C "zkr loc"; complete -C "zkr config rol"; '
                           'complete -C "zkr lock --sha"; complete -C "zkr get /app/o"')
         self.assertEqual([line.split("\t")[0] for line in said], ["lock", "rollback", "--shared", "/app/one"])
 

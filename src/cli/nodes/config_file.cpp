@@ -49,13 +49,26 @@ const char* other_format_of_line(std::string_view line) {
   if (line.starts_with("<<<<<<<") || line.starts_with(">>>>>>>")) return "a merge conflict";
   if (line == "---" || line.starts_with("- ")) return "YAML";
   if (line.starts_with('[') && line.ends_with(']') && !has_part(line, "=")) return "a section of an INI or TOML file";
-  if (line.starts_with('"') || line == "{" || line == "}") return "JSON";
+  if (line.starts_with('"') || line == "}" || starts_like_json(line)) return "JSON";
+  if (line.starts_with('{') && !has_part(line.substr(0, line.find('=')), "}")) return "JSON";
   if (line.starts_with("//") || line.starts_with("/*") || line.starts_with(';')) return "a comment of another format";
   return nullptr;
 }
 
 error foreign_line(std::size_t line, const char* format) {
   return error_in_line(line, fmt::format("this looks like {}, not like a key and a value", format));
+}
+
+/// Whether `line`, whose key is followed by a colon and `value`, introduces the indented lines at the start of `rest`.
+bool starts_yaml_block(std::string_view line, std::string_view value, std::string_view rest) {
+  if (value.size() > 2 || value.find_first_not_of("|>+-") != std::string_view::npos) return false;
+  const auto indent = [](std::string_view some) { return some.size() - skip_spaces(some).size(); };
+  std::size_t next_indent = 0;
+  find_config_line(rest, [&](std::string_view next) {
+    next_indent = indent(next);
+    return true;
+  });
+  return next_indent > indent(line);
 }
 
 /// Whether the text before an equals sign is a key, and not the start of some other text that happens to contain that sign.
@@ -145,10 +158,8 @@ result<config_file> read_properties_config(std::string_view text, bool is_guess)
     for (; number < static_cast<std::size_t>(entry.line); ++number) line = take_first_line(text);
     if (const char* const format = other_format_of_line(line)) return foreign_line(number, format);
     if (is_export_line(line)) return foreign_line(number, "a .env file");
-    const auto indent = [](std::string_view some) { return some.size() - skip_spaces(some).size(); };
-    if (entry.separator == ':' && entry.value.empty() && indent(text) > indent(line)) {
+    if (entry.separator == ':' && starts_yaml_block(line, entry.value, text))
       return foreign_line(number, "nested YAML");
-    }
     has_separator = has_separator || entry.separator != ' ';
     if (is_guess && (entry.separator != '=' || has_dotenv_syntax(entry.value) || entry.value.starts_with('"') ||
                      entry.key.find_first_of("<>\"?") != std::string::npos)) {
@@ -273,12 +284,26 @@ result<config_file> parse_config_file(std::string_view text, config_format forma
 result<config_file> parse_named_config_file(std::string_view text, std::string_view name) {
   const config_format format = format_of_name(name);
   auto named = parse_config_file(text, format);
-  if (format == config_format::detect || (named && format != config_format::properties)) return named;
+  if (format == config_format::detect || (named && format == config_format::json)) return named;
+  if (named && format == config_format::env && !has_part(text, "\\")) return named;
   // The name can be misleading, because `zkr config get` may have written the file.
   auto detected = parse_config_file(text, config_format::detect);
   if (!detected || !detected->warnings.empty()) return named;
   if (format == config_format::json || starts_like_json(text)) return detected;
-  if (!named) return format_config(detected->content) == text ? detected : named;
+  const bool is_output_of_get = format_config(detected->content) == text;
+  if (!named) {
+    // In a .env file, a value that starts with a quote and is rejected has a mistake in its quotes.
+    const bool has_quote = format == config_format::env && (has_part(text, "=\"") || has_part(text, "='"));
+    return is_output_of_get && !has_quote ? detected : named;
+  }
+  if (format == config_format::env) {
+    if (is_output_of_get && named->content != detected->content) {
+      named->warnings.emplace_back(
+          "backslashes outside quotes are published unchanged; use --format lines if zkr config get wrote the file, or "
+          "--format env to confirm it");
+    }
+    return named;
+  }
   for (const auto& [key, value] : detected->content) {
     if (named->content.contains(key)) continue;
     return error(

@@ -1,8 +1,11 @@
 """`zkr data restore`: earlier states of a folder, each in a new one. The tool is the first argument."""
 
 import datetime
+import functools
 import json
 import os
+import resource
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -10,7 +13,7 @@ from pathlib import Path
 
 from data_test import files_of, zkr
 from durable import connection, durable_server, string
-from tool import wait_until
+from tool import TOOL, background, wait_until
 
 SET_DATA = 5
 
@@ -93,6 +96,29 @@ class one_log(restore_test):
         self.assertEqual(self.values(hex(self.writes[2]["zxid"])), {"/a": "2", "/b": ""})
         self.refused(hex(self.writes[4]["zxid"]), "at byte")
         self.refused("2099-01-01T00:00:00Z", "is damaged after 0x")
+
+    def test_no_server_starts_on_an_interrupted_restore(self):
+        def limit_file_size(handler):
+            signal.signal(signal.SIGXFSZ, handler)
+            resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+            resource.setrlimit(resource.RLIMIT_FSIZE, (100, 100))
+
+        # The write that exceeds the limit either kills the tool or fails, as on a full disk.
+        for handler, status in ((signal.SIG_DFL, -signal.SIGXFSZ), (signal.SIG_IGN, 1)):
+            new = self.folder / handler.name
+            words = ["data", "restore", str(self.data), "--to", hex(self.writes[1]["zxid"]), "-o", str(new)]
+            done = subprocess.run([TOOL, *words], capture_output=True, check=False,
+                                  preexec_fn=functools.partial(limit_file_size, handler))
+            self.assertEqual(done.returncode, status, done.stderr)
+            server = background(TOOL, "server", "--port", "0", "--data-dir", str(new))
+            self.addCleanup(server.end)
+            wait_until(lambda one=server: one.out() or not one.running(), "the server's start or exit")
+            self.assertEqual(server.out(), "")
+            self.assertEqual(server.wait(), 2)
+            self.assertEqual(zkr("data", "check", str(new)).returncode, 1)
+            self.assertIn("a restore that was interrupted", zkr(*words).stderr)
+        new, _ = self.restore("1")
+        self.assertEqual(os.listdir(new), ["version-2"])
 
     def test_what_there_is_not(self):
         self.refused("0x1000", "there is no transaction 0x1000; the last one is 0x")

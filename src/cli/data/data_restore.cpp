@@ -1,14 +1,19 @@
+#include <fcntl.h>
 #include <fmt/format.h>
 
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <filesystem>
 #include <optional>
+#include <system_error>
 
 #include "cli/common/connection.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/data/data_request.hpp"
+#include "core/descriptor.hpp"
 #include "server/storage/inspection.hpp"
 #include "server/storage/restoration.hpp"
 #include "server/storage/snapshots.hpp"
@@ -64,6 +69,53 @@ std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int
   return search.found->zxid;
 }
 
+/// The subdirectory of the output in which a restore writes its snapshot.
+constexpr const char* unfinished_restore = "/unfinished-restore";
+
+int refuse_output_in_use(const std::string& output) {
+  std::error_code unreadable;
+  return refuse_restore(printable(output) +
+                        (std::filesystem::exists(output + unfinished_restore, unreadable)
+                             ? " contains a restore that was interrupted or is still running; remove the directory, or "
+                               "give --output a new one"
+                             : " already exists and is not empty; give --output a new directory"));
+}
+
+/// Writes the snapshot into `staging`, and then puts its directory in the place of the file `placeholder`.
+result<void> stage_and_publish(backend::file_system& files, const backend::database& state, const std::string& staging,
+                               const std::string& placeholder) {
+  const auto made = backend::data_folder::open(files, staging, "");
+  if (!made) return made.error();
+  if (auto saved = backend::save_snapshot(*made, state); !saved) return saved;
+  const std::string& finished = made->snapshots();
+  if (::renameat2(AT_FDCWD, finished.c_str(), AT_FDCWD, placeholder.c_str(), RENAME_EXCHANGE) == 0) return {};
+  // Some file systems, such as NFS, cannot exchange two names.
+  if (auto removed = files.remove(placeholder); !removed) return removed;
+  return files.rename(finished, placeholder);
+}
+
+/// A server takes a directory without a snapshot for a new one, and would serve an empty tree from it. So until the
+/// snapshot is complete, version-2 is a regular file, on which no server can start. That file also excludes other restores.
+int write_restored(const backend::database& state, const std::string& output) {
+  const auto files = backend::make_posix_file_system();
+  if (const auto made = files->make_directory(output); !made) return complain(made.error());
+  const std::string placeholder = backend::data_folder::at(*files, output, "").snapshots();
+  if (!detail::descriptor(::open(placeholder.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666))) {
+    if (errno == EEXIST) return refuse_output_in_use(output);
+    const char* const reason = std::strerror(errno);
+    return refuse_restore(fmt::format("cannot write to {}: {}", printable(output), reason));
+  }
+  const std::string staging = output + unfinished_restore;
+  auto done = files->sync_directory(output);
+  if (done) done = stage_and_publish(*files, state, staging, placeholder);
+  if (done) done = files->sync_directory(output);
+  // After a failure the placeholder stays, for the same reason as after a kill.
+  if (!done) return complain(done.error());
+  std::error_code ignored;
+  std::filesystem::remove_all(staging, ignored);
+  return exit_status::ok;
+}
+
 }  // namespace
 
 int restore_folder(const folder_request& asked) {
@@ -74,28 +126,16 @@ int restore_folder(const folder_request& asked) {
                printable(asked.moment));
     return exit_status::usage;
   }
-  const std::string output_in_use =
-      printable(asked.output) + " already exists and is not empty; give --output a new directory";
   std::error_code unreadable;
   if (std::filesystem::exists(asked.output, unreadable) && !std::filesystem::is_empty(asked.output, unreadable)) {
-    return refuse_restore(output_in_use);
+    return refuse_output_in_use(asked.output);
   }
   const looked_at at(asked);
   if (!zxid) zxid = find_moment(at.folder(), *time_ms);
   if (!zxid) return exit_status::failure;
   backend::database state;
   if (const auto loaded = backend::load_moment(at.folder(), *zxid, state); !loaded) return complain(loaded.error());
-
-  const auto files = backend::make_posix_file_system();
-  const auto made = backend::data_folder::open(*files, asked.output, "");
-  if (!made) return complain(made.error());
-  // Another restore or a server may have started to use the directory while this one was loading.
-  const auto locks = made->lock();
-  if (!locks) return complain(locks.error());
-  const auto snapshots = made->list_snapshots();
-  if (!snapshots) return complain(snapshots.error());
-  if (!snapshots->empty()) return refuse_restore(output_in_use);
-  if (const auto saved = backend::save_snapshot(*made, state); !saved) return complain(saved.error());
+  if (const int status = write_restored(state, asked.output); status != exit_status::ok) return status;
   return print_raw(fmt::format("{} has the state after transaction {}: {} sessions, {} nodes\n",
                                printable(asked.output), hex(*zxid), state.sessions().size(), state.nodes().size()));
 }

@@ -88,6 +88,7 @@ target_sources(
     run/supervisor_messages.cpp
     run/supervisor_process.cpp
     serve/admin_port.cpp
+    serve/apache_files.cpp
     serve/ensemble_command.cpp
     serve/ensemble_start.cpp
     serve/fault_json.cpp

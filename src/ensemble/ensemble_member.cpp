@@ -22,6 +22,7 @@
 
 #include "core/atomic_file.hpp"
 #include "core/descriptor.hpp"
+#include "core/whole_file.hpp"
 #include "ensemble/lost_member.hpp"
 #include "server/config/properties.hpp"
 
@@ -56,7 +57,7 @@ std::optional<std::string> text_of(const fs::path& file) {
 }
 
 std::string first_word(const fs::path& file) {
-  std::ifstream from(file);
+  std::istringstream from(detail::read_settings_file(file.string()).value_or(std::string()));
   std::string word;
   from >> word;
   return word;

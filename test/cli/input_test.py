@@ -3,6 +3,7 @@
 
 import base64
 import contextlib
+import functools
 import gzip
 import json
 import os
@@ -13,6 +14,7 @@ import subprocess
 import tty
 import unittest
 import urllib.request
+from pathlib import Path
 
 from tool import TOOL, tool_test, wait_until
 
@@ -60,14 +62,15 @@ class arguments(input_test):
     def options_with_values(self, *command):
         """Yields (command, option) for the command and those below it, as --help lists them."""
         options, _, below = self.succeeds(*command, "--help").partition("Subcommands:")
-        for option in re.findall(r"^  (?:-\w,)?(--[a-z-]+) [A-Z]", options, re.MULTILINE):
+        for option in re.findall(r"^  (?:-\w,)?(--[a-z-]+) [A-Z]+\b", options, re.MULTILINE):
             yield command, option
         for name in re.findall(r"^  ([a-z]+) {2,}", below.partition("\n\n")[0], re.MULTILINE):
             yield from self.options_with_values(*command, name)
 
     def test_every_option_rejects_an_empty_value(self):
         found = list(self.options_with_values())
-        self.assertIn((("data", "restore"), "--output"), found)
+        self.assertLessEqual({(("data", "restore"), "--output"), (("reconfig",), "--add"), (("server",), "--compat"),
+                              (("cp",), "--source-auth"), (("mirror",), "--target-cacert")}, set(found))
         for command, option in found:
             if option not in ("--payload", "--four-letter-words"):
                 self.fails(2, f"{option}: the value must not be empty", *(command or ["whoami"]), option, "")
@@ -79,6 +82,8 @@ class arguments(input_test):
                       ["set", "/a", "x", "--version", ""], ["rm", "/a", ""], ["config", "publish", "/c", ""],
                       ["config", "get", "/c", ""], ["config", "set", "/c", "a=2", "--expect="], ["import", ""],
                       ["data", "check", ""], ["server", "", "--print-config"], ["status", ""], ["man", ""],
+                      ["acl", "set", "--recursive", "/a", ""], ["acl", "set", "--recursive", "", "world:anyone:r"],
+                      ["ensemble", "init", "", "--tls", "--dir", str(self.folder / "new")], ["cp", "/a", ""], ["mv", "", "/b"],
                       ["break", "/a", ""], ["lock", "/l", "--", ""], ["lock", "/l", ""]):
             self.fails(2, "must not be empty", *words, data=b"a=3\n")
         self.fails(2, "unknown command ''", "", "ls", "/")
@@ -165,6 +170,7 @@ class formats(input_test):
         junk = [good[:-8], good.replace("}}", ",}}"), good + good, json.dumps(json.loads(good), indent=2)[:-1], '["a=b"]',
                 "{'db': 'x?ssl=true'}", '<html><a href="/login">502</a></html>\n', '<?xml version="1.0"?>\n',
                 "---\ndb: x?ssl=true\n", "db:\n  url: x?ssl=true\n", "- name=x\n", "[db]\nurl=x\n", "404 page not found\n",
+                "db:\n\n  # comment\n  url: x\n", "db: |\n  a=b\n", '[{"a":"b=c"}]', "{db=x, limit=20}\n",
                 "Forbidden", "a=1\n<<<<<<< HEAD\nb=2\n=======\nb=3\n>>>>>>> other\n", b"\0" * 100]
         for name in ("app", "app.properties", "app.env", "app.json"):
             for text in junk:
@@ -187,7 +193,8 @@ class formats(input_test):
         content, warnings = self.publish(".env", "A=1\nB=${A}\nA=2\n")
         self.assertEqual(content, {"A": "2", "B": "${A}"})
         self.assertRegex(warnings, "line 2: variables are not expanded.*\n.*line 3: the key appears more than once")
-        for text, says in [('A="1\n2"\nB="x\n', "line 3: the value has no closing quote"), ("A='x'y\n", "line 1: only a comment")]:
+        for text, says in [('A="1\n2"\nB="x\n', "line 3: the value has no closing quote"), ("A='x'y\n", "line 1: only a comment"),
+                           ('A=1\nB="x\n', "line 2: the value has no closing quote")]:
             self.fails(1, says, "config", "publish", "/c", self.write(".env", text))
 
     def test_java_properties(self):
@@ -219,6 +226,9 @@ class formats(input_test):
         for name in ("backup", "backup.json", "backup.env"):
             for form in ([], ["--json"]):
                 self.assertEqual(self.publish(name, self.succeeds("config", "get", "/source", *form)), (pairs, ""))
+        content, warnings = self.publish("backup.env", "a=1\\n2\n")
+        self.assertEqual(content, {"a": "1\\n2"})
+        self.assertIn("use --format lines if zkr config get wrote the file", warnings)
         content, warnings = self.publish("backup", 'etag="abc"\n')
         self.assertEqual(content, {"etag": '"abc"'})
         self.assertIn("line 1: the quotes or the comment are published", warnings)
@@ -237,10 +247,13 @@ class formats(input_test):
 class saved_files(input_test):
     """Every kind of file, saved in every way, gives the same result or a message that names the cause."""
 
-    def check(self, name, text, result_of, expected, command):
+    def check_readable(self, name, text, result_of, expected):
         for way, save in SAVED.items():
             with self.subTest(way):
                 self.assertEqual(result_of(self.write(name, save(text))), expected)
+
+    def check(self, name, text, result_of, expected, command):
+        self.check_readable(name, text, result_of, expected)
         for says, save in UNREADABLE.items():
             with self.subTest(says):
                 run = self.zkr(*command, self.write(name, save(text)))
@@ -277,6 +290,68 @@ class saved_files(input_test):
             return "sasl:bob\n" in self.succeeds("--servers", address, "--login", "bob", "whoami", env={"ZKR_PASSWORD": "b"})
 
         self.check("users", 'user_ann="a"\nuser_bob="b";\n', accepts_bob, True, ["server", "--port", "0", "--sasl-users"])
+
+    def test_export(self):
+        self.succeeds("create", "-p", "/from/a", "caf\u00e9\r\n")
+
+        def imported(file):
+            self.succeeds("import", "--keep", file)
+            data = self.succeeds("get", "/from/a")
+            self.succeeds("rm", "/from/a")
+            return data
+
+        exported = self.succeeds("export", "/from")
+        self.succeeds("rm", "/from/a")
+        self.check("export", exported, imported, "caf\u00e9\r\n", ["import"])
+
+    def test_pem(self):
+        made = self.zkr("ensemble", "init", "1", "--tls", "--dir", str(self.folder / "ensemble"))
+        if b"zkr_tls.so" in made.stderr:
+            self.skipTest("the tool is built without TLS")
+        self.assertEqual(made.returncode, 0, made.stderr)
+        ca, client, server = (str(self.folder / "ensemble/tls" / name) for name in ("ca.pem", "client.pem", "server.pem"))
+
+        def serve(certificate):
+            _, said = self.another_server("--tls-port", "0", "--tls-certificate", certificate, "--tls-clients", ca)
+            return ["whoami", "--servers", "127.0.0.1:" + re.search(r"by TLS on port (\d+)", said)[1]]
+
+        def is_authenticated(*words):
+            return "x509:CN=client\n" in self.succeeds(*words)
+
+        whoami = serve(server)
+        for file, words in [(ca, [*whoami, "--cert", client, "--cacert"]), (client, [*whoami, "--cacert", ca, "--cert"]),
+                            (client, [*whoami, "--cacert", ca, "--cert", client, "--key"])]:
+            self.check("saved.pem", Path(file).read_text("ascii"), functools.partial(is_authenticated, *words), True, words)
+        text = Path(server).read_text("ascii")
+        self.check_readable("saved.pem", text, lambda file: is_authenticated(*serve(file), "--cacert", ca, "--cert", client), True)
+        for says, save in UNREADABLE.items():
+            started = self.start(TOOL, "server", "--port", "0", "--tls-port", "0", "--tls-clients", ca, "--tls-certificate",
+                                 self.write("saved.pem", save(text)))
+            wait_until(started.out, "the address")
+            self.assertRegex(started.err(), f"warn event=tls_files_unusable .*saved.pem.*{says}")
+
+    def test_files_that_apache_zookeeper_reads(self):
+        """The tool cannot decode these files for the server, so it names the cause before it starts one."""
+        self.succeeds("ensemble", "init", "3", "--dir", str(self.folder))
+        # Only the other servers have data, so a start that accepts the files ends with a refusal and needs no JVM.
+        for number in (2, 3):
+            (self.folder / f"member-{number}/data/version-2").mkdir()
+            self.write(f"member-{number}/data/version-2/log.1", "")
+        start = ["ensemble", "start", "--member", "1", "--dir", str(self.folder)]
+        for name in ("member-1/data/myid", "member-1/zoo.cfg"):
+            text = (self.folder / name).read_text().lstrip("#").replace(" Member", "a=", 1)
+            for way, save in SAVED.items():
+                with self.subTest(way, file=name):
+                    file = self.write(name, save(text))
+                    cause = re.search(r"UTF-16|UTF-32", way) or "BOM" in way and ["a byte order mark"]
+                    self.fails(1, f"{file}: Apache ZooKeeper cannot read {cause[0]}" if cause else "start member 2 first", *start)
+            for says, save in UNREADABLE.items():
+                self.write(name, save(text))
+                self.fails(1, says, *start)
+            self.write(name, text)
+        for text in ("1 \r\n", "", "\n1\n", "myid=1\n"):  # `echo 1 > myid` in cmd.exe writes the first of these
+            self.write("member-1/data/myid", text)
+            self.fails(1, "myid: the first line must contain only the server's number", *start)
 
     def test_the_data_of_a_znode_stays_exact(self):
         self.succeeds("create", "/a")

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <set>
 #include <thread>
 
@@ -12,6 +13,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/member_table.hpp"
+#include "cli/serve/apache_files.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -24,6 +26,12 @@ using members_list = std::vector<ensemble_member>;
 bool member_runs(const ensemble_member& one) { return one.process().has_value(); }
 bool votes_with_data(const ensemble_member& one) { return one.votes() && one.has_data(); }
 bool runs_with_data(const ensemble_member& one) { return votes_with_data(one) && member_runs(one); }
+
+std::string problem_with_files_of(const ensemble_member& one) {
+  const std::string problem = apache_problem_with_zoo_cfg(one.log().replace_filename("zoo.cfg"));
+  const std::filesystem::path data = one.config().value("dataDir");
+  return problem.empty() && !data.empty() ? apache_problem_with_myid(data / "myid") : problem;
+}
 
 /// One start, with its deadline. Others may start and end members meanwhile, and a member that was killed may take a
 /// moment to be gone: so all is looked at anew, again and again.
@@ -39,6 +47,12 @@ class starter {
   }
 
   int run() {
+    for (const auto* one : meant_) {
+      const std::string problem = member_runs(*one) ? "" : problem_with_files_of(*one);
+      if (problem.empty()) continue;
+      fmt::print(stderr, "zkr: ensemble: {}\n", printable(problem));
+      return exit_status::failure;
+    }
     while (true) {
       const auto answers = query_.ask();
       bool all_run = true;

@@ -11,6 +11,7 @@
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/identity.hpp"
+#include "cli/common/module.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/serve/admin_port.hpp"
@@ -52,6 +53,16 @@ bool has_its_folders(const backend::server_settings& asked) {
   return found.has_value();
 }
 
+/// The server reads its TLS files only when a client connects, and again when they change. It starts even if they are
+/// unusable, because another program may still be about to write them.
+void warn_of_unusable_tls_files(const tls_options& files, log_level log_from) {
+  const auto check = find_in_module("zkr_tls.so", "zkr_check_server_files");
+  std::string problem;
+  if (!check || reinterpret_cast<bool (*)(const tls_options&, std::string&)>(*check)(files, problem)) return;
+  backend::event_log(detail::write_log_line, log_from)
+      .write(log_level::warning, "tls_files_unusable", {{"reason", problem}});
+}
+
 /// Calls `reload` for each SIGHUP that a process sends, and returns the first other signal. The kernel sends SIGHUP when
 /// the terminal is closed. That stops the server, unless it was started with SIGHUP ignored, as by nohup.
 int wait_for_stop_signal(const sigset_t& awaited, const std::function<void()>& reload) {
@@ -76,6 +87,7 @@ int serve(const backend::configuration& from, const server_request& asked) {
   ::mallopt(M_ARENA_MAX, 1);
   server_options options = from.options();
   if (options.tls && load_tls() != exit_status::ok) return exit_status::failure;
+  if (options.tls) warn_of_unusable_tls_files(*options.tls, asked.log_from);
   options.log = detail::write_log_line;
   options.log_from = asked.log_from;
   // Blocked before the server starts its thread, so that they come to us.

@@ -97,7 +97,8 @@ class scenario:
             whole = parent(whole)
         root = "/"
         if may_chroot and self.chance(0.6):
-            root = self.random.choice([path for path in sorted(tree) if is_within(whole, path)])
+            # The client can take a comma in a chroot for a misplaced list of servers, which it rejects.
+            root = self.random.choice([path for path in sorted(tree) if is_within(whole, path) and "," not in path])
         if not is_source and self.chance(0.25):
             whole = root
         elif not is_source and self.chance(0.7):
@@ -245,7 +246,7 @@ class chains(unittest.TestCase):
         count = int(os.environ.get("ZKR_TEST_TREE_SEEDS", "200"))
         seen = collections.Counter()
         for seed in range(first, first + count):
-            with contextlib.ExitStack() as stack:
+            with self.subTest(seed=seed), contextlib.ExitStack() as stack:
                 one = scenario(seed, stack, seen)
                 try:
                     one.play()

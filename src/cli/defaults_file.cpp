@@ -14,6 +14,7 @@
 #include "cli/arguments.hpp"
 #include "cli/files/defaults_text.hpp"
 #include "cli/files/limits.hpp"
+#include "cli/files/text_lines.hpp"
 #include "core/saved_text.hpp"
 
 namespace zkr::cli {
@@ -27,26 +28,40 @@ std::string defaults_file_of_environment() {
 /// Checks every line of the file against the parser's options, and passes on those that apply to the chosen command.
 class defaults_reader final : public CLI::ConfigINI {
  public:
-  explicit defaults_reader(const CLI::App& app) : app_(app) {}
+  defaults_reader(const CLI::App& app, std::string& problem) : app_(app), problem_(problem) {}
 
   std::vector<CLI::ConfigItem> from_config(std::istream& from) const override {
-    const auto entries = parse_defaults(text_of(from));
-    if (!entries) fail(entries.error().detail());
+    auto items = read_items(from);
+    if (items) return *std::move(items);
+    problem_ = fmt::format("{}: {}", app_.get_config_ptr()->as<std::string>(), items.error().detail());
+    return {};
+  }
+
+ private:
+  result<std::vector<CLI::ConfigItem>> read_items(std::istream& from) const {
+    const auto text = text_of(from);
+    if (!text) return text.error();
+    const auto entries = parse_defaults(*text);
+    if (!entries) return entries.error();
     std::map<const CLI::Option*, CLI::ConfigItem> chosen;
     std::map<const CLI::Option*, std::size_t> first_lines;
     for (const default_entry& entry : *entries) {
-      const CLI::App& command = command_of(entry);
-      const CLI::Option& option = option_of(command, entry);
+      const auto command = command_of(entry);
+      if (!command) return command.error();
+      const auto found = option_of(**command, entry);
+      if (!found) return found.error();
+      const CLI::Option& option = **found;
       const auto [first, is_first] = first_lines.emplace(&option, entry.line);
       if (!is_first && !is_repeatable(option)) {
-        fail(entry, fmt::format("'{}' is already set in line {}", entry.key, first->second));
+        return error_in_line(entry.line, fmt::format("'{}' is already set in line {}", entry.key, first->second));
       }
-      const std::vector<std::string> values = values_of(option, entry);
-      if (&command != &app_ && !command.parsed()) continue;
+      const auto values = values_of(option, entry);
+      if (!values) return values.error();
+      if (*command != &app_ && !(*command)->parsed()) continue;
       CLI::ConfigItem& item = chosen[&option];
       item.parents = entry.section;
       item.name = entry.key;
-      item.inputs.insert(item.inputs.end(), values.begin(), values.end());
+      item.inputs.insert(item.inputs.end(), values->begin(), values->end());
     }
     std::map<std::size_t, CLI::ConfigItem> by_line;
     for (auto& [option, item] : chosen) by_line.emplace(first_lines[option], std::move(item));
@@ -56,93 +71,90 @@ class defaults_reader final : public CLI::ConfigINI {
     return items;
   }
 
- private:
   static bool is_repeatable(const CLI::Option& option) {
     return option.get_items_expected_max() > 1 || option.get_multi_option_policy() == CLI::MultiOptionPolicy::TakeAll;
   }
 
-  /// The parser reports this kind of error only after it has handled --help.
-  [[noreturn]] void fail(std::string_view what) const {
-    throw CLI::FileError(fmt::format("{}: {}", app_.get_config_ptr()->as<std::string>(), what));
-  }
-  [[noreturn]] void fail(const default_entry& entry, std::string_view what) const {
-    fail(fmt::format("line {}: {}", entry.line, what));
-  }
-
   /// The parser has opened the file already, and a named pipe cannot be opened a second time.
-  std::string text_of(std::istream& from) const {
+  static result<std::string> text_of(std::istream& from) {
     std::string saved;
     std::array<char, 4096> piece{};
     while (from) {
       from.read(piece.data(), static_cast<std::streamsize>(piece.size()));
       saved.append(piece.data(), static_cast<std::size_t>(from.gcount()));
       if (saved.size() > max_settings_bytes) {
-        fail(fmt::format("the input is larger than the limit of {} MiB", max_settings_bytes >> 20U));
+        return error(errc::invalid_argument, {}, {},
+                     fmt::format("the input is larger than the limit of {} MiB", max_settings_bytes >> 20U));
       }
     }
-    if (from.bad()) fail("the file cannot be read");
-    auto text = detail::decode_saved(saved);
-    if (!text) fail(text.error().detail());
-    return *std::move(text);
+    if (from.bad()) return error(errc::invalid_argument, {}, {}, "the file cannot be read");
+    return detail::decode_saved(saved);
   }
 
-  [[nodiscard]] const CLI::App& command_of(const default_entry& entry) const {
+  [[nodiscard]] result<const CLI::App*> command_of(const default_entry& entry) const {
     const CLI::App* command = &app_;
     for (const std::string& name : entry.section) {
       command = find_command(*command, name);
       if (command == nullptr) {
-        fail(entry, fmt::format("'{}' is in the section [{}], but there is no such command", entry.key,
-                                fmt::join(entry.section, ".")));
+        return error_in_line(entry.line, fmt::format("'{}' is in the section [{}], but there is no such command",
+                                                     entry.key, fmt::join(entry.section, ".")));
       }
     }
-    return *command;
+    return command;
   }
 
-  [[nodiscard]] const CLI::Option& option_of(const CLI::App& command, const default_entry& entry) const {
+  [[nodiscard]] result<const CLI::Option*> option_of(const CLI::App& command, const default_entry& entry) const {
     for (const char* const prefix : {"--", "-", ""}) {
       if (prefix == std::string_view("-") && entry.key.size() != 1) continue;
       const CLI::Option* const option = command.get_option_no_throw(prefix + entry.key);
       if (option == nullptr) continue;
-      if (!option->get_configurable()) fail(entry, fmt::format("'{}' cannot be set in a file", entry.key));
-      return *option;
+      if (!option->get_configurable())
+        return error_in_line(entry.line, fmt::format("'{}' cannot be set in a file", entry.key));
+      return option;
     }
     if (&command == &app_) {
-      fail(entry, fmt::format("unknown key '{}'; use the name of a global option, or put an option of a command in a "
-                              "section such as [lock]",
-                              entry.key));
+      return error_in_line(
+          entry.line,
+          fmt::format("unknown key '{}'; use the name of a global option, or put an option of a command in a "
+                      "section such as [lock]",
+                      entry.key));
     }
     if (app_.get_option_no_throw("--" + entry.key) != nullptr) {
-      fail(entry, fmt::format("'{}' is a global option; move it before the first section", entry.key));
+      return error_in_line(entry.line,
+                           fmt::format("'{}' is a global option; move it before the first section", entry.key));
     }
-    fail(entry, fmt::format("unknown key '{}'; zkr {} has no such option", entry.key, fmt::join(entry.section, " ")));
+    return error_in_line(entry.line, fmt::format("unknown key '{}'; zkr {} has no such option", entry.key,
+                                                 fmt::join(entry.section, " ")));
   }
 
-  [[nodiscard]] std::vector<std::string> values_of(const CLI::Option& option, const default_entry& entry) const {
+  [[nodiscard]] static result<std::vector<std::string>> values_of(const CLI::Option& option,
+                                                                  const default_entry& entry) {
     const bool is_flag = option.get_items_expected_max() == 0;
-    if (!entry.value && is_flag) return {"true"};
+    if (!entry.value && is_flag) return std::vector<std::string>{"true"};
     if (!entry.value || entry.value->empty()) {
-      fail(entry, fmt::format("'{}' has no value; give one, or remove the line", entry.key));
+      return error_in_line(entry.line, fmt::format("'{}' has no value; give one, or remove the line", entry.key));
     }
     const list_kind kind = is_flag || !is_repeatable(option) ? list_kind::single
                            : option.check_lname("auth")      ? list_kind::credentials
                            : option.check_lname("acl")       ? list_kind::acl_entries
                                                              : list_kind::words;
     auto values = split_default(*entry.value, kind);
-    if (!values) fail(entry, values.error().detail());
+    if (!values) return error_in_line(entry.line, values.error().detail());
     if (kind == list_kind::single && values->size() != 1) {
-      fail(entry, fmt::format("'{}' takes one value, not a list", entry.key));
+      return error_in_line(entry.line, fmt::format("'{}' takes one value, not a list", entry.key));
     }
-    return *std::move(values);
+    return values;
   }
 
   const CLI::App& app_;
+  std::string& problem_;
 };
 
 }  // namespace
 
-void add_defaults_file(CLI::App& app) {
+void add_defaults_file(CLI::App& app, std::string& problem) {
   const std::string named = defaults_file_of_environment();
-  app.config_formatter(std::make_shared<defaults_reader>(app));
+  app.config_formatter(std::make_shared<defaults_reader>(app, problem));
   app.set_config("--config", named,
                  "Read defaults for the global options from FILE, as lines like `servers = zk1,zk2`\n"
                  "(default: the file that ZKR_CONFIG names)",

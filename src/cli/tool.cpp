@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdio>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/arguments.hpp"
@@ -50,9 +51,9 @@ void add_common_options(CLI::App& app, connection_settings& with) {
   add_identity_options(app, with);
 }
 
-int usage_error(const CLI::App& app, const CLI::ParseError& problem) {
+int usage_error(const CLI::App& app, std::string_view problem) {
   const auto chosen = app.get_subcommands();
-  fmt::print(stderr, "zkr: {}; see zkr {}--help\n", printable(problem.what()),
+  fmt::print(stderr, "zkr: {}; see zkr {}--help\n", printable(problem),
              chosen.empty() ? "" : chosen.front()->get_name() + " ");
   return exit_status::usage;
 }
@@ -71,7 +72,8 @@ int run_tool(int argc, char** argv) {
   app.require_subcommand(1);
   app.fallthrough();
   add_common_options(app, line.with);
-  add_defaults_file(app);
+  std::string problem_with_defaults;
+  add_defaults_file(app, problem_with_defaults);
   const std::size_t index = command_index(app, arguments);
   const bool has_command = index < arguments.size();
   // Commands are declared only until the chosen one is among them. Declaring all took a fifth of a server's start.
@@ -109,8 +111,9 @@ int run_tool(int argc, char** argv) {
   } catch (const CLI::Success& wish) {  // --help, --version
     return app.exit(wish);
   } catch (const CLI::ParseError& problem) {
-    return usage_error(app, problem);
+    return usage_error(app, problem_with_defaults.empty() ? problem.what() : problem_with_defaults);
   }
+  if (!problem_with_defaults.empty()) return usage_error(app, problem_with_defaults);
   if (const int ready = take_uri(line.with); ready != exit_status::ok) return ready;
   if (const int ready = prepare_identity(line.with); ready != exit_status::ok) return ready;
   return line.run();

@@ -16,6 +16,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+from ensemble_test import free_ports
 from tool import TOOL, tool_test, wait_until
 
 # The ways in which editors, PowerShell and other tools save the same text.
@@ -332,7 +333,9 @@ class saved_files(input_test):
 
     def test_files_that_apache_zookeeper_reads(self):
         """The tool cannot decode these files for the server, so it names the cause before it starts one."""
-        self.succeeds("ensemble", "init", "3", "--dir", str(self.folder))
+        port = free_ports(9)
+        self.succeeds("ensemble", "init", "3", "--dir", str(self.folder), "--client-port", str(port),
+                      "--quorum-port", str(port + 3), "--election-port", str(port + 6))
         # Only the other servers have data, so a start that accepts the files ends with a refusal and needs no JVM.
         for number in (2, 3):
             (self.folder / f"member-{number}/data/version-2").mkdir()
@@ -421,6 +424,13 @@ class limits(input_test):
                                  preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (1 << 30, 1 << 30)))
             self.assertIn(run.returncode, (1, 2), words)
             self.assertIn(f"larger than the limit of {limit} MiB", run.stderr.decode())
+
+    def test_a_job_history_with_numbers_out_of_range(self):
+        self.succeeds("create", "/job-runs")
+        for wrong in ({"status": 1 << 32}, {"scheduled_ms": -1 << 63}, {"scheduled_ms": (1 << 64) - 1}):
+            run = {"id": "a", "scheduled_ms": 1, "started_ms": 1, "took_ms": 1, "status": 0} | wrong
+            self.succeeds("set", "/job-runs", json.dumps([run]))
+            self.fails(1, "not a job history", "history", "/job")
 
     def test_deep_json_is_rejected(self):
         deep = "[" * 400000 + "]" * 400000

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <limits>
+#include <utility>
 
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
@@ -44,25 +46,20 @@ std::optional<std::int64_t> next_run(const job_runs& runs, std::int64_t came_ms,
   return std::min(came_ms, last->scheduled_ms + static_cast<std::int64_t>(periods) * period_ms);
 }
 
-result<job_runs> read_runs(operations on, const std::string& lock, const call_options& wait) {
-  const auto path = runs_path(lock);
-  const auto node = on.get(path, {}, wait);
-  if (!node && node.error().code() == errc::no_node) return job_runs();
-  if (!node) return node.error();
+std::optional<job_runs> parse_runs(std::string_view text) {
+  const auto all = parse_json(text);
+  if (!all || !all->is_array()) return std::nullopt;
   job_runs runs;
-  error no_history(errc::data_inconsistency, "runs", path,
-                   "the znode's data is not a job history written by zkr lock --once-per");
-  const auto all = parse_json(node->data);
-  if (!all || !all->is_array()) return no_history;
   for (const auto& one : *all) {
-    const auto number = [&one](const char* name) {
+    // The bound keeps the arithmetic of next_run from overflowing.
+    const auto number = [&one](const char* name, double bound = 1e18) {
       const auto found = one.find(name);
-      return found != one.end() && found->is_number_integer() ? std::optional(found->get<std::int64_t>())
-                                                              : std::nullopt;
+      const bool is_valid = found != one.end() && found->is_number_integer() && std::abs(found->get<double>()) <= bound;
+      return is_valid ? std::optional(found->get<std::int64_t>()) : std::nullopt;
     };
     const bool whole = one.is_object() && one.contains("id") && one["id"].is_string() && number("scheduled_ms") &&
-                       number("started_ms") && number("took_ms") && number("status");
-    if (!whole) return no_history;
+                       number("started_ms") && number("took_ms") && number("status", std::numeric_limits<int>::max());
+    if (!whole) return std::nullopt;
     runs.push_back({.id = one["id"].get<std::string>(),
                     .scheduled_ms = *number("scheduled_ms"),
                     .started_ms = *number("started_ms"),
@@ -70,6 +67,16 @@ result<job_runs> read_runs(operations on, const std::string& lock, const call_op
                     .status = static_cast<int>(*number("status"))});
   }
   return runs;
+}
+
+result<job_runs> read_runs(operations on, const std::string& lock, const call_options& wait) {
+  const auto path = runs_path(lock);
+  const auto node = on.get(path, {}, wait);
+  if (!node && node.error().code() == errc::no_node) return job_runs();
+  if (!node) return node.error();
+  if (auto runs = parse_runs(node->data)) return *std::move(runs);
+  return error(errc::data_inconsistency, "runs", path,
+               "the znode's data is not a job history written by zkr lock --once-per");
 }
 
 result<void> remember_run(operations on, const std::string& lock, const grant& held, const job_run& run,

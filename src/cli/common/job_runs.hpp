@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "zkrecipes/client.hpp"
@@ -34,6 +35,9 @@ using job_runs = std::vector<job_run>;
 /// Machines come late or early, each by its own clock. A quarter of a period before the expected time the next run begins: who
 /// comes later than three quarters would count for the one after.
 [[nodiscard]] std::optional<std::int64_t> next_run(const job_runs& runs, std::int64_t came_ms, std::int64_t period_ms);
+
+/// Parses the data of a history znode. Returns nothing if the text is not a job history.
+[[nodiscard]] std::optional<job_runs> parse_runs(std::string_view text);
 
 /// @param lock  path of the job's lock.
 /// @par Errors  data_inconsistency: the node beside it holds something else.

@@ -29,3 +29,25 @@ zkr_add_fuzzer(log loaded_state.cpp ../server/storage_workload.cpp)
 zkr_add_fuzzer(sasl)
 zkr_add_fuzzer(snapshot loaded_state.cpp ../server/storage_workload.cpp)
 zkr_add_fuzzer(zoo_cfg)
+
+zkr_add_fuzzer(tool_files)
+target_link_libraries(fuzz_tool_files PRIVATE zkrecipes nlohmann_json::nlohmann_json)
+if(TARGET zkr_cli)
+  target_link_libraries(fuzz_tool_files PRIVATE zkr_cli)
+else()  # the preset fuzz does not build the tool
+  set(parsers
+      common/acl_text.cpp
+      common/job_runs.cpp
+      common/stat_text.cpp
+      common/text.cpp
+      files/defaults_text.cpp
+      files/dotenv.cpp
+      files/input_file.cpp
+      files/json_text.cpp
+      files/line_reader.cpp
+      nodes/config_file.cpp
+      nodes/config_json.cpp
+      trees/node_line.cpp)
+  list(TRANSFORM parsers PREPEND "${PROJECT_SOURCE_DIR}/src/cli/")
+  target_sources(fuzz_tool_files PRIVATE ${parsers})
+endif()

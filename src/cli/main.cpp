@@ -5,6 +5,7 @@
 #include <new>
 
 #include "cli/common/exit_status.hpp"
+#include "cli/files/input_file.hpp"
 #include "cli/tool.hpp"
 
 namespace {
@@ -30,6 +31,7 @@ int main(int argc, char** argv) {
   // A standard stream that is closed (`>&-`) would be whatever is opened next. This is one that cannot be written to.
   for (int next = 0; next >= 0 && next <= STDERR_FILENO;) {
     next = ::open("/dev/null", O_RDONLY);  // NOLINT: takes no mode, for it creates nothing
+    if (next == STDIN_FILENO) zkr::cli::note_closed_stdin();
     if (next > STDERR_FILENO) ::close(next);
   }
   let_errors_be_lost();

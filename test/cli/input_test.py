@@ -107,6 +107,17 @@ class arguments(input_test):
         self.fails(1, "two arguments read from standard input", "--login", "ann", "--password-file", "-", "set", "/a",
                    "--file", "-", data=b"secret\nnew data")
 
+    def test_closed_standard_input_is_not_empty_data(self):
+        self.succeeds("create", "/a", "precious")
+        for name in ("-", "/dev/stdin"):
+            run = subprocess.run([TOOL, "--servers", self.servers, "set", "/a", "--file", name], capture_output=True,
+                                 preexec_fn=lambda: os.close(0), check=False)
+            self.assertEqual((run.returncode, run.stderr), (1, b"zkr: cannot read standard input: it is closed\n"))
+        self.assertEqual(self.succeeds("get", "/a").strip(), "precious")
+
+    def test_a_malformed_credential_is_named(self):
+        self.fails(2, "--source-auth and ZKR_SOURCE_AUTH", "cp", "/a", "/b", "--source-auth", "secret")
+
     def test_a_path_that_can_match_nothing(self):
         self.fails(2, "trailing '/'", "data", "log", str(self.folder), "--path", "/app/")
 
@@ -172,13 +183,15 @@ class formats(input_test):
                 "{'db': 'x?ssl=true'}", '<html><a href="/login">502</a></html>\n', '<?xml version="1.0"?>\n',
                 "---\ndb: x?ssl=true\n", "db:\n  url: x?ssl=true\n", "- name=x\n", "[db]\nurl=x\n", "404 page not found\n",
                 "db:\n\n  # comment\n  url: x\n", "db: |\n  a=b\n", '[{"a":"b=c"}]', "{db=x, limit=20}\n",
+                '{"message":"Not Found","status":"404"}', "404: Not Found",
                 "Forbidden", "a=1\n<<<<<<< HEAD\nb=2\n=======\nb=3\n>>>>>>> other\n", b"\0" * 100]
         for name in ("app", "app.properties", "app.env", "app.json"):
             for text in junk:
                 says = "line " if isinstance(text, str) and "\n" in text else ""
                 self.fails(1, says, "config", "publish", "/c", self.write(name, text))
         for text in ("db: jdbc:x?ssl=true\n", "Moved to http://host/login?next=/\n", 'name = "x"\n', "path=C:\\temp\n",
-                     'PASS="a b"\n', "LIMIT=20 # checked\n", '{"error": "not found"}', "db: x\n"):
+                     'PASS="a b"\n', "LIMIT=20 # checked\n", '{"error": "not found"}', "db: x\n",
+                     "dir=C:\\\nport=80\n"):
             self.fails(1, "--format", "config", "publish", "/c", data=text.encode())
         self.assertEqual(self.succeeds("config", "get", "/c", "--json"), good)
 
@@ -197,6 +210,16 @@ class formats(input_test):
         for text, says in [('A="1\n2"\nB="x\n', "line 3: the value has no closing quote"), ("A='x'y\n", "line 1: only a comment"),
                            ('A=1\nB="x\n', "line 2: the value has no closing quote")]:
             self.fails(1, says, "config", "publish", "/c", self.write(".env", text))
+
+    def test_shell_statements_are_not_values(self):
+        for line in ("export B=1 C=2", "B=1; export B", "set B=1", "B+=2"):
+            self.fails(1, "line 2: ", "config", "publish", "/c", self.write(".env", f"A=1\n{line}\n"))
+        self.assertEqual(self.publish(".env", "OPTS=-Da=1 b=2\nDSN=a=1;b=2\n"), ({"OPTS": "-Da=1 b=2", "DSN": "a=1;b=2"}, ""))
+
+    def test_an_invisible_character_in_a_key_is_reported(self):
+        for name in (".env", "app.properties", "app"):
+            for character in "\u00a0\u200b":
+                self.assertIn("zero-width character", self.publish(name, f"A=1\n{character}B=2\n")[1])
 
     def test_java_properties(self):
         stored = "#Mon Mar 02\n! comment\nlimit = 20\nurl=jdbc\\:x\\=y\nname=caf\\u00e9\nlist=a,\\\n    b\na\\ b\\:c=\\ x \n"

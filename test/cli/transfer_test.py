@@ -238,6 +238,24 @@ class changing_sources(transfer_test):
         self.assertEqual(move.wait(), 1)  # The counter of /a has changed.
         self.assertEqual(self.here.tree("/b")["/b/x"], znode(b"new", READ_ONLY))
 
+    def paused_move(self, operation, path):
+        """Starts a move of /a to /b that waits before one request."""
+        self.here.write({"/a": znode(), "/a/x": znode(b"precious"), "/a/y": znode()})
+        self.ask("/faults", {"at": operation, "path": path, "action": "delay_request", "delay_ms": 4000 * FACTOR})
+        move = self.start(TOOL, "mv", "/a", "/b", env=self.env)
+        self.ask("/faults/1/wait")
+        self.succeeds("rm", "/b/x")
+        self.ask("/step_clock", {"ms": 4000 * FACTOR})
+        self.assertEqual(move.wait(), 1)
+        return move.err()
+
+    def test_a_move_keeps_its_source_if_a_copy_is_deleted(self):
+        self.assertIn("no source znode was deleted", self.paused_move("create", "/b/y"))
+        self.assertEqual(self.here.tree("/a")["/a/x"], znode(b"precious"))
+
+    def test_a_move_reports_a_copy_that_is_deleted_with_the_source(self):
+        self.assertIn("TARGET may now be incomplete", self.paused_move("delete", "/a"))
+
     def test_a_znode_that_became_ephemeral_is_not_moved(self):
         self.here.write({"/a": znode(), "/a/x": znode()})
         with self.paused_before_reading("/a/x", "mv", "/a", "/b") as move:

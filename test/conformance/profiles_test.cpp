@@ -172,7 +172,8 @@ void expect_optimized_watch_manager(server_port port) {
   wire_client zk(port);
   EXPECT_EQ(zk.call(wire::add_watch_request{"/a", 0}).code(), errc::marshalling_error);
   EXPECT_EQ(zk.call(wire::add_watch_request{"/a", recursive_mode}).code(), errc::marshalling_error);
-  const wire::set_watches_request again{.type = opcode::set_watches2, .exist = {"/a"}, .recursive = {"/a"}};
+  const wire::set_watches_request again{
+      .type = opcode::set_watches2, .data = {}, .exist = {"/a"}, .child = {}, .persistent = {}, .recursive = {"/a"}};
   EXPECT_EQ(zk.call(again).code(), errc::marshalling_error);
   zk.create("/a");
   zk.create("/a/b");

@@ -12,6 +12,7 @@
 #include "cli/common/module.hpp"
 #include "cli/common/read_file.hpp"
 #include "cli/common/text.hpp"
+#include "core/ascii.hpp"
 #include "wire/sasl.hpp"
 #include "wire/tls.hpp"
 
@@ -150,8 +151,11 @@ int prepare_identity(connection_settings& with, const std::string& prefix) {
   if (const char* const user = std::getenv((prefix + "AUTH").c_str())) with.auth.emplace_back(user);
   for (const std::string& one : with.auth) {
     if (const auto colon = one.find(':'); colon == 0 || colon == std::string::npos) {
+      std::string end = detail::ascii_lower(prefix.substr(prefix.find('_') + 1));  // "source_", "target_" or nothing
+      if (!end.empty()) end.back() = '-';
       fmt::print(stderr,
-                 "zkr: --auth and ZKR_AUTH must have the form SCHEME:CREDENTIALS, such as digest:USER:PASSWORD\n");
+                 "zkr: --{}auth and {}AUTH must have the form SCHEME:CREDENTIALS, such as digest:USER:PASSWORD\n", end,
+                 prefix);
       return exit_status::usage;
     }
   }

@@ -30,6 +30,18 @@ void read_unquoted(std::string_view rest, dotenv_entry& into) {
   into.value = detail::trim(rest, spaces_and_tabs);
 }
 
+/// Whether a shell would read the unquoted `value` as a value and something else, as in `export A=1 B=2` or `A=1; export A`.
+bool has_second_statement(std::string_view value, bool is_exported) {
+  for (std::size_t at = 0; at < value.size(); ++at) {
+    if (value[at] == ';' && is_export_line(value.substr(at + 1))) return true;
+    if (!is_exported || !is_space_or_tab(value[at])) continue;
+    std::size_t end = at + 1;
+    while (end < value.size() && (is_ascii_alphanumeric(value[end]) || value[end] == '_')) ++end;
+    if (end > at + 1 && value.substr(end).starts_with('=')) return true;
+  }
+  return false;
+}
+
 /// Removes the quotation at the start of `text`. Returns false if it has no closing quote.
 bool take_quoted(std::string_view& text, dotenv_entry& into) {
   constexpr std::string_view escapes = "nrt\"\\$";
@@ -72,7 +84,8 @@ result<std::vector<dotenv_entry>> parse_dotenv(std::string_view text) {
       static_cast<void>(take_first_line(text));
       continue;
     }
-    if (is_export_line(text)) text = skip_spaces(text.substr(export_word.size()));
+    const bool is_exported = is_export_line(text);
+    if (is_exported) text = skip_spaces(text.substr(export_word.size()));
     dotenv_entry entry;
     entry.line = number;
     entry.key.assign(text.begin(), std::find_if_not(text.begin(), text.end(), is_dotenv_key_character));
@@ -90,6 +103,11 @@ result<std::vector<dotenv_entry>> parse_dotenv(std::string_view text) {
       }
     } else {
       read_unquoted(take_first_line(text), entry);
+      if (has_second_statement(entry.value, is_exported)) {
+        return error_in_line(number,
+                             "the line has several shell statements or variables; put each variable on its own line, "
+                             "or quote the value");
+      }
     }
     entries.push_back(std::move(entry));
   }

@@ -10,6 +10,15 @@
 namespace zkr::cli {
 namespace {
 
+std::atomic<bool>& is_stdin_closed() noexcept {
+  static std::atomic<bool> closed{false};
+  return closed;
+}
+
+bool names_stdin(const std::string& name) {
+  return name == "-" || name == "/dev/stdin" || name == "/dev/fd/0" || name == "/proc/self/fd/0";
+}
+
 result<std::string> read_up_to(const std::string& name, std::size_t max_bytes) {
   const auto file = open_input(name);
   if (!file) return file.error();
@@ -20,11 +29,16 @@ result<std::string> read_up_to(const std::string& name, std::size_t max_bytes) {
 
 std::string input_name(const std::string& name) { return name == "-" ? "standard input" : name; }
 
+void note_closed_stdin() noexcept { is_stdin_closed() = true; }
+
 result<detail::descriptor> open_input(const std::string& name) {
+  if (names_stdin(name) && is_stdin_closed()) {
+    return error(errc::invalid_argument, {}, {}, "cannot read standard input: it is closed");
+  }
   const std::string shown = input_name(name);
   // A second reader would find no input left, and could mistake that for empty data.
   static std::atomic<bool> is_stdin_taken{false};
-  if (name == "-" && is_stdin_taken.exchange(true)) {
+  if (names_stdin(name) && is_stdin_taken.exchange(true)) {
     return error(errc::invalid_argument, {}, {}, "two arguments read from standard input; use a file for one of them");
   }
   detail::descriptor file(name == "-" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)

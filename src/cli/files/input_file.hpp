@@ -14,6 +14,10 @@ namespace zkr::cli {
 /// Returns the name of a file for messages.
 [[nodiscard]] std::string input_name(const std::string& name);
 
+/// Records that the tool was started with standard input closed. `open_input` then fails for it, although descriptor 0 has
+/// been reopened on /dev/null.
+void note_closed_stdin() noexcept;
+
 [[nodiscard]] result<detail::descriptor> open_input(const std::string& name);
 
 /// Returns the exact bytes of a file, up to `max_data_bytes`.

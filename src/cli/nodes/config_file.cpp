@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "cli/files/dotenv.hpp"
@@ -95,13 +96,36 @@ bool is_variable_name(std::string_view key) {
 
 /// Returns the first line with a backslash that Java would not have written, as in C:\temp. Returns 0 if there is none.
 std::size_t line_with_doubtful_escape(std::string_view text) {
-  return find_config_line(text, [](std::string_view line) {
+  bool is_continued = false;
+  return find_config_line(text, [&is_continued](std::string_view line) {
     if (skip_spaces(line).starts_with('!')) return false;
+    // After a value such as C:\, Java would take the next key for a part of that value.
+    const bool follows_backslash = std::exchange(is_continued, line.ends_with('\\') && !line.ends_with("\\\\"));
+    if (follows_backslash && !is_space_or_tab(line.front()) && has_part(line, "=")) return true;
     for (std::size_t at = line.find('\\'); at < line.size() - 1; at = line.find('\\', at + 2)) {
       if (!has_part(":=#! \\nru", line.substr(at + 1, 1))) return true;
     }
     return false;
   });
+}
+
+/// Whether a line is an assignment of a shell that a .env file cannot have, such as `set A=1` or `A+=1`.
+bool is_shell_assignment(std::string_view line) {
+  const std::string key = detail::ascii_lower(skip_spaces(line.substr(0, line.find('='))));
+  return key.ends_with('+') || key.starts_with("set ") || key.starts_with("declare ") || key.starts_with("readonly ") ||
+         key.starts_with("$env:");
+}
+
+/// Whether a key has a no-break space or a zero-width character, as text that was copied from a web page often does.
+bool has_invisible_character(std::string_view key) {
+  constexpr std::array<std::string_view, 5> invisible{"\u00a0", "\u200b", "\u200e", "\u2060", "\ufeff"};
+  return std::any_of(invisible.begin(), invisible.end(), [key](std::string_view one) { return has_part(key, one); });
+}
+
+/// Whether the only entry of a file is an HTTP error such as "404: Not Found", which a failed download leaves behind.
+bool is_http_error(const backend::property_line& entry) {
+  return entry.separator != '=' && entry.key.size() == 3 && (entry.key[0] == '4' || entry.key[0] == '5') &&
+         entry.key.find_first_not_of("0123456789") == std::string::npos;
 }
 
 // ---- Reading formats --------------------------------------------------------------------------------------------------
@@ -150,6 +174,9 @@ result<config_file> read_dotenv_config(std::string_view text) {
 result<config_file> read_properties_config(std::string_view text, bool is_guess) {
   backend::properties parsed = backend::parse_properties(text, backend::property_spaces::kept);
   if (parsed.bad) return error_in_line(static_cast<std::size_t>(parsed.bad->line), parsed.bad->what);
+  if (parsed.list.size() == 1 && is_http_error(parsed.list.front())) {
+    return foreign_line(static_cast<std::size_t>(parsed.list.front().line), "an HTTP error");
+  }
   config_builder builder;
   bool has_separator = false;
   std::size_t number = 0;
@@ -274,6 +301,12 @@ result<config_file> parse_config_file(std::string_view text, config_format forma
         errc::invalid_argument, {}, {},
         "the input has no keys, so publishing it would remove every key; to remove keys, use zkr config set --remove");
   }
+  const auto odd = std::find_if(file->content.begin(), file->content.end(),
+                                [](const auto& entry) { return has_invisible_character(entry.first); });
+  if (odd != file->content.end()) {
+    file->warnings.push_back(
+        fmt::format("the key '{}' contains a no-break space or a zero-width character", odd->first.substr(0, 200)));
+  }
   if (invalid_line != 0 && !is_latin1) {
     file->warnings.push_back(fmt::format(
         "line {} is not UTF-8; its bytes are published unchanged, so check the file's encoding", invalid_line));
@@ -294,7 +327,9 @@ result<config_file> parse_named_config_file(std::string_view text, std::string_v
   if (!named) {
     // In a .env file, a value that starts with a quote and is rejected has a mistake in its quotes.
     const bool has_quote = format == config_format::env && (has_part(text, "=\"") || has_part(text, "='"));
-    return is_output_of_get && !has_quote ? detected : named;
+    const bool is_script = format == config_format::env &&
+                           (find_config_line(text, is_shell_assignment) != 0 || has_part(text, "; export "));
+    return is_output_of_get && !has_quote && !is_script ? detected : named;
   }
   if (format == config_format::env) {
     if (is_output_of_get && named->content != detected->content) {

@@ -17,7 +17,11 @@ constexpr copy_purpose to_copy{"cp", "already exist", "--keep to skip them or --
 constexpr copy_purpose to_move{"mv", "already exist with different data or ACLs", "--replace to overwrite them", ""};
 
 /// What was copied goes, if it is still that.
-int remove_source(const client& from, const live_tree& copied, progress& shown) {
+int remove_source(const client& from, const client& to, const live_tree& copied, progress& shown) {
+  if (const auto whole = copied.check_copies_remain(to, to_move.verb); !whole) {
+    shown.end();
+    return complain(whole.error(), "no source znode was deleted; to continue, run the command again");
+  }
   const auto nodes = copied.sources();
   shown.begin("removed", nodes.size());
   const auto report = remove_nodes(from, nodes, shown);
@@ -35,6 +39,10 @@ int remove_source(const client& from, const live_tree& copied, progress& shown) 
                "new children during the move; run the command again with --replace to move them\n",
                report.removed, report.left, printable(report.first_left));
     return exit_status::failure;
+  }
+  if (const auto whole = copied.check_copies_remain(to, to_move.verb); !whole) {
+    return complain(whole.error(),
+                    "the copy was complete and SOURCE has been deleted, but TARGET may now be incomplete");
   }
   return print_raw(fmt::format("moved {} nodes\n", report.removed));
 }
@@ -69,7 +77,7 @@ int copy_or_move(tree_ends& ends, const copy_wishes& how, bool moves) {
     shown.end();
     return complain(claimed.error(), "no source znode was deleted; to continue, run the command again");
   }
-  return remove_source(from.with, *tree, shown);
+  return remove_source(from.with, to.with, *tree, shown);
 }
 
 }  // namespace

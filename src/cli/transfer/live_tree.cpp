@@ -148,6 +148,7 @@ result<exported_node> live_tree::read(std::size_t which) {
     lists_.push_back(*std::move(list));
   }
   node.acl = lists_[as_read.list];
+  as_read.was_read = true;
   return node;
 }
 
@@ -157,6 +158,30 @@ result<void> live_tree::check_top_remains(std::string_view verb) {
   if (!now && now.error().code() != errc::no_node) return now.error();
   if (now && now->czxid == *top_czxid_) return {};
   return error(errc::no_node, verb, top_, "another client deleted the subtree while it was being read");
+}
+
+result<void> live_tree::check_copies_remain(const operations& target, std::string_view verb) const {
+  constexpr std::size_t checks_in_flight = 2000;
+  if (auto synced = target.sync(); !synced) return synced;
+  std::deque<std::pair<std::size_t, std::future<result<stat_t>>>> asked;
+  for (std::size_t next = 0; next < entries_.size() || !asked.empty();) {
+    if (next < entries_.size() && asked.size() < checks_in_flight) {
+      if (known_[next].was_read) {
+        asked.emplace_back(next, std::future<result<stat_t>>());
+        target.async_exists(entries_[next].path, future_handler(asked.back().second));
+      }
+      ++next;
+      continue;
+    }
+    const auto found = asked.front().second.get();
+    if (!found && found.error().code() == errc::no_node) {
+      return error(errc::no_node, verb, entries_[asked.front().first].path,
+                   "another client, such as zkr mirror --follow, deleted this copy from TARGET");
+    }
+    if (!found && found.error().code() != errc::no_auth) return found.error();  // no_auth: the znode exists
+    asked.pop_front();
+  }
+  return {};
 }
 
 std::string live_tree::source_path(std::size_t which) const { return moved_path(entries_[which].path, as_, top_); }

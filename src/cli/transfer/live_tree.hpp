@@ -42,6 +42,9 @@ class live_tree final : public node_source {
   /// arbitrary part of the subtree.
   [[nodiscard]] result<void> check_top_remains(std::string_view verb);
 
+  /// Fails if `target` lacks the copy of a znode that `read` has returned.
+  [[nodiscard]] result<void> check_copies_remain(const operations& target, std::string_view verb) const;
+
   /// The nodes that the entries come from, as `read` has given them.
   [[nodiscard]] std::vector<doomed_node> sources() const;
 
@@ -53,6 +56,7 @@ class live_tree final : public node_source {
     std::int32_t aversion = 0;
     std::int32_t bytes = 0;
     std::uint32_t list = 0;  ///< In `lists_`, which most nodes share.
+    bool was_read = false;
   };
   live_tree(operations from, std::string top, std::string as, kinds which)
       : from_(std::move(from)), top_(std::move(top)), as_(std::move(as)), kinds_(which) {}

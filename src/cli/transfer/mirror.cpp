@@ -127,7 +127,12 @@ result<std::string> follower::catch_up() {
   const auto now = cache_.snapshot();
   if (now->problem) return *now->problem;
   if (now->state != freshness::fresh) return std::string();
-  if (!now->root) return error(errc::no_node, "mirror", from_.path, "SOURCE does not exist; TARGET was left unchanged");
+  if (!now->root) {
+    return error(errc::no_node, "mirror", from_.path,
+                 is_first_ ? "SOURCE does not exist; TARGET was left unchanged"
+                           : "SOURCE was deleted; TARGET was left unchanged after that, but earlier deletions below "
+                             "SOURCE have been mirrored");
+  }
   if (now->as_of < as_of_) {  // its servers have lost what they had
     mirrored_ = nullptr;
     may_empty_ = false;

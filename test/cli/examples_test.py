@@ -149,11 +149,11 @@ class examples(tool_test):
 
     def test_coroutine_watch(self):
         example = self.start(str(FOLDER / "example_coroutine_watch"), self.servers)
-        wait_until(lambda: example.out() == "there is none\n", "the present state")
+        wait_until(lambda: example.out() == "the znode does not exist\n", "the present state")
         self.succeeds("create", "/example-word", "go")
-        wait_until(lambda: example.out() == "there is none\ngo\n", "the node")
+        wait_until(lambda: example.out() == "the znode does not exist\ngo\n", "the node")
         self.succeeds("set", "/example-word", "stop")
-        self.assertEqual((example.wait(), example.out(), example.err()), (0, "there is none\ngo\nstop\n", ""))
+        self.assertEqual((example.wait(), example.out(), example.err()), (0, "the znode does not exist\ngo\nstop\n", ""))
 
     def test_readme(self):
         """Its commands for the tool, pasted into a shell that finds it."""

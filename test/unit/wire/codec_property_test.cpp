@@ -72,6 +72,7 @@ RC_GTEST_PROP(codec_property, a_reply_survives_the_round_trip, (std::vector<std:
   RC_ASSERT(decoded.code == errc::ok);
   RC_ASSERT(encoded(header, decoded.body) == bytes);
   for (std::size_t length = 0; length < body.size(); ++length) {
+    if (length == 0 && of == opcode::add_watch) continue;  // ClickHouse Keeper sends this reply without a body.
     RC_ASSERT(decode_reply(body.substr(0, length), of).code == errc::marshalling_error);
   }
 }

@@ -74,10 +74,12 @@ class machine_driver final : public driver,
         if (!same) {
           generation_ = info.generation;
           over_ = false;
-          reads_.clear();
-          budget_ = {};
+          if (reading_) {
+            reading_->waiting.clear();
+            reading_->budget = {};
+          }
         }
-        budget_.forget_sizes();
+        if (reading_) reading_->budget.forget_sizes();
         session_id_ = info.id;
         started_ = true;
         if (first) {
@@ -221,39 +223,52 @@ class machine_driver final : public driver,
             .watch_owner = weak_from_this()};
   }
 
+  /// What only a machine that reads data or watches a tree needs. It is allocated on first use, to keep contenders small.
+  struct reading_state {
+    std::vector<waiting_read> waiting;  ///< Not sent yet.
+    read_budget budget;
+    /// The roots of the machine's recursive watches. Each string is also the owner of its watch.
+    std::vector<std::shared_ptr<const std::string>> tree_roots;
+  };
+  reading_state& reading() {
+    if (!reading_) reading_ = std::make_unique<reading_state>();
+    return *reading_;
+  }
+  [[nodiscard]] bool has_waiting_reads() const noexcept { return reading_ && !reading_->waiting.empty(); }
+
   /// Sends the waiting reads that fit the budget. The others wait for the replies to those in flight.
   void send_reads() {
     if (answering_ || finished_ || over_) return;
-    while (!reads_.empty() && send_batch()) {
+    while (has_waiting_reads() && send_batch()) {
     }
   }
 
   /// Sends all waiting reads, in as many requests as the budget requires.
   void send_all_reads() {
-    while (!reads_.empty()) {
-      if (!send_batch()) budget_.overdraw();
+    while (has_waiting_reads()) {
+      if (!send_batch()) reading().budget.overdraw();
     }
   }
 
   /// @return False if not even the first waiting read fits the budget.
   bool send_batch() {
     if (!shares_reads_) {
-      for (auto& [which, path] : std::exchange(reads_, {})) {
+      for (auto& [which, path] : std::exchange(reading().waiting, {})) {
         bound().async_get(std::move(path), answer<node>(which, "read"));
       }
       return true;
     }
     std::vector<std::string> paths;
     std::size_t request_bytes = 0;
-    for (const auto& one : reads_) {
-      if (request_bytes >= most_batch_request_bytes || !budget_.admit(one.path)) break;
+    for (const auto& one : reading().waiting) {
+      if (request_bytes >= most_batch_request_bytes || !reading().budget.admit(one.path)) break;
       request_bytes += core_->chroot().size() + one.path.size() + bytes_per_batched_read;
       paths.push_back(one.path);
     }
     if (paths.empty()) return false;
-    const auto end = reads_.begin() + static_cast<std::ptrdiff_t>(paths.size());
-    std::vector<waiting_read> batch(std::make_move_iterator(reads_.begin()), std::make_move_iterator(end));
-    reads_.erase(reads_.begin(), end);
+    const auto end = reading().waiting.begin() + static_cast<std::ptrdiff_t>(paths.size());
+    std::vector<waiting_read> batch(std::make_move_iterator(reading().waiting.begin()), std::make_move_iterator(end));
+    reading().waiting.erase(reading().waiting.begin(), end);
     auto done = [self = shared_from_this(), batch = std::move(batch),
                  generation = generation_](result<std::vector<result<node>>> value) mutable {
       if (self->generation_ == generation && !self->over_) self->on_reads(std::move(batch), std::move(value));
@@ -273,11 +288,12 @@ class machine_driver final : public driver,
   void on_reads(std::vector<waiting_read> asked, result<std::vector<result<node>>> value) {
     for (std::size_t i = 0; i < asked.size(); ++i) {
       const bool found = value && (*value)[i];
-      budget_.settle(asked[i].path, found ? std::optional((*value)[i]->data.size()) : std::nullopt);
+      reading().budget.settle(asked[i].path, found ? std::optional((*value)[i]->data.size()) : std::nullopt);
     }
     if (!value && value.error().code() == errc::unsupported) {
       shares_reads_ = false;
-      reads_.insert(reads_.begin(), std::make_move_iterator(asked.begin()), std::make_move_iterator(asked.end()));
+      reading().waiting.insert(reading().waiting.begin(), std::make_move_iterator(asked.begin()),
+                               std::make_move_iterator(asked.end()));
       return send_reads();
     }
     answering_ = true;
@@ -295,7 +311,7 @@ class machine_driver final : public driver,
     const auto which = asked.tag;
     if (auto* const read = std::get_if<read_node>(&asked.operation); read != nullptr && !read->watch) {
       step_has_reads_ = true;
-      return reads_.push_back({which, std::move(read->path)});
+      return reading().waiting.push_back({which, std::move(read->path)});
     }
     const auto* const list = std::get_if<list_children>(&asked.operation);
     const bool may_overtake = list != nullptr && !list->watch && !step_has_reads_;
@@ -321,12 +337,15 @@ class machine_driver final : public driver,
       const error why(errc::unsupported, "watch_tree", event.path, "the server's events do not name the changed znode");
       one->feed(reply{which, why}, "exists");
     };
-    auto root = std::find_if(tree_roots_.begin(), tree_roots_.end(), [&](const auto& one) { return *one == path; });
-    if (root == tree_roots_.end()) root = tree_roots_.insert(root, std::make_shared<const std::string>(path));
+    auto root = std::find_if(reading().tree_roots.begin(), reading().tree_roots.end(),
+                             [&](const auto& one) { return *one == path; });
+    if (root == reading().tree_roots.end())
+      root = reading().tree_roots.insert(root, std::make_shared<const std::string>(path));
     detail::async_watch_tree(bound(), std::move(path), std::move(told), *root, answer<void>(which, "exists"));
   }
   void leave_trees() {
-    for (auto& owner : std::exchange(tree_roots_, {})) {
+    if (!reading_) return;
+    for (auto& owner : std::exchange(reading().tree_roots, {})) {
       const auto root = *std::exchange(owner, nullptr);
       core_->forget_watches(root);
     }
@@ -480,11 +499,8 @@ class machine_driver final : public driver,
   bool warm_ = false;
   bool wait_over_ = false;
   std::shared_ptr<grant_state> grant_;
-  /// The roots of the machine's recursive watches. Each string is also the owner of its watch.
-  std::vector<std::shared_ptr<const std::string>> tree_roots_;
-  std::vector<waiting_read> reads_;  ///< Not sent yet.
-  read_budget budget_;
-  bool step_has_reads_ = false;        ///< The machine has added to `reads_` in response to the current event.
+  std::unique_ptr<reading_state> reading_;
+  bool step_has_reads_ = false;        ///< The machine has queued a read in response to the current event.
   bool answering_ = false;             ///< With more answers to come at once.
   bool shares_reads_ = true;           ///< Until a server, or the transport, says that it cannot.
   std::vector<running_timer> timers_;  ///< One or two.

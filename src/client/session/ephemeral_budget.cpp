@@ -32,7 +32,7 @@ bool ephemeral_budget::reserve(std::size_t bytes) noexcept {
 }
 
 void ephemeral_budget::add(std::string_view path) {
-  if (state_.paths.emplace(path).second) state_.counted += cost(path);
+  if (state_.paths.insert(path)) state_.counted += cost(path);
 }
 
 void ephemeral_budget::add_unnamed(std::string_view prefix) {
@@ -43,7 +43,7 @@ void ephemeral_budget::add_unnamed(std::string_view prefix) {
 }
 
 void ephemeral_budget::remove(std::string_view path) {
-  if (state_.paths.erase(std::string(path)) != 0) state_.counted -= cost(path);
+  if (state_.paths.erase(path)) state_.counted -= cost(path);
 }
 
 bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, time_point now) {
@@ -58,7 +58,7 @@ bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, ti
   state_.to_ask.push_back({kind::sync, "/"});  // so that a follower shows the deletes of other clients
   if (std::exchange(state_.inherited, false)) state_.to_ask.push_back({kind::ephemerals, "/"});
   for (const auto& [parent, prefixes] : state_.unnamed) state_.to_ask.push_back({kind::children, parent});
-  for (const auto& path : state_.paths) state_.to_ask.push_back({kind::exists, path});
+  state_.paths.for_each([this](std::string_view path) { state_.to_ask.push_back({kind::exists, std::string(path)}); });
   return true;
 }
 

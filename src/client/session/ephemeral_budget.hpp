@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_set>
 #include <vector>
 
+#include "client/session/path_set.hpp"
 #include "zkrecipes/clock.hpp"
 #include "zkrecipes/errc.hpp"
 
@@ -70,7 +70,7 @@ class ephemeral_budget {
   void name_children(const std::string& parent, const std::vector<std::string>& names);
 
   struct session_state {
-    std::unordered_set<std::string> paths;
+    path_set paths;
     /// For each parent and each name prefix, the number of sequential creates whose replies were lost.
     std::map<std::string, std::map<std::string, std::size_t, std::less<>>> unnamed;
     std::size_t counted = 0;   ///< The cost of `paths` and `unnamed`.

@@ -5,6 +5,7 @@ zkr_add_test(
   lease_keeper_test.cpp
   lease_proof_test.cpp
   lease_test.cpp
+  path_set_test.cpp
   refusal_test.cpp
   root_audit_test.cpp
   server_follower_test.cpp

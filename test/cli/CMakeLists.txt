@@ -4,8 +4,19 @@ zkr_add_test(cli_guardian descendants_test.cpp guardian_test.cpp LIBS zkr_cli)
 
 set(environment "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}" "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support")
 
+# Sanitizer builds skip the tests that repeat a slow scenario with another recipe, or that run no compiled code.
+set(repeated_scenarios "^(check_terms|elect\\.claiming_(candidates|losses)|elect\\.locking_losses|process_tree\\.(electing|registering))$")
+# The thread sanitizer also skips the tests of arguments, file formats and printed reports, which add no new use of threads.
+set(sequential_scenarios
+    "^(acl_option|config|configurations|contenders|data|ensemble|ensemble_config|input|manual|transfer|tree_acl|tutorials|who)(\\.|$)")
+
 # add_python_test(<name> <script> [<argument>…]): a script of unittest classes.
 function(add_python_test name script)
+  if(ZKRECIPES_SANITIZE AND name MATCHES "${repeated_scenarios}")
+    return()
+  elseif(ZKRECIPES_SANITIZE STREQUAL "thread" AND name MATCHES "${sequential_scenarios}")
+    return()
+  endif()
   math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
   add_test(NAME cli.${name} COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/${script}" ${ARGN})
   # They take long, and come first.

@@ -143,7 +143,8 @@ class bundled(tool_test):
             self.fails(1, "the server rejects this ACL; check each scheme", *words, "--acl", "nosuch:ann:cdrwa")
 
     def test_usage_errors(self):
-        for entry in ["", "world:anyone", "world:anyone:rx"]:
+        self.fails(2, "--acl: the value must not be empty", "create", "/x", "--acl", "")
+        for entry in ["world:anyone", "world:anyone:rx"]:
             self.fails(2, "is not an ACL entry", "create", "/x", "--acl", entry)
         self.fails(2, "give the real hash", "create", "/x", "--acl", "digest:ann:x:cdrwa")
         self.fails(2, "--observe cannot be used with --acl", "elect", "/x", "--observe", *PRIVATE)

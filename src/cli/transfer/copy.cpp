@@ -17,7 +17,7 @@ constexpr copy_purpose to_copy{"cp", "already exist", "--keep to skip them or --
 constexpr copy_purpose to_move{"mv", "already exist with different data or ACLs", "--replace to overwrite them", ""};
 
 /// What was copied goes, if it is still that.
-int remove_source(const client& from, const client& to, const live_tree& copied, progress& shown) {
+int remove_source(const client& from, client& to, const live_tree& copied, progress& shown) {
   if (const auto whole = copied.check_copies_remain(to, to_move.verb); !whole) {
     shown.end();
     return complain(whole.error(), "no source znode was deleted; to continue, run the command again");

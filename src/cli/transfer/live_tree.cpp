@@ -160,7 +160,7 @@ result<void> live_tree::check_top_remains(std::string_view verb) {
   return error(errc::no_node, verb, top_, "another client deleted the subtree while it was being read");
 }
 
-result<void> live_tree::check_copies_remain(const operations& target, std::string_view verb) const {
+result<void> live_tree::check_copies_remain(operations& target, std::string_view verb) const {
   constexpr std::size_t checks_in_flight = 2000;
   if (auto synced = target.sync(); !synced) return synced;
   std::deque<std::pair<std::size_t, std::future<result<stat_t>>>> asked;

@@ -43,7 +43,7 @@ class live_tree final : public node_source {
   [[nodiscard]] result<void> check_top_remains(std::string_view verb);
 
   /// Fails if `target` lacks the copy of a znode that `read` has returned.
-  [[nodiscard]] result<void> check_copies_remain(const operations& target, std::string_view verb) const;
+  [[nodiscard]] result<void> check_copies_remain(operations& target, std::string_view verb) const;
 
   /// The nodes that the entries come from, as `read` has given them.
   [[nodiscard]] std::vector<doomed_node> sources() const;

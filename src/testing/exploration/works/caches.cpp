@@ -25,7 +25,8 @@ void add(contents& to, const cached_node& one, const std::string& path) {
 struct one_node {
   explicit one_node(const work_place& at) : cache(at.client, {.path = root}) {}
   static constexpr std::size_t deepest = 0;
-  static constexpr int dependent_reads = 2;
+  /// After a delete and a create: a request in flight, a failed read, an exists and another read.
+  static constexpr int dependent_reads = 4;
   node_cache cache;
 
   [[nodiscard]] contents shown_if_fresh(const contents& otherwise) const {

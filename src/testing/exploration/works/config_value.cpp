@@ -127,7 +127,8 @@ class config_value_work final : public exploration_work {
 
   const simulation& world_;
   crew<configured> all_;
-  freshness_referee freshness_{world_, 2,
+  /// The longest chain follows a delete and a create: a request in flight, a failed read, an exists and another read.
+  freshness_referee freshness_{world_, 4,
                                [this](std::string what) { broken(freshness_referee::invariant, std::move(what)); }};
   int numbers_ = 0;
 };

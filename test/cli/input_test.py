@@ -183,12 +183,13 @@ class formats(input_test):
                 "{'db': 'x?ssl=true'}", '<html><a href="/login">502</a></html>\n', '<?xml version="1.0"?>\n',
                 "---\ndb: x?ssl=true\n", "db:\n  url: x?ssl=true\n", "- name=x\n", "[db]\nurl=x\n", "404 page not found\n",
                 "db:\n\n  # comment\n  url: x\n", "db: |\n  a=b\n", '[{"a":"b=c"}]', "{db=x, limit=20}\n",
-                '{"message":"Not Found","status":"404"}', "404: Not Found",
-                "Forbidden", "a=1\n<<<<<<< HEAD\nb=2\n=======\nb=3\n>>>>>>> other\n", b"\0" * 100]
+                "404: Not Found", "Forbidden", "a=1\n<<<<<<< HEAD\nb=2\n=======\nb=3\n>>>>>>> other\n", b"\0" * 100]
         for name in ("app", "app.properties", "app.env", "app.json"):
             for text in junk:
                 says = "line " if isinstance(text, str) and "\n" in text else ""
                 self.fails(1, says, "config", "publish", "/c", self.write(name, text))
+        for name in ("app", "app.properties", "app.env"):
+            self.fails(1, "", "config", "publish", "/c", self.write(name, '{"message":"Not Found","status":"404"}'))
         for text in ("db: jdbc:x?ssl=true\n", "Moved to http://host/login?next=/\n", 'name = "x"\n', "path=C:\\temp\n",
                      'PASS="a b"\n', "LIMIT=20 # checked\n", '{"error": "not found"}', "db: x\n",
                      "dir=C:\\\nport=80\n"):

@@ -254,7 +254,7 @@ class changing_sources(transfer_test):
         self.assertEqual(self.here.tree("/a")["/a/x"], znode(b"precious"))
 
     def test_a_move_reports_a_copy_that_is_deleted_with_the_source(self):
-        self.assertIn("TARGET may now be incomplete", self.paused_move("delete", "/a"))
+        self.assertIn("TARGET may now be incomplete", self.paused_move("remove", "/a"))
 
     def test_a_znode_that_became_ephemeral_is_not_moved(self):
         self.here.write({"/a": znode(), "/a/x": znode()})

@@ -42,6 +42,7 @@ class simulation::world {
   std::vector<std::unique_ptr<sim_process>> processes;
 };
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is part of the released interface
 simulation::simulation(simulation_options options) : world_(std::make_unique<world>(options)) {}
 simulation::~simulation() { world_->base.clock.drop_all(); }  // while all that it may touch is there
 

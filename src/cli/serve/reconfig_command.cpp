@@ -82,15 +82,16 @@ result<std::string> read_ensemble_config(operations& client) {
 /// Replaces the whole configuration if it still has this version. Unlike an incremental change, this also accepts
 /// servers without a plaintext client port.
 result<void> send_reconfig(const operations& client, const std::string& members, std::uint64_t version) {
-  return detail::blocking<void>(client, "reconfig", [&](const auto& core, handler<void> done, detail::delivery to) {
-    const auto one = detail::make_call<void>(
-        wire::opcode::reconfig, "reconfig", {}, std::move(done),
-        [members, version](const detail::call&) -> wire::request {
-          return wire::reconfig_request{{}, {}, members, static_cast<std::int64_t>(version)};
-        },
-        [](const wire::reply&) {});
-    detail::send(*core, one, {}, std::move(to), {});
-  });
+  return detail::blocking<void>(
+      client, "reconfig", [&](const auto& core, handler<void> done, const detail::delivery& to) {
+        const auto one = detail::make_call<void>(
+            wire::opcode::reconfig, "reconfig", {}, std::move(done),
+            [members, version](const detail::call&) -> wire::request {
+              return wire::reconfig_request{{}, {}, members, static_cast<std::int64_t>(version)};
+            },
+            [](const wire::reply&) {});
+        detail::send(*core, one, {}, to, {});
+      });
 }
 
 bool has_same_servers(const testing::published_config& a, const testing::published_config& b) {

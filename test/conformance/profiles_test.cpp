@@ -24,7 +24,7 @@ using event_list = std::vector<seen_event>;
 constexpr std::int32_t recursive_mode = 1;
 
 class profile_conformance : public ::testing::TestWithParam<server_compatibility> {
- protected:
+ public:
   [[nodiscard]] static bool is(std::initializer_list<server_compatibility> some) {
     return std::find(some.begin(), some.end(), GetParam()) != some.end();
   }

@@ -17,7 +17,7 @@ namespace {
 using ::testing::HasSubstr;
 
 class ephemeral_paths : public ::testing::TestWithParam<client_transport> {
- protected:
+ public:
   client connect(client_options options = {}, const std::string& chroot = "") {
     options.hosts = zookeeper.connect_string() + chroot;
     options.chroot = missing_chroot::create;

@@ -70,7 +70,7 @@ using ::testing::HasSubstr;
 std::string port_of(const server& one) { return ":" + std::to_string(one.port()); }
 
 class slow_name_server : public ::testing::TestWithParam<client_transport> {
- protected:
+ public:
   slow_name_server() { lookups.block(true); }
   ~slow_name_server() override {
     lookups.block(false);

@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 struct sim_ephemeral_paths : ::testing::Test {
   /// A sequential child of the root with the prefix "n" takes 16 bytes, so two of them fit.
   client connect(std::optional<session_ticket> resume = std::nullopt) {
-    auto made = process.connect({.resume = std::move(resume), .max_ephemeral_bytes = 32}).value();
+    auto made = process.connect({.resume = resume, .max_ephemeral_bytes = 32}).value();
     EXPECT_TRUE(world.run_until([&] { return made.session().state == session_state::connected; }));
     return made;
   }
@@ -60,7 +60,7 @@ TEST_F(sim_ephemeral_paths, of_the_previous_process_count_in_a_resumed_session) 
   ASSERT_EQ(create(first), errc::ok);
   auto ticket = first.ticket().value();
   process.restart();
-  auto second = connect(std::move(ticket));
+  auto second = connect(ticket);
   EXPECT_EQ(create(second), errc::ok);
   EXPECT_EQ(create(second), errc::too_large);
 }

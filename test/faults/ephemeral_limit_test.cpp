@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 
 class ephemeral_paths : public ::testing::TestWithParam<client_transport> {
  public:
-  client connect(client_options options = {}, const std::string& chroot = "") {
+  [[nodiscard]] client connect(client_options options = {}, const std::string& chroot = "") const {
     options.hosts = zookeeper.connect_string() + chroot;
     options.chroot = missing_chroot::create;
     options.transport = GetParam();

@@ -14,7 +14,7 @@ int main(int argc, char** argv) try {
 
   auto claim = election.get_or_become_leader().value();
   if (!claim.ours) {
-    std::cout << claim.other->id << " is already the leader\n";
+    std::cout << claim.other->id << " leads already\n";
     return 0;
   }
   std::cout << "leading, fencing token " << claim.ours->fencing_token() << '\n';
@@ -27,7 +27,7 @@ int main(int argc, char** argv) try {
   if (written) {
     std::cout << "wrote " << written->back().path << '\n';
   } else if (written.error().code() == zkr::errc::ownership_lost) {
-    std::cout << "another candidate is now the leader; nothing was written\n";
+    std::cout << "somebody else leads by now; nothing was written\n";
   } else {  // outcome() tells whether the write may have been applied anyway
     std::cerr << written.error().message() << '\n';
     return 1;

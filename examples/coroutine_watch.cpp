@@ -19,7 +19,7 @@ asio::awaitable<void> follow(zkr::async_operations zookeeper) {
     if (now.problem) {
       std::cout << "cannot be read: " << now.problem->message() << std::endl;
     } else if (!now.node) {
-      std::cout << "the znode does not exist" << std::endl;
+      std::cout << "there is none" << std::endl;
     } else {
       std::cout << now.node->data << std::endl;
       if (now.node->data == "stop") co_return;

@@ -16,9 +16,9 @@ int main(int argc, char** argv) try {
   zkr::double_barrier round(client, {.path = "/example-round", .member_count = std::stoi(argv[2])});
 
   zkr::barrier_member inside = round.enter({.timeout = 1min}).value();  // waits until all members have entered
-  std::cout << "all members have entered" << std::endl;
+  std::cout << "all are in" << std::endl;
   inside.leave({.timeout = 1min}).value();  // waits until all members have left
-  std::cout << "all members have left" << std::endl;
+  std::cout << "all have left" << std::endl;
   // end
 } catch (const std::exception& problem) {
   std::cerr << problem.what() << '\n';

@@ -57,7 +57,7 @@ class examples(tool_test):
     def test_claim_election_with_a_leader(self):
         holder = self.elect("/example-controller", "--claim", "--events", "--id", "other")
         wait_until(lambda: holder.events("granted"), "a leader")
-        self.assertEqual(self.run_example("claim_election", self.servers), (0, "other is already the leader\n", ""))
+        self.assertEqual(self.run_example("claim_election", self.servers), (0, "other leads already\n", ""))
 
     def test_mutex(self):
         for _ in range(2):
@@ -95,7 +95,7 @@ class examples(tool_test):
         self.assertEqual(one.out(), "")
         other = self.start(str(FOLDER / "example_double_barrier"), self.servers, "2")
         for member in (one, other):
-            self.assertEqual((member.wait(), member.out(), member.err()), (0, "all members have entered\nall members have left\n", ""))
+            self.assertEqual((member.wait(), member.out(), member.err()), (0, "all are in\nall have left\n", ""))
         self.assertEqual(self.succeeds("ls", "/example-round"), "")
 
     def test_membership(self):
@@ -149,11 +149,11 @@ class examples(tool_test):
 
     def test_coroutine_watch(self):
         example = self.start(str(FOLDER / "example_coroutine_watch"), self.servers)
-        wait_until(lambda: example.out() == "the znode does not exist\n", "the present state")
+        wait_until(lambda: example.out() == "there is none\n", "the present state")
         self.succeeds("create", "/example-word", "go")
-        wait_until(lambda: example.out() == "the znode does not exist\ngo\n", "the node")
+        wait_until(lambda: example.out() == "there is none\ngo\n", "the node")
         self.succeeds("set", "/example-word", "stop")
-        self.assertEqual((example.wait(), example.out(), example.err()), (0, "the znode does not exist\ngo\nstop\n", ""))
+        self.assertEqual((example.wait(), example.out(), example.err()), (0, "there is none\ngo\nstop\n", ""))
 
     def test_readme(self):
         """Its commands for the tool, pasted into a shell that finds it."""

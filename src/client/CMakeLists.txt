@@ -21,8 +21,10 @@ target_sources(
     core/core_ephemerals.cpp
     core/core_polls.cpp
     core/core_session.cpp
+    core/core_support.cpp
     core/core_trees.cpp
     core/core_watches.cpp
+    core/create_fallback.cpp
     core/inner_calls.cpp
     core/runtime.cpp
     core/server_follower.cpp
@@ -36,6 +38,7 @@ target_sources(
     session/ephemeral_budget.cpp
     session/followed_servers.cpp
     session/host_list.cpp
+    session/server_support.cpp
     session/session_machine.cpp
     session/session_ticket.cpp
     watch/root_audit.cpp

@@ -52,6 +52,8 @@ std::optional<session_event> protocol::greeted(std::string_view frame, time_poin
   event.password = password_;
   event.session_timeout = timeout_;
   event.handshake_submitted = shaken_;
+  // Keeper never resumes a session, so it leaves the password empty. It also omits the read-only flag that Apache echoes.
+  event.clickhouse_keeper = password_ == session_password{} && !reply->read_only;
   return event;
 }
 
@@ -90,8 +92,10 @@ protocol::arrival protocol::take(std::string_view frame, time_point now) {
   last_answer_ = now;
   auto asked = asked_.begin();
   if (asked != asked_.end() && asked->xid != header->xid) {
+    // Apache also rejects a request of an unknown type as soon as it reads it (UnimplementedRequestProcessor).
+    const bool unknown = header->code == errc::unimplemented;
     asked = std::find_if(asked, asked_.end(),
-                         [&](const question& one) { return one.xid == header->xid && overtakes(one); });
+                         [&](const question& one) { return one.xid == header->xid && (unknown || overtakes(one)); });
   }
   if (asked == asked_.end()) return {};
   what.of = *asked;

@@ -58,6 +58,7 @@ struct session_event {
   duration session_timeout{};           ///< As this handshake has negotiated it.
   bool resumed = false;                 ///< False for the handshake that created the session.
   time_point handshake_submitted = {};  ///< Not later than the moment when the handshake left.
+  bool clickhouse_keeper = false;       ///< Whether the handshake shows that the server is ClickHouse Keeper.
   std::string reason = {};              ///< Of `auth_failed`, for people; may be empty.
 };
 

@@ -60,10 +60,8 @@ void cache_machine::on(const event& what, context&, actions& out) {
   } else if (std::holds_alternative<suspended>(what)) {
     connected_ = false;
     display_.suspend();
-    if (stage_ == stage::following && !watch_stands_) ++lost_watches_;
   } else if (std::holds_alternative<reconnected>(what)) {
     connected_ = true;
-    if (watch_by_ == cache_watch::whole_tree && lost_watches_ >= most_lost_watches) watch_by_ = cache_watch::one_shots;
     if (stage_ == stage::following) follow(out);
   } else if (std::holds_alternative<session_over>(what)) {
     end_session();
@@ -132,11 +130,7 @@ void cache_machine::on_watching(const reply& answer, actions& out) {
   }
   // If the request was lost, the next connection, session or periodic check repeats it.
   watch_stands_ = why == nullptr;
-  if (watch_stands_) {
-    lost_watches_ = 0;
-  } else {
-    watch_ = 0;
-  }
+  if (!watch_stands_) watch_ = 0;
 }
 
 // ---- requests -------------------------------------------------------------------------------------------------------
@@ -176,10 +170,20 @@ void cache_machine::want(kind what, std::string path, reach how) {
   wanted_.push_back({what, std::move(path), how});
 }
 
+/// Returns how many requests may be in flight. A server keeps all replies in memory until it has sent them. After n reads,
+/// the chance that the next znode is larger than all of them, and as large as servers allow, is at most 1 / (n + 1).
+std::size_t cache_machine::window() const {
+  if (watch_by_ != cache_watch::one_shots) return settings_.max_in_flight;
+  constexpr std::size_t largest_znode = std::size_t{1} << 20U;
+  const auto expected = std::max({largest_read_, largest_znode / (reads_ + 1), std::size_t{1}});
+  return std::clamp<std::size_t>(most_watched_bytes / expected, 1, settings_.max_in_flight);
+}
+
 void cache_machine::pump(actions& out) {
+  const auto most = window();
   // Many reads at a time share a request: so not one for each answer that comes.
-  if (stage_ != stage::following || asked_.size() > settings_.max_in_flight / 2) return;
-  while (asked_.size() < settings_.max_in_flight && !wanted_.empty()) {
+  if (stage_ != stage::following || asked_.size() > most / 2) return;
+  while (asked_.size() < most && !wanted_.empty()) {
     auto next = std::move(wanted_.front());
     wanted_.pop_front();
     ask(std::move(next), out);
@@ -235,6 +239,8 @@ void cache_machine::on_failure(const question& asked, const error& why, actions&
 }
 
 void cache_machine::on_read(const question& asked, const node& now, actions& out) {
+  ++reads_;
+  largest_read_ = std::max(largest_read_, now.data.size());
   const auto* const before = known_.find(asked.path);
   const bool same = before != nullptr && before->node->stat.czxid == now.stat.czxid;
   refused_.erase(asked.path);

@@ -50,8 +50,8 @@ class cache_machine final : public machine {
   static constexpr std::size_t least_rounds = 8;  ///< and so many for all nodes, at least.
   /// The size up to which a group always has a child watch; see needs_member_watch().
   static constexpr std::size_t most_listed_members = 256;
-  /// Connections that end while the watch is asked for: some servers answer so what they do not know.
-  static constexpr int most_lost_watches = 3;
+  /// The most data that the reads with one-shot watches in flight are expected to return. The driver limits the other reads.
+  static constexpr std::size_t most_watched_bytes = std::size_t{16} << 20U;
 
   cache_machine(cache_settings settings, std::shared_ptr<cache_view> view);
 
@@ -104,6 +104,7 @@ class cache_machine final : public machine {
 
   [[nodiscard]] bool is_root(std::string_view path) const { return path == settings_.path; }
   [[nodiscard]] std::size_t depth_of(std::string_view path) const;
+  [[nodiscard]] std::size_t window() const;
   [[nodiscard]] bool listed_with(const std::string& path) const;
   [[nodiscard]] bool needs_member_watch() const;
   [[nodiscard]] bool may_be_misnamed(const std::string& path) const;
@@ -119,7 +120,6 @@ class cache_machine final : public machine {
 
   tag watch_ = 0;  ///< For the whole tree.
   bool watch_stands_ = false;
-  int lost_watches_ = 0;
   /// One-shot watches that wait: where, and which request has left them.
   std::unordered_map<std::string, tag> of_nodes_;
   std::unordered_map<std::string, tag> of_children_;
@@ -128,6 +128,8 @@ class cache_machine final : public machine {
   std::deque<question> wanted_;
   std::unordered_set<std::string> told_;  ///< Of those: nodes to be read because something has told of them.
   std::unordered_map<tag, question> asked_;
+  std::size_t reads_ = 0;
+  std::size_t largest_read_ = 0;  ///< In bytes.
   std::map<std::string, error> refused_;
   std::string looked_at_;  ///< The last.
 };

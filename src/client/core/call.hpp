@@ -6,6 +6,7 @@
 #include <string>
 
 #include "client/dispatch/strand.hpp"
+#include "client/session/server_support.hpp"
 #include "transport/transport.hpp"
 #include "zkrecipes/call_options.hpp"
 #include "zkrecipes/node.hpp"
@@ -44,6 +45,7 @@ class call : public std::enable_shared_from_this<call> {
   bool urgent = false;           ///< Overtakes everything that waits: heartbeats, auth and watches on a new connection.
   std::uint64_t heartbeat = 0;   ///< The lease keeper's number of a heartbeat, which nobody else waits for; else 0.
   bool blocking = false;         ///< Waits for room instead of failing with `overloaded`.
+  bool asks_support = false;     ///< It only asks what the server supports (core_support.cpp).
   std::uint64_t generation = 0;  ///< The only session that it may be sent in; 0: any.
   std::shared_ptr<strand> where;        ///< Where it is delivered; unset: at once, on the thread that has the answer.
   std::shared_ptr<strand> watch_where;  ///< Where the watch's handler runs.
@@ -55,7 +57,9 @@ class call : public std::enable_shared_from_this<call> {
   std::uint64_t place = 0;  ///< In the order of submission; 0: it is urgent.
   time_point submitted;     ///< When it was called.
   time_point deadline = no_deadline;
-  bool sent = false;                ///< In this or an earlier attempt.
+  bool sent = false;                                  ///< In this or an earlier attempt.
+  support_role role = support_role::none;             ///< In the latest attempt.
+  wire::opcode sent_as = wire::opcode::notification;  ///< `type`, or its replacement if the server lacks that.
   std::size_t ephemeral_bytes = 0;  ///< What the request has reserved in the session's ephemeral_budget.
 
   struct stopper {

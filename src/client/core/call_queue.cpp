@@ -33,7 +33,7 @@ std::shared_ptr<call> call_queue::next(const in_flight_table& sent, std::size_t 
   for (auto* queue : {&urgent_, &others_}) {
     for (auto at = queue->begin(); at != queue->end();) {
       auto one = *at;
-      if (held_ && !one->urgent) break;
+      if (held() && !one->urgent) break;
       if (one->at == call::stage::done) {
         ended.push_back(std::move(one));
         at = queue->erase(at);

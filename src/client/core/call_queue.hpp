@@ -28,15 +28,21 @@ class call_queue {
 
   /// Counts what may make a transport take requests again: session events, new links.
   [[nodiscard]] std::uint64_t epoch() const noexcept { return epoch_; }
-  void transport_changed() noexcept { ++epoch_; }
+  void transport_changed() noexcept {
+    ++epoch_;
+    awaits_reply_ = false;
+  }
   /// The transport has taken nothing in this epoch, and will not before the next.
   void refused_in(std::uint64_t epoch) noexcept { refused_in_ = epoch; }
 
   /// While the queue is held, only urgent calls are sent. The others keep their order.
   void hold(bool on) noexcept { held_ = on; }
+  /// Holds the queue until the next reply or the next epoch, independently of hold().
+  void await_reply() noexcept { awaits_reply_ = true; }
+  void replied() noexcept { awaits_reply_ = false; }
 
   [[nodiscard]] bool has_to_send() const noexcept {
-    return refused_in_ != epoch_ && (!urgent_.empty() || (!others_.empty() && (!held_ || others_.front()->urgent)));
+    return refused_in_ != epoch_ && (!urgent_.empty() || (!others_.empty() && (!held() || others_.front()->urgent)));
   }
   /// Calls of users that have not ended.
   [[nodiscard]] std::size_t users() const noexcept { return users_; }
@@ -47,6 +53,8 @@ class call_queue {
   }
 
  private:
+  [[nodiscard]] bool held() const noexcept { return held_ || awaits_reply_; }
+
   std::deque<std::shared_ptr<call>> urgent_;
   std::deque<std::shared_ptr<call>> others_;
   std::size_t users_ = 0;
@@ -54,6 +62,7 @@ class call_queue {
   std::uint64_t epoch_ = 1;
   std::uint64_t refused_in_ = 0;
   bool held_ = false;
+  bool awaits_reply_ = false;
 };
 
 }  // namespace zkr::detail

@@ -45,6 +45,10 @@ void client_core::perform(effects& todo) {
   if (todo.leave && todo.leave->wire().leave_server()) {
     log(log_level::warning, "the server did not confirm the lease renewal in time; switching to another server");
   }
+  if (!todo.unsupported.empty()) {
+    log(log_level::info,
+        "the server does not support " + std::string(todo.unsupported) + "; the client stops sending it");
+  }
   if (todo.pump) pump(std::unique_lock(mutex_));
   if (observed_) tell_load();
 }

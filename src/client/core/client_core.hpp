@@ -153,12 +153,13 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::vector<waiting_watch> forgotten;        ///< And these.
     std::vector<failure> failures;               ///< For the observer, as the next is.
     std::optional<duration> lease_left;
+    std::string_view unsupported;  ///< The name of a request type that the server has turned out to lack.
     bool pump = false;
 
     /// Whether nothing is to be done without the lock but to send.
     [[nodiscard]] bool only_pump() const noexcept {
       return kicks.empty() && direct.empty() && sessions.empty() && failures.empty() && !retire && !leave && !greeted &&
-             !lease_left;
+             !lease_left && unsupported.empty();
     }
   };
   struct listening {
@@ -230,6 +231,12 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void on_deadline();
   [[nodiscard]] bool has_to_send() const noexcept;
   [[nodiscard]] std::shared_ptr<call> next_to_send(std::vector<std::shared_ptr<call>>& dropped);
+  void reject(const std::shared_ptr<call>& one, error why, std::unique_lock<spinning_mutex>& lock);
+  // core_support.cpp
+  [[nodiscard]] bool admit_supported(std::shared_ptr<call>& one, std::unique_lock<spinning_mutex>& lock);
+  [[nodiscard]] static error unsupported_error(const call& one);
+  bool learn_support(section& held, call& one, bool answered, errc code, const wire::reply& body,
+                     const transport::reply_info& info);
 
   // core_ephemerals.cpp, with the lock held:
   [[nodiscard]] bool admit_ephemerals(const std::shared_ptr<call>& one, std::unique_lock<spinning_mutex>& lock);
@@ -271,12 +278,12 @@ class client_core : public std::enable_shared_from_this<client_core> {
   std::string hosts_;
   std::shared_ptr<session_link> link_;
   transport::capabilities can_;
+  server_support support_;
   call_queue queue_;
   in_flight_table in_flight_;
   bool pumping_ = false;
   watch_table watches_;
   std::map<std::string, tree_watch, std::less<>> trees_;  ///< By their roots.
-  bool events_name_root_ = false;                         ///< See root_audit.
   /// Of the watches that are being registered again: which transactions the server has told them all of.
   struct registration {
     std::uint64_t generation = 0;

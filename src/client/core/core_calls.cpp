@@ -1,4 +1,5 @@
 #include "client/core/core_section.hpp"
+#include "client/core/create_fallback.hpp"
 #include "client/core/inner_calls.hpp"
 #include "client/core/session_link.hpp"
 #include "client/lease/lease_proof.hpp"
@@ -96,11 +97,12 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
   if (pumping_) return;
   pumping_ = true;
   while (auto one = next_to_send(dropped)) {
-    if (!admit_ephemerals(one, lock)) {
+    if (!admit_supported(one, lock) || !admit_ephemerals(one, lock)) {
       dropped.push_back(std::move(one));
       continue;
     }
     auto link = link_;
+    const auto sent_as = one->sent_as;
     const auto sent_before = one->sent;
     const auto epoch = queue_.epoch();
     one->at = call::stage::in_flight;
@@ -108,7 +110,9 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
     const auto id = in_flight_.add(one);
     const auto watch = watch_left_by(*one);
     lock.unlock();
-    const auto taken = link->wire().submit(id, one->encode(), watch);
+    auto request = one->encode();
+    if (sent_as != one->type) replace_create(request, sent_as);
+    const auto taken = link->wire().submit(id, request, watch);
     link.reset();
     dropped.clear();
     if (taken == errc::ok) {
@@ -123,7 +127,8 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
     if (one->at == call::stage::done) continue;
     one->sent = sent_before;
     if (not_now(taken)) {
-      queue_.refused_in(epoch);  // it knows more than we do; its next event says what, and may have come already
+      queue_.refused_in(epoch);         // it knows more than we do; its next event says what, and may have come already
+      if (one->asks_support) continue;  // it concerns only the connection that has just ended
       if (one->whole_tree && !one->has_watch)
         continue;  // on another connection it would take what others ask for there
       queue_.put_back(std::move(one));
@@ -137,6 +142,17 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
     lock.lock();
   }
   pumping_ = false;
+}
+
+// Fails a call that pump() has taken from the queue. It releases the lock meanwhile.
+void client_core::reject(const std::shared_ptr<call>& one, error why, std::unique_lock<spinning_mutex>& lock) {
+  one->at = call::stage::in_flight;  // It is no longer in the queue.
+  lock.unlock();
+  {
+    section held(*this);
+    finish(held, one, std::move(why));
+  }
+  lock.lock();
 }
 
 void client_core::abandon(const std::shared_ptr<call>& one, errc why) {
@@ -211,10 +227,12 @@ void client_core::on_deadline() {
 void client_core::on_reply(const session_link& from, std::uint64_t id, errc code, const wire::reply& body,
                            const transport::reply_info& info) {
   std::shared_ptr<call> one;
+  std::int64_t session_id = 0;
   {
     section held(*this);
     if (&from != link_.get()) return;
     one = in_flight_.take(id);
+    queue_.replied();
     if (code == errc::session_expired) {
       // The server's verdict on one request; the transport's own event would have come before it.
       if (one) fail(held, one, errc::session_lost);
@@ -243,7 +261,13 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
         held.todo.lease_left = std::max(until - info.received, duration::zero());
       }
     }
+    const bool lacks = one && one->role != support_role::none && learn_support(held, *one, answered, code, body, info);
     if (!one || one->at == call::stage::done) return;
+    if (lacks) {
+      if (!wire::is_transaction(one->type)) return finish(held, one, unsupported_error(*one));
+      one->sent = false;  // it was not applied, and another type may replace it
+      return queue_.put_back(std::move(one));
+    }
     if (one->whole_tree) {
       if (one->watch && code == errc::ok) code = on_tree_watched(held, one);
     } else if (one->watch) {
@@ -256,13 +280,7 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
         return queue_.put_back(std::move(one));
       }
       const bool lost = lost_on_the_way(code);
-      if (code == errc::unimplemented) {
-        return finish(held, one,
-                      error(errc::unsupported, one->name, one->path,
-                            "the server does not support this request; it is too old, or the feature is disabled in "
-                            "its configuration")
-                          .set_sent(outcome::not_applied));
-      }
+      if (code == errc::unimplemented) return finish(held, one, unsupported_error(*one));
       error why(lost && code != errc::auth_failed ? errc::connection_loss : code, one->name, one->path);
       const bool in_doubt = lost || code == errc::request_timeout;  // the server has waited for the others, in vain
       why.set_sent(in_doubt && !repeatable(one->type) ? outcome::unknown : outcome::not_applied);
@@ -271,9 +289,14 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
       return;
     }
     one->at = call::stage::done;
+    session_id = machine_.info().id;
   }
   if (observed_ && !one->internal) observer().on_operation(one->name, info.received - one->submitted, nullptr);
-  one->succeed(body);
+  if (one->sent_as == wire::opcode::create && one->type != wire::opcode::create) {
+    one->succeed(with_created_stat(*one, body, info.zxid, session_id));
+  } else {
+    one->succeed(body);
+  }
   if (one->where) {
     one->where->run([one] { one->deliver(); });
   } else {

@@ -101,13 +101,7 @@ bool client_core::admit_ephemerals(const std::shared_ptr<call>& one, std::unique
                       std::to_string(ephemerals_.used() + bytes) + " bytes, but the limit is " +
                       std::to_string(options_.max_ephemeral_bytes) +
                       "; delete some of them, use shorter paths, or use several clients");
-  one->at = call::stage::in_flight;  // It is no longer in the queue.
-  lock.unlock();
-  {
-    section held(*this);
-    finish(held, one, why);
-  }
-  lock.lock();
+  reject(one, why, lock);
   return false;
 }
 

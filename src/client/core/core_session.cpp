@@ -71,6 +71,7 @@ void client_core::take_session_event(section& held, const transport::session_eve
       }
       const auto can = link_->wire().what_it_can();
       keeper_.can_leave_server(can.can_leave_server);
+      support_.connected(event.clickhouse_keeper, can.exact_zxid);
       // A transport sends again what it was told, and on its first connection it was told nothing: the session may be another
       // process's.
       if (!event.resumed || event.connection == 1 || !can.resends_auth) {
@@ -115,7 +116,7 @@ void client_core::session_over(section& held, errc cause) {
   const bool none_yet = machine_.info().id == 0 && cause != errc::auth_failed &&
                         options_.on_session_loss == session_loss::reopen &&
                         !(options_.resume && machine_.info().generation == 1);
-  machine_.over(cause);
+  machine_.over(cause, runtime().clock().now());
   arm_loss_timer();
   keeper_.session_over(error(errc::session_lost, "lease"));
   last_zxid_ = 0;

@@ -88,7 +88,7 @@ void client_core::on_watch_restored(const stat_call& one) {
 errc client_core::on_tree_watched(section& held, const std::shared_ptr<call>& one) {
   auto& tree = trees_[one->path];
   tree.accepted = true;
-  if (events_name_root_) return errc::unimplemented;
+  if (support_.events_name_root()) return errc::unimplemented;
   tree.listeners.push_back(one);
   leave_unwanted_tree(held, one->path);
   return errc::ok;
@@ -185,7 +185,7 @@ void client_core::on_root_audited(const stat_call& one) {
 
 // The server's events do not say which znode has changed, so this client uses no recursive watches from now on.
 void client_core::end_trees(section& held) {
-  events_name_root_ = true;
+  support_.saw_event_naming_root();
   for (auto& [root, tree] : trees_) {
     tell_listeners(held, tree, watch_event_type::closed, root);
     std::move(tree.listeners.begin(), tree.listeners.end(), std::back_inserter(held.todo.dropped));

@@ -27,6 +27,7 @@ class in_flight_table {
     auto& place = slots_[index];
     place.internal = one->internal;
     place.used = true;
+    count(*one, true);
     place.what = std::move(one);
     return std::uint64_t{place.use} << 32U | index;
   }
@@ -40,6 +41,7 @@ class in_flight_table {
     ++place.use;
     free_.push_back(index);
     --(place.internal ? internal_ : users_);
+    count(*place.what, false);
     return std::move(place.what);
   }
 
@@ -61,8 +63,18 @@ class in_flight_table {
 
   [[nodiscard]] std::size_t users() const noexcept { return users_; }
   [[nodiscard]] std::size_t internal() const noexcept { return internal_; }
+  [[nodiscard]] const traffic& load() const noexcept { return load_; }
 
  private:
+  void count(const call& one, bool added) noexcept {
+    if (one.urgent) return;
+    const auto change = [added](std::size_t& number) { number = added ? number + 1 : number - 1; };
+    change(load_.all);
+    if (wire::is_transaction(one.type)) change(load_.writes);
+    if (one.role == support_role::trial) change(load_.trials);
+    if (one.role > support_role::trial) change(load_.alone);
+  }
+
   struct slot {
     std::shared_ptr<call> what;
     std::uint32_t use = 1;
@@ -73,6 +85,7 @@ class in_flight_table {
   std::vector<std::uint32_t> free_;
   std::size_t users_ = 0;
   std::size_t internal_ = 0;
+  traffic load_;
 };
 
 }  // namespace zkr::detail

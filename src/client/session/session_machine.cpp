@@ -31,7 +31,10 @@ bool session_machine::begin() noexcept {
 
 void session_machine::connected(const transport::session_event& event) noexcept {
   info_.state = session_state::connected;
-  if (info_.id == 0) info_.resumed = event.resumed;
+  if (info_.id == 0) {
+    info_.resumed = event.resumed;
+    began_ = event.at;
+  }
   info_.id = event.session_id;
   current_ = {event.session_id, event.password};
   info_.timeout =
@@ -51,9 +54,10 @@ void session_machine::disconnected(time_point at) noexcept {
   lost_at_ = deadline_after(last_sign, whole);
 }
 
-void session_machine::over(errc cause) noexcept {
+void session_machine::over(errc cause, time_point now) noexcept {
   const bool useless = info_.state == session_state::connecting || cause == errc::auth_failed;
   fruitless_ = useless ? fruitless_ + 1 : 0;
+  if (!useless) short_lived_ = now < began_ + info_.timeout / 3 ? short_lived_ + 1 : 0;
   if (info_.id != 0 && cause != errc::session_lost) {
     unended_ = current_;
     endings_ = 0;
@@ -68,7 +72,10 @@ unsigned session_machine::unended_lives() noexcept {
 }
 
 duration session_machine::reopen_delay() const noexcept {
-  return fruitless_ == 0 ? 0ms : std::min<duration>(100ms * (1U << std::min(fruitless_, 6U)), 5s);
+  if (fruitless_ != 0) return std::min<duration>(100ms * (1U << std::min(fruitless_, 6U)), 5s);
+  // A server may accept sessions and end each at once. Every session costs the ensemble two transactions.
+  if (short_lived_ < 2) return 0ms;
+  return std::min<duration>(10ms * (1U << std::min(short_lived_ - 2, 9U)), info_.timeout / 4);
 }
 
 }  // namespace detail

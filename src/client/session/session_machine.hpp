@@ -37,7 +37,8 @@ class session_machine {
   void connected(const transport::session_event& event) noexcept;
   void disconnected(time_point at) noexcept;
   /// @param cause  session_lost: the server says so.
-  void over(errc cause) noexcept;
+  /// @param now    the time of the end; by default, the session counts as long-lived.
+  void over(errc cause, time_point now = no_deadline) noexcept;
   void closed() noexcept { info_.state = session_state::closed; }
   void because(errc cause) noexcept { info_.cause = cause; }
   void reply_seen(time_point received) noexcept { last_reply_ = std::max(last_reply_, received); }
@@ -46,7 +47,7 @@ class session_machine {
   /// When a suspended session counts as lost; no_deadline in every other state.
   [[nodiscard]] time_point lost_at() const noexcept { return lost_at_; }
   /// How long to wait before the session after a lost one is asked for: nothing at first, then growing while sessions end
-  /// before they were of use.
+  /// before they were of use or soon after they began.
   [[nodiscard]] duration reopen_delay() const noexcept;
   /// What the current session is resumed with.
   [[nodiscard]] const identity& current() const noexcept { return current_; }
@@ -66,7 +67,9 @@ class session_machine {
   session_info info_;
   time_point last_reply_ = time_point::min();
   time_point lost_at_ = no_deadline;
-  unsigned fruitless_ = 0;  ///< Sessions in a row that ended before they were of use.
+  unsigned fruitless_ = 0;    ///< Sessions in a row that ended before they were of use.
+  unsigned short_lived_ = 0;  ///< Sessions in a row that ended within a third of their timeout.
+  time_point began_ = {};
   identity current_;
   std::optional<identity> unended_;
   unsigned endings_ = 0;  ///< How often the servers were asked to end it.

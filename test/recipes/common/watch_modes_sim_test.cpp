@@ -15,7 +15,7 @@
 #include "zkrecipes/recipes/node_cache.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
-// Caches, member lists and subscriptions that share paths in one client, with and without recursive watches.
+// Caches, member lists and subscriptions that share paths in one client, on every server profile.
 namespace zkr::testing {
 namespace watch_modes_test {
 
@@ -46,8 +46,8 @@ std::vector<std::string> ids_of(const std::vector<member>& members) {
   return all;
 }
 
-struct watch_modes : ::testing::TestWithParam<bool> {
-  simulation world{{.old_servers = GetParam()}};
+struct watch_modes : ::testing::TestWithParam<server_compatibility> {
+  simulation world{{.compatibility = GetParam()}};
   client writer = connect({.session_timeout = 4s, .auth = {{"digest", "writer:secret"}}});
   client reader = connect({.session_timeout = 4s});
   const create_options only_for_writer{.acl = creator_all_acl()};
@@ -297,7 +297,7 @@ TEST_P(watch_modes, a_cache_whose_root_is_unreadable_is_not_fresh) {
   EXPECT_TRUE(start(cache));
 }
 
-INSTANTIATE_TEST_SUITE_P(old_servers, watch_modes, ::testing::Bool());
+INSTANTIATE_TEST_SUITE_P(profiles, watch_modes, ::testing::ValuesIn(server_compatibilities), profile_name);
 
 }  // namespace watch_modes_test
 }  // namespace zkr::testing

@@ -35,6 +35,8 @@ struct wishes {
   std::string svg = {};
   std::string transitions = {};
   schedule_limits limits = {};
+  /// Each seed runs once on each of these. Without a value, the seed chooses the profile.
+  std::vector<std::optional<server_compatibility>> profiles = {std::nullopt};
   unsigned threads = 2;
   std::size_t failures = 20;
 };
@@ -51,13 +53,20 @@ std::vector<exploration_subject> known_subjects() {
   return all;
 }
 
-exploration_schedule schedule_for(const exploration_subject& recipe, std::uint64_t seed, schedule_limits limits) {
+exploration_schedule schedule_for(const exploration_subject& recipe, std::uint64_t seed, schedule_limits limits,
+                                  std::optional<server_compatibility> profile) {
+  limits.compatibility = profile;
   limits.operated = recipe.name.ends_with(operated_suffix);
   return draw_schedule(seed, limits);
 }
 
+std::string name_of_run(std::string_view recipe, std::uint64_t seed, std::optional<server_compatibility> profile) {
+  return fmt::format("{} seed {}{}{}", recipe, seed, profile ? " on " : "", profile ? to_string(*profile) : "");
+}
+
 struct failure {
   std::string recipe;
+  std::optional<server_compatibility> profile;
   std::uint64_t seed = 0;
   violation what;
 };
@@ -84,9 +93,9 @@ struct totals {
   std::map<std::string, transition_set> transitions = {};  ///< By recipe.
   std::uint64_t histories = 0;  ///< Differs where one history does; in whatever order they were added.
 
-  void add(const exploration_run& run, const std::string& recipe) {
+  void add(const exploration_run& run, const std::string& recipe, std::optional<server_compatibility> profile) {
     if (run.violated) {
-      failed.push_back({recipe, run.schedule.world.seed, *run.violated});
+      failed.push_back({recipe, profile, run.schedule.world.seed, *run.violated});
     } else {
       ++passed;
     }
@@ -128,13 +137,15 @@ class expedition {
       const auto seed = next_++;
       if (enough_ || (what_.minutes > 0 ? clock::now() >= end_ : seed > what_.last)) return;
       for (const auto& one : recipes_) {
-        playing = fmt::format("{} seed {}: a check has failed\n", one.name, seed);
-        const auto run = play(one, schedule_for(one, seed, what_.limits));
-        const std::scoped_lock lock(mutex_);
-        sum_.add(run, one.name);
-        report();
-        if (sum_.failed.size() >= what_.failures) enough_ = true;
-        if (enough_) return;
+        for (const auto profile : what_.profiles) {
+          playing = name_of_run(one.name, seed, profile) + ": a check has failed\n";
+          const auto run = play(one, schedule_for(one, seed, what_.limits, profile));
+          const std::scoped_lock lock(mutex_);
+          sum_.add(run, one.name, profile);
+          report();
+          if (sum_.failed.size() >= what_.failures) enough_ = true;
+          if (enough_) return;
+        }
       }
     }
   }
@@ -189,7 +200,7 @@ bool write_transitions(const std::string& path, const totals& sum) {
 int replay(const std::vector<exploration_subject>& recipes, const wishes& what) {
   std::size_t failed = 0;
   for (const auto& one : recipes) {
-    const auto run = play(one, schedule_for(one, *what.replay, what.limits));
+    const auto run = play(one, schedule_for(one, *what.replay, what.limits, what.profiles.front()));
     failed += run.violated ? 1 : 0;
     fmt::print("{}: {}", one.name, timeline(run));
     if (!what.svg.empty() && !write_svg(what.svg, run)) return 2;
@@ -199,7 +210,7 @@ int replay(const std::vector<exploration_subject>& recipes, const wishes& what) 
 }
 
 void explain(const exploration_subject& recipe, const failure& what, const wishes& asked) {
-  const auto whole = schedule_for(recipe, what.seed, asked.limits);
+  const auto whole = schedule_for(recipe, what.seed, asked.limits, what.profile);
   const auto least = shrink(recipe, whole, what.what.invariant);
   const auto run = play(recipe, least);
   fmt::print("\n{}, {} of {} steps are enough: {}\n", recipe.name, least.steps.size(), whole.steps.size(),
@@ -229,7 +240,7 @@ int explore(const std::vector<exploration_subject>& recipes, const wishes& what)
 
   std::sort(sum.failed.begin(), sum.failed.end(), [](const failure& a, const failure& b) { return a.seed < b.seed; });
   for (const auto& one : sum.failed) {
-    fmt::print("{} seed {}: {}: {}\n", one.recipe, one.seed, one.what.invariant, one.what.text);
+    fmt::print("{}: {}: {}\n", name_of_run(one.recipe, one.seed, one.profile), one.what.invariant, one.what.text);
   }
   if (!sum.failed.empty()) {
     const auto& first = sum.failed.front();
@@ -280,10 +291,11 @@ int run(int argc, char** argv) {
   app.add_option("--servers", what.limits.servers, "Number of servers in every run (default: random)")
       ->check(CLI::Range(1, 7));
   app.add_option("--steps", what.limits.most_steps, "Maximum number of steps in a run")->check(CLI::Range(1, 40));
-  std::vector<std::string> profiles;
+  std::vector<std::string> profiles{"all"};
   for (const auto one : server_compatibilities) profiles.emplace_back(to_string(one));
   std::string profile;
-  app.add_option("--compat", profile, "Server profile in every run (default: chosen by the seed)")
+  app.add_option("--compat", profile,
+                 "Server profile in every run, or all to run each seed on every profile (default: chosen by the seed)")
       ->check(CLI::IsMember(profiles));
   app.add_option("--threads", what.threads, "Number of threads (default: 2)")->check(CLI::Range(1, 1024));
   app.add_option("--failures", what.failures, "Stop after this many failures (default: 20)")
@@ -295,7 +307,12 @@ int run(int argc, char** argv) {
     fmt::print(stderr, "simulate: {}\n", wrong.what());
     return 2;
   }
-  what.limits.compatibility = parse_server_compatibility(profile);
+  what.profiles = {parse_server_compatibility(profile)};
+  if (profile == "all") what.profiles.assign(server_compatibilities.begin(), server_compatibilities.end());
+  if (what.replay && what.profiles.size() > 1) {
+    fmt::print(stderr, "simulate: --replay requires a single profile, not --compat all\n");
+    return 2;
+  }
   if (!seeds.empty()) {
     if (const auto wrong = read_seeds(seeds, what); !wrong.empty()) {
       fmt::print(stderr, "simulate: --seeds: {}\n", wrong);

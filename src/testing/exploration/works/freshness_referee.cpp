@@ -11,7 +11,7 @@ struct freshness_referee::inquiry {
   operations client;
   std::function<bool()> differs;
   session_info session;
-  std::int64_t last_change = 0;
+  tree_version version;
 };
 
 freshness_referee::freshness_referee(const simulation& world, int dependent_reads,
@@ -27,8 +27,8 @@ bool freshness_referee::is_due() {
 void freshness_referee::check(const work_place& at, std::function<bool()> differs) {
   if (busy_.contains(at.number) || at.client.session().state != session_state::connected || !differs()) return;
   busy_.insert(at.number);
-  const auto one =
-      std::make_shared<inquiry>(inquiry{at.number, at.client, std::move(differs), at.client.session(), last_change()});
+  const auto one = std::make_shared<inquiry>(
+      inquiry{at.number, at.client, std::move(differs), at.client.session(), current_version()});
   transaction barrier;
   barrier.check("/");
   one->client.async_commit(std::move(barrier), [this, one](const result<std::vector<transaction_result>>& passed) {
@@ -48,17 +48,18 @@ void freshness_referee::wait(const std::shared_ptr<inquiry>& one, int round_trip
   busy_.erase(one->participant);
   const auto now = one->client.session();
   const bool same_connection = now.generation == one->session.generation && now.connection == one->session.connection;
-  if (same_connection && last_change() == one->last_change && one->differs()) {
+  if (same_connection && current_version() == one->version && one->differs()) {
     report_("the view of client " + std::to_string(one->participant) + " is fresh, but has missed a change");
   }
 }
 
-std::int64_t freshness_referee::last_change() const {
-  std::int64_t last = 0;
+freshness_referee::tree_version freshness_referee::current_version() const {
+  tree_version now;
   for (const auto& path : world_.nodes()) {
-    if (const auto found = world_.find(path)) last = std::max({last, found->stat.mzxid, found->stat.pzxid});
+    ++now.znodes;
+    if (const auto found = world_.find(path)) now.zxid = std::max({now.zxid, found->stat.mzxid, found->stat.pzxid});
   }
-  return last;
+  return now;
 }
 
 }  // namespace zkr::testing

@@ -36,9 +36,15 @@ class freshness_referee {
 
  private:
   struct inquiry;
+  /// Differs after every change. The count is needed because a deletion leaves no zxid behind on ClickHouse Keeper.
+  struct tree_version {
+    std::int64_t zxid = 0;
+    std::size_t znodes = 0;
+    bool operator==(const tree_version&) const = default;
+  };
 
   void wait(const std::shared_ptr<inquiry>& one, int round_trips);
-  [[nodiscard]] std::int64_t last_change() const;
+  [[nodiscard]] tree_version current_version() const;
 
   const simulation& world_;
   const int dependent_reads_;

@@ -8,6 +8,7 @@ zkr_add_test(
   differences.cpp
   frames_test.cpp
   handshake_test.cpp
+  hang_up_test.cpp
   lifetime_test.cpp
   multi_test.cpp
   nodes_test.cpp
@@ -33,3 +34,11 @@ set_tests_properties(
     PROCESSORS 2
     TIMEOUT 300
     ENVIRONMENT "ZKR_TEST_SERVER=apache;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
+
+if(NOT ZKRECIPES_SANITIZE)
+  foreach(profile IN ITEMS 3.5 3.8.4 3.9 optimized-watches keeper-25 keeper-26.1 keeper)
+    add_test(NAME conformance.on_${profile} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/on_profile.py" $<TARGET_FILE:conformance> ${profile})
+    set_tests_properties(conformance.on_${profile} PROPERTIES LABELS conformance TIMEOUT 200 ENVIRONMENT
+                                                              "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
+  endforeach()
+endif()

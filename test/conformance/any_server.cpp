@@ -17,11 +17,6 @@ using namespace std::chrono_literals;
 
 std::string super_digest() { return digest_id("super", "secret"); }
 
-server_compatibility profile_under_test() {
-  const char* name = std::getenv("ZKR_TEST_PROFILE");
-  return name == nullptr ? server_compatibility::apache_3_8 : parse_server_compatibility(name).value();
-}
-
 /// Started before the first test, ended after the last.
 class environment final : public ::testing::Environment {
  public:
@@ -55,6 +50,17 @@ class environment final : public ::testing::Environment {
 environment* const the_environment = dynamic_cast<environment*>(::testing::AddGlobalTestEnvironment(new environment));
 
 }  // namespace
+
+server_compatibility profile_under_test() {
+  const char* name = std::getenv("ZKR_TEST_PROFILE");
+  return name == nullptr ? server_compatibility::apache_3_8 : parse_server_compatibility(name).value();
+}
+
+bool expire_on_keeper(std::int64_t session) {
+  if (!to_string(profile_under_test()).starts_with("keeper")) return false;
+  (void)the_environment->bundled->expire_session(session);
+  return true;
+}
 
 bool server_is_apache() {
   const char* kind = std::getenv("ZKR_TEST_SERVER");

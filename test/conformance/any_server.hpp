@@ -1,6 +1,9 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
+
+#include "zkrecipes/server_compatibility.hpp"
 
 namespace zkr::testing {
 
@@ -11,6 +14,10 @@ namespace zkr::testing {
 /// the super user's password is "secret".
 [[nodiscard]] const std::string& server_under_test();
 [[nodiscard]] bool server_is_apache();
+[[nodiscard]] server_compatibility profile_under_test();
+/// Expires a session if the server has a Keeper profile, where no other client can resume and close it.
+/// @return false on all other servers.
+bool expire_on_keeper(std::int64_t session);
 /// A path that no other test uses, of a node that exists.
 [[nodiscard]] std::string own_folder();
 

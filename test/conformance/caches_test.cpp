@@ -26,8 +26,10 @@ class caches_conformance : public ::testing::Test {
   /// Ends a session behind its client's back.
   static void expire(const client& whose) {
     const auto before = whose.session().generation;
+    const bool expired = expire_on_keeper(whose.session().id);
     EXPECT_TRUE(eventually([&] {
       if (whose.session().generation > before) return true;
+      if (expired) return false;
       const auto ticket = whose.ticket();
       if (!ticket) return false;
       auto heir = client::connect({.hosts = server_under_test(), .session_timeout = 5s, .resume = *ticket});

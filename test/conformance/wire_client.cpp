@@ -70,7 +70,9 @@ std::vector<seen_event> wire_client::events() {
 }
 
 incoming wire_client::create(std::string_view path, std::string_view data, wire::create_flags flags) {
-  const auto type = flags == wire::create_flags::container ? wire::opcode::create_container : wire::opcode::create2;
+  const auto plain =
+      profile_under_test() == server_compatibility::keeper_25 ? wire::opcode::create : wire::opcode::create2;
+  const auto type = flags == wire::create_flags::container ? wire::opcode::create_container : plain;
   return call(wire::create_request{type, path, data, open_acl(), static_cast<std::int32_t>(flags)});
 }
 

@@ -124,7 +124,8 @@ class expedition {
 
   totals run() {
     std::vector<std::jthread> threads;
-    for (unsigned i = 0; i < what_.threads; ++i) threads.emplace_back([this] { work(); });
+    for (unsigned i = 1; i < what_.threads; ++i) threads.emplace_back([this] { work(); });
+    work();  // In a process with a single thread, locks and reference counts are cheaper.
     threads.clear();
     if (isatty(STDERR_FILENO) != 0) fmt::print(stderr, "\r\033[K");
     return std::move(sum_);

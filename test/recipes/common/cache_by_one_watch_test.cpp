@@ -215,19 +215,6 @@ TEST_F(cache_by_one_watch_test, goes_on_by_one_shots_where_there_is_no_such_watc
   EXPECT_EQ(m.answer("list", listed({}, leaf(1))), (lines{"emit 1 1 'fresh'"}));
 }
 
-// A server may hang up where it does not know a request.
-TEST_F(cache_by_one_watch_test, goes_on_by_one_shots_where_the_watch_costs_the_connection_each_time) {
-  m.tell(start{});
-  for (int i = 1; i < cache_machine::most_lost_watches; ++i) {
-    m.tell(suspended{});
-    m.lose("exists");
-    EXPECT_EQ(m.tell(reconnected{}), (lines{"exists /t tree", "read /t", "list /t"}));
-  }
-  m.tell(suspended{});
-  m.lose("exists");
-  EXPECT_EQ(m.tell(reconnected{}), (lines{"read /t watch", "list /t watch"}));
-}
-
 TEST_F(cache_by_one_watch_test, ends_where_there_are_more_nodes_than_it_may_follow) {
   m.restart(make(2));
   m.tell(start{});

@@ -25,16 +25,13 @@ using arrivals = std::map<time_point, std::size_t>;
 /// Runs a tree cache's machine, and records the replies to its reads.
 class metered_cache final : public machine {
  public:
-  metered_cache(const zkr::testing::simulation& world, std::shared_ptr<cache_view> view, std::shared_ptr<arrivals> into)
+  metered_cache(const zkr::testing::simulation& world, std::shared_ptr<cache_view> view, std::shared_ptr<arrivals> into,
+                cache_watch watch)
       : world_(world),
         arrivals_(std::move(into)),
-        cache_({.recipe = "test",
-                .path = "/t",
-                .max_depth = 9,
-                .max_nodes = 10'000,
-                .max_in_flight = 64,
-                .watch = cache_watch::whole_tree},
-               std::move(view)) {}
+        cache_(
+            {.recipe = "test", .path = "/t", .max_depth = 9, .max_nodes = 10'000, .max_in_flight = 64, .watch = watch},
+            std::move(view)) {}
 
   void on(const event& what, context& with, actions& out) override {
     const auto* const answer = std::get_if<reply>(&what);
@@ -72,8 +69,8 @@ struct read_batching : ::testing::Test {
     for (std::size_t i = 0; i < count; ++i) writer.async_create(child(parent, i), std::string(size_of(i), 'x'), {}, {});
     ASSERT_TRUE(world.run_until([&] { return world.find(child(parent, count - 1)).has_value(); }));
   }
-  void load() {
-    driver::run(reader, std::make_unique<metered_cache>(world, view, arrived), std::make_shared<no_listener>());
+  void load(cache_watch watch = cache_watch::whole_tree) {
+    driver::run(reader, std::make_unique<metered_cache>(world, view, arrived, watch), std::make_shared<no_listener>());
     ASSERT_TRUE(world.run_until([&] { return view->settled; }));
   }
   [[nodiscard]] std::size_t peak() const {
@@ -88,6 +85,13 @@ TEST_F(read_batching, large_znodes_are_read_a_few_at_a_time) {
   load();
   EXPECT_EQ(view->shown.root->children.size(), 64U);
   EXPECT_LE(peak(), 4 * mebibyte);
+}
+
+TEST_F(read_batching, reads_that_set_watches_are_limited_too) {
+  fill("/t", 64, [](std::size_t) { return std::size_t{1'000'000}; });
+  load(cache_watch::one_shots);
+  EXPECT_EQ(view->shown.root->children.size(), 64U);
+  EXPECT_LE(peak(), 20 * mebibyte);
 }
 
 TEST_F(read_batching, a_run_of_large_znodes_among_small_ones_is_noticed_before_it_is_batched) {

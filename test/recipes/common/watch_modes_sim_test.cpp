@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/profile_name.hpp"
 #include "sim/wait_for.hpp"
 #include "zkrecipes/recipes/membership.hpp"
 #include "zkrecipes/recipes/node_cache.hpp"

@@ -52,7 +52,8 @@ function search(index, entries, query) {
     if (hasPhrase(entry.heading)) score *= 2;
     if (hasPhrase(entry.text)) score *= 1.5;
     if (!entry.heading && entry.page.toLowerCase() === wanted.toLowerCase()) score *= 3;
-    if (entry.heading.toLowerCase() === wanted.toLowerCase()) score *= 1.2;
+    // A term's definition comes before the sections that only use the term.
+    if (entry.heading.toLowerCase() === wanted.toLowerCase()) score *= entry.page === "Glossary" ? 3 : 1.2;
     // A query that is spelled like an identifier asks for that name.
     if (/_|::|\.hpp/.test(wanted) && ["::", "/"].some((before) => (before + entry.name).endsWith(before + wanted))) {
       score = 1e6 - entry.name.length;

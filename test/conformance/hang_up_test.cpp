@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 struct hanging_up_server : ::testing::Test {
   server bundled = server::start().value();
-  client zk = client::connect({.hosts = bundled.connect_string(), .transport = transport_kind::native}).value();
+  client zk = client::connect({.hosts = bundled.connect_string(), .transport = client_transport::native}).value();
 
   hanging_up_server() {
     for (const auto* path : {"/t", "/t/a", "/t/b", "/t/c"}) EXPECT_TRUE(zk.create(path));

@@ -5,7 +5,7 @@ Eight `zkr elect` processes reach three Apache servers through one proxy address
 connection and has no health checks. In each round, each server is frozen in turn for longer than a lease lasts. No leadership
 may end.
 
-ZKR_BALANCER_ROUNDS sets the number of rounds (default: 1). The test runs only with ZKR_TEST_APACHE=1.
+ZKR_TEST_BALANCER_ROUNDS sets the number of rounds (default: 1). The test runs only with ZKR_TEST_APACHE=1.
 """
 
 import contextlib
@@ -89,7 +89,7 @@ def main():
         print("only with scripts/test --apache")
         return 77
     with tempfile.TemporaryDirectory(prefix="zkr-balancer-") as folder:
-        return play(pathlib.Path(folder), int(os.environ.get("ZKR_BALANCER_ROUNDS", "1")))
+        return play(pathlib.Path(folder), int(os.environ.get("ZKR_TEST_BALANCER_ROUNDS", "1")))
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@
 // The rule of docs/leases.md on three real servers under faults: nobody claims a lease beyond the first moment at which any
 // member shows that the node is gone, nor any of its margin, and no two hold at one moment.
 //
-// ZKR_CHAOS_RUNS: how often each case is run (2). ZKR_CHAOS_SEED: of the faults' times and lengths.
+// ZKR_TEST_CHAOS_RUNS: how often each case is run (2). ZKR_CHAOS_SEED: of the faults' times and lengths.
 namespace zkr::testing {
 namespace {
 
@@ -76,7 +76,7 @@ class chaos_lease : public ::testing::Test {
   template <typename Fault>
   void runs(const std::string& name, Fault fault) {
     lease_verdict verdict;
-    const auto wanted = from_environment("ZKR_CHAOS_RUNS", 2);
+    const auto wanted = from_environment("ZKR_TEST_CHAOS_RUNS", 2);
     for (long number = 0; number < wanted; ++number) {
       ASSERT_TRUE(servers().wait_until_serving());
       lease_run run(servers(), fmt::format("{}-{}", name, number), T, tick);
@@ -145,7 +145,7 @@ TEST_F(chaos_lease, the_leader_is_isolated_until_another_has_given_its_locks_awa
 
 // One client is stopped between its check and the write that it guards, one while it holds only.
 TEST_F(chaos_lease, a_client_is_stopped_for_longer_than_its_session) {
-  const auto wanted = from_environment("ZKR_CHAOS_RUNS", 2);
+  const auto wanted = from_environment("ZKR_TEST_CHAOS_RUNS", 2);
   lease_verdict verdict;
   const auto at = [](const std::optional<std::string>& ns) {
     return time_point(std::chrono::nanoseconds(ns ? std::stoll(*ns) : 0));

@@ -40,8 +40,8 @@ struct check_exists {
   std::string path;    ///< The znode to check.
   bool watch = false;  ///< Sets a one-shot watch, even if the znode does not exist.
   /// Sets a persistent recursive watch instead. It reports creations, deletions and data changes of the znode and its
-  /// descendants until the connection is lost. It fails with `unsupported` before ZooKeeper 3.6 and with the
-  /// libzookeeper transport.
+  /// descendants until the connection is lost. It fails with `unsupported` if the server or the transport has no
+  /// usable recursive watches. If the server's events turn out to be unusable, that error follows a successful reply.
   bool whole_tree = false;
 };
 /// Lists a znode's children. The reply holds a child_list.

@@ -13,6 +13,9 @@
 namespace zkr::testing {
 namespace {
 
+// The tests use OpenSSL before the library does, so they have to ask for what the library would; see docs/security.md.
+[[maybe_unused]] const int openssl_outlives_main = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+
 constexpr long day = 24L * 60 * 60;
 
 void add_extension(X509* to, X509* issuer, int kind, const std::string& value) {

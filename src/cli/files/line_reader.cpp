@@ -12,14 +12,10 @@
 #include <utility>
 
 #include "cli/files/input_file.hpp"
+#include "cli/files/temporary_directory.hpp"
 
 namespace zkr::cli {
 namespace {
-
-std::string temporary_directory() {
-  const char* const named = std::getenv("TMPDIR");
-  return named == nullptr || *named == '\0' ? "/tmp" : named;
-}
 
 error cannot_copy_pipe(const std::string& name) {
   const char* const reason = std::strerror(errno);

@@ -12,6 +12,7 @@
 #include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/transfer/live_tree.hpp"
+#include "cli/transfer/stat_pipeline.hpp"
 #include "cli/trees/read_ahead.hpp"
 #include "client/core/access.hpp"
 #include "client/null_data.hpp"
@@ -77,17 +78,13 @@ result<void> importer::look() {
   shown_.begin("checked", entries.size());
   if (auto prepared = prepare(); !prepared) return prepared;
   if (auto synced = with_.sync(); !synced) return synced;
-  std::deque<std::pair<std::size_t, std::future<result<stat_t>>>> asked;
-  const auto take = [&]() -> result<void> {
-    const std::size_t which = asked.front().first;
-    const auto found = asked.front().second.get();
-    asked.pop_front();
+  stat_pipeline stats(with_, most_requests, [&](std::size_t which, const result<stat_t>& found) -> result<void> {
     // no_auth: from 3.9.2 on exists needs READ; there is a node
     if (!found && found.error().code() != errc::no_node && found.error().code() != errc::no_auth) return found.error();
     if (found) return note_existing(which, *found);
     states_[which] = found.error().code() == errc::no_auth ? state::exists : state::missing;
     return {};
-  };
+  });
   for (std::size_t i = 0; i < entries.size(); ++i) {
     shown_.add();
     const std::size_t parent = entries[i].parent;
@@ -95,16 +92,9 @@ result<void> importer::look() {
       states_[i] = state::missing;
       continue;
     }
-    if (asked.size() == most_requests) {
-      if (auto taken = take(); !taken) return taken;
-    }
-    asked.emplace_back(i, std::future<result<stat_t>>());
-    with_.async_exists(entries[i].path, future_handler(asked.back().second));
+    if (auto asked = stats.ask(i, entries[i].path); !asked) return asked;
   }
-  while (!asked.empty()) {
-    if (auto taken = take(); !taken) return taken;
-  }
-  return {};
+  return stats.finish();
 }
 
 result<void> importer::look_at(const std::vector<tree_node>& there) {

@@ -10,6 +10,7 @@
 #include "cli/common/acl_text.hpp"
 #include "cli/common/future_handler.hpp"
 #include "cli/common/stat_text.hpp"
+#include "cli/transfer/stat_pipeline.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -163,25 +164,17 @@ result<void> live_tree::check_top_remains(std::string_view verb) {
 result<void> live_tree::check_copies_remain(operations& target, std::string_view verb) const {
   constexpr std::size_t checks_in_flight = 2000;
   if (auto synced = target.sync(); !synced) return synced;
-  std::deque<std::pair<std::size_t, std::future<result<stat_t>>>> asked;
-  for (std::size_t next = 0; next < entries_.size() || !asked.empty();) {
-    if (next < entries_.size() && asked.size() < checks_in_flight) {
-      if (known_[next].was_read) {
-        asked.emplace_back(next, std::future<result<stat_t>>());
-        target.async_exists(entries_[next].path, future_handler(asked.back().second));
-      }
-      ++next;
-      continue;
-    }
-    const auto found = asked.front().second.get();
-    if (!found && found.error().code() == errc::no_node) {
-      return error(errc::no_node, verb, entries_[asked.front().first].path,
-                   "another client, such as zkr mirror --follow, deleted this copy from TARGET");
-    }
-    if (!found && found.error().code() != errc::no_auth) return found.error();  // no_auth: the znode exists
-    asked.pop_front();
+  stat_pipeline stats(target, checks_in_flight, [&](std::size_t which, const result<stat_t>& found) -> result<void> {
+    if (found || found.error().code() == errc::no_auth) return {};  // no_auth: the znode exists
+    if (found.error().code() != errc::no_node) return found.error();
+    return error(errc::no_node, verb, entries_[which].path,
+                 "another client, such as zkr mirror --follow, deleted this copy from TARGET");
+  });
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    if (!known_[i].was_read) continue;
+    if (auto asked = stats.ask(i, entries_[i].path); !asked) return asked;
   }
-  return {};
+  return stats.finish();
 }
 
 std::string live_tree::source_path(std::size_t which) const { return moved_path(entries_[which].path, as_, top_); }

@@ -11,6 +11,7 @@
 #include "cli/common/future_handler.hpp"
 #include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
+#include "cli/transfer/stat_pipeline.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -21,19 +22,16 @@ constexpr std::size_t counter_transaction_bytes = 64 << 10;
 constexpr std::int64_t most_steps_in_flight = 2000;
 
 /// Replaces `assumed` with the real counter.
-result<void> read_counters(operations on, std::vector<counter_goal>& goals) {
-  std::deque<std::future<result<stat_t>>> asked;
-  std::size_t next = 0;
-  for (counter_goal& goal : goals) {
-    for (; next < goals.size() && asked.size() < most_counter_reads; ++next) {
-      on.async_exists(goals[next].path, future_handler(asked.emplace_back()));
-    }
-    const auto found = asked.front().get();
-    asked.pop_front();
-    if (found) goal.assumed = next_sequence_number(*found);
+result<void> read_counters(const operations& on, std::vector<counter_goal>& goals) {
+  stat_pipeline stats(on, most_counter_reads, [&](std::size_t which, const result<stat_t>& found) -> result<void> {
+    if (found) goals[which].assumed = next_sequence_number(*found);
     if (!found && found.error().code() != errc::no_auth) return found.error();
+    return {};
+  });
+  for (std::size_t i = 0; i < goals.size(); ++i) {
+    if (auto asked = stats.ask(i, goals[i].path); !asked) return asked;
   }
-  return {};
+  return stats.finish();
 }
 
 error counter_error(const std::string& path, const error& why) {

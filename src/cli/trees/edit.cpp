@@ -15,6 +15,7 @@
 #include "cli/common/shell_command.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/files/temporary_directory.hpp"
 #include "cli/trees/tree_commands.hpp"
 #include "core/saved_text.hpp"
 #include "zkrecipes/path.hpp"
@@ -43,9 +44,8 @@ class edited_file {
 
   /// Only its owner can read it. @return false: errno says why.
   bool write(const std::string& path, std::string_view data) {
-    const char* const folder = std::getenv("TMPDIR");
     const std::string suffix = suffix_of(path);
-    name_ = fmt::format("{}/zkr-XXXXXX{}", folder == nullptr || *folder == '\0' ? "/tmp" : folder, suffix);
+    name_ = fmt::format("{}/zkr-XXXXXX{}", temporary_directory(), suffix);
     const descriptor file(::mkostemps(name_.data(), static_cast<int>(suffix.size()), O_CLOEXEC));
     if (!file) {
       is_kept_ = true;  // there is none

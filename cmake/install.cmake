@@ -93,6 +93,7 @@ if(TARGET zkr)
       install(TARGETS ${module} LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}/zkrecipes" COMPONENT tool)
     endif()
   endforeach()
+  install(DIRECTORY packaging/prometheus DESTINATION "${CMAKE_INSTALL_DATADIR}/zkrecipes" COMPONENT tool)
 endif()
 
 # What the tool says of itself, for man(1) and for shells.

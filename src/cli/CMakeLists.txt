@@ -44,12 +44,16 @@ target_sources(
     files/json_text.cpp
     files/line_reader.cpp
     inspect/break_command.cpp
+    inspect/certificate_expiry.cpp
     inspect/check_command.cpp
+    inspect/check_metrics.cpp
     inspect/doctor_command.cpp
     inspect/doctor_contenders.cpp
     inspect/doctor_counters.cpp
     inspect/doctor_servers.cpp
     inspect/doctor_sessions.cpp
+    inspect/ensemble_survey.cpp
+    inspect/ensemble_verdict.cpp
     inspect/four_letter_replies.cpp
     inspect/group_status.cpp
     inspect/known_server.cpp
@@ -57,6 +61,7 @@ target_sources(
     inspect/member_table.cpp
     inspect/operator_commands.cpp
     inspect/server_activity.cpp
+    inspect/server_identity.cpp
     inspect/session_survey.cpp
     inspect/sessions_command.cpp
     inspect/status_command.cpp

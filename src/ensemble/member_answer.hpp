@@ -16,11 +16,8 @@ void read_answer(std::string_view text, member_status& into);
 /// healthy but did not tell us, for example because TLS failed.
 [[nodiscard]] member_status status_from(std::string address, const four_letter_reply& srvr);
 
-/// Resolves a host name. Blocks as long as the lookup takes. Pass `tls` to query the server inside TLS.
-[[nodiscard]] query_target resolve_target(const std::string& host, std::uint16_t port,
-                                          std::shared_ptr<query_tls> tls = nullptr);
-
-/// Queries the status of all servers at once, and returns it in the order of `targets`. Blocks for at most `timeout`.
+/// Queries the status of all servers at once, and returns it in the order of `targets`. It resolves the `host` of each
+/// target that has neither addresses nor a problem. Blocks for at most `timeout`, including that lookup.
 [[nodiscard]] std::vector<member_status> ask_members(const std::vector<query_target>& targets, duration timeout);
 
 }  // namespace zkr::testing

@@ -1,13 +1,12 @@
 #include <fmt/format.h>
-#include <netdb.h>
-#include <sys/socket.h>
 
-#include <array>
 #include <charconv>
-#include <memory>
+#include <future>
 #include <string_view>
+#include <utility>
 
 #include "ensemble/four_letter_query.hpp"
+#include "ensemble/host_lookup.hpp"
 #include "ensemble/member_answer.hpp"
 
 namespace zkr::testing {
@@ -33,6 +32,20 @@ member_role role_of(std::string_view mode) {
   if (mode == "follower") return member_role::follower;
   if (mode == "observer") return member_role::observer;
   return mode == "standalone" ? member_role::standalone : member_role::unknown;
+}
+
+member_status resolve_and_ask(query_target target, time_point until) {
+  const bool v6 = target.host.find(':') != std::string::npos;
+  auto address = fmt::format("{}:{}", v6 ? "[" + target.host + "]" : target.host, target.port);
+  if (target.addresses.empty() && target.problem.empty()) {
+    auto found = host_lookup(target.host).get(until);
+    target.addresses = std::move(found.addresses);
+    target.problem = std::move(found.problem);
+  }
+  std::vector<four_letter_query> query;
+  query.emplace_back(std::move(target), std::vector<std::string_view>{"srvr"}, until);
+  run_queries(query);
+  return status_from(std::move(address), query.front().replies().front());
 }
 
 }  // namespace
@@ -74,22 +87,6 @@ const char* to_string(member_role role) noexcept {
   return "unknown";
 }
 
-query_target resolve_target(const std::string& host, std::uint16_t port, std::shared_ptr<query_tls> tls) {
-  query_target target{{}, port, {}, host, std::move(tls)};
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  int failure = ::getaddrinfo(host.c_str(), nullptr, &hints, &found);
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
-  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
-    std::array<char, NI_MAXHOST> numeric{};
-    failure = ::getnameinfo(one->ai_addr, one->ai_addrlen, numeric.data(), NI_MAXHOST, nullptr, 0, NI_NUMERICHOST);
-    if (failure == 0) target.addresses.emplace_back(numeric.data());
-  }
-  if (target.addresses.empty()) target.problem = ::gai_strerror(failure);
-  return target;
-}
-
 member_status status_from(std::string address, const four_letter_reply& srvr) {
   member_status status{std::move(address)};
   if (srvr.text.empty()) {
@@ -103,23 +100,18 @@ member_status status_from(std::string address, const four_letter_reply& srvr) {
 
 std::vector<member_status> ask_members(const std::vector<query_target>& targets, duration timeout) {
   const auto until = deadline_after(boot_clock::now(), timeout);
-  std::vector<four_letter_query> queries;
-  queries.reserve(targets.size());
-  for (const auto& one : targets) queries.emplace_back(one, std::vector<std::string_view>{"srvr"}, until);
-  run_queries(queries);
+  // Each server has a thread of its own, so that a slow lookup does not use up the time of the others.
+  std::vector<std::future<member_status>> pending;
+  pending.reserve(targets.size());
+  for (const auto& one : targets) pending.push_back(std::async(std::launch::async, resolve_and_ask, one, until));
   std::vector<member_status> statuses;
   statuses.reserve(targets.size());
-  for (std::size_t i = 0; i < targets.size(); ++i) {
-    const auto& host = targets[i].host;
-    const bool v6 = host.find(':') != std::string::npos;
-    auto address = fmt::format("{}:{}", v6 ? "[" + host + "]" : host, targets[i].port);
-    statuses.push_back(status_from(std::move(address), queries[i].replies().front()));
-  }
+  for (auto& one : pending) statuses.push_back(one.get());
   return statuses;
 }
 
 member_status ask_member(const std::string& host, std::uint16_t port, std::chrono::milliseconds timeout) {
-  return ask_members({resolve_target(host, port)}, timeout).front();
+  return resolve_and_ask({{}, port, {}, host}, deadline_after(boot_clock::now(), timeout));
 }
 
 quorum_status judge(const std::vector<member_status>& members) noexcept {

@@ -8,7 +8,7 @@ set(environment "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}" "PYTHONPATH
 set(repeated_scenarios "^(check_terms|elect\\.claiming_(candidates|losses)|elect\\.locking_losses|process_tree\\.(electing|registering))$")
 # The thread sanitizer also skips the tests of arguments, file formats and printed reports, which add no new use of threads.
 set(sequential_scenarios
-    "^(acl_option|config|configurations|contenders|data|ensemble|ensemble_config|input|manual|transfer|tree_acl|tutorials|who)(\\.|$)")
+    "^(acl_option|config|configurations|contenders|data|ensemble|ensemble_config|input|manual|transfer|tree_acl|tutorials|verdicts|who)(\\.|$)")
 
 # add_python_test(<name> <script> [<argument>…]): a script of unittest classes.
 function(add_python_test name script)
@@ -96,6 +96,14 @@ if(TARGET zkr)
   foreach(class IN ITEMS check sessions top doctor ensemble_files apache)
     add_python_test(operators.${class} operators_test.py $<TARGET_FILE:zkr> ${class})
   endforeach()
+  add_python_test(verdicts verdicts_test.py $<TARGET_FILE:zkr> membership incomplete metrics)
+  if(NOT ZKRECIPES_SANITIZE)
+    add_python_test(verdicts.slow_names verdicts_test.py $<TARGET_FILE:zkr> slow_names)
+    if(TARGET zkr_tls)
+      add_python_test(verdicts.certificates verdicts_test.py $<TARGET_FILE:zkr> certificates)
+    endif()
+    add_python_test(verdict_table verdict_table_test.py $<TARGET_FILE:zkr>)
+  endif()
   foreach(name IN ITEMS damage moving apache_load)
     add_test(NAME cli.${name} COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py"
                                       $<TARGET_FILE:zkr>)

@@ -57,7 +57,7 @@ class contenders_test(operators_test):
     def doctor(self, path, servers=None):
         status, out, err = self.says("--timeout", f"{2 * FACTOR}s", "doctor", "--json", path, servers=servers)
         report = json.loads(out)
-        self.assertEqual((status, err), (1 if report["problems"] else 0, ""), report)
+        self.assertEqual((status, err), (1 if report["problems"] else 3 if report["not_looked_at"] else 0, ""), report)
         return report
 
     def session(self):
@@ -176,11 +176,11 @@ class breaking(contenders_test):
         self.succeeds("create", "/job")
         private = create("/job/" + protected(0, "lock-"), flags=EPHEMERAL_SEQUENTIAL, who=[(31, b"digest", b"ann:x")])
         self.assertEqual(self.session().call_all([private])[0][0], 0)
-        self.fails(1, "no_auth", "who", "/job")
+        self.assertNotIn("being broken", self.says("who", "/job")[1])
         report = self.doctor("/job")
         self.assertEqual((report["problems"], report["warnings"]), ([], []))
         self.assertIn("no READ permission", report["not_looked_at"][0])
-        self.assertIn("1 server, incomplete: 1 check skipped", self.succeeds("doctor", "/job"))
+        self.assertIn("1 server, incomplete: 1 check skipped", self.says("doctor", "/job")[1])
 
     def test_the_queue_of_another_program_is_an_unknown_layout(self):
         self.succeeds("create", "/e")

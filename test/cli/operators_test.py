@@ -213,7 +213,7 @@ class sessions(operators_test):
         self.assertEqual((status, out), (1, ""))
         self.assertIn(f"zkr: cannot list the connections on {closed}: add cons to 4lw.commands.whitelist in zoo.cfg", err)
         status, out, err = self.says("sessions", f"{closed},{self.servers}")
-        self.assertEqual((status, out), (0, "0 sessions\n"))
+        self.assertEqual((status, out), (1, "0 sessions; the list is incomplete\n"))
         self.assertIn(f"cannot list the connections on {closed}", err)
 
     def test_without_a_quorum_there_is_no_count(self):
@@ -397,7 +397,7 @@ class doctor(operators_test):
         status, out, err = self.says("--timeout", f"{FACTOR}s", "doctor", "--json", *words, **more)
         self.assertEqual(err, "")
         told = json.loads(out)
-        self.assertEqual(status, 1 if told["problems"] else 0, told)
+        self.assertEqual(status, 1 if told["problems"] else 3 if told["not_looked_at"] else 0, told)
         return [f"{one['about']}: {one['problem']}" for one in told["problems"]], told["not_looked_at"]
 
     def test_a_healthy_server_and_its_users(self):

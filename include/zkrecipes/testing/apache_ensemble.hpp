@@ -43,8 +43,8 @@ struct member_status {
   bool votes = true;  ///< False if the server is known to be an observer, even though it does not report that role.
 };
 
-/// Queries the status of one server on its client port. The call blocks for at most `timeout`, plus the time to resolve
-/// the host name.
+/// Queries the status of one server on its client port. The call blocks for at most `timeout`, including the time to
+/// resolve the host name.
 [[nodiscard]] member_status ask_member(const std::string& host, std::uint16_t port,
                                        std::chrono::milliseconds timeout = std::chrono::seconds(2));
 

@@ -4,12 +4,15 @@
 #include <charconv>
 #include <memory>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/inspect/four_letter_replies.hpp"
-#include "cli/inspect/member_table.hpp"
+#include "cli/inspect/certificate_expiry.hpp"
+#include "cli/inspect/check_metrics.hpp"
+#include "cli/inspect/ensemble_survey.hpp"
 #include "cli/inspect/operator_commands.hpp"
 
 // `zkr check`: one line and an exit status, as the Monitoring Plugins' guidelines have them.
@@ -17,22 +20,25 @@ namespace zkr::cli {
 namespace {
 
 using testing::member_role;
-using testing::member_status;
 
 constexpr const char* check_footer =
-    R"(With several servers, the command checks the ensemble as a whole, and compares the largest value of each metric with
-its thresholds. With one server, or with --each, it checks whether that server is serving clients, which is what a load
-balancer needs to know. Give thresholds as WARN:CRIT, WARN or :CRIT.
+    R"(With several servers, the command checks the ensemble as a whole. It compares the server list with the ensemble's own
+configuration, and the largest value of each metric with its thresholds. With one server, or with --each, it checks
+whether that server is serving clients, which is what a load balancer needs to know. Give thresholds as WARN:CRIT, WARN
+or :CRIT.
 
 The exit status follows the conventions of monitoring plugins:
   0  OK
-  1  WARNING: a server is not serving, or a metric is above WARN
-  2  CRITICAL: no server is serving, or a metric is above CRIT; also a usage error
-  3  UNKNOWN: the state could not be determined
+  1  WARNING: a server is not serving, the list is out of date, a certificate expires soon, or a metric is above WARN
+  2  CRITICAL: there is no quorum, the list mixes ensembles, a certificate has expired, or a metric is above CRIT;
+     also a usage error
+  3  UNKNOWN: a server or the ensemble's configuration could not be examined
+With --prometheus, this status is the metric zkr_check_status, and the exit status is 0 if the metrics were printed.
 
 Examples:
   zkr --servers zk1,zk2,zk3 check
   zkr --servers zk1,zk2,zk3 check --lag 100:10000 --outstanding 100:900 --latency 50ms:1s
+  zkr --servers zk1,zk2,zk3 check --prometheus
   zkr check zk1:2181                                        check one server for a load balancer
   zkr --servers zk1,zk2,zk3 check --each zk2 --lag :1000    also fail if that server lags too far)";
 
@@ -108,11 +114,13 @@ class outcome {
                             limit(alarming.warning), limit(alarming.critical));
   }
 
+  [[nodiscard]] int status() const { return plugin_status_of(worst_); }
+
   [[nodiscard]] int print() const {
     std::string line = fmt::format("ZOOKEEPER {} - {}", to_string(worst_), printable(text_));
     std::replace(line.begin(), line.end(), '|', '/');  // figures stand behind the first one
     print_raw(line + figures_ + '\n');
-    return plugin_status_of(worst_);
+    return status();
   }
 
   /// Digits and a point only, whatever the number.
@@ -136,45 +144,59 @@ struct check_request {
   limits latency;
   limits outstanding;
   limits connections;
+  unsigned certificate_days = default_certificate_days;
+  bool prometheus = false;
 };
 
-std::string why_not(const member_status& one) {
-  if (!one.problem.empty()) return fmt::format("{}: {}", one.address, one.problem);
-  return one.address + " is not serving because it is not part of a quorum";
-}
-
 /// Whether one server serves clients.
-void judge_one(const server_state& one, outcome& result) {
-  if (one.serves()) {
-    result.say(level::ok, fmt::format("{} is serving as {}", one.status.address, testing::to_string(one.status.role)));
+void judge_one(const surveyed_server& one, outcome& result) {
+  const auto role = one.state.status.role;
+  if (one.state.serves()) {
+    result.say(level::ok, fmt::format("{} is serving as {}", one.server.name, testing::to_string(role)));
   } else {
-    const bool told = one.located && one.status.role != member_role::unknown;
-    result.say(told ? level::critical : level::unknown, why_not(one.status));
+    result.say(one.state.located && role != member_role::unknown ? level::critical : level::unknown, one.trouble());
   }
 }
 
-/// How all of them are together.
-void judge_all(const std::vector<server_state>& states, const std::vector<member_status>& members, outcome& result) {
+void judge_quorum(const ensemble_survey& survey, outcome& result) {
+  const auto members = survey.members();
   const auto together = testing::judge(members);
-  auto text = member_verdict(members);
+  auto text = survey.verdict();
   if (text.starts_with("quorum: ")) text.erase(0, std::string_view("quorum: ").size());
-  const bool alone = together.leader && members[*together.leader].role == member_role::standalone;
-  if (together.serving == 0) {
-    const bool told = std::any_of(states.begin(), states.end(), [](const auto& one) {
-      return one.located && one.status.role != member_role::unknown;
-    });
-    result.say(told ? level::critical : level::unknown, text);
-  } else if (alone) {
-    result.say(level::critical, text);  // clients see one's data, or the others'
+  if (const auto quorum = survey.quorum(); quorum != quorum_state::present) {
+    result.say(quorum == quorum_state::lost ? level::critical : level::unknown, text);
   } else if (!together.leader) {
-    // They follow somebody, or they would not serve.
-    result.say(level::ok, fmt::format("{} of {} servers are serving; their leader is not in the server list",
-                                      together.serving, members.size()));
+    // They follow a leader, or they would not be serving.
+    result.say(level::ok, fmt::format("{} of {} servers are serving; their leader is not among them", together.serving,
+                                      members.size()));
+  } else if (members[*together.leader].role == member_role::standalone) {
+    // Clients see either its data or that of the others.
+    result.say(members.size() > 1 ? level::critical : level::ok, text);
   } else {
     result.say(together.leaders > 1 ? level::warning : level::ok, text);
   }
-  for (const auto& one : states) {
-    if (!one.serves()) result.say(together.serving == 0 ? level::ok : level::warning, why_not(one.status));
+}
+
+/// Judges the quorum, the server list and each server that is not serving.
+void judge_all(const ensemble_survey& survey, outcome& result) {
+  judge_quorum(survey, result);
+  const bool any_serves = !survey.serving().empty();
+  for (const auto& one : survey.servers) {
+    if (const auto note = survey.list_note(one); !note.empty()) {
+      result.say(one.relation == server_relation::foreign ? level::critical : level::warning, note);
+    }
+    if (one.state.serves() || !one.is_distinct()) continue;
+    const bool is_down = one.state.status.role != member_role::unknown && (one.state.located || any_serves);
+    result.say(is_down ? level::warning : level::unknown, one.trouble());
+  }
+  if (!survey.membership_problem.empty()) result.say(level::unknown, survey.membership_problem);
+}
+
+void judge_certificates(const std::vector<surveyed_server>& servers, unsigned days, outcome& result) {
+  for (const auto& one : certificates_of(servers)) {
+    if (!one.expires_within(days)) continue;
+    result.say(one.expired() ? level::critical : level::warning,
+               fmt::format("{}: {}", one.server.empty() ? "client" : one.server, one.text()));
   }
 }
 
@@ -186,7 +208,7 @@ struct figure {
   std::vector<std::optional<double>> values;
 };
 
-void judge_figure(const figure& one, const std::vector<server_state>& states, outcome& result) {
+void judge_figure(const figure& one, const std::vector<surveyed_server>& servers, outcome& result) {
   const auto largest = std::max_element(one.values.begin(), one.values.end());
   if (largest == one.values.end() || !*largest) {
     if (one.alarming.any()) result.say(level::unknown, fmt::format("{} could not be determined", one.label));
@@ -196,11 +218,11 @@ void judge_figure(const figure& one, const std::vector<server_state>& states, ou
   const auto above = [value](const std::optional<double>& limit) { return limit && value > *limit; };
   if (above(one.alarming.warning) || above(one.alarming.critical)) {
     const bool critical = above(one.alarming.critical);
-    result.say(critical ? level::critical : level::warning,
-               fmt::format("{0} of {1} is {2}{4}, above {3}{4}", one.label,
-                           states[static_cast<std::size_t>(largest - one.values.begin())].status.address,
-                           outcome::plain(value),
-                           outcome::plain(critical ? *one.alarming.critical : *one.alarming.warning), one.unit));
+    result.say(
+        critical ? level::critical : level::warning,
+        fmt::format("{0} of {1} is {2}{4}, above {3}{4}", one.label,
+                    servers[static_cast<std::size_t>(largest - one.values.begin())].server.name, outcome::plain(value),
+                    outcome::plain(critical ? *one.alarming.critical : *one.alarming.warning), one.unit));
   }
   result.add(one.label, value, one.unit, one.alarming);
 }
@@ -216,27 +238,23 @@ int check(const connection_settings& with, const check_request& asked) {
     only = static_cast<std::size_t>(found - named->begin());
     if (found == named->end()) named->push_back(each->front());
   }
-  const auto until = answers_until(with);
-  const auto servers = find_servers(with, *named, until);
-  const auto replies = query_servers(servers, {"srvr"}, until);
-  std::vector<server_state> states;
-  std::vector<member_status> members;
-  for (std::size_t i = 0; i < servers.size(); ++i) {
-    states.push_back(read_state(servers[i], replies[i].front()));
-    members.push_back(states.back().status);
-  }
+  auto listed = query_states(with, *named);
+  const auto is_meant = [only](const surveyed_server& one) { return !only || one.server.entry == *only; };
+  const bool single = std::count_if(listed.begin(), listed.end(), is_meant) == 1;
+  const auto survey =
+      single && !asked.prometheus ? ensemble_survey{std::move(listed)} : survey_ensemble(with, std::move(listed));
 
   outcome result;
-  const auto lags = member_lags(members);
-  std::vector<server_state> meant;
+  const auto lags = survey.lags();
+  std::vector<surveyed_server> meant;
   figure lag{"lag", "", asked.lag, {}};
   figure latency{"latency", "ms", asked.latency, {}};
   figure connections{"connections", "", asked.connections, {}};
   figure outstanding{"outstanding", "", asked.outstanding, {}};
-  for (std::size_t i = 0; i < servers.size(); ++i) {
-    if (only && servers[i].entry != *only) continue;
-    const auto& one = states[i];
-    meant.push_back(one);
+  for (std::size_t i = 0; i < survey.servers.size(); ++i) {
+    if (survey.servers[i].listed ? !is_meant(survey.servers[i]) : single || only) continue;
+    meant.push_back(survey.servers[i]);
+    const auto& one = meant.back().state;
     const auto put = [](figure& into, auto value) {
       into.values.push_back(value ? std::optional(static_cast<double>(*value)) : std::nullopt);
     };
@@ -245,13 +263,14 @@ int check(const connection_settings& with, const check_request& asked) {
     put(connections, one.serves() ? std::optional(one.status.connections) : std::nullopt);
     put(outstanding, one.outstanding);
   }
-  if (meant.size() == 1) {
+  if (single) {
     judge_one(meant.front(), result);
   } else {
-    judge_all(states, members, result);
+    judge_all(survey, result);
   }
+  judge_certificates(meant, asked.certificate_days, result);
   for (const auto& one : {latency, lag, connections, outstanding}) judge_figure(one, meant, result);
-  return result.print();
+  return asked.prometheus ? print_raw(prometheus_text(survey, result.status())) : result.print();
 }
 
 void add_limits(CLI::App& app, const char* name, limits& into, const char* meaning,
@@ -284,6 +303,8 @@ void add_check_command(CLI::App& app, command_line& line) {
              count_in);
   add_limits(*command, "--connections", asked->connections, "Thresholds for the number of client connections",
              count_in);
+  add_certificate_days(*command, asked->certificate_days);
+  command->add_flag("--prometheus", asked->prometheus, "Print metrics in the Prometheus text format");
   command->footer(check_footer);
   command->callback([&line, asked] { line.run = [&line, asked] { return check(line.with, *asked); }; });
 }

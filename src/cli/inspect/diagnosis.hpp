@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cli/common/connection.hpp"
-#include "cli/inspect/four_letter_replies.hpp"
+#include "cli/inspect/ensemble_survey.hpp"
 #include "zkrecipes/tree.hpp"
 
 // `zkr doctor` checks an ensemble in steps, each in a file of its own.
@@ -30,7 +30,7 @@ class diagnosis {
   void warn(std::string about, std::string what, std::string advice) {
     warnings_.push_back({std::move(about), std::move(what), std::move(advice)});
   }
-  /// Records what could not be checked, and why.
+  /// Records what could not be checked, and why. Without a problem, this makes the command exit with status 3.
   void skip(std::string what) { skipped_.push_back(std::move(what)); }
 
   [[nodiscard]] const std::vector<finding>& problems() const noexcept { return problems_; }
@@ -47,8 +47,9 @@ class diagnosis {
 struct server_info {
   known_server server;
   server_state state;
-  named_values figures;        ///< The reply to mntr; empty if the server does not allow it.
-  named_values configuration;  ///< The reply to conf; empty if the server does not allow it.
+  testing::published_config membership;  ///< Has no servers if it is not a member, or has not told.
+  named_values figures;                  ///< The reply to mntr; empty if the server does not allow it.
+  named_values configuration;            ///< The reply to conf; empty if the server does not allow it.
 };
 
 /// What the steps share.
@@ -56,7 +57,7 @@ struct check_context {
   const connection_settings& with;
   duration timeout;  ///< The timeout of each step.
   std::vector<server_info> servers;
-  bool complete = false;  ///< The list names every server of the ensemble, and all of them are serving.
+  bool complete = false;  ///< `servers` includes every server of the ensemble, and all of them are serving.
 
   /// The servers that are serving. Later steps leave out the others, so as not to wait for them again.
   [[nodiscard]] std::vector<known_server> answering() const {
@@ -75,10 +76,12 @@ struct check_context {
 /// including similar ones such as "clock-0000000001".
 [[nodiscard]] std::optional<std::int32_t> contender_number(std::string_view name);
 
-/// Checks host names, replies, roles, versions, lag, request queues and disks.
-void examine_servers(check_context& context, const std::vector<transport::server_name>& named, diagnosis& found);
-/// Opens a session with each server, and checks the ensemble's membership, session timeouts and clocks.
-void examine_sessions(check_context& context, diagnosis& found);
+/// Checks the server list, the membership, the quorum, the certificates, and each server's version, lag, queue and disk.
+/// Fills in `context.servers` and `context.complete`.
+void examine_servers(check_context& context, const ensemble_survey& survey, unsigned certificate_days,
+                     diagnosis& found);
+/// Opens a session with each server, and checks session timeouts and clocks.
+void examine_sessions(const check_context& context, diagnosis& found);
 /// Checks the contenders of the locks and elections among `znodes`.
 void examine_contenders(const check_context& context, client& connection, const std::vector<tree_node>& znodes,
                         diagnosis& found);

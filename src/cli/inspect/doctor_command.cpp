@@ -6,6 +6,7 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/inspect/certificate_expiry.hpp"
 #include "cli/inspect/diagnosis.hpp"
 #include "cli/inspect/operator_commands.hpp"
 
@@ -17,20 +18,25 @@ using json = nlohmann::ordered_json;
 
 constexpr const char* doctor_footer =
     R"(Checks the servers in --servers for wrong names and addresses, missing replies, lag, long request queues, slow disks,
-mixed versions, inconsistent server.N lines and clock skew, and checks that --session-timeout suits them.
+mixed versions, inconsistent server.N lines, expiring certificates and clock skew. It compares the list with the
+ensemble's own configuration, and checks that --session-timeout suits the servers.
 
 With PATH, it also checks that znode and its descendants. It reports lock and election contenders that are persistent,
 disconnected or being broken. It warns when a sequence counter has used 50% of its range, and reports a problem at 90%.
 
 The command opens a session with each server, and creates and deletes one znode. It lists the checks that it had to
-skip, and does not count them as problems. To allow all checks on Apache ZooKeeper, add this line to zoo.cfg:
+skip. To allow all checks on Apache ZooKeeper, add this line to zoo.cfg:
   4lw.commands.whitelist=srvr,mntr,conf,cons,dump
 
-The exit status is 1 if it found a problem, and 0 otherwise. Warnings do not change the exit status.
+The exit status is 1 if it found a problem, 3 if it found none but had to skip a check, and 0 otherwise. Warnings do not
+change the exit status.
 
 Examples:
   zkr --servers zk1,zk2,zk3 doctor
   zkr --servers zk1,zk2,zk3 --session-timeout 10s doctor /jobs)";
+
+/// The same number as UNKNOWN of `zkr check`.
+constexpr int incomplete_examination = 3;
 
 json json_of(const std::vector<diagnosis::finding>& findings) {
   json list = json::array();
@@ -74,7 +80,7 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   const auto answering = context.answering();
   if (answering.empty()) return found.skip(path + ": no server is serving requests");
   std::string hosts;
-  for (const auto& one : answering) hosts += (hosts.empty() ? "" : ",") + one.name;
+  for (const auto& one : answering) hosts += (hosts.empty() ? "" : ",") + session_address(context.with, one);
   const auto slash = options.hosts.find('/');
   options.hosts = slash == std::string::npos ? hosts : hosts + options.hosts.substr(slash);
   auto connection = client::connect(std::move(options), {.timeout = context.timeout});
@@ -90,16 +96,17 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   examine_counters(*znodes, found);
 }
 
-int examine(const connection_settings& with, const std::string& path, bool as_json) {
+int examine(const connection_settings& with, const std::string& path, unsigned certificate_days, bool as_json) {
   const auto named = named_servers(with, {}, "doctor");
   if (!named) return exit_status::usage;
   diagnosis found;
   check_context ensemble{with, with.timeout.value_or(default_query_timeout), {}, false};
-  examine_servers(ensemble, *named, found);
+  examine_servers(ensemble, survey_ensemble(with, query_states(with, *named)), certificate_days, found);
   examine_sessions(ensemble, found);
   if (!path.empty()) examine_znodes(ensemble, path, found);
   const int printed = as_json ? print_json(json_of(found)) : print_raw(text_of(found, ensemble.servers.size()));
-  return found.problems().empty() ? printed : exit_status::failure;
+  if (!found.problems().empty() || printed != exit_status::ok) return exit_status::failure;
+  return found.skipped().empty() ? exit_status::ok : incomplete_examination;
 }
 
 }  // namespace
@@ -117,6 +124,7 @@ std::string shell_word(std::string_view text) {
 void add_doctor_command(CLI::App& app, command_line& line) {
   struct arguments {
     std::string path;
+    unsigned certificate_days = default_certificate_days;
     bool json = false;
   };
   auto* command = app.add_subcommand("doctor", "Find problems with an ensemble and its locks, and suggest remedies");
@@ -124,10 +132,12 @@ void add_doctor_command(CLI::App& app, command_line& line) {
   add_path(*command, given->path)
       ->required(false)
       ->description("Also check the locks, elections and sequence counters at and below this znode");
+  add_certificate_days(*command, given->certificate_days);
   command->add_flag("--json", given->json, "Print JSON");
   command->footer(doctor_footer);
-  command->callback(
-      [&line, given] { line.run = [&line, given] { return examine(line.with, given->path, given->json); }; });
+  command->callback([&line, given] {
+    line.run = [&line, given] { return examine(line.with, given->path, given->certificate_days, given->json); };
+  });
 }
 
 }  // namespace zkr::cli

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "cli/common/text.hpp"
+#include "cli/inspect/certificate_expiry.hpp"
 #include "cli/inspect/diagnosis.hpp"
 #include "cli/inspect/member_table.hpp"
 
@@ -18,29 +19,72 @@ constexpr double slow_fsync_ms = 1000;          // Apache's server itself warns 
 constexpr std::int64_t many_outstanding = 100;  // it takes no more at 1000
 constexpr double most_descriptors = 0.8;
 
-/// The servers behind the names, each once.
-std::vector<known_server> distinct(const std::vector<known_server>& servers, diagnosis& found) {
-  std::vector<known_server> once;
-  for (const auto& one : servers) {
-    if (one.addresses.empty()) {
-      found.add(one.name, one.problem, "correct the host name or its DNS entry, or drop it from --servers");
-      continue;
-    }
-    const auto same = std::find_if(once.begin(), once.end(), [&one](const known_server& other) {
-      return one.port == other.port &&
-             std::any_of(one.addresses.begin(), one.addresses.end(), [&](const auto& address) {
-               return std::find(other.addresses.begin(), other.addresses.end(), address) != other.addresses.end();
-             });
+/// Reports how the server list is wrong about `one`.
+void examine_entry(const ensemble_survey& survey, const surveyed_server& one, diagnosis& found) {
+  const auto& name = one.server.name;
+  if (one.listed && one.server.addresses.empty() && one.is_distinct()) {
+    return found.add(name, one.server.problem, "correct the host name or its DNS entry, or drop it from --servers");
+  }
+  const auto note = survey.list_note(one);
+  if (note.empty()) return;
+  if (!one.listed) {
+    return found.add("server list", note.substr(std::string_view("the server list ").size()),
+                     "list all voters, so that clients can fail over to any of them");
+  }
+  const char* advice = "remove it from the server list";
+  if (one.relation == server_relation::alias)
+    advice = "list it only once, or it will get more clients than the other servers";
+  if (one.relation == server_relation::removed)
+    advice = "remove it from the server list of every client, and then stop it";
+  if (one.relation == server_relation::foreign) {
+    advice = "stop its clients, whose locks the other servers do not see, and remove it from the server list";
+  }
+  found.add(name, note.substr(name.size() + 1), advice);
+}
+
+/// Reports the servers whose server.N lines differ. A server may name itself by a wildcard.
+void examine_membership(const std::vector<server_info>& servers, diagnosis& found) {
+  const auto first =
+      std::find_if(servers.begin(), servers.end(), [](const auto& one) { return !one.membership.servers.empty(); });
+  const auto first_difference = [](const testing::published_config& a, const testing::published_config& b) {
+    return std::find_if(a.servers.begin(), a.servers.end(), [&b](const testing::published_server& one) {
+      const auto* other = b.find(one.id);
+      if (other == nullptr || other->votes != one.votes || other->quorum.port != one.quorum.port) return true;
+      return other->quorum.host != one.quorum.host && !other->quorum.is_wildcard() && !one.quorum.is_wildcard();
     });
-    if (same == once.end()) {
-      once.push_back(one);
-    } else {
-      found.add(one.name,
-                same->name == one.name ? "appears twice in the server list" : "is the same server as " + same->name,
-                "list it only once, or it will get more clients than the other servers");
+  };
+  for (auto one = first; one != servers.end(); ++one) {
+    if (one->membership.servers.empty()) continue;
+    auto different = first_difference(one->membership, first->membership);
+    if (different == one->membership.servers.end()) {
+      different = first_difference(first->membership, one->membership);
+      if (different == first->membership.servers.end()) continue;
+    }
+    found.add(
+        one->server.name,
+        fmt::format("its zoo.cfg disagrees with that of {} about server.{}", first->server.name, different->id),
+        "make the server.N lines the same in all files; add or remove only one server per rolling restart, so that "
+        "two quorums cannot form");
+  }
+}
+
+void examine_certificates(const ensemble_survey& survey, unsigned days, diagnosis& found) {
+  for (const auto& one : certificates_of(survey.servers)) {
+    const auto owner = one.server.empty() ? "client" : one.server;
+    if (one.expired()) {
+      found.add(owner, one.text(), "renew it; TLS connections fail until then");
+    } else if (one.expires_within(days)) {
+      found.warn(owner, one.text(), "renew it before then");
     }
   }
-  return once;
+}
+
+/// Whether every server of the ensemble, including the observers, is known and serving.
+bool covers_ensemble(const ensemble_survey& survey) {
+  const auto members = survey.members();
+  const auto serves = [](const surveyed_server& one) { return one.state.serves(); };
+  return survey.membership_problem.empty() && std::all_of(survey.servers.begin(), survey.servers.end(), serves) &&
+         members.size() == std::max<std::size_t>(1, survey.config.servers.size());
 }
 
 void examine_answer(const server_info& one, diagnosis& found) {
@@ -66,12 +110,14 @@ std::vector<member_status> statuses_of(const std::vector<server_info>& servers) 
   return all;
 }
 
-void examine_quorum(const std::vector<server_info>& servers, diagnosis& found) {
-  const auto members = statuses_of(servers);
+void examine_quorum(const ensemble_survey& survey, diagnosis& found) {
+  const auto members = survey.members();
   const auto together = testing::judge(members);
   const bool standalone = together.leader && members[*together.leader].role == member_role::standalone;
-  if (together.serving == 0 && members.size() > 1) {
-    found.add("ensemble", member_verdict(members), "start the servers that are down");
+  if (survey.quorum() == quorum_state::lost && members.size() > 1) {
+    found.add("ensemble", survey.verdict(), "start the servers that are down");
+  } else if (survey.quorum() == quorum_state::unknown && members.size() > 1) {
+    found.skip(survey.verdict());
   } else if (standalone && members.size() > 1) {
     found.add(members[*together.leader].address,
               "is a standalone server, so its data is separate from that of the others",
@@ -155,23 +201,43 @@ void examine_figures(const server_info& one, diagnosis& found) {
 
 }  // namespace
 
-void examine_servers(check_context& context, const std::vector<transport::server_name>& named, diagnosis& found) {
-  const auto until = deadline_after(boot_clock::now(), context.timeout);
-  const auto servers = distinct(find_servers(context.with, named, until), found);
-  const auto replies = query_servers(servers, {"srvr", "mntr", "conf"}, until);
+void examine_servers(check_context& context, const ensemble_survey& survey, unsigned certificate_days,
+                     diagnosis& found) {
+  for (const auto& one : survey.servers) {
+    examine_entry(survey, one, found);
+    if (!one.is_distinct() || one.relation == server_relation::foreign) continue;
+    if (one.listed && one.server.addresses.empty()) continue;
+    context.servers.push_back({one.server, one.state, {}, {}, {}});
+    context.servers.back().state.status = one.shown_status();
+    if (one.relation == server_relation::member) context.servers.back().membership = one.identity.config;
+  }
+  if (!survey.membership_problem.empty()) found.skip("the server list: " + survey.membership_problem);
+  context.complete = covers_ensemble(survey);
+
+  const auto replies =
+      query_servers(context.answering(), {"mntr", "conf"}, deadline_after(boot_clock::now(), context.timeout));
+  auto next = replies.begin();
   std::vector<std::string> untold;
-  for (std::size_t i = 0; i < servers.size(); ++i) {
-    const auto& said = replies[i];
-    context.servers.push_back(
-        {servers[i], read_state(servers[i], said[0]), read_values(said[1].text, '\t'), read_values(said[2].text, '=')});
-    if (said[1].forbidden() || said[2].forbidden()) untold.push_back(servers[i].name);
+  for (auto& one : context.servers) {
+    if (!one.state.serves()) continue;
+    const auto& mntr = next->front();
+    const auto& conf = next++->back();
+    one.figures = read_values(mntr.text, '\t');
+    one.configuration = read_values(conf.text, '=');
+    if (mntr.forbidden() || conf.forbidden()) {
+      untold.push_back(one.server.name);
+    } else if (!conf.problem.empty()) {  // After a failure, the later commands have the same problem.
+      found.skip(fmt::format("the disks, file descriptors and tickTime of {}: {}", one.server.name, conf.problem));
+    }
   }
   if (!untold.empty()) {
     found.skip(fmt::format(
         "the disks, file descriptors and tickTime of {}: add mntr and conf to 4lw.commands.whitelist in zoo.cfg",
         fmt::join(untold, ", ")));
   }
-  examine_quorum(context.servers, found);
+  examine_quorum(survey, found);
+  examine_membership(context.servers, found);
+  examine_certificates(survey, certificate_days, found);
   for (const auto& one : context.servers) examine_answer(one, found);
   examine_versions(context.servers, found);
   examine_load(context, found);

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <future>
 #include <map>
-#include <set>
 
 #include "cli/common/text.hpp"
 #include "cli/inspect/diagnosis.hpp"
@@ -48,80 +47,18 @@ struct clock_offset {
 struct session_probe {
   result<client> session;
   moment opened;
-  std::string configuration;  ///< What it has in /zookeeper/config.
 };
 
 session_probe open_probe(const check_context& context, const server_info& server) {
-  auto options = make_client_options(context.with);
-  options.hosts = server.server.name;
-  options.operation_timeout = context.timeout;
+  auto options = probe_options(context.with, server.server, context.timeout);
   moment opened;
   opened.first_ms = wall_ms();
   auto session = client::connect(std::move(options), {.timeout = context.timeout});
   opened.last_ms = wall_ms();
-  session_probe made{std::move(session), opened, {}};
-  if (!made.session) return made;
-  if (auto node = made.session->get("/zookeeper/config")) made.configuration = std::move(node->data);
-  return made;
+  return {std::move(session), opened};
 }
 
-/// The lines server.N, in order; without the clients' addresses behind ';', which members write for themselves only.
-std::set<std::string> members_in(const std::string& configuration) {
-  std::set<std::string> members;
-  for (const auto& [name, value] : read_values(configuration, '=')) {
-    if (name.starts_with("server.")) members.insert(name + "=" + value.substr(0, value.find(';')));
-  }
-  return members;
-}
-
-/// "server.2" of "server.2=host:2888:3888:participant"
-std::string name_of(const std::string& member) { return member.substr(0, member.find('=')); }
-
-void examine_members(check_context& context, const std::vector<std::set<std::string>>& told, diagnosis& found) {
-  const auto first = std::find_if(told.begin(), told.end(), [](const auto& one) { return !one.empty(); });
-  const bool all_serve =
-      std::all_of(context.servers.begin(), context.servers.end(), [](const auto& one) { return one.state.serves(); });
-  if (first == told.end()) {  // a server of its own
-    context.complete = context.servers.size() == 1 && all_serve;
-    return;
-  }
-  const auto& reference = context.servers[static_cast<std::size_t>(first - told.begin())].server.name;
-  for (std::size_t i = 0; i < told.size(); ++i) {
-    if (told[i].empty() || told[i] == *first) continue;
-    std::vector<std::string> other;
-    std::set_symmetric_difference(told[i].begin(), told[i].end(), first->begin(), first->end(),
-                                  std::back_inserter(other));
-    found.add(
-        context.servers[i].server.name,
-        fmt::format("its zoo.cfg disagrees with that of {} about {}", reference, name_of(other.front())),
-        "make the server.N lines the same in all files; add or remove only one server per rolling restart, so that "
-        "two quorums cannot form");
-  }
-  context.complete = first->size() == context.servers.size() && all_serve;
-  // Clients may have reasons not to go to observers.
-  const auto voters = static_cast<std::size_t>(
-      std::count_if(first->begin(), first->end(), [](const auto& one) { return !one.ends_with(":observer"); }));
-  if (voters > context.servers.size()) {
-    std::set<std::string> known;
-    for (const auto& one : context.servers) {
-      const auto id = one.configuration.find("serverId");
-      if (id != one.configuration.end()) known.insert("server." + id->second);
-    }
-    std::string missing;
-    if (known.size() == context.servers.size()) {
-      for (const auto& one : *first) {
-        if (!known.contains(name_of(one))) missing += (missing.empty() ? "; it lacks " : ", ") + one;
-      }
-    }
-    found.add("server list",
-              fmt::format("names {} of the ensemble's {} servers{}", context.servers.size(), first->size(), missing),
-              "list all servers, so that clients can fail over to any of them");
-  } else if (first->size() < context.servers.size()) {
-    found.add("server list",
-              fmt::format("names {} servers, but the ensemble has only {}", context.servers.size(), first->size()),
-              "remove the servers that do not belong to the ensemble, because clients would see different data there");
-  }
-}
+bool needs_credentials(errc code) { return code == errc::auth_failed || code == errc::session_closed_require_auth; }
 
 /// Several servers that have the same to be said of.
 std::string names_of(const std::vector<std::string>& servers) { return fmt::format("{}", fmt::join(servers, ", ")); }
@@ -178,6 +115,10 @@ std::optional<clock_offset> leaders_clock(const check_context& context, client& 
                 fmt::format("run zkr create -p {} without the chroot in --servers", shell_word(chroot)));
       break;
     case errc::no_auth: found.skip("the leader's clock: no CREATE permission on " + chroot); break;
+    case errc::auth_failed:
+    case errc::session_closed_require_auth:
+      found.skip("a test write and the leader's clock: " + made.error().message());
+      break;
     default:
       found.add("ensemble", "a test write failed: " + made.error().message(), "check the servers' disks and logs");
   }
@@ -209,32 +150,31 @@ void examine_clocks(const std::vector<clock_offset>& clocks, diagnosis& found) {
 
 }  // namespace
 
-void examine_sessions(check_context& context, diagnosis& found) {
+void examine_sessions(const check_context& context, diagnosis& found) {
   std::vector<std::future<session_probe>> under_way;
   for (const auto& one : context.servers) {
     under_way.push_back(std::async(std::launch::async, [&context, &one] {
       if (one.state.serves()) return open_probe(context, one);
-      return session_probe{error(errc::connection_loss, "connect"), {}, {}};
+      return session_probe{error(errc::connection_loss, "connect"), {}};
     }));
   }
   std::vector<session_probe> probes;
   probes.reserve(under_way.size());
   for (auto& one : under_way) probes.push_back(one.get());
 
-  std::vector<std::set<std::string>> told;
   client* any = nullptr;
   for (std::size_t i = 0; i < probes.size(); ++i) {
     auto& one = probes[i];
-    told.push_back(members_in(one.configuration));
     if (one.session) {
       any = &*one.session;
+    } else if (needs_credentials(one.session.error().code())) {
+      found.skip(fmt::format("a session with {}: {}", context.servers[i].server.name, one.session.error().message()));
     } else if (context.servers[i].state.serves()) {
       found.add(context.servers[i].server.name,
                 "reports that it is serving, but opening a session failed: " + one.session.error().message(),
                 "check its log");
     }
   }
-  examine_members(context, told, found);
   examine_timeouts(context, probes, found);
   if (any == nullptr) return;
 
@@ -245,7 +185,11 @@ void examine_sessions(check_context& context, diagnosis& found) {
   const auto replies = query_servers(servers, {"cons"}, deadline_after(boot_clock::now(), context.timeout));
   std::vector<std::string> untold;
   for (std::size_t i = 0; i < servers.size(); ++i) {
-    if (replies[i].front().forbidden()) untold.push_back(servers[i].name);
+    if (const auto& cons = replies[i].front(); cons.forbidden()) {
+      untold.push_back(servers[i].name);
+    } else if (!cons.problem.empty()) {
+      found.skip(fmt::format("the clock of {}: {}", servers[i].name, cons.problem));
+    }
     for (const auto& connection : read_connections(replies[i].front().text)) {
       const auto ours = std::find_if(probes.begin(), probes.end(), [&connection](const session_probe& one) {
         return one.session && one.session->session().id == connection.session;

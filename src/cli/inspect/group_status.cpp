@@ -33,6 +33,18 @@ std::vector<std::string> below(const std::string& path, const std::vector<std::s
   return paths;
 }
 
+/// Reads the children `names` of `path`, and adds those that may not be read to `unreadable`.
+result<std::vector<read_node>> read_members(client& with, const std::string& path,
+                                            const std::vector<std::string>& names, const call_options& wait,
+                                            std::vector<std::string>& unreadable) {
+  auto nodes = read_nodes(with, below(path, names), wait, if_being_broken::include_private);
+  if (!nodes) return nodes;
+  for (const auto& one : *nodes) {
+    if (!one.readable) unreadable.push_back(one.path);
+  }
+  return nodes;
+}
+
 /// Those for whom `belongs` holds, and the others as unknown.
 template <typename Predicate>
 lock_status of(std::string_view recipe, mode as, std::vector<read_node> nodes, Predicate belongs) {
@@ -40,7 +52,7 @@ lock_status of(std::string_view recipe, mode as, std::vector<read_node> nodes, P
   found.recipe = recipe;
   for (auto& one : nodes) {
     if (belongs(one)) {
-      found.contenders.push_back({state::holds, as, std::move(one.path), std::move(one.node)});
+      found.contenders.push_back({state::holds, as, std::move(one.path), std::move(one.node), {}, one.readable});
     } else {
       found.unknown.push_back(std::move(one.path));
     }
@@ -63,14 +75,16 @@ lock_status of_barrier(std::vector<read_node> nodes, const read_node& ready) {
 }
 
 /// All instances of all services below `path`, which is where `zkr register --service` puts them.
-result<lock_status> of_services(client& with, const std::vector<std::string>& services, const call_options& wait) {
+result<lock_status> of_services(client& with, const std::vector<std::string>& services, const call_options& wait,
+                                std::vector<std::string>& unreadable) {
   lock_status found;
   for (const auto& service : services) {
     const auto children = with.children(service, {}, wait);
     if (!children && children.error().code() != errc::no_node) return children.error();
     if (!children || children->names.empty()) continue;
-    auto nodes = read_nodes(with, below(service, children->names), wait);
+    auto nodes = read_members(with, service, children->names, wait, unreadable);
     if (!nodes) return std::move(nodes).error();
+    if (std::none_of(nodes->begin(), nodes->end(), [](const auto& one) { return one.readable; })) continue;
     if (std::none_of(nodes->begin(), nodes->end(), is_instance)) return lock_status();
     auto more = of("service_discovery", mode::instance, *std::move(nodes), is_instance);
     found.recipe = more.recipe;
@@ -81,13 +95,14 @@ result<lock_status> of_services(client& with, const std::vector<std::string>& se
 }
 
 /// Who is below `path`, which is no queue. Without a recipe where nobody is.
-result<lock_status> read_group(client& with, const std::string& path, const call_options& wait) {
+result<lock_status> read_group(client& with, const std::string& path, const call_options& wait,
+                               std::vector<std::string>& unreadable) {
   const auto own = with.get(path, {}, wait);
   if (!own) return own.error();
   const auto children = with.children(path, {}, wait);
   if (!children) return children.error();
   const auto& names = children->names;
-  auto read = read_nodes(with, below(path, names), wait);
+  auto read = read_members(with, path, names, wait, unreadable);
   if (!read) return std::move(read).error();
   auto& nodes = *read;
   if (own->data.starts_with("zkr-config ")) {
@@ -119,17 +134,16 @@ result<lock_status> read_group(client& with, const std::string& path, const call
   };
   const auto ids = has("brokers") ? join_path(path, "brokers/ids") : join_path(path, "ids");
   if (has("brokers") || (has("ids") && path.ends_with("/brokers"))) {
-    if (with.exists(ids, {}, wait)) return read_group(with, ids, wait);
+    if (with.exists(ids, {}, wait)) return read_group(with, ids, wait, unreadable);
   }
   std::vector<std::string> services;
   for (const auto& one : nodes) {
-    if (one.node.stat.num_children > 0) services.push_back(one.path);
+    if (one.readable && one.node.stat.num_children > 0) services.push_back(one.path);
   }
-  return of_services(with, services, wait);
+  return of_services(with, services, wait, unreadable);
 }
 
-/// Returns what can be known of a znode that `zkr break` has made unreadable. Returns `why` if the read failed for any other
-/// reason.
+/// Returns what can be known of a znode that may not be read, if `unreadable` includes it. Otherwise returns `why`.
 result<read_node> read_hidden(client& with, const std::string& path, const error& why, const call_options& wait,
                               if_being_broken unreadable) {
   if (why.code() != errc::no_auth || unreadable == if_being_broken::fail) return why;
@@ -137,7 +151,7 @@ result<read_node> read_hidden(client& with, const std::string& path, const error
   if (!stat && stat.error().code() != errc::no_auth) return stat.error();
   read_node hidden{path, {}, false};
   if (stat) hidden.node.stat = *stat;
-  if (!may_be_hidden_by_break(hidden.node.stat)) return why;
+  if (unreadable == if_being_broken::include && !may_be_hidden_by_break(hidden.node.stat)) return why;
   return hidden;
 }
 
@@ -172,10 +186,22 @@ result<std::vector<read_node>> read_nodes(client& with, const std::vector<std::s
 }
 
 result<lock_status> read_presence(client& with, const std::string& path, const call_options& wait) {
-  auto queue = read_lock_status(with, path, wait, if_being_broken::include);
-  if (!queue || !queue->recipe.empty() || queue->unknown.empty()) return queue;
-  auto group = read_group(with, path, wait);
-  return group && !group->recipe.empty() ? group : queue;
+  auto found = read_lock_status(with, path, wait, if_being_broken::include_private);
+  if (!found) return found;
+  std::vector<std::string> unreadable;
+  for (const auto& one : found->contenders) {
+    if (!one.readable && !may_be_hidden_by_break(one.node.stat)) unreadable.push_back(one.path);
+  }
+  if (found->recipe.empty() && !found->unknown.empty()) {
+    auto group = read_group(with, path, wait, unreadable);
+    if (!group && group.error().code() != errc::no_node) return group;
+    if (group && !group->recipe.empty()) found = std::move(group);
+  }
+  std::sort(unreadable.begin(), unreadable.end());
+  std::erase_if(found->unknown,
+                [&](const auto& one) { return std::binary_search(unreadable.begin(), unreadable.end(), one); });
+  found->unreadable = std::move(unreadable);
+  return found;
 }
 
 }  // namespace zkr::cli

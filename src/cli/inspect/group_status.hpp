@@ -19,7 +19,7 @@ struct read_node {
                                                         const call_options& wait,
                                                         if_being_broken unreadable = if_being_broken::fail);
 
-/// Returns the contenders at `path`, including those that are being broken. If there are none, returns the members there.
+/// Returns the contenders at `path`, including those that may not be read. If there are none, returns the members there.
 [[nodiscard]] result<lock_status> read_presence(client& with, const std::string& path, const call_options& wait);
 
 }  // namespace zkr::cli

@@ -3,12 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <condition_variable>
 #include <iterator>
 #include <memory>
-#include <mutex>
-#include <optional>
-#include <thread>
+#include <utility>
+
+#include "ensemble/host_lookup.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -29,28 +28,6 @@ std::vector<known_server> servers_of(const transport::server_name& named, const 
 
 }  // namespace
 
-struct background_lookup::shared {
-  std::mutex mutex;
-  std::condition_variable changed;
-  std::optional<result<std::vector<std::string>>> addresses;  // guarded by mutex
-};
-
-background_lookup::background_lookup(std::string host) : found_(std::make_shared<shared>()) {
-  std::thread([found = found_, host = std::move(host)] {
-    auto addresses = transport::look_up(host);
-    const std::scoped_lock lock(found->mutex);
-    found->addresses.emplace(std::move(addresses));
-    found->changed.notify_all();
-  }).detach();
-}
-
-std::optional<result<std::vector<std::string>>> background_lookup::get(time_point until) const {
-  std::unique_lock lock(found_->mutex);
-  const auto left = std::clamp(until - boot_clock::now(), duration::zero(), duration(std::chrono::hours(1)));
-  found_->changed.wait_for(lock, left, [this] { return found_->addresses.has_value(); });
-  return found_->addresses;
-}
-
 std::string shown_name(const transport::server_name& server) {
   const bool v6 = server.host.find(':') != std::string::npos;
   return v6 ? fmt::format("[{}]:{}", server.host, server.port) : fmt::format("{}:{}", server.host, server.port);
@@ -58,24 +35,16 @@ std::string shown_name(const transport::server_name& server) {
 
 std::vector<known_server> find_servers(const connection_settings& with,
                                        const std::vector<transport::server_name>& named, time_point until) {
-  std::vector<std::optional<background_lookup>> lookups(named.size());
-  for (std::size_t i = 0; i < named.size(); ++i) {
-    if (needs_lookup(named[i])) lookups[i].emplace(named[i].host);
-  }
+  std::vector<testing::host_lookup> lookups;
+  lookups.reserve(named.size());
+  for (const auto& one : named) lookups.emplace_back(one.host);
   const auto tls = with.tls ? std::make_shared<testing::query_tls>(*with.tls) : nullptr;
   std::vector<known_server> found;
   for (std::size_t i = 0; i < named.size(); ++i) {
-    std::vector<known_server> servers;
-    if (!lookups[i]) {
-      servers = servers_of(named[i], {named[i].host});
-    } else if (const auto addresses = lookups[i]->get(until); addresses && *addresses) {
-      servers = servers_of(named[i], **addresses);
-    } else {
-      auto why = addresses ? addresses->error().detail() : std::string("timed out while resolving the host name");
-      if (why.starts_with(named[i].host + ": ")) why.erase(0, named[i].host.size() + 2);
-      servers.push_back({.name = shown_name(named[i]), .port = named[i].port, .problem = std::move(why)});
-    }
+    const auto resolved = lookups[i].get(until);
+    auto servers = servers_of(named[i], resolved.addresses);
     for (auto& one : servers) {
+      one.problem = resolved.problem;
       one.entry = i;
       one.host = named[i].host;
       one.tls = tls;

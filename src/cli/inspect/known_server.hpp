@@ -1,7 +1,6 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,23 +33,11 @@ inline constexpr duration default_query_timeout = std::chrono::seconds(2);
 
 [[nodiscard]] std::string shown_name(const transport::server_name& server);
 
-/// A look-up of a host on a thread of its own, which is left to itself when nobody waits any more: it cannot be ended.
-class background_lookup {
- public:
-  explicit background_lookup(std::string host);
-
-  /// Its addresses, or why it has none; unset: that is not known by then.
-  [[nodiscard]] std::optional<result<std::vector<std::string>>> get(time_point until) const;
-
- private:
-  struct shared;
-  std::shared_ptr<shared> found_;
-};
-
 /// Looks the names up, all at once. A name with several addresses of one family, as those of headless services in Kubernetes
 /// have, stands for as many servers. The servers are later queried with the TLS settings in `with`.
 ///
-/// @par Blocking  until `until` at most, however long a look-up takes.
+/// @par Blocking  until `until` at most, however long a lookup takes. A slow lookup uses up this deadline, so give the
+///                queries that follow a new one.
 [[nodiscard]] std::vector<known_server> find_servers(const connection_settings& with,
                                                      const std::vector<transport::server_name>& named,
                                                      time_point until);

@@ -166,6 +166,11 @@ std::size_t holders(const lock_status& what) {
                                                 [](const contender_status& one) { return one.now == state::holds; }));
 }
 
+bool is_being_broken(const lock_status& all, const contender_status& one) {
+  if (one.readable) return has_break_mark(one.node);
+  return !std::binary_search(all.unreadable.begin(), all.unreadable.end(), one.path);
+}
+
 }  // namespace
 
 bool has_break_mark(const zkr::node& holder) { return holder.data.starts_with(detail::break_marker); }
@@ -218,14 +223,14 @@ std::string lock_status_table(const lock_status& what) {
                         !hosts ? "" : "  " + (one.host.empty() ? "-" : printable(one.host)));
   }
   for (const auto& one : what.contenders) {
-    if (!one.readable) {
-      text += fmt::format("being broken, or its ACL denies READ permission: {}\n", printable(one.path));
-    } else if (has_break_mark(one.node)) {
-      text += fmt::format("being broken: {}\n", printable(one.path));
-    }
+    if (!is_being_broken(what, one)) continue;
+    text += fmt::format("being broken{}: {}\n", one.readable ? "" : ", or its ACL denies READ permission",
+                        printable(one.path));
   }
+  for (const auto& path : what.unreadable) text += fmt::format("no READ permission: {}\n", printable(path));
   for (const auto& path : what.unknown) text += fmt::format("not a contender: {}\n", printable(path));
-  if (what.recipe.empty() && !what.unknown.empty()) return text + "unknown layout: cannot tell who holds or waits\n";
+  if (what.recipe.empty() && !(what.unknown.empty() && what.unreadable.empty()))
+    return text + "unknown layout: cannot tell who holds or waits\n";
   return text + verdict;
 }
 
@@ -237,7 +242,7 @@ json lock_status_json(const std::string& path, const lock_status& what) {
     entry["since_ms"] = one.node.stat.ctime;
     entry["fencing_token"] = one.node.stat.czxid;
     put_data(entry, one.node.data);
-    if (!one.readable || has_break_mark(one.node)) entry["being_broken"] = true;
+    if (is_being_broken(what, one)) entry["being_broken"] = true;
     if (!one.readable) entry["readable"] = false;
     if (!one.host.empty()) entry["host"] = one.host;
     list.push_back(std::move(entry));

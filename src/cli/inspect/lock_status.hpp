@@ -39,8 +39,9 @@ struct contender_status {
 
 /// What to do about a contender whose READ permission `zkr break` has removed.
 enum class if_being_broken {
-  fail,     ///< Fail with no_auth. A caller that acts on the result needs the real stat of every contender.
-  include,  ///< Return it with `readable` set to false.
+  fail,             ///< Fail with no_auth. A caller that acts on the result needs the real stat of every contender.
+  include,          ///< Return it with `readable` set to false.
+  include_private,  ///< Do the same for every znode that may not be read, whatever the reason.
 };
 
 /// The contenders of a lock or an election, or the members of a group (see group_status.hpp).
@@ -49,6 +50,8 @@ struct lock_status {
   std::string_view recipe;
   std::vector<contender_status> contenders;  ///< Holders first, then the waiters in queue order.
   std::vector<std::string> unknown;          ///< Paths of children that are no contenders.
+  /// The sorted paths of the znodes whose ACL denies READ permission, unless `zkr break` may be the reason.
+  std::vector<std::string> unreadable = {};
 };
 
 /// Reads the znodes of the lock, semaphore or election at `path`, which may be one of zkrecipes, Curator or kazoo. It

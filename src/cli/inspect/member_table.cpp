@@ -33,6 +33,11 @@ std::optional<std::int64_t> lag_of(const member_status& member, const std::vecto
   return std::max<std::int64_t>(0, (leader.zxid & counter_mask) - applied);
 }
 
+std::size_t unexamined_voters(const std::vector<member_status>& members) {
+  return static_cast<std::size_t>(std::count_if(
+      members.begin(), members.end(), [](const auto& one) { return one.votes && one.role == member_role::unknown; }));
+}
+
 std::string verdict(const std::vector<member_status>& members, const quorum_status& together) {
   // Observers have no vote: with or without them, the service goes on.
   const auto needed = together.voters / 2 + 1;
@@ -40,9 +45,15 @@ std::string verdict(const std::vector<member_status>& members, const quorum_stat
   if (together.leaders > 1) {
     return fmt::format("{} leaders: one of them is partitioned and has not noticed yet; try again", together.leaders);
   }
-  if (!together.leader && together.serving == 0) {
-    return fmt::format("no quorum: 0 of {} {} are serving; {} must be running and able to reach each other",
-                       together.voters, who, needed);
+  const auto quorum = quorum_of(members);
+  if (quorum == quorum_state::lost) {
+    return fmt::format("no quorum: {} of {} {} are serving; {} must be running and able to reach each other",
+                       together.serving_voters, together.voters, who, needed);
+  }
+  const auto unexamined = unexamined_voters(members);
+  if (quorum == quorum_state::unknown) {
+    return fmt::format("quorum unknown: {} of {} {} are known to be serving, and {} could not be examined",
+                       together.serving_voters, together.voters, who, unexamined);
   }
   if (!together.leader) return "no leader found; check that the list names every server of the ensemble";
   const member_status& leader = members[*together.leader];
@@ -56,34 +67,45 @@ std::string verdict(const std::vector<member_status>& members, const quorum_stat
   const auto serving = together.serving_voters;
   return fmt::format("quorum: {} of {} {} are serving; the leader is {}; {}", serving, together.voters, who,
                      leader.address,
-                     serving <= needed ? "one more failure would stop the service"
-                                       : fmt::format("{} more can fail without an outage", serving - needed));
+                     unexamined > 0      ? fmt::format("{} could not be examined", unexamined)
+                     : serving <= needed ? "one more failure would stop the service"
+                                         : fmt::format("{} more can fail without an outage", serving - needed));
 }
 
 }  // namespace
+
+quorum_state quorum_of(const std::vector<member_status>& members) {
+  const quorum_status together = testing::judge(members);
+  const bool standalone = together.leader && members[*together.leader].role == member_role::standalone;
+  const auto needed = together.voters / 2 + 1;
+  if (standalone || together.serving_voters >= needed) return quorum_state::present;
+  // An observer serves only while it has a leader.
+  if (together.voters == 0 && together.serving > 0) return quorum_state::present;
+  return together.serving_voters + unexamined_voters(members) < needed ? quorum_state::lost : quorum_state::unknown;
+}
 
 std::string member_verdict(const std::vector<member_status>& members) {
   return verdict(members, testing::judge(members));
 }
 
-std::vector<std::optional<std::int64_t>> member_lags(const std::vector<member_status>& members) {
+lag_list member_lags(const std::vector<member_status>& members) {
   const quorum_status together = testing::judge(members);
-  std::vector<std::optional<std::int64_t>> lags;
+  lag_list lags;
   lags.reserve(members.size());
   for (const auto& one : members) lags.push_back(lag_of(one, members, together));
   return lags;
 }
 
-std::string member_table(const std::vector<member_status>& members) {
-  const quorum_status together = testing::judge(members);
+std::string member_rows(const std::vector<member_status>& servers, const lag_list& lags) {
   std::size_t width = 6;
-  for (const auto& one : members) width = std::max(width, one.address.size());
+  for (const auto& one : servers) width = std::max(width, one.address.size());
   std::string text = fmt::format("{:{}}  {:11}  {:>18}  {:>6}  {:>11}  {:>8}\n", "MEMBER", width, "ROLE", "ZXID", "LAG",
                                  "CONNECTIONS", "NODES");
-  for (const auto& one : members) {
-    text += fmt::format("{:{}}  {:11}", one.address, width, to_string(one.role));
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    const auto& one = servers[i];
+    text += fmt::format("{:{}}  {:11}", printable(one.address), width, to_string(one.role));
     if (serves(one)) {
-      const auto lag = lag_of(one, members, together);
+      const auto lag = lags[i];
       text += fmt::format("  {:>18}  {:>6}  {:>11}  {:>8}", fmt::format("{:#x}", static_cast<std::uint64_t>(one.zxid)),
                           lag ? std::to_string(*lag) : "-", one.connections, one.nodes);
     } else if (!one.problem.empty()) {
@@ -91,27 +113,41 @@ std::string member_table(const std::vector<member_status>& members) {
     }
     text += '\n';
   }
-  return text + verdict(members, together) + '\n';
+  return text;
 }
 
-json member_json(const std::vector<member_status>& members) {
-  const quorum_status together = testing::judge(members);
+std::string member_table(const std::vector<member_status>& members) {
+  return member_rows(members, member_lags(members)) + member_verdict(members) + '\n';
+}
+
+json member_json_rows(const std::vector<member_status>& servers, const lag_list& lags) {
   json list = json::array();
-  for (const auto& one : members) {
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    const auto& one = servers[i];
     json entry{{"address", one.address}, {"role", to_string(one.role)}};
     if (!one.problem.empty()) entry["problem"] = printable(one.problem);
     if (serves(one)) {
       entry["version"] = one.version;
       entry["zxid"] = one.zxid;
-      if (const auto lag = lag_of(one, members, together)) entry["lag"] = *lag;
+      if (const auto lag = lags[i]) entry["lag"] = *lag;
       entry["connections"] = one.connections;
       entry["nodes"] = one.nodes;
     }
     list.push_back(std::move(entry));
   }
-  json all{{"members", std::move(list)}, {"serving", together.serving}};
+  return list;
+}
+
+json quorum_json(quorum_state quorum) {
+  return quorum == quorum_state::unknown ? json() : json(quorum == quorum_state::present);
+}
+
+json member_json(const std::vector<member_status>& members) {
+  const quorum_status together = testing::judge(members);
+  json all{{"members", member_json_rows(members, member_lags(members))}, {"serving", together.serving}};
   all["leader"] = together.leader ? json(members[*together.leader].address) : json();
   all["verdict"] = verdict(members, together);
+  all["quorum"] = quorum_json(quorum_of(members));
   return all;
 }
 

@@ -9,12 +9,33 @@
 
 namespace zkr::cli {
 
-/// A line for each member, and a last one with the verdict on them together.
-[[nodiscard]] std::string member_table(const std::vector<testing::member_status>& members);
-/// That verdict: "quorum: all 3 servers are serving; the leader is 127.0.0.1:2183".
+enum class quorum_state {
+  present,
+  lost,
+  unknown,  ///< It depends on servers whose role could not be determined.
+};
+/// Counts the voters that are serving. A leader alone proves nothing: it keeps its role for syncLimit ticks after it has
+/// lost its followers.
+[[nodiscard]] quorum_state quorum_of(const std::vector<testing::member_status>& members);
+
+/// One line, such as "quorum: all 3 servers are serving; the leader is 127.0.0.1:2183".
 [[nodiscard]] std::string member_verdict(const std::vector<testing::member_status>& members);
-/// Transactions that each member has to apply yet; unset where nobody leads it.
-[[nodiscard]] std::vector<std::optional<std::int64_t>> member_lags(const std::vector<testing::member_status>& members);
+
+/// For each server, the number of transactions by which it lags behind the leader. Unset if that is not known.
+using lag_list = std::vector<std::optional<std::int64_t>>;
+[[nodiscard]] lag_list member_lags(const std::vector<testing::member_status>& members);
+
+/// A heading, and a line for each server.
+[[nodiscard]] std::string member_rows(const std::vector<testing::member_status>& servers, const lag_list& lags);
+/// The rows, followed by the verdict.
+[[nodiscard]] std::string member_table(const std::vector<testing::member_status>& members);
+
+/// An array with an object for each server.
+[[nodiscard]] nlohmann::ordered_json member_json_rows(const std::vector<testing::member_status>& servers,
+                                                      const lag_list& lags);
+/// An object with that array and the verdict.
 [[nodiscard]] nlohmann::ordered_json member_json(const std::vector<testing::member_status>& members);
+/// The value of the JSON field `quorum`: true, false, or null if it is unknown.
+[[nodiscard]] nlohmann::ordered_json quorum_json(quorum_state quorum);
 
 }  // namespace zkr::cli

@@ -19,6 +19,14 @@ void add_hosts(CLI::App& app, std::string& hosts) {
   app.add_option("HOSTS", hosts, "Servers to query, as HOST[:PORT],... (default: --servers)")->type_name("");
 }
 
+void add_certificate_days(CLI::App& app, unsigned& days) {
+  app.add_option(
+         "--cert-days", days,
+         fmt::format("Warn if a TLS certificate expires within N days; 0 turns the warning off (default: {})", days))
+      ->check(CLI::Range(0, 36'500).description(""))
+      ->type_name("N");
+}
+
 std::optional<std::vector<transport::server_name>> named_servers(const connection_settings& with,
                                                                  const std::string& hosts, const char* command) {
   auto named = servers_in(hosts.empty() ? with.servers : hosts);

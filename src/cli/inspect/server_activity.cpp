@@ -7,7 +7,6 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/common/text_table.hpp"
-#include "cli/inspect/member_table.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -35,27 +34,26 @@ std::string latency_of(const server_activity& one) {
   return one.now.average_ms ? fmt::format("~{:.1f}", *one.now.average_ms) : "-";
 }
 
-std::string lines_of_servers(const std::vector<server_activity>& servers) {
-  std::vector<testing::member_status> members;
-  members.reserve(servers.size());
-  for (const auto& one : servers) members.push_back(one.now.status);
-  const auto lags = member_lags(members);
+std::string lines_of_servers(const ensemble_survey& survey, const std::vector<server_activity>& servers) {
+  const auto lags = survey.lags();
   text_table table(
       {"SERVER", "ROLE", ">REQ/S", ">LATENCY", ">MAX", ">OUTSTANDING", ">CLIENTS", ">LAG", ">WATCHES", ">NODES"});
   std::string problems;
   for (std::size_t i = 0; i < servers.size(); ++i) {
     const auto& one = servers[i];
-    const auto& status = members[i];
+    const auto& status = one.now.status;
     if (one.now.serves()) {
       table.add({status.address, to_string(status.role), whole(one.requests), latency_of(one),
                  shown(one.now.longest_ms), shown(one.now.outstanding), std::to_string(status.connections),
                  shown(lags[i]), whole(one.watches), std::to_string(status.nodes)});
     } else {
-      table.add({status.address, to_string(status.role)});
-      if (!status.problem.empty()) problems += fmt::format("{}: {}\n", status.address, printable(status.problem));
+      table.add({printable(status.address), to_string(status.role)});
+      if (!status.problem.empty())
+        problems += fmt::format("{}: {}\n", printable(status.address), printable(status.problem));
     }
   }
-  return member_verdict(members) + "\n\n" + table.text() + problems;
+  for (const auto& note : survey.notes()) problems += printable(note) + '\n';
+  return printable(survey.verdict()) + "\n\n" + table.text() + problems;
 }
 
 std::string lines_of_clients(const std::vector<server_activity>& servers, std::size_t lines) {
@@ -91,16 +89,17 @@ std::string lines_of_clients(const std::vector<server_activity>& servers, std::s
 }  // namespace
 
 void activity_follower::ask_again(time_point until) {
-  if (!asking_) asking_.emplace(server_.target(), std::vector<std::string_view>{"srvr", "mntr", "cons"}, until);
+  if (!asking_ && !out_of_reach_)
+    asking_.emplace(server_.target(), std::vector<std::string_view>{"srvr", "mntr", "cons"}, until);
 }
 
 void activity_follower::look_up_again() {
   const auto named = servers_in(server_.name);
   if (!named || !needs_lookup(named->front())) return;
   if (!lookup_) lookup_.emplace(named->front().host);
-  const auto found = lookup_->get(boot_clock::now());
+  const auto found = lookup_->peek();
   if (!found) return;
-  if (*found) server_.addresses = **found;
+  if (!found->addresses.empty()) server_.addresses = found->addresses;
   lookup_.reset();
 }
 
@@ -148,8 +147,14 @@ bool activity_follower::take_in() {
   return true;
 }
 
-std::string activity_text(const std::vector<server_activity>& servers, std::size_t lines) {
-  auto text = lines_of_servers(servers) + '\n';
+std::string activity_text(ensemble_survey survey, const std::vector<server_activity>& servers, std::size_t lines) {
+  // These results of the survey were true only at its time.
+  survey.sessions_stall = false;
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    survey.servers[i].state = servers[i].now;
+    survey.servers[i].in_sync = false;
+  }
+  auto text = lines_of_servers(survey, servers) + '\n';
   const auto used = static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n'));
   return text + lines_of_clients(servers, lines > used ? lines - used : 0);
 }

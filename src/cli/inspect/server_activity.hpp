@@ -6,7 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/inspect/four_letter_replies.hpp"
+#include "cli/inspect/ensemble_survey.hpp"
+#include "ensemble/host_lookup.hpp"
 
 namespace zkr::cli {
 
@@ -27,7 +28,10 @@ struct server_activity {
 /// Asks one server again and again, and compares.
 class activity_follower {
  public:
-  explicit activity_follower(known_server server) : server_(std::move(server)) {}
+  explicit activity_follower(const surveyed_server& surveyed)
+      : server_(surveyed.server), out_of_reach_(!surveyed.listed && server_.addresses.empty()) {
+    last_.now = surveyed.state;
+  }
 
   /// The next question. Where the last one has no answer yet, it goes on.
   void ask_again(time_point until);
@@ -36,6 +40,7 @@ class activity_follower {
   /// Takes in the answers where they are there. @return whether they are.
   bool take_in();
 
+  [[nodiscard]] const known_server& server() const noexcept { return server_; }
   [[nodiscard]] const server_activity& last() const noexcept { return last_; }
 
  private:
@@ -52,14 +57,17 @@ class activity_follower {
   void look_up_again();
 
   known_server server_;
-  std::optional<background_lookup> lookup_;
+  bool out_of_reach_;  ///< It is an unlisted voter whose address is not known, so it is never queried.
+  std::optional<testing::host_lookup> lookup_;
   std::optional<four_letter_query> asking_;
   std::optional<sample> before_;
   server_activity last_;
 };
 
 /// All servers as text: a table of them, and below it one of the busiest clients.
-/// @param lines  at most.
-[[nodiscard]] std::string activity_text(const std::vector<server_activity>& servers, std::size_t lines);
+/// @param survey  The membership. Its servers correspond to `servers`, whose states replace theirs.
+/// @param lines   The maximum number of lines.
+[[nodiscard]] std::string activity_text(ensemble_survey survey, const std::vector<server_activity>& servers,
+                                        std::size_t lines);
 
 }  // namespace zkr::cli

@@ -87,6 +87,8 @@ session_survey survey_sessions(const std::vector<known_server>& servers, time_po
   }
   if (!survey.told_owners && !forbidding.empty()) {
     survey.problems.push_back(how_to_allow(forbidding, "disconnected sessions and ephemeral znodes", "dump"));
+  } else if (!survey.told_owners && survey.told) {
+    survey.problems.emplace_back("cannot list disconnected sessions and ephemeral znodes: no server answered dump");
   }
 
   for (auto& [id, one] : by_id) survey.sessions.push_back(std::move(one));

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <utility>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/common/text_table.hpp"
+#include "cli/inspect/ensemble_survey.hpp"
 #include "cli/inspect/operator_commands.hpp"
 #include "cli/inspect/session_survey.hpp"
 
@@ -27,7 +29,8 @@ client is heard from again. NODES is the number of its ephemeral znodes.
 A session without SERVER and CLIENT does not prove that its client is dead. Apache ZooKeeper does not list the clients
 of its TLS port, and the client may be connected to a server that was not queried.
 
-The exit status is 1 if no server answers either command.
+With several servers, the command also queries the voters that the list lacks. If a server could not be queried, the
+command prints the sessions that it has found, names that server, and exits with status 1.
 
 Examples:
   zkr sessions
@@ -56,6 +59,7 @@ std::string table_of(const session_survey& all) {
     verdict +=
         fmt::format(", {} of them without a known connection (disconnected, using TLS, or on another server)", gone);
   }
+  if (!all.problems.empty()) verdict += "; the list is incomplete";
   return (table.empty() ? "" : table.text()) + verdict + '\n';
 }
 
@@ -83,13 +87,21 @@ json json_of(const session_survey& all) {
 int sessions(const connection_settings& with, const std::string& hosts, bool as_json) {
   const auto named = named_servers(with, hosts, "sessions");
   if (!named) return exit_status::usage;
-  const auto until = answers_until(with);
-  const auto all = survey_sessions(find_servers(with, *named, until), until);
+  auto listed = query_states(with, *named);
+  const auto survey =
+      listed.size() == 1 ? ensemble_survey{std::move(listed)} : survey_ensemble(with, std::move(listed));
+  if (survey.quorum() == quorum_state::lost && !survey.serving().empty()) {
+    fmt::print(stderr, "zkr: {}\n", printable(survey.verdict()));
+    return exit_status::failure;
+  }
+  auto all = survey_sessions(survey.reachable(), answers_until(with));
+  for (auto& gap : survey.gaps()) all.problems.push_back(std::move(gap));
   if (!as_json || !all.told) {
     for (const auto& one : all.problems) fmt::print(stderr, "zkr: {}\n", printable(one));
   }
   if (!all.told) return exit_status::failure;
-  return as_json ? print_json(json_of(all)) : print_raw(table_of(all));
+  const int printed = as_json ? print_json(json_of(all)) : print_raw(table_of(all));
+  return all.problems.empty() ? printed : exit_status::failure;
 }
 
 }  // namespace

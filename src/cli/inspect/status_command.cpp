@@ -1,10 +1,11 @@
 #include <memory>
+#include <utility>
+#include <vector>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/inspect/four_letter_replies.hpp"
-#include "cli/inspect/member_table.hpp"
+#include "cli/inspect/ensemble_survey.hpp"
 #include "cli/inspect/operator_commands.hpp"
 
 // `zkr status`: the role of each server, and whether they have a quorum.
@@ -12,19 +13,52 @@ namespace zkr::cli {
 namespace {
 
 constexpr const char* status_footer =
-    R"(Queries each server in HOSTS, or in --servers, with the four-letter command srvr. The last line says whether the
-servers have a quorum. The exit status is 0 if one of them is the leader or a standalone server, and 1 otherwise.)";
+    R"(Queries each server in HOSTS, or in --servers, with the four-letter command srvr, and compares the list with the
+ensemble's own configuration. The table includes voters that the list lacks. The last line says whether the ensemble
+has a quorum.
+
+The exit status is 0 if there is a quorum with a leader, or a standalone server. If the list names only one server,
+that server must be the leader. Otherwise, and if the quorum could not be determined, the exit status is 1.)";
+
+std::vector<testing::member_status> status_rows(const ensemble_survey& survey) {
+  std::vector<testing::member_status> rows;
+  rows.reserve(survey.servers.size());
+  for (const auto& one : survey.servers) rows.push_back(one.shown_status());
+  return rows;
+}
+
+nlohmann::ordered_json status_json(const ensemble_survey& survey) {
+  auto all = member_json(survey.members());
+  all["members"] = member_json_rows(status_rows(survey), survey.lags());
+  for (std::size_t i = 0; i < survey.servers.size(); ++i) {
+    const auto& one = survey.servers[i];
+    auto& row = all["members"][i];
+    if (one.identity.id && !one.presumed) row["id"] = *one.identity.id;
+    row["listed"] = one.listed;
+    if (!survey.config.servers.empty()) row["relation"] = to_string(one.relation);
+  }
+  all["verdict"] = survey.verdict();
+  all["quorum"] = quorum_json(survey.quorum());
+  all["notes"] = survey.notes();
+  return all;
+}
+
+std::string status_text(const ensemble_survey& survey) {
+  auto text = member_rows(status_rows(survey), survey.lags());
+  for (const auto& note : survey.notes()) text += printable(note) + '\n';
+  return text + printable(survey.verdict()) + '\n';
+}
 
 int show_status(const connection_settings& with, const std::string& hosts, bool as_json) {
   const auto named = named_servers(with, hosts, "status");
   if (!named) return exit_status::usage;
-  const auto until = answers_until(with);
-  const auto servers = find_servers(with, *named, until);
-  const auto replies = query_servers(servers, {"srvr"}, until);
-  std::vector<testing::member_status> members;
-  for (std::size_t i = 0; i < servers.size(); ++i) members.push_back(read_state(servers[i], replies[i].front()).status);
-  const int printed = as_json ? print_json(member_json(members)) : print_raw(member_table(members));
-  return testing::judge(members).leader ? printed : exit_status::failure;
+  auto listed = query_states(with, *named);
+  // Scripts name a single server to find out whether it is the leader.
+  const bool is_lone_follower = listed.size() == 1 && !testing::judge({listed.front().state.status}).leader;
+  const auto survey = survey_ensemble(with, std::move(listed));
+  const int printed = as_json ? print_json(status_json(survey)) : print_raw(status_text(survey));
+  const bool healthy = survey.quorum() == quorum_state::present && testing::judge(survey.members()).leader;
+  return healthy && !is_lone_follower ? printed : exit_status::failure;
 }
 
 }  // namespace

@@ -5,8 +5,10 @@
 #include <array>
 #include <cstdio>
 #include <ctime>
+#include <future>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/output_end.hpp"
@@ -42,12 +44,14 @@ struct top_request {
 
 /// Lines of a block that is no screen.
 constexpr std::size_t block_lines = 24;
+/// The time between two comparisons of the server list with the ensemble's configuration.
+constexpr duration survey_interval = std::chrono::seconds(30);
 
 class top {
  public:
-  top(const connection_settings& with, const top_request& asked, const std::vector<known_server>& servers)
-      : asked_(asked), timeout_(with.timeout.value_or(default_query_timeout)) {
-    for (const auto& one : servers) followers_.emplace_back(one);
+  top(const connection_settings& with, const top_request& asked, ensemble_survey survey)
+      : with_(with), asked_(asked), timeout_(with.timeout.value_or(default_query_timeout)) {
+    follow(std::move(survey));
     if (asked.count == 0 && terminal_screen::available()) screen_.emplace();
   }
 
@@ -57,6 +61,7 @@ class top {
       if (boot_clock::now() >= next_) {
         if (!shown_ && !show()) return exit_status::failure;  // somebody has not answered: the others are not held up
         if (done()) return exit_status::ok;
+        refresh_membership();
         for (auto& one : followers_) one.ask_again(boot_clock::now() + timeout_);
         next_ = std::max(next_ + asked_.interval, boot_clock::now());
         shown_ = false;
@@ -76,6 +81,36 @@ class top {
 
  private:
   [[nodiscard]] bool done() const { return asked_.count > 0 && blocks_ == asked_.count; }
+
+  void follow(ensemble_survey survey) {
+    // The followers are kept if possible, because a rate needs two samples.
+    const auto is_same = [](const surveyed_server& a, const surveyed_server& b) {
+      return a.server.name == b.server.name && (a.listed || a.server.addresses == b.server.addresses);
+    };
+    const auto& now = survey.servers;
+    if (!std::equal(now.begin(), now.end(), survey_.servers.begin(), survey_.servers.end(), is_same)) {
+      followers_.clear();
+      for (const auto& one : now) followers_.emplace_back(one);
+    }
+    survey_ = std::move(survey);
+    next_survey_ = boot_clock::now() + survey_interval;
+  }
+
+  /// Compares the server list with the ensemble's configuration again from time to time, without holding up the display.
+  void refresh_membership() {
+    if (!surveying_.valid() && boot_clock::now() >= next_survey_) {
+      std::vector<surveyed_server> listed;
+      for (std::size_t i = 0; i < followers_.size(); ++i) {
+        if (survey_.servers[i].listed) listed.push_back({followers_[i].server(), followers_[i].last().now});
+      }
+      surveying_ = std::async(std::launch::async, survey_ensemble, with_, std::move(listed));
+    }
+    if (!surveying_.valid() || surveying_.wait_for(duration::zero()) != std::future_status::ready) return;
+    auto survey = surveying_.get();
+    // During an outage no server tells the membership, so the last known one stays.
+    const bool forgets = survey.config.servers.empty() && !survey_.config.servers.empty();
+    follow(forgets ? survey_ : std::move(survey));
+  }
 
   /// Until something happens. @return the exit status, if that was the end.
   std::optional<int> wait() {
@@ -125,13 +160,17 @@ class top {
     std::vector<server_activity> all;
     for (const auto& one : followers_) all.push_back(one.last());
     const auto now = utc(static_cast<std::int64_t>(std::time(nullptr)) * 1000);
-    return fmt::format("{}Z  {}", now.substr(0, now.find('.')), activity_text(all, lines));
+    return fmt::format("{}Z  {}", now.substr(0, now.find('.')), activity_text(survey_, all, lines));
   }
 
+  const connection_settings& with_;
   const top_request& asked_;
   const duration timeout_;
   signal_source signals_{SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGTSTP, SIGWINCH};
-  std::vector<activity_follower> followers_;
+  ensemble_survey survey_;
+  std::future<ensemble_survey> surveying_;
+  time_point next_survey_{};
+  std::vector<activity_follower> followers_;  ///< One for each server of `survey_`.
   std::optional<terminal_screen> screen_;
   bool keys_ = ::isatty(STDIN_FILENO) != 0;
   time_point next_{};       ///< When they are asked again.
@@ -143,7 +182,7 @@ class top {
 int run_top(const connection_settings& with, const top_request& asked) {
   const auto named = named_servers(with, asked.hosts, "top");
   if (!named) return exit_status::usage;
-  return top(with, asked, find_servers(with, *named, answers_until(with))).run();
+  return top(with, asked, survey_ensemble(with, query_states(with, *named))).run();
 }
 
 }  // namespace

@@ -9,8 +9,9 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/inspect/four_letter_replies.hpp"
+#include "cli/inspect/ensemble_survey.hpp"
 #include "cli/inspect/group_status.hpp"
+#include "cli/inspect/operator_commands.hpp"
 
 // `zkr who`: who holds, who waits, who is there.
 namespace zkr::cli {
@@ -25,6 +26,9 @@ HOST is the address of the session's client. It is shown if the client's server 
 four-letter command cons (4lw.commands.whitelist=srvr,cons in zoo.cfg). --watchers also needs wchp, which is slow on a
 server with many watches. Apache ZooKeeper does not list the clients of its TLS port.
 
+If the command may not read a contender, or cannot get the watchers from a server, it prints the rest, says what is
+missing, and exits with status 1.
+
 Examples:
   zkr who /jobs/nightly
   zkr who /services/shop --json)";
@@ -36,7 +40,7 @@ constexpr duration longest_detour = std::chrono::seconds(1);
 struct client_details {
   std::map<std::int64_t, std::string> hosts;  ///< By session.
   std::vector<std::int64_t> watchers;         ///< Sessions that watch the node.
-  std::vector<std::string> silent;            ///< Servers that do not tell who watches.
+  std::vector<std::string> silent;            ///< Why the watchers are incomplete, as one line for each cause.
 };
 
 /// wchp: a line for each node, and below it one for each session that watches it.
@@ -60,8 +64,17 @@ client_details query_client_details(const connection_settings& with, const std::
   const auto named = servers_in(with.servers);
   if (!named) return details;
   const auto timeout = with.timeout.value_or(default_query_timeout);
-  const auto until = deadline_after(boot_clock::now(), watchers ? timeout : std::min(longest_detour, timeout));
-  const auto servers = find_servers(with, *named, until);
+  auto until = deadline_after(boot_clock::now(), std::min(longest_detour, timeout));
+  std::vector<known_server> servers;
+  if (watchers) {
+    const auto survey = survey_ensemble(with, query_states(with, *named));
+    servers = survey.reachable();
+    details.silent = survey.gaps();
+    until = answers_until(with);
+  } else {
+    // A slow lookup leaves half of the time to the other servers.
+    servers = find_servers(with, *named, until - std::min(longest_detour, timeout) / 2);
+  }
   const auto slash = std::min(with.servers.find('/'), with.servers.size());
   const auto whole_path = with.servers.substr(slash) + path;
   const auto replies = query_servers(
@@ -72,6 +85,7 @@ client_details query_client_details(const connection_settings& with, const std::
     if (!watchers) continue;
     if (!replies[i][1].problem.empty())
       details.silent.push_back(fmt::format("{}: {}", servers[i].name, replies[i][1].problem));
+    if (replies[i][1].not_serving()) details.silent.push_back(servers[i].name + " has stopped serving");
     for (const auto session : watchers_in(replies[i][1].text, whole_path)) details.watchers.push_back(session);
   }
   return details;
@@ -89,17 +103,26 @@ int who(const connection_settings& settings, const std::string& path, bool watch
     return host == details.hosts.end() ? std::string() : host->second;
   };
   for (auto& one : found->contenders) one.host = host_of(one.node.stat.ephemeral_owner);
-  for (const auto& one : details.silent) fmt::print(stderr, "zkr: {}\n", printable(one));
+  std::vector<std::string> missing;
+  if (const auto& paths = found->unreadable; !paths.empty()) {
+    missing.push_back(fmt::format("{}{}: no READ permission (no_auth); authenticate with --auth or --login",
+                                  paths.front(),
+                                  paths.size() == 1 ? "" : fmt::format(" and {} more", paths.size() - 1)));
+  }
+  for (const auto& why : details.silent) missing.push_back("the list of watchers is incomplete: " + why);
+  for (const auto& one : missing) fmt::print(stderr, "zkr: {}\n", printable(one));
+  const auto status = [&missing](int printed) { return missing.empty() ? printed : exit_status::failure; };
   if (as_json) {
     auto object = lock_status_json(path, *found);
     for (const auto session : details.watchers)
       object["watchers"].push_back({{"session", session}, {"host", host_of(session)}});
-    return print_json(object);
+    object["problems"] = missing;
+    return status(print_json(object));
   }
   std::string lines;
   for (const auto session : details.watchers)
     lines += fmt::format("watched by {}  {}\n", hex(session), printable(host_of(session)));
-  return print_raw(lock_status_table(*found) + lines);
+  return status(print_raw(lock_status_table(*found) + lines));
 }
 
 }  // namespace

@@ -44,7 +44,8 @@ Examples:
 int print_status(const std::vector<member_status>& members, bool json) {
   const int printed = json ? print_json(member_json(members)) : print_raw(member_table(members));
   if (printed != exit_status::ok) return printed;
-  return testing::judge(members).leader ? exit_status::ok : exit_status::failure;
+  const bool healthy = testing::judge(members).leader && quorum_of(members) == quorum_state::present;
+  return healthy ? exit_status::ok : exit_status::failure;
 }
 
 int usage(const std::string& problem, const char* command) {

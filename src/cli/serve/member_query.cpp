@@ -62,7 +62,7 @@ std::optional<member_query> member_query::prepare(const std::vector<testing::ens
       if (load_tls() != exit_status::ok) return std::nullopt;
       tls = std::make_shared<testing::query_tls>(*options);
     }
-    query.targets_.push_back(testing::resolve_target(one.address(), one.port(), std::move(tls)));
+    query.targets_.push_back({{}, one.port(), {}, one.address(), std::move(tls)});
   }
   return query;
 }

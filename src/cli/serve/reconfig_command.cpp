@@ -19,8 +19,7 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/inspect/four_letter_replies.hpp"
-#include "cli/inspect/known_server.hpp"
+#include "cli/inspect/ensemble_survey.hpp"
 #include "client/core/start_call.hpp"
 #include "ensemble/published_config.hpp"
 
@@ -31,8 +30,8 @@ namespace {
 constexpr const char* reconfig_footer =
     R"(Without --add and --remove, the command prints the current configuration. A change needs reconfigEnabled=true on all
 servers, and the WRITE permission on /zookeeper/config, which by default only the superuser has.
-The command rejects a change unless a quorum of both the old and the new voters is serving. To find that out, it sends
-srvr and conf to the servers, so --servers should name all of them, including new ones.
+The command rejects a change unless a quorum of both the old and the new voters is serving. To find that out, it
+queries the servers, so --servers should name all of them, including new ones.
 
 Examples:
   zkr --servers zk1,zk2,zk3 reconfig
@@ -112,17 +111,16 @@ std::set<std::int64_t> find_serving_voters(const connection_settings& with, cons
       named.push_back({one.client->host, one.client->port});
     }
   }
-  const auto until = deadline_after(boot_clock::now(), with.timeout.value_or(default_query_timeout));
-  const auto servers = find_servers(with, named, until);
-  const auto replies = query_servers(servers, {"srvr", "conf"}, until);
+  std::vector<known_server> servers;
+  for (const auto& one : query_states(with, named)) {
+    const auto role = one.state.status.role;
+    if (role == testing::member_role::leader || role == testing::member_role::follower) servers.push_back(one.server);
+  }
+  const auto identities = identify_servers(with, servers, with.timeout.value_or(default_query_timeout));
   std::set<std::int64_t> serving;
   for (std::size_t i = 0; i < servers.size(); ++i) {
-    const auto role = read_state(servers[i], replies[i][0]).status.role;
-    if (role != testing::member_role::leader && role != testing::member_role::follower) continue;
-    const auto& conf = replies[i][1].text;
-    if (const auto id = value_of(read_values(conf, '='), "serverId")) {
-      if (has_same_servers(testing::read_published_config(conf), current))
-        serving.insert(static_cast<std::int64_t>(*id));
+    if (const auto& identity = identities[i]; identity.id && !identity.config.servers.empty()) {
+      if (has_same_servers(identity.config, current)) serving.insert(*identity.id);
     } else if (const auto listed = id_of_entry.find(servers[i].entry); listed != id_of_entry.end()) {
       serving.insert(listed->second);
     }
@@ -144,7 +142,7 @@ std::string quorum_problem(const char* which, const testing::published_config& c
   if (voters - missing.size() > voters / 2) return {};
   return fmt::format(
       "no quorum in the {} configuration: {} of its {} voters are known to serve, and {} must (missing: {}); start the "
-      "missing servers, name them in --servers, and allow srvr and conf in 4lw.commands.whitelist",
+      "missing servers, name them in --servers, and allow srvr in 4lw.commands.whitelist",
       which, voters - missing.size(), voters, voters / 2 + 1, fmt::join(missing, ", "));
 }
 

@@ -1,0 +1,122 @@
+#include "cli/inspect/check_metrics.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ctime>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cli/common/text.hpp"
+#include "cli/inspect/certificate_expiry.hpp"
+
+namespace zkr::cli {
+namespace {
+
+std::string metric_label(std::string_view name, std::string_view value) {
+  std::string text = fmt::format("{}=\"", name);
+  for (const char c : printable(value)) {
+    if (c == '\\' || c == '"') text += '\\';
+    text += c;
+  }
+  return text + '"';
+}
+
+/// Collects gauges. The format requires that all samples of a metric stand together.
+class gauge_list {
+ public:
+  template <typename Number>
+  void add(std::string_view name, std::string_view help, const std::string& labels, Number value) {
+    auto metric = std::find_if(metrics_.begin(), metrics_.end(), [name](const auto& one) { return one.first == name; });
+    if (metric == metrics_.end()) {
+      metric = metrics_.emplace(metric, name, fmt::format("# HELP {0} {1}\n# TYPE {0} gauge\n", name, help));
+    }
+    metric->second += fmt::format("{}{} {}\n", name, labels.empty() ? "" : "{" + labels + "}", value);
+  }
+
+  [[nodiscard]] std::string text() const {
+    std::string all;
+    for (const auto& one : metrics_) all += one.second;
+    return all;
+  }
+
+ private:
+  std::vector<std::pair<std::string_view, std::string>> metrics_;  ///< The name and the lines of each.
+};
+
+void add_ensemble_gauges(const ensemble_survey& survey, gauge_list& gauges) {
+  const auto members = survey.members();
+  const auto together = testing::judge(members);
+  // A single server that is down says nothing about the others.
+  const auto quorum = members.size() == 1 && together.serving == 0 ? quorum_state::unknown : survey.quorum();
+  if (quorum != quorum_state::unknown) {
+    gauges.add("zkr_ensemble_quorum", "1 if the ensemble has a quorum, otherwise 0", {},
+               quorum == quorum_state::present ? 1 : 0);
+  }
+  gauges.add("zkr_ensemble_leaders", "Servers that report being the leader or standalone", {}, together.leaders);
+  gauges.add("zkr_ensemble_voters", "Voting servers", {}, together.voters);
+  gauges.add("zkr_ensemble_serving_voters", "Voting servers that are known to be serving", {}, together.serving_voters);
+  if (!survey.config.servers.empty()) {
+    gauges.add("zkr_ensemble_listed_nonmembers", "Servers in the server list that are not members of the ensemble", {},
+               std::count_if(survey.servers.begin(), survey.servers.end(), [](const auto& one) {
+                 return one.is_distinct() && one.relation != server_relation::member;
+               }));
+    gauges.add("zkr_ensemble_unlisted_voters", "Voting servers that the server list lacks", {},
+               std::count_if(survey.servers.begin(), survey.servers.end(),
+                             [&survey](const auto& one) { return !one.listed && !survey.load_balancer; }));
+  }
+  const bool unexamined = std::any_of(survey.servers.begin(), survey.servers.end(), [](const auto& one) {
+    return one.state.status.role == testing::member_role::unknown && !one.in_sync;
+  });
+  gauges.add("zkr_check_complete", "1 if every server and the membership could be examined, otherwise 0", {},
+             unexamined || !survey.membership_problem.empty() || survey.quorum() == quorum_state::unknown ? 0 : 1);
+}
+
+void add_server_gauges(const surveyed_server& one, std::optional<std::int64_t> lag, gauge_list& gauges) {
+  const auto& state = one.state;
+  const auto& status = state.status;
+  const auto server = metric_label("server", one.server.name);
+  gauges.add("zkr_server_info", "The role and the version of a server",
+             fmt::format("{},{},{}", server, metric_label("role", to_string(status.role)),
+                         metric_label("version", status.version)),
+             1);
+  if (status.role == testing::member_role::unknown && !one.in_sync) return;
+  gauges.add("zkr_server_serving", "1 if a server is serving clients, otherwise 0", server,
+             state.serves() || one.in_sync ? 1 : 0);
+  if (!state.serves()) return;
+  if (lag)
+    gauges.add("zkr_server_lag_transactions", "Transactions by which a server lags behind the leader", server, *lag);
+  if (state.average_ms) {
+    gauges.add("zkr_server_average_latency_seconds", "Average request latency since a server started", server,
+               *state.average_ms / 1000);
+  }
+  if (state.outstanding) {
+    gauges.add("zkr_server_outstanding_requests", "Requests that are waiting for a reply", server, *state.outstanding);
+  }
+  gauges.add("zkr_server_connections", "Client connections", server, status.connections);
+  gauges.add("zkr_server_znodes", "Znodes on a server", server, status.nodes);
+}
+
+}  // namespace
+
+std::string prometheus_text(const ensemble_survey& survey, int plugin_status) {
+  gauge_list gauges;
+  gauges.add("zkr_check_status", "The verdict of zkr check: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN", {}, plugin_status);
+  gauges.add("zkr_check_timestamp_seconds", "When zkr check ran", {}, std::time(nullptr));
+  add_ensemble_gauges(survey, gauges);
+  const auto lags = survey.lags();
+  for (std::size_t i = 0; i < survey.servers.size(); ++i) {
+    if (survey.servers[i].is_distinct()) add_server_gauges(survey.servers[i], lags[i], gauges);
+  }
+  for (const auto& one : certificates_of(survey.servers)) {
+    gauges.add("zkr_certificate_expiry_timestamp_seconds", "When the first certificate of a chain expires",
+               fmt::format("{},{}", metric_label("owner", one.server.empty() ? "client" : one.server),
+                           metric_label("subject", one.expiry.subject)),
+               one.expiry.expires);
+  }
+  return gauges.text();
+}
+
+}  // namespace zkr::cli

@@ -1,0 +1,75 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/inspect/member_table.hpp"
+#include "cli/inspect/server_identity.hpp"
+
+// Compares a server list with the ensemble's own configuration. All verdicts on an ensemble come from here.
+namespace zkr::cli {
+
+/// How a server relates to the ensemble.
+enum class server_relation {
+  member,     ///< It is in the configuration, or the configuration is not known.
+  alias,      ///< It is another name of a server that the survey also contains.
+  removed,    ///< Its server ID is not in the configuration. A removed server keeps serving until it is stopped.
+  foreign,    ///< It belongs to another ensemble.
+  unmatched,  ///< It did not tell its ID, and every server of the configuration was found elsewhere.
+};
+[[nodiscard]] const char* to_string(server_relation relation) noexcept;
+
+struct surveyed_server {
+  known_server server;  ///< An unlisted voter has no addresses if it could not be examined.
+  server_state state;
+  server_identity identity = {};
+  server_relation relation = server_relation::member;
+  std::string same_as = {};  ///< The other name of an alias.
+  bool listed = true;        ///< If false, it is a voter that the server list lacks.
+  bool presumed = false;     ///< Its ID was inferred only from the fact that no other server was left.
+  bool in_sync = false;      ///< It could not be examined, but the leader reports that all voters are in sync.
+
+  /// Whether its state says anything about the ensemble or about the clients' server list.
+  [[nodiscard]] bool is_distinct() const noexcept { return relation != server_relation::alias; }
+  /// Its status for a table. The problem also says if the leader vouches for it.
+  [[nodiscard]] testing::member_status shown_status() const;
+  /// A sentence that says why it is not serving, or why that is not known.
+  [[nodiscard]] std::string trouble() const;
+};
+
+struct ensemble_survey {
+  std::vector<surveyed_server> servers;   ///< The listed servers in their order, and then the unlisted voters.
+  testing::published_config config = {};  ///< Has no servers if the membership is not known.
+  /// Why the list could not be compared with the membership. Empty if no server is serving or publishes a membership.
+  std::string membership_problem = {};
+  bool sessions_stall = false;  ///< No server has opened a session in time.
+  bool load_balancer = false;   ///< The list is a single address that is not in the configuration.
+
+  /// The servers that count for the quorum, each once.
+  [[nodiscard]] std::vector<testing::member_status> members() const;
+  [[nodiscard]] quorum_state quorum() const;
+  /// The lag of each entry of `servers`.
+  [[nodiscard]] lag_list lags() const;
+  /// One line, such as "quorum: all 3 servers are serving; the leader is zk1:2181".
+  [[nodiscard]] std::string verdict() const;
+  /// A sentence that says how the server list is wrong about `server`. Empty if it is not.
+  [[nodiscard]] std::string list_note(const surveyed_server& server) const;
+  /// All list notes, and the reason if the list could not be compared with the membership.
+  [[nodiscard]] std::vector<std::string> notes() const;
+  /// The distinct servers of this ensemble that are serving, including removed ones.
+  [[nodiscard]] std::vector<known_server> serving() const;
+  /// The same servers, and those that have responded without telling their role. They may answer other commands.
+  [[nodiscard]] std::vector<known_server> reachable() const;
+  /// What a command misses if it queries only the reachable servers, as one sentence for each cause.
+  [[nodiscard]] std::vector<std::string> gaps() const;
+};
+
+/// Resolves the names and sends srvr to all servers at once. Each of the two steps waits at most for the timeout.
+[[nodiscard]] std::vector<surveyed_server> query_states(const connection_settings& with,
+                                                        const std::vector<transport::server_name>& named);
+
+/// Identifies the `listed` servers, and examines the voters that they do not include. It takes several steps, each of
+/// which waits at most for the timeout in `with`. A server that has not replied is not asked again.
+[[nodiscard]] ensemble_survey survey_ensemble(const connection_settings& with, std::vector<surveyed_server> listed);
+
+}  // namespace zkr::cli

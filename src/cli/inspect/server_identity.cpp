@@ -1,0 +1,116 @@
+#include "cli/inspect/server_identity.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <future>
+#include <memory>
+#include <stop_token>
+#include <utility>
+
+#include "zkrecipes/observer.hpp"
+
+namespace zkr::cli {
+namespace {
+
+/// Ends the attempt to connect if the port answers only four-letter commands, as a status proxy does.
+class protocol_observer final : public observer {
+ public:
+  void on_log(log_level /*level*/, std::string_view line) override {
+    for (const auto* sign : {"does not use the ZooKeeper protocol", "invalid handshake response"}) {
+      if (line.find(sign) != std::string_view::npos) other_protocol.request_stop();
+    }
+  }
+
+  std::stop_source other_protocol;
+};
+
+/// Apache ZooKeeper puts the low byte of its server ID into the top byte of each session ID.
+std::optional<std::int64_t> creator_of(std::int64_t session, const testing::published_config& config) {
+  const auto low_byte = static_cast<std::int64_t>(static_cast<std::uint64_t>(session) >> 56U);
+  std::optional<std::int64_t> found;
+  for (const auto& one : config.servers) {
+    if (one.id % 256 != low_byte) continue;
+    if (found) return std::nullopt;
+    found = one.id;
+  }
+  return found.value_or(low_byte);
+}
+
+void identify_by_session(const connection_settings& with, const known_server& server, duration timeout,
+                         server_identity& into) {
+  const auto until = deadline_after(boot_clock::now(), timeout);
+  const auto watcher = std::make_shared<protocol_observer>();
+  auto options = probe_options(with, server, timeout);
+  options.observer = watcher;
+  auto session = client::connect(std::move(options), {.timeout = timeout, .stop = watcher->other_protocol.get_token()});
+  if (!session) {
+    if (watcher->other_protocol.stop_requested()) return;
+    into.stalled = session.error().code() == errc::timed_out;
+    into.problem = into.stalled ? "timed out while opening a session" : session.error().message();
+    return;
+  }
+  for (const std::string path : {"/zookeeper/config", "/keeper/config"}) {
+    const auto node = session->get(path, {}, {.timeout = std::max(until - boot_clock::now(), timeout / 4)});
+    if (!node && node.error().code() == errc::no_node) continue;
+    if (!node) {
+      into.problem = node.error().message();
+      return;
+    }
+    into.config = testing::read_published_config(node->data);
+    const bool is_apache = path == "/zookeeper/config" && !into.config.servers.empty();
+    if (!into.id && is_apache && session_address(with, server) == server.name) {
+      into.id = creator_of(session->session().id, into.config);
+    }
+    return;
+  }
+}
+
+}  // namespace
+
+server_identity identity_in(std::string_view conf) {
+  server_identity identity;
+  identity.config = testing::read_published_config(conf);
+  const auto values = read_values(conf, '=');
+  for (const auto* name : {"serverId", "server_id"}) {  // The second is ClickHouse Keeper's.
+    const auto found = values.find(name);
+    if (found == values.end()) continue;
+    const auto& text = found->second;
+    std::int64_t id = 0;
+    if (std::from_chars(text.data(), text.data() + text.size(), id).ec == std::errc()) identity.id = id;
+  }
+  return identity;
+}
+
+std::vector<server_identity> identify_servers(const connection_settings& with, const std::vector<known_server>& servers,
+                                              duration timeout) {
+  std::vector<server_identity> identities;
+  identities.reserve(servers.size());
+  for (const auto& replies : query_servers(servers, {"conf"}, deadline_after(boot_clock::now(), timeout))) {
+    const auto& conf = replies.front();
+    identities.push_back(identity_in(conf.text));
+    if (!conf.accepted) identities.back().problem = conf.problem;
+  }
+  std::vector<std::future<void>> sessions;
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    if (!identities[i].problem.empty() || (identities[i].id && !identities[i].config.servers.empty())) continue;
+    sessions.push_back(
+        std::async(std::launch::async, [&, i] { identify_by_session(with, servers[i], timeout, identities[i]); }));
+  }
+  for (auto& one : sessions) one.get();
+  return identities;
+}
+
+std::string session_address(const connection_settings& with, const known_server& server) {
+  return with.tls || with.kerberos ? shown_name({server.host, server.port}) : server.name;
+}
+
+client_options probe_options(const connection_settings& with, const known_server& server, duration timeout) {
+  auto options = make_client_options(with);
+  options.hosts = session_address(with, server);
+  options.follow_servers = false;
+  options.operation_timeout = timeout;
+  options.close_timeout = std::min(options.close_timeout, timeout);
+  return options;
+}
+
+}  // namespace zkr::cli

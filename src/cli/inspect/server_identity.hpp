@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/inspect/four_letter_replies.hpp"
+#include "ensemble/published_config.hpp"
+
+namespace zkr::cli {
+
+/// What a server says about itself and about the membership of its ensemble.
+struct server_identity {
+  std::optional<std::int64_t> id;    ///< Its server ID (myid).
+  testing::published_config config;  ///< Has no servers if it publishes no membership, or if `problem` is set.
+  std::string problem;               ///< Why the membership could not be read.
+  bool stalled = false;              ///< It did not open a session in time, which requires a quorum.
+};
+
+/// Parses the reply to conf.
+[[nodiscard]] server_identity identity_in(std::string_view conf);
+
+/// Asks all servers at once with conf. If that does not tell the membership, as with the default whitelist, opens a
+/// session with the client's credentials and reads /zookeeper/config. Each of the two steps takes at most `timeout`.
+[[nodiscard]] std::vector<server_identity> identify_servers(const connection_settings& with,
+                                                            const std::vector<known_server>& servers, duration timeout);
+
+/// The entry for client_options::hosts that leads to `server`. If a host name stands for several servers, TLS and
+/// Kerberos need that name, so the entry can also lead to one of the others.
+[[nodiscard]] std::string session_address(const connection_settings& with, const known_server& server);
+
+/// The options for a short session with `server`, without the chroot.
+[[nodiscard]] client_options probe_options(const connection_settings& with, const known_server& server,
+                                           duration timeout);
+
+}  // namespace zkr::cli

@@ -1,0 +1,301 @@
+#!/usr/bin/env python3
+"""Tests of the verdicts of the commands for operators, against servers that only answer four-letter commands.
+
+Usage: verdicts_test.py ZKR [CLASS...]. verdict_table_test.py tests the same commands on Apache ZooKeeper."""
+
+import json
+import re
+import ssl
+import subprocess
+import threading
+import time
+import unittest
+from pathlib import Path
+
+from operators_test import FORBIDDEN, operators_test, srvr, words_server
+from prometheus_tools import RULES, program, samples
+from tool import FACTOR, wait_until
+from tree_acl_test import as_user
+
+NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n"
+SHORT = ("--timeout", f"{400 * FACTOR}ms")
+
+
+class fake_ensemble(operators_test):
+    def serve(self, server):
+        threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return server
+
+    def make(self, count=3, members=(1, 2, 3), observers=(), quorum_port=2000):
+        """Returns servers by their IDs. Server 1 is the leader, and all of them publish `members`."""
+        servers = {number: self.serve(words_server({})) for number in range(1, count + 1)}
+        lines = "".join(f"server.{number}=127.0.0.1:{quorum_port + number}:{3000 + number}:"
+                        f"{'observer' if number in observers else 'participant'};{servers[number].address}\n"
+                        for number in members)
+        for number, server in servers.items():
+            mode = "leader" if number == 1 else "observer" if number in observers else "follower"
+            server.answers = {"srvr": srvr(mode), "conf": f"serverId={number}\nmembership: \n{lines}version=100000000",
+                              "mntr": "zk_version\t3.8.0\n", "cons": "\n", "dump": "\n", "wchp": "\n"}
+        return servers
+
+    @staticmethod
+    def freeze(*servers):
+        for server in servers:
+            server.answers = dict.fromkeys(server.answers)
+
+    def expect(self, status, text, servers, *words):
+        """Runs a command on these servers, and returns its output. Both streams together must contain `text`."""
+        found, out, err = self.says(*words, servers=[getattr(one, "address", one) for one in servers])
+        self.assertEqual(found, status, out + err)
+        self.assertIn(text, out + err)
+        return out
+
+
+class membership(fake_ensemble):
+    def test_a_correct_list_raises_no_alarm(self):
+        servers = self.make(4, members=(1, 2, 3, 4), observers=(4,))
+        for listed in (servers.values(), [servers[1], servers[2], servers[3]]):
+            self.expect(0, "OK - all", listed, "check")
+            self.assertEqual(json.loads(self.expect(0, "", listed, "status", "--json"))["notes"], [])
+            self.expect(0, "0 sessions\n", listed, "sessions")
+
+    def test_a_removed_server_and_an_unlisted_voter(self):
+        servers = self.make(4, members=(1, 2, 4))
+        listed = [servers[1], servers[2], servers[3]]
+        for status, *words in ((1, "check"), (0, "status"), (0, "top", "--count", "1", "--interval", "100ms")):
+            out = self.expect(status, f"{servers[3].address} (server.3) is no longer a member", listed, *words)
+            self.assertIn(f"lacks the voter {servers[4].address} (server.4)", out)
+            self.assertIn("all 3 servers are serving", out)
+        self.expect(1, "server list: lacks the voter", listed, *SHORT, "doctor")
+        rows = json.loads(self.expect(0, "", listed, "status", "--json"))["members"]
+        self.assertEqual([(one["id"], one["relation"], one["listed"]) for one in rows],
+                         [(1, "member", True), (2, "member", True), (3, "removed", True), (4, "member", False)])
+
+        self.freeze(servers[4])
+        self.expect(1, "one more failure would stop the service", listed, *SHORT, "check")
+        self.expect(1, f"{servers[4].address}: accepts connections but does not reply", listed, *SHORT, "sessions")
+        self.freeze(servers[2])  # The leader and the removed server are no quorum.
+        self.expect(2, "no quorum: 1 of 3", listed, *SHORT, "check")
+
+    def test_two_names_of_one_server_count_once(self):
+        servers = self.make()
+        alias = self.serve(words_server(servers[1].answers))
+        self.freeze(servers[2], servers[3])
+        out = self.expect(2, "no quorum: 1 of 3", [servers[1], alias, servers[2]], *SHORT, "check")
+        self.assertIn(f"{alias.address} is the same server as {servers[1].address}", out)
+
+    def test_a_server_of_another_ensemble_is_critical(self):
+        ours, theirs = self.make(), self.make(quorum_port=4000)
+        self.expect(2, f"{theirs[3].address} belongs to another ensemble", [ours[1], ours[2], theirs[3]], "check")
+
+    def test_one_server_is_judged_alone(self):
+        servers = self.make()
+        self.freeze(servers[3])
+        self.expect(0, "is serving as follower", [servers[2]], "check")
+        self.expect(0, "quorum: 2 of 3", [servers[1]], *SHORT, "status")
+        self.expect(1, "quorum: 2 of 3", [servers[2]], *SHORT, "status")
+
+    def test_the_leader_vouches_for_a_voter_that_this_host_cannot_reach(self):
+        servers = self.make()
+        for server in servers.values():
+            server.answers["conf"] = server.answers["conf"].replace(servers[3].address, "0.0.0.0:x")
+        self.expect(1, "1 could not be examined", [servers[1], servers[2]], "check")
+        servers[1].answers["mntr"] = "zk_synced_followers\t2\n"
+        self.expect(1, "the leader reports that it is in sync", [servers[1], servers[2]], "check")
+
+
+class incomplete(fake_ensemble):
+    def test_a_leader_without_followers_is_no_quorum(self):
+        servers = self.make()
+        self.freeze(servers[2], servers[3])
+        for status, *words in ((2, "check"), (1, "status"), (1, "sessions"), (1, "doctor"), (0, "top", "--count", "1")):
+            self.expect(status, "no quorum: 1 of 3 servers are serving", servers.values(), *SHORT, *words)
+
+    def test_unknown_roles_are_neither_a_quorum_nor_its_loss(self):
+        servers = self.make()
+        servers[3].answers["srvr"] = FORBIDDEN.format("srvr")
+        self.expect(3, "2 of 3 servers are serving", servers.values(), "check")
+        for server in servers.values():
+            server.answers["srvr"] = FORBIDDEN.format("srvr")
+        for status, command in ((3, "check"), (1, "status"), (3, "doctor")):
+            self.expect(status, "quorum unknown", servers.values(), command)
+        self.assertIsNone(json.loads(self.expect(1, "", servers.values(), "status", "--json"))["quorum"])
+        servers[1].answers["srvr"] = servers[2].answers["srvr"] = NOT_SERVING
+        self.expect(2, "no quorum", servers.values(), "check")
+
+    def test_servers_that_open_no_session_and_hide_their_membership(self):
+        class stalling(dict):
+            def get(self, command, _):
+                return {"srvr": self["srvr"], "conf": FORBIDDEN.format("conf")}.get(command)
+
+        servers = self.make()
+        for server in servers.values():
+            server.answers = stalling(server.answers)
+        self.expect(3, "quorum unknown", servers.values(), *SHORT, "check")
+        self.expect(1, "cannot read the ensemble's configuration", servers.values(), *SHORT, "status")
+
+    def test_watchers_of_a_server_that_was_not_queried(self):
+        self.succeeds("create", "/a")
+        self.expect(0, "0 hold", [self.servers], "who", "/a", "--watchers")
+        self.expect(1, "the list of watchers is incomplete", [self.servers, self.nobody()], "who", "/a", "--watchers")
+
+    def test_a_private_contender_does_not_hide_the_others(self):
+        private = ("--acl", "auth::cdrwa")
+        self.succeeds("create", "/job")
+        self.succeeds("create", "/job/_c_1-lock-", "--mode", "sequential", *private, env=as_user("ann"))
+        self.succeeds("create", "/job/_c_2-lock-", "--mode", "sequential")
+        out = self.expect(1, "no READ permission: /job/_c_1-lock-0000000000\nmutex: 1 holds, 1 waits", [], "who", "/job")
+        self.assertNotIn("being broken", out)
+        self.assertEqual(len(json.loads(self.expect(1, "", [], "who", "/job", "--json"))["problems"]), 1)
+
+        self.succeeds("create", "/group")
+        self.env |= as_user("ann")
+        self.elect("/group/a", *private, verb="register", session_ms=30000)
+        self.elect("/group/b", verb="register", session_ms=30000)
+        wait_until(lambda: "2 hold" in self.succeeds("who", "/group"), "both members")
+        del self.env["ZKR_AUTH"]
+        self.expect(1, "no READ permission: /group/a\nmembership: 2 hold", [], "who", "/group")
+
+
+class tls_words_server(words_server):
+    def __init__(self, pem):
+        super().__init__({"srvr": srvr("standalone")})
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.context.load_cert_chain(pem)
+
+    def get_request(self):
+        connection, address = super().get_request()
+        return self.context.wrap_socket(connection, server_side=True), address
+
+
+class certificates(fake_ensemble):
+    def openssl(self, *words, data=None):
+        return subprocess.run(["openssl", *words], input=data, cwd=self.folder, capture_output=True, check=True).stdout
+
+    def setUp(self):
+        super().setUp()
+        self.openssl("ecparam", "-genkey", "-name", "prime256v1", "-noout", "-out", "key")
+        self.openssl("req", "-x509", "-key", "key", "-subj", "/CN=ca", "-days", "400", "-out", "ca.pem")
+        self.env["ZKR_TLS_CA_FILE"] = str(self.folder / "ca.pem")
+
+    def issue(self, days):
+        request = self.openssl("req", "-new", "-key", "key", "-subj", '/CN=a"b', "-addext", "subjectAltName=IP:127.0.0.1")
+        signed = self.openssl("x509", "-req", "-CA", "ca.pem", "-CAkey", "key", "-copy_extensions", "copy", "-days", str(days),
+                              data=request)
+        path = self.folder / f"{days}.pem"
+        path.write_bytes((self.folder / "key").read_bytes() + signed)
+        return path
+
+    def server_with(self, days):
+        return [self.serve(tls_words_server(self.issue(days)))]
+
+    def doctor(self, server, *words):
+        report = json.loads(self.says(*SHORT, "doctor", "--json", *words, servers=[server[0].address])[1])
+        return [(kind, one["about"]) for kind in ("problems", "warnings") for one in report[kind]
+                if one["problem"].startswith("the certificate")]
+
+    def test_a_warning_from_21_days_before_the_end(self):
+        self.expect(0, "OK", self.server_with(22), "check")
+        server = self.server_with(20)
+        self.assertRegex(self.expect(1, "WARNING", server, "check"), "expires in (19|20) days")
+        self.expect(0, "OK", server, "check", "--cert-days", "0")
+        self.assertEqual(self.doctor(server), [("warnings", server[0].address)])
+        self.assertEqual(self.doctor(server, "--cert-days", "10"), [])
+        self.fails(2, "--cert-days", "check", "--cert-days", "-1")
+
+    def test_an_expired_certificate_is_critical(self):
+        server = self.server_with(-1)
+        self.expect(2, "expired at", server, "check", "--cert-days", "0")
+        self.assertEqual(self.doctor(server), [("problems", server[0].address)])
+
+    def test_the_certificates_of_the_client_and_of_the_ca_count_too(self):
+        self.expect(1, "client: the certificate", self.server_with(90), "--cert", self.issue(3), "check")
+        self.expect(1, "CN=ca expires", self.server_with(900), "check", "--cert-days", "500")
+
+    @unittest.skipUnless(program("promtool"), "needs scripts/setup --foreign")
+    def test_the_expiry_is_a_metric(self):
+        out = self.expect(0, "", self.server_with(20), "check", "--prometheus")
+        expires, = (value for name, value in samples(out).items() if name.startswith("zkr_certificate_expiry"))
+        self.assertAlmostEqual(expires, time.time() + 20 * 86400, delta=600)
+        subprocess.run([program("promtool"), "check", "metrics"], input=out.encode(), check=True)
+
+
+class metrics(fake_ensemble):
+    def scrape(self, servers):
+        return self.expect(0, "", servers, *SHORT, "check", "--prometheus")
+
+    def test_values_follow_the_state_and_unknown_ones_are_absent(self):
+        servers = self.make()
+        names = ("zkr_check_status", "zkr_ensemble_quorum", "zkr_check_complete",
+                 f'zkr_server_serving{{server="{servers[3].address}"}}')
+
+        def values():
+            found = samples(self.scrape(servers.values()))
+            return [found.get(name) for name in names]
+
+        self.assertEqual(values(), [0, 1, 1, 1])
+        self.freeze(servers[2], servers[3])
+        self.assertEqual(values(), [2, 0, 1, 0])
+        servers[3].answers = {}
+        self.assertEqual(values(), [1, None, 0, None])
+
+    @unittest.skipUnless(program("promtool"), "needs scripts/setup --foreign")
+    def test_promtool_accepts_the_metrics_and_the_rules(self):
+        out = self.scrape(self.make().values())
+        subprocess.run([program("promtool"), "check", "metrics"], input=out.encode(), check=True)
+        subprocess.run([program("promtool"), "check", "rules", *RULES.glob("*.yml")], check=True)
+        subprocess.run([program("promtool"), "test", "rules", Path(__file__).with_name("alert_rules_test.yml")], check=True)
+
+        # promtool cannot know whether the rules name metrics that exist.
+        def used(file):
+            return set(re.findall(r"zkr_[a-z_]+", (RULES / file).read_text()))
+
+        self.assertEqual(used("zkr-servers.rules.yml") - set(re.findall(r"# TYPE (\w+)", out)),
+                         {"zkr_certificate_expiry_timestamp_seconds"})
+        source = "".join(path.read_text() for path in (RULES.parents[1] / "src/prometheus").glob("*.cpp"))
+        for name in used("zkr-clients.rules.yml"):
+            self.assertIn('"' + re.sub("_(bucket|sum|count)$", "", name) + '"', source)
+
+
+# Makes the lookup of the name "slow.invalid" hang, without any DNS traffic.
+SLOW_LOOKUP = r"""
+#include <dlfcn.h>
+#include <netdb.h>
+#include <string.h>
+#include <unistd.h>
+
+extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo* hints, addrinfo** found) {
+  if (strcmp(host, "slow.invalid") == 0 && (hints->ai_flags & AI_NUMERICHOST) == 0) {
+    sleep(30);
+    return EAI_AGAIN;
+  }
+  return reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, "getaddrinfo"))(host, service, hints, found);
+}
+"""
+
+
+class slow_names(fake_ensemble):
+    def test_a_slow_name_costs_only_its_own_deadline(self):
+        library = self.folder / "slow.so"
+        subprocess.run(["c++", "-shared", "-fPIC", "-x", "c++", "-", "-o", library], input=SLOW_LOOKUP.encode(), check=True)
+        self.env["LD_PRELOAD"] = str(library)
+        servers = self.make()
+        started = time.monotonic()
+        listed = ["slow.invalid", servers[1], servers[2]]
+        self.expect(0, "timed out while resolving", listed, *SHORT, "status")
+
+        self.succeeds("ensemble", "init", "3", "--dir", self.folder)
+        for number, address in enumerate(("slow.invalid:1", servers[1].address, servers[2].address), 1):
+            config = self.folder / f"member-{number}/zoo.cfg"
+            host, port = address.split(":")
+            config.write_text(re.sub(r"(?m)^clientPort.*\n", "", config.read_text())
+                              + f"clientPort={port}\nclientPortAddress={host}\n")
+        out = self.expect(0, "timed out while resolving", [], *SHORT, "ensemble", "status", "--dir", self.folder)
+        self.assertIn("quorum: 2 of 3", out)
+        self.assertLess(time.monotonic() - started, 25)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -4,6 +4,7 @@
 #include <memory>
 #include <mutex>
 
+#include "core/per_process.hpp"
 #include "zkrecipes/operations.hpp"
 
 namespace zkr::recipes {
@@ -18,8 +19,12 @@ class client_identity : private operations {
 /// The T that all machines of one client share, whichever objects they belong to. It lives as long as one of them has it.
 template <typename T>
 [[nodiscard]] std::shared_ptr<T> per_client(const operations& client) {
-  static std::mutex mutex;
-  static std::map<const void*, std::weak_ptr<T>> all;
+  struct registry {
+    std::mutex mutex;
+    std::map<const void*, std::weak_ptr<T>> all;  // guarded by mutex
+  };
+  static zkr::detail::per_process<registry> here;
+  auto& [mutex, all] = here.get();
   const std::scoped_lock lock(mutex);
   const auto* const which = client_identity(client).get();
   if (const auto known = all.find(which); known != all.end()) {

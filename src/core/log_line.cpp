@@ -11,6 +11,8 @@
 #include <mutex>
 #include <string>
 
+#include "core/per_process.hpp"
+
 namespace zkr::detail {
 
 std::string hex(std::int64_t number) { return fmt::format("{:#x}", static_cast<std::uint64_t>(number)); }
@@ -59,10 +61,15 @@ std::string dated(log_level level, std::string_view text) {
 }  // namespace
 
 void write_log_line(log_level level, std::string_view text) {
-  static std::mutex mutex;
-  static std::uint64_t lost = 0;
-  const std::scoped_lock lock(mutex);
-  const auto number = [] { return fmt::format("event=log_lines_lost count={}", lost); };
+  struct output {
+    std::mutex mutex;
+    std::uint64_t lost = 0;  // guarded by mutex
+  };
+  static per_process<output> here;
+  auto& ours = here.get();
+  const std::scoped_lock lock(ours.mutex);
+  auto& lost = ours.lost;
+  const auto number = [&lost] { return fmt::format("event=log_lines_lost count={}", lost); };
   if (lost != 0 && try_write(dated(log_level::warning, number()))) lost = 0;
   if (lost != 0 || !try_write(dated(level, text))) ++lost;
 }

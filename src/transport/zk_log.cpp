@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "core/per_process.hpp"
+
 namespace zkr::transport {
 namespace {
 
@@ -16,8 +18,8 @@ constexpr std::size_t channels = 128;
 
 // Never destroyed: a thread of the library may log while the process exits.
 std::array<registered, channels>& registry() {
-  static auto* const all = new std::array<registered, channels>;
-  return *all;
+  static detail::per_process<std::array<registered, channels>> all;
+  return all.get();
 }
 
 template <std::size_t Number>
@@ -90,7 +92,7 @@ std::vector<log_line> log_queue::take() {
   return std::exchange(waiting_, {});
 }
 
-log_channel::log_channel(std::shared_ptr<log_queue> to) {
+log_channel::log_channel(std::shared_ptr<log_queue> to) : process_(detail::process_number()) {
   for (std::size_t number = 0; number < channels; ++number) {
     auto& entry = registry()[number];
     const std::scoped_lock lock(entry.mutex);
@@ -103,19 +105,20 @@ log_channel::log_channel(std::shared_ptr<log_queue> to) {
 }
 
 log_channel::~log_channel() {
-  if (!number_) return;
-  std::shared_ptr<log_queue> last;  // destroyed after the lock is released
+  if (!number_ || process_ != detail::process_number()) return;  // in a forked child, the number may be in use again
+  std::shared_ptr<log_queue> last;                               // destroyed after the lock is released
   auto& entry = registry()[*number_];
   const std::scoped_lock lock(entry.mutex);
   last = std::exchange(entry.queue, nullptr);
 }
 
 log_channel::log_channel(log_channel&& other) noexcept
-    : number_(std::exchange(other.number_, std::nullopt)), callback_(other.callback_) {}
+    : number_(std::exchange(other.number_, std::nullopt)), callback_(other.callback_), process_(other.process_) {}
 
 log_channel& log_channel::operator=(log_channel&& other) noexcept {
   std::swap(number_, other.number_);
   std::swap(callback_, other.callback_);
+  std::swap(process_, other.process_);
   return *this;
 }
 

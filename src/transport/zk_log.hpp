@@ -66,6 +66,7 @@ class log_channel {
  private:
   std::optional<std::size_t> number_;
   function callback_ = [](const char*) {};
+  unsigned process_;
 };
 
 }  // namespace zkr::transport

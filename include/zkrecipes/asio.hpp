@@ -6,6 +6,7 @@
 /// This header needs standalone Asio 1.22 or later, or Boost.Asio (see asio_library.hpp). The rest of the public API
 /// does not depend on it. See docs/asio.md.
 
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -576,7 +577,7 @@ class asio_function<Object, Function, std::tuple<Before...>, handler<T>, call_op
   auto start(Token&& token, Wait wait, Before... before, After... after) const {
     auto start = [of = of_, which = which_, ... before = std::move(before), ... after = std::move(after)](
                      handler<T> done, call_options how) mutable {
-      (of->*which)(std::move(before)..., std::move(done), std::move(how), std::move(after)...);
+      std::invoke(which, *of, std::move(before)..., std::move(done), std::move(how), std::move(after)...);
     };
     return async_start<T>(std::move(start), std::forward<Token>(token), std::move(wait), cancels_call<T>);
   }
@@ -612,6 +613,13 @@ template <typename Object, typename Class, typename... Parameters>
 template <typename Object, typename Class, typename... Parameters>
 [[nodiscard]] auto async(Object& of, void (Class::*which)(Parameters...) const) {
   return detail::asio_function<Object, decltype(which), std::tuple<>, Parameters...>(of, which);
+}
+
+/// Adapts grant::async_release(), in the same way as the other overloads. The callable also accepts call_options.
+template <typename Object>
+[[nodiscard]] auto async(Object& of, void (grant::* /*async_release*/)(handler<void>)) {
+  using function = decltype(&detail::async_release);
+  return detail::asio_function<Object, function, std::tuple<>, handler<void>, call_options>(of, &detail::async_release);
 }
 
 /// Adapts an Asio executor for client_options::callback_executor or operations::on(). Both this object and Asio's

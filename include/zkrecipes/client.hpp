@@ -33,6 +33,9 @@ class client : public operations {
   /// @par Blocking
   /// The call blocks until there is a session, unless client_options::start is start_mode::background.
   [[nodiscard]] static result<client> connect(client_options options, call_options wait = {});
+  /// Asynchronous form of connect(). `done` runs on the new client's executor, or inside this call if the options are
+  /// rejected.
+  static void async_connect(client_options options, handler<client> done, call_options wait = {});
 
   /// Creates an empty client, whose operations fail with errc::closed.
   client() noexcept = default;
@@ -59,6 +62,9 @@ class client : public operations {
   /// @par Blocking
   /// The call blocks while it resolves the host names.
   result<void> set_servers(const std::string& hosts);
+  /// Asynchronous form of set_servers(). `done` runs on the client's executor. If calls overlap, it is unspecified which
+  /// list stays in effect. After `timed_out` or `cancelled`, the new list may still take effect.
+  void async_set_servers(std::string hosts, handler<void> done, call_options wait = {});
 
   /// Returns the ticket with which another process can resume this session (see client_options::resume).
   ///
@@ -84,6 +90,9 @@ class client : public operations {
   /// callback. If the client is connected, the session's ephemeral znodes are gone when it returns. Calling it again
   /// has no effect.
   void close() noexcept;
+  /// Asynchronous form of close(). The client is closed when this call returns, and `done` runs on its executor when the
+  /// connection has been closed too. `wait` limits only the wait for `done` (default: client_options::close_timeout).
+  void async_close(handler<void> done, call_options wait = {});
 
  private:
   explicit client(operations all) noexcept : operations(std::move(all)) {}

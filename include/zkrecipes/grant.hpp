@@ -15,10 +15,13 @@
 namespace zkr {
 
 class operations;
+class grant;
 
 namespace detail {
 class grant_state;
 struct grant_access;
+/// grant::async_release() with a timeout and a stop token.
+void async_release(grant& held, unique_function<void(result<void>)> done, call_options wait);
 }  // namespace detail
 
 /// A lock, permit or leadership that this process holds. Destroying the grant releases it.

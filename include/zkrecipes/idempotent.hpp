@@ -16,6 +16,7 @@
 /// The functions are thread-safe. Blocking and handlers follow the rules of zkr::operations.
 
 #include <string>
+#include <vector>
 
 #include "zkrecipes/operations.hpp"
 
@@ -86,6 +87,37 @@ result<removal> idempotent_remove(const operations& client, std::string path, co
 /// Asynchronous form of idempotent_remove(). `done` runs on the client's executor.
 void async_idempotent_remove(const operations& client, std::string path, const stat_t& seen, handler<removal> done,
                              call_options wait = {});
+
+/// Options for idempotent_commit().
+struct idempotent_commit_options {
+  /// The parent of the marker znode. It must exist, and this client needs the permissions to create and delete its
+  /// children. Choose a znode whose children no application lists or watches.
+  std::string marker_parent = "/";
+};
+
+/// Commits a transaction exactly once, retrying after a connection loss.
+///
+/// The function creates an ephemeral marker znode named `_commit_<uuid>`, and adds an operation to the transaction that
+/// sets the marker's data at version 0. The server can therefore apply the transaction only once, and after a lost reply
+/// the marker shows whether it did. This is reliable whatever other clients write to the transaction's znodes. The
+/// function deletes the marker in the background, so it costs two more writes and one more round trip than
+/// operations::commit().
+///
+/// After a lost reply, the function reads the results back from the znodes. A transaction_result::stat is all zero if its
+/// znode has been written again, and the paths of sequential znodes are empty if one with that prefix has been deleted. The same
+/// applies if these reads fail. The call succeeds in all these cases.
+///
+/// @par Errors
+/// - The errors of operations::commit(). If the server has rejected an operation, the outcome is outcome::not_applied and
+///   error::failed_operation() gives its index.
+/// - An error of creating the marker, such as `no_node` or `no_auth`, with the marker's path and outcome::not_applied.
+/// - `connection_loss` with outcome::unknown: the reply was lost, and another client deleted or modified the marker.
+result<std::vector<transaction_result>> idempotent_commit(const operations& client, transaction writes,
+                                                          idempotent_commit_options options = {},
+                                                          call_options wait = {});
+/// Asynchronous form of idempotent_commit(). `done` runs on the client's executor.
+void async_idempotent_commit(const operations& client, transaction writes, idempotent_commit_options options,
+                             handler<std::vector<transaction_result>> done, call_options wait = {});
 
 /// Deletes a znode in the background, retrying until it is gone (like Curator's guaranteed delete).
 ///

@@ -28,4 +28,17 @@ namespace zkr::recipes {
                                                              unique_function<void(handler<void>)> given_back,
                                                              unique_function<void()> on_loss);
 
+/// Derives a grant that ends early for its holder when `until` is cancelled or times out, as a term of
+/// leader_election::run() does.
+///
+/// At that moment, `at_risk()` fires. After `grace`, `held()` becomes false and `lost()` fires; with `std::nullopt`,
+/// that never happens. The underlying grant, and so its znode, is kept until the holder releases the result.
+///
+/// @param of The underlying grant, which must not be empty.
+/// @param until The timeout, measured from this call, and the stop token.
+/// @param grace How long the holder may continue after `until` has ended.
+/// @param on_released Called once, on the thread that releases or destroys the result. It may be empty.
+[[nodiscard]] grant make_term(grant of, const call_options& until, time_limit grace,
+                              unique_function<void()> on_released);
+
 }  // namespace zkr::recipes

@@ -9,6 +9,7 @@
 #include "recipes/broker_registry/broker_record.hpp"
 #include "recipes/broker_registry/session_file.hpp"
 #include "recipes/common/cache/differences.hpp"
+#include "recipes/common/converted.hpp"
 #include "recipes/common/registration/registration_keeper.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -157,6 +158,12 @@ result<std::vector<broker>> broker_registry::brokers(call_options wait) {
   auto members = membership(client_, {.path = ids_of(options_)}).members(std::move(wait));
   if (!members) return std::move(members).error();
   return brokers_of(client_, *members);
+}
+
+void broker_registry::async_brokers(handler<std::vector<broker>> done, call_options wait) {
+  const auto parse = [client = client_](const std::vector<member>& members) { return brokers_of(client, members); };
+  membership(client_, {.path = ids_of(options_)})
+      .async_members(recipes::converted<std::vector<member>>(std::move(done), parse), std::move(wait));
 }
 
 broker_view broker_registry::observe(unique_function<void(const broker_change&)> handler) {

@@ -2,6 +2,8 @@
 
 #include "recipes/claim_election/claim_election_machine.hpp"
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/converted.hpp"
+#include "recipes/common/terms.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -41,6 +43,31 @@ participant leader_of(const claim_election_options& options, std::string id, std
   return {std::move(id), options.path, token, true};
 }
 
+recipes::term_settings terms_of(const operations& client, const claim_election_options& options, call_options wait) {
+  auto campaign = [client, options](handler<leadership> done, call_options left) {
+    start_campaign(client, options, std::move(done), std::move(left));
+  };
+  return {client, std::move(campaign), std::move(wait), options.stop_grace};
+}
+
+void start_claim(const operations& client, const claim_election_options& options, handler<claim_election::claim> done,
+                 call_options wait) {
+  if (auto why = refuse(client, options)) return done(*std::move(why));
+  if (!wait.timeout) wait.timeout = recipes::default_timeout;
+  auto answer = [options](recipes::verdict end) {
+    if (end.held.valid()) return claim_election::claim{leadership(std::move(end.held)), std::nullopt};
+    return claim_election::claim{std::nullopt, leader_of(options, end.said.text, end.said.number)};
+  };
+  recipes::run_machine(client, make_machine(client, options, claim_patience::once), std::move(done), std::move(wait),
+                       std::move(answer));
+}
+
+result<std::vector<participant>> as_participants(result<participant> leader) {
+  if (!leader && leader.error().code() == errc::no_node) return std::vector<participant>{};
+  if (!leader) return std::move(leader).error();
+  return std::vector<participant>{*std::move(leader)};
+}
+
 }  // namespace
 
 claim_election::claim_election(operations client, claim_election_options options)
@@ -59,21 +86,21 @@ void claim_election::async_campaign(handler<leadership> done, call_options wait)
 }
 
 result<void> claim_election::run(unique_function<void(leadership&)> lead, call_options wait) {
-  return recipes::campaign_and_lead(
-      client_, [this](call_options left) { return campaign(std::move(left)); }, lead, wait);
+  return recipes::run_terms(terms_of(client_, options_, std::move(wait)), lead);
+}
+
+void claim_election::async_run(unique_function<void(leadership)> lead, handler<void> done, call_options wait) {
+  recipes::async_run_terms(terms_of(client_, options_, std::move(wait)), std::move(lead), std::move(done));
 }
 
 result<claim_election::claim> claim_election::get_or_become_leader(call_options wait) {
   return recipes::block_on<claim>(client_, "get_or_become_leader", [&](handler<claim> done) {
-    if (auto why = refuse(client_, options_)) return done(*std::move(why));
-    if (!wait.timeout) wait.timeout = recipes::default_timeout;
-    auto answer = [options = options_](recipes::verdict end) {
-      if (end.held.valid()) return claim{leadership(std::move(end.held)), std::nullopt};
-      return claim{std::nullopt, leader_of(options, end.said.text, end.said.number)};
-    };
-    recipes::run_machine(client_, make_machine(client_, options_, claim_patience::once), std::move(done), wait,
-                         std::move(answer));
+    start_claim(client_, options_, std::move(done), std::move(wait));
   });
+}
+
+void claim_election::async_get_or_become_leader(handler<claim> done, call_options wait) {
+  start_claim(client_, options_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
 }
 
 result<participant> claim_election::leader(call_options wait) {
@@ -82,11 +109,20 @@ result<participant> claim_election::leader(call_options wait) {
   return leader_of(options_, std::move(found->data), found->stat.czxid);
 }
 
+void claim_election::async_leader(handler<participant> done, call_options wait) {
+  auto convert = [options = options_](node found) {
+    return leader_of(options, std::move(found.data), found.stat.czxid);
+  };
+  client_.async_get(options_.path, recipes::converted<node>(std::move(done), std::move(convert)), {}, std::move(wait));
+}
+
 result<std::vector<participant>> claim_election::participants(call_options wait) {
-  auto found = leader(std::move(wait));
-  if (!found && found.error().code() == errc::no_node) return std::vector<participant>{};
-  if (!found) return std::move(found).error();
-  return std::vector<participant>{*std::move(found)};
+  return as_participants(leader(std::move(wait)));
+}
+
+void claim_election::async_participants(handler<std::vector<participant>> done, call_options wait) {
+  async_leader([done = std::move(done)](result<participant> found) mutable { done(as_participants(std::move(found))); },
+               std::move(wait));
 }
 
 subscription claim_election::observe(unique_function<void(const leader_change&)> handler) {

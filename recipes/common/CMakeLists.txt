@@ -7,6 +7,7 @@ target_sources(
     name_reports.cpp
     receipted_machine.cpp
     receipts.cpp
+    terms.cpp
     update_loop.cpp
     versioned_node.cpp
     write_machine.cpp

@@ -18,8 +18,4 @@ inline constexpr duration default_timeout = std::chrono::seconds(15);
 void start_campaign(const operations& client, std::unique_ptr<settled_machine> algorithm, handler<leadership> done,
                     call_options wait);
 
-/// Campaigns, leads, resigns, and again, until `wait` ends it. See leader_election::run.
-result<void> campaign_and_lead(const operations& client, unique_function<result<leadership>(call_options)> campaign,
-                               unique_function<void(leadership&)>& lead, const call_options& wait);
-
 }  // namespace zkr::recipes

@@ -1,8 +1,10 @@
 #include "zkrecipes/recipes/leader_election.hpp"
 
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/converted.hpp"
 #include "recipes/common/per_client.hpp"
 #include "recipes/common/queue/survey.hpp"
+#include "recipes/common/terms.hpp"
 #include "recipes/leader_election/leader_election_machine.hpp"
 #include "recipes/leader_election/leader_observation.hpp"
 #include "zkrecipes/path.hpp"
@@ -24,10 +26,27 @@ void start_campaign(const operations& client, const leader_election_options& opt
       std::move(done), std::move(wait));
 }
 
-result<participants_result> survey(const operations& client, std::string_view what,
-                                   const leader_election_options& options, recipes::survey_scope scope,
-                                   call_options wait) {
-  return recipes::survey(client, what, options.path, leader_election_machine::markers(options), scope, std::move(wait));
+recipes::term_settings terms_of(const operations& client, const leader_election_options& options, call_options wait) {
+  auto campaign = [client, options](handler<leadership> done, call_options left) {
+    start_campaign(client, options, std::move(done), std::move(left));
+  };
+  return {client, std::move(campaign), std::move(wait), options.stop_grace};
+}
+
+void read_leader(const operations& client, const leader_election_options& options, handler<participant> done,
+                 call_options wait) {
+  const auto first = [path = options.path](participants_result found) -> result<participant> {
+    if (found.empty()) return error(errc::no_node, "leader", path, "there is no leader");
+    return std::move(found.front());
+  };
+  recipes::start_survey(client, options.path, leader_election_machine::markers(options), recipes::survey_scope::leader,
+                        recipes::converted<participants_result>(std::move(done), first), std::move(wait));
+}
+
+void read_participants(const operations& client, const leader_election_options& options,
+                       handler<participants_result> done, call_options wait) {
+  recipes::start_survey(client, options.path, leader_election_machine::markers(options),
+                        recipes::survey_scope::everybody, std::move(done), std::move(wait));
 }
 
 }  // namespace
@@ -46,19 +65,31 @@ void leader_election::async_campaign(handler<leadership> done, call_options wait
 }
 
 result<void> leader_election::run(unique_function<void(leadership&)> lead, call_options wait) {
-  return recipes::campaign_and_lead(
-      client_, [this](call_options left) { return campaign(std::move(left)); }, lead, wait);
+  return recipes::run_terms(terms_of(client_, options_, std::move(wait)), lead);
+}
+
+void leader_election::async_run(unique_function<void(leadership)> lead, handler<void> done, call_options wait) {
+  recipes::async_run_terms(terms_of(client_, options_, std::move(wait)), std::move(lead), std::move(done));
 }
 
 result<participant> leader_election::leader(call_options wait) {
-  auto found = survey(client_, "leader", options_, recipes::survey_scope::leader, std::move(wait));
-  if (!found) return std::move(found).error();
-  if (found->empty()) return error(errc::no_node, "leader", options_.path, "there is no leader");
-  return std::move(found->front());
+  return recipes::block_on<participant>(client_, "leader", [&](handler<participant> done) {
+    read_leader(client_, options_, std::move(done), std::move(wait));
+  });
 }
 
-result<std::vector<participant>> leader_election::participants(call_options wait) {
-  return survey(client_, "participants", options_, recipes::survey_scope::everybody, std::move(wait));
+void leader_election::async_leader(handler<participant> done, call_options wait) {
+  read_leader(client_, options_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+}
+
+result<participants_result> leader_election::participants(call_options wait) {
+  return recipes::block_on<participants_result>(client_, "participants", [&](handler<participants_result> done) {
+    read_participants(client_, options_, std::move(done), std::move(wait));
+  });
+}
+
+void leader_election::async_participants(handler<participants_result> done, call_options wait) {
+  read_participants(client_, options_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
 }
 
 subscription leader_election::observe(unique_function<void(const leader_change&)> handler) {

@@ -50,6 +50,15 @@ struct held_locks::watched {
     while (!grants.empty()) grants.pop_back();
   }
 
+  void release(handler<void> done, call_options&& wait) {
+    recipes::limit(client, "release", std::move(done), wait, [&](handler<void> limited) {
+      const auto join = std::make_shared<verdicts>(grants.size(), std::move(limited));
+      for (auto one = grants.rbegin(); one != grants.rend(); ++one) {
+        one->async_release([join](result<void> verdict) { join->add(std::move(verdict)); });
+      }
+    });
+  }
+
   void pass_on(const std::stop_token& from, const std::stop_source& to) {
     callbacks.push_back(
         std::make_unique<loss_callback>(from, std::function<void()>([to]() mutable { to.request_stop(); })));
@@ -102,17 +111,14 @@ result<void> held_locks::release() noexcept {
 }
 
 result<void> held_locks::release(call_options wait) {
-  if (!state_) return error(errc::ownership_lost, "release");
-  auto& all = *state_;
-  if (all.grants.empty()) return error(errc::ownership_lost, "release");
-  return recipes::block_on<void>(all.client, "release", [&](handler<void> done) {
-    recipes::limit(all.client, "release", std::move(done), wait, [&](handler<void> limited) {
-      const auto join = std::make_shared<verdicts>(all.grants.size(), std::move(limited));
-      for (auto one = all.grants.rbegin(); one != all.grants.rend(); ++one) {
-        one->async_release([join](result<void> verdict) { join->add(std::move(verdict)); });
-      }
-    });
-  });
+  if (grants().empty()) return error(errc::ownership_lost, "release");
+  return recipes::block_on<void>(state_->client, "release",
+                                 [&](handler<void> done) { state_->release(std::move(done), std::move(wait)); });
+}
+
+void held_locks::async_release(handler<void> done, call_options wait) {
+  if (grants().empty()) return done(error(errc::ownership_lost, "release"));
+  state_->release(recipes::on_handlers(state_->client, std::move(done)), std::move(wait));
 }
 
 }  // namespace zkr

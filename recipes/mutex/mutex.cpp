@@ -1,5 +1,6 @@
 #include "zkrecipes/recipes/mutex.hpp"
 
+#include "recipes/common/converted.hpp"
 #include "recipes/common/queue/acquisitions.hpp"
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/mutex/cohort.hpp"
@@ -31,6 +32,20 @@ void begin(const operations& client, const mutex_options& at, const std::shared_
   if (!with) return recipes::start_mutex(client, at, patience, std::move(done), std::move(wait));
   if (patience == queue_patience::once) return with->try_acquire(std::move(done), std::move(wait));
   with->acquire(std::move(done), wait);
+}
+
+void read_mutex_contenders(const operations& client, const mutex_options& options,
+                           handler<std::vector<lock_contender>> done, call_options wait) {
+  const auto mark_revoked = [](std::vector<lock_contender> all) {
+    for (auto& one : all) {
+      one.asked_to_leave = one.id == recipes::revocation_message;
+      if (one.asked_to_leave) one.id.clear();
+    }
+    return all;
+  };
+  recipes::start_contenders(client, mutex_queue(options),
+                            recipes::converted<std::vector<lock_contender>>(std::move(done), mark_revoked),
+                            std::move(wait));
 }
 
 }  // namespace
@@ -66,13 +81,14 @@ void mutex::async_try_acquire(handler<maybe_lock> done, call_options wait) {
 }
 
 result<std::vector<lock_contender>> mutex::contenders(call_options wait) {
-  auto all = recipes::contenders(client_, mutex_queue(options_), std::move(wait));
-  if (!all) return all;
-  for (auto& one : *all) {
-    one.asked_to_leave = one.id == recipes::revocation_message;
-    if (one.asked_to_leave) one.id.clear();
-  }
-  return all;
+  return recipes::block_on<std::vector<lock_contender>>(
+      client_, mutex_name, [&](handler<std::vector<lock_contender>> done) {
+        read_mutex_contenders(client_, options_, std::move(done), std::move(wait));
+      });
+}
+
+void mutex::async_contenders(handler<std::vector<lock_contender>> done, call_options wait) {
+  read_mutex_contenders(client_, options_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
 }
 
 namespace recipes {

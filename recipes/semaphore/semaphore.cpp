@@ -1,6 +1,7 @@
 #include "zkrecipes/recipes/semaphore.hpp"
 
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/converted.hpp"
 #include "recipes/common/queue/acquisitions.hpp"
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/common/queue/survey.hpp"
@@ -23,6 +24,22 @@ std::optional<error> why_no_permits(const operations& client, const semaphore_op
   if (at.permits < 1) return error(errc::invalid_argument, semaphore_name, at.path, "permits: must be at least 1");
   if (client.session().state == session_state::closed) return error(errc::closed, semaphore_name, at.path);
   return std::nullopt;
+}
+
+void read_permit_contenders(const operations& client, const semaphore_options& options,
+                            handler<std::vector<lock_contender>> done, call_options wait) {
+  if (auto refusal = why_no_permits(client, options)) return done(*std::move(refusal));
+  const auto convert = [permits = options.permits](std::vector<participant> found) {
+    std::vector<lock_contender> all;
+    for (auto& one : found) {
+      const bool holds = static_cast<std::int64_t>(all.size()) < permits;
+      all.push_back({std::move(one.id), std::move(one.path), one.fencing_token, holds});
+    }
+    return all;
+  };
+  recipes::start_survey(client, semaphore_machine::leases_of(options.path),
+                        {std::string(semaphore_machine::lease_marker)}, recipes::survey_scope::everybody,
+                        recipes::converted<std::vector<participant>>(std::move(done), convert), std::move(wait));
 }
 
 }  // namespace
@@ -66,17 +83,14 @@ void semaphore::async_try_acquire(handler<maybe_permit> done, call_options wait,
 }
 
 result<std::vector<lock_contender>> semaphore::contenders(call_options wait) {
-  if (auto refusal = why_no_permits(client_, options_)) return *std::move(refusal);
-  auto found = recipes::survey(client_, semaphore_name, semaphore_machine::leases_of(options_.path),
-                               {std::string(semaphore_machine::lease_marker)}, recipes::survey_scope::everybody,
-                               std::move(wait));
-  if (!found) return std::move(found).error();
-  std::vector<lock_contender> all;
-  for (auto& one : *found) {
-    const bool holds = static_cast<std::int64_t>(all.size()) < options_.permits;
-    all.push_back({std::move(one.id), std::move(one.path), one.fencing_token, holds});
-  }
-  return all;
+  return recipes::block_on<std::vector<lock_contender>>(
+      client_, semaphore_name, [&](handler<std::vector<lock_contender>> done) {
+        read_permit_contenders(client_, options_, std::move(done), std::move(wait));
+      });
+}
+
+void semaphore::async_contenders(handler<std::vector<lock_contender>> done, call_options wait) {
+  read_permit_contenders(client_, options_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
 }
 
 }  // namespace zkr

@@ -1,6 +1,7 @@
 #include "zkrecipes/recipes/shared_mutex.hpp"
 
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/converted.hpp"
 #include "recipes/common/queue/acquisitions.hpp"
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/shared_mutex/shared_mutex_queue.hpp"
@@ -28,6 +29,22 @@ void start_downgrade(const operations& client, const shared_mutex_options& mutex
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
   recipes::limit(client, downgrade_name, std::move(done), wait,
                  [&](handler<void> limited) { recipes::share_grant(lock, std::move(limited)); });
+}
+
+void read_readers_and_writers(const operations& client, const shared_mutex_options& options,
+                              handler<std::vector<lock_contender>> done, call_options wait) {
+  const auto mark_readers = [](std::vector<lock_contender> all) {
+    bool writer_before = false;
+    for (auto& one : all) {
+      one.shared = recipes::parse_sequence(node_name(one.path), recipes::reader_marker).has_value();
+      if (one.shared) one.holds = !writer_before;
+      writer_before = writer_before || !one.shared;
+    }
+    return all;
+  };
+  recipes::start_contenders(client, recipes::shared_mutex_queue(options, recipes::lock_mode::exclusive),
+                            recipes::converted<std::vector<lock_contender>>(std::move(done), mark_readers),
+                            std::move(wait));
 }
 
 }  // namespace
@@ -83,15 +100,14 @@ void shared_mutex::async_downgrade(const held_lock& lock, handler<void> done, ca
 }
 
 result<std::vector<lock_contender>> shared_mutex::contenders(call_options wait) {
-  auto all = recipes::contenders(client_, shared_mutex_queue(options_, lock_mode::exclusive), std::move(wait));
-  if (!all) return all;
-  bool writer_before = false;
-  for (auto& one : *all) {
-    one.shared = recipes::parse_sequence(node_name(one.path), recipes::reader_marker).has_value();
-    if (one.shared) one.holds = !writer_before;
-    writer_before = writer_before || !one.shared;
-  }
-  return all;
+  return recipes::block_on<std::vector<lock_contender>>(
+      client_, "shared_mutex", [&](handler<std::vector<lock_contender>> done) {
+        read_readers_and_writers(client_, options_, std::move(done), std::move(wait));
+      });
+}
+
+void shared_mutex::async_contenders(handler<std::vector<lock_contender>> done, call_options wait) {
+  read_readers_and_writers(client_, options_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
 }
 
 namespace recipes {

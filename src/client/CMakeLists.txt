@@ -10,6 +10,7 @@ target_sources(
     request_rules.cpp
     server_queries.cpp
     stderr_observer.cpp
+    timer.cpp
     transaction.cpp
     tree.cpp
     turn.cpp
@@ -76,6 +77,7 @@ zkr_public_headers(
   session_ticket.hpp
   stderr_observer.hpp
   subscription.hpp
+  timer.hpp
   transaction.hpp
   tree.hpp
   turn.hpp

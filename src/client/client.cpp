@@ -1,16 +1,20 @@
 #include "zkrecipes/client.hpp"
 
 #include <cstdlib>
+#include <stop_token>
+#include <system_error>
 
 #include "client/core/access.hpp"
 #include "client/dispatch/call_context.hpp"
 #include "client/session/host_list.hpp"
+#include "core/thread.hpp"
 #include "transport/c_transport.hpp"
 #include "transport/native_transport.hpp"
 #include "wire/sasl.hpp"
 #include "wire/tls.hpp"
 #include "zkrecipes/native.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/timer.hpp"
 
 namespace zkr {
 namespace {
@@ -26,49 +30,7 @@ result<client_transport> transport_of_environment() {
                std::string("environment variable ") + variable + ": must be libzookeeper or native");
 }
 
-}  // namespace
-
-result<client> client_access::connect(client_options options, const transport::factory& make_transport,
-                                      const call_options& wait) {
-  const bool waits = options.start == start_mode::wait;
-  if (waits && detail::no_blocking::here()) return error(errc::would_deadlock, "connect");
-  detail::settle(options);
-  const auto asked = options;
-  auto core = detail::client_core::create(std::move(options), make_transport);
-  if (!core) return core.error();
-  if (waits && !(*core)->runtime().may_block()) {
-    return error(errc::would_deadlock, "connect", {},
-                 "start_mode::wait cannot be used in a simulation; use start_mode::background");
-  }
-  auto made = make(*core);
-  if (auto started = (*core)->start(); !started) return started.error();
-  if (!waits) return made;
-
-  // The first request waits for the session, is answered by it, and shows whether the chroot is there.
-  auto& clock = (*core)->runtime().clock();
-  const auto deadline = deadline_after(clock.now(), wait.timeout.value_or(asked.operation_timeout));
-  auto root = made.exists("/", {}, wait);
-  if (!root && root.error().code() == errc::session_lost && asked.resume &&
-      asked.on_session_loss == session_loss::reopen) {
-    root = made.exists("/", {}, {.timeout = deadline - clock.now(), .stop = wait.stop});  // the saved session is over
-  }
-  if (root) return made;
-  if (auto problem = (*core)->start_problem()) return *std::move(problem);
-  auto why = root.error();
-  const auto& chroot = (*core)->chroot();
-  if (why.code() == errc::no_auth) return made;  // from 3.9.2 on exists needs READ: there is a root
-  if (why.code() == errc::no_node && !chroot.empty()) {
-    return (*core)->chroot_problem().value_or(error(errc::no_chroot, "connect", chroot));
-  }
-  std::string detail = why.code() == errc::auth_failed ? why.detail() : std::string();
-  if (why.code() == errc::timed_out) {
-    detail = "no server responded at " + asked.hosts;
-    if (const auto last = (*core)->trouble(); !last.empty()) detail += "; the last attempt: " + last;
-  }
-  return error(why.code(), "connect", {}, std::move(detail));
-}
-
-result<client> client::connect(client_options options, call_options wait) {
+result<transport::factory> choose_transport(const client_options& options) {
   const auto chosen = options.transport ? *options.transport : transport_of_environment();
   if (!chosen) return chosen.error();
   const bool natively = *chosen == client_transport::native;
@@ -82,13 +44,103 @@ result<client> client::connect(client_options options, call_options wait) {
   if (options.kerberos && wire::find_kerberos() == nullptr) {
     return error(errc::unsupported, "connect", {}, "kerberos: this program is not linked with zkrecipes_kerberos");
   }
-  return client_access::connect(std::move(options),
-                                natively ? transport::make_native_transport : transport::make_c_transport, wait);
+  return transport::factory(natively ? transport::make_native_transport : transport::make_c_transport);
+}
+
+/// Turns the failure of a new client's first request into the result of connect().
+result<void> explain_first_failure(const detail::client_core& core, const error& why) {
+  if (auto problem = core.start_problem()) return *std::move(problem);
+  if (why.code() == errc::no_auth) return {};  // from 3.9.2 on exists needs READ: there is a root
+  if (why.code() == errc::no_node && !core.chroot().empty()) {
+    return core.chroot_problem().value_or(error(errc::no_chroot, "connect", core.chroot()));
+  }
+  std::string detail = why.code() == errc::auth_failed ? why.detail() : std::string();
+  if (why.code() == errc::timed_out) {
+    detail = "no server responded at " + core.options().hosts;
+    if (const auto last = core.trouble(); !last.empty()) detail += "; the last attempt: " + last;
+  }
+  return error(why.code(), "connect", {}, std::move(detail));
+}
+
+/// Sends a new client's first request, which waits for the session and shows whether the chroot exists. `done` runs on the
+/// step strand.
+void await_first_session(const std::shared_ptr<detail::client_core>& core, handler<void> done, call_options wait,
+                         bool is_retry = false) {
+  if (!wait.timeout) wait.timeout = core->options().operation_timeout;
+  const auto deadline = deadline_after(core->runtime().clock().now(), *wait.timeout);
+  auto answered = [core, done = std::move(done), deadline, stop = wait.stop,
+                   is_retry](const result<stat_t>& root) mutable {
+    if (root) return done({});
+    const auto& options = core->options();
+    const bool saved_session_is_over = !is_retry && options.resume && root.error().code() == errc::session_lost;
+    if (!saved_session_is_over || options.on_session_loss != session_loss::reopen) {
+      return done(explain_first_failure(*core, root.error()));
+    }
+    await_first_session(core, std::move(done), {.timeout = deadline - core->runtime().clock().now(), .stop = stop},
+                        true);
+  };
+  operations(core, core->step_executor(), 0).async_exists("/", std::move(answered), {}, std::move(wait));
+}
+
+result<void> replace_servers(detail::client_core& core, const std::string& hosts) {
+  const auto list = detail::read_hosts({.hosts = hosts});
+  return core.set_servers(list && list->chroot.empty() ? list->servers : hosts);
+}
+
+}  // namespace
+
+result<client> client_access::connect(client_options options, const transport::factory& make_transport,
+                                      const call_options& wait) {
+  const bool waits = options.start == start_mode::wait;
+  if (waits && detail::no_blocking::here()) return error(errc::would_deadlock, "connect");
+  detail::settle(options);
+  auto core = detail::client_core::create(std::move(options), make_transport);
+  if (!core) return core.error();
+  if (waits && !(*core)->runtime().may_block()) {
+    return error(errc::would_deadlock, "connect", {},
+                 "start_mode::wait cannot be used in a simulation; use start_mode::background");
+  }
+  auto made = make(*core);
+  if (auto started = (*core)->start(); !started) return started.error();
+  if (!waits) return made;
+  const auto connected = recipes::block_on<void>(
+      made, "connect", [&](handler<void> done) { await_first_session(*core, std::move(done), wait); });
+  if (!connected) return connected.error();
+  return made;
+}
+
+result<client> client::connect(client_options options, call_options wait) {
+  const auto make_transport = choose_transport(options);
+  if (!make_transport) return make_transport.error();
+  return client_access::connect(std::move(options), *make_transport, wait);
+}
+
+void client::async_connect(client_options options, handler<client> done, call_options wait) {
+  const auto make_transport = choose_transport(options);
+  if (!make_transport) return done(make_transport.error());
+  detail::settle(options);
+  const auto core = detail::client_core::create(std::move(options), *make_transport);
+  if (!core) return done(core.error());
+  auto made = client_access::make(*core);
+  if (auto started = (*core)->start(); !started) return done(started.error());
+  auto deliver = recipes::on_handlers(made, std::move(done));
+  if ((*core)->options().start != start_mode::wait) return deliver(std::move(made));
+  auto connected = [made = std::move(made), deliver = std::move(deliver)](const result<void>& how) mutable {
+    if (how) return deliver(std::move(made));
+    made.async_close({});  // the destructor would block this strand
+    deliver(how.error());
+  };
+  await_first_session(*core, std::move(connected), std::move(wait));
 }
 
 result<client> connect_natively(client_options options, call_options wait) {
   options.transport = client_transport::native;
   return client::connect(std::move(options), wait);
+}
+
+void async_connect_natively(client_options options, handler<client> done, call_options wait) {
+  options.transport = client_transport::native;
+  client::async_connect(std::move(options), std::move(done), std::move(wait));
 }
 
 client& client::operator=(client&& other) noexcept {
@@ -102,8 +154,40 @@ client& client::operator=(client&& other) noexcept {
 result<void> client::set_servers(const std::string& hosts) {
   const auto& core = recipe_access::core(*this);
   if (!core) return error(errc::closed, "set_servers");
-  const auto list = detail::read_hosts({.hosts = hosts});
-  return core->set_servers(list && list->chroot.empty() ? list->servers : hosts);
+  return replace_servers(*core, hosts);
+}
+
+void client::async_set_servers(std::string hosts, handler<void> done, call_options wait) {
+  const auto& core = recipe_access::core(*this);
+  if (!core) return done(error(errc::closed, "set_servers"));
+  // A name lookup cannot be interrupted. The caller therefore waits on an endless timer, which ends with the client, with
+  // `wait` or when the lookup has finished.
+  struct lookup {
+    result<void> outcome;  ///< Set before `finished` fires.
+    std::stop_source finished;
+  };
+  const auto state = std::make_shared<lookup>();
+  auto change = [core, state, hosts = std::move(hosts)] {
+    state->outcome = replace_servers(*core, hosts);
+    state->finished.request_stop();
+  };
+  auto deliver = recipes::on_handlers(*this, std::move(done));
+  if (!core->runtime().may_block()) {
+    core->runtime().clock().post(std::move(change));
+  } else {
+    try {
+      detail::start_thread("zkr-resolve", std::move(change)).detach();
+    } catch (const std::system_error& problem) {
+      return deliver(
+          error(errc::overloaded, "set_servers", {}, std::string("cannot start a thread: ") + problem.what()));
+    }
+  }
+  recipes::limit(*this, "set_servers", std::move(deliver), wait, [&](handler<void> limited) {
+    auto ended = [state, limited = std::move(limited)](const result<void>&) mutable {
+      limited(state->finished.stop_requested() ? state->outcome : error(errc::closed, "set_servers"));
+    };
+    detail::start_wait(*this, duration::max(), std::move(ended), {.stop = state->finished.get_token()});
+  });
 }
 
 result<session_ticket> client::ticket() const {
@@ -120,6 +204,20 @@ client::~client() { close(); }
 
 void client::close() noexcept {
   if (const auto& core = recipe_access::core(*this)) core->close();
+}
+
+void client::async_close(handler<void> done, call_options wait) {
+  const auto core = recipe_access::core(*this);
+  if (!core) return done({});
+  if (!wait.timeout) wait.timeout = core->options().close_timeout;
+  // Without a handler, nothing may reach the executor later: it has to outlive only the client.
+  auto deliver = done ? handler<void>(recipes::on_handlers(*this, std::move(done))) : handler<void>();
+  recipes::limit(*this, "close", std::move(deliver), wait, [&](handler<void> limited) {
+    const auto finish = std::make_shared<handler<void>>(std::move(limited));
+    const auto closing = core->begin_close([finish] { (*finish)({}); });
+    core->watched().close();
+    if (!closing) (*finish)({});
+  });
 }
 
 }  // namespace zkr

@@ -66,6 +66,18 @@ class compound : public std::enable_shared_from_this<compound<T>> {
   /// It has been found out that nothing of what was written has been applied, or will be.
   void nothing_was_applied() noexcept { changed_ = false; }
 
+  /// Binds all later steps to the current session, or to the next one if the current one is lost, and then calls `then`.
+  template <typename Then>
+  void pin_session(Then then) {
+    auto pin = [this, then = std::move(then)](const result<void>& connected) mutable {
+      if (!connected) return fail(connected.error());
+      steps_ = steps_.pinned();
+      then();
+    };
+    if (core_->session().state != session_state::lost) return pin({});
+    steps_.async_sync("/", step<void>(std::move(pin)), rest());
+  }
+
   /// What is left of the time, for the next step.
   [[nodiscard]] call_options rest() const {
     return {.timeout = deadline_ - core_->runtime().clock().now(), .stop = wait_.stop};
@@ -82,6 +94,7 @@ class compound : public std::enable_shared_from_this<compound<T>> {
   void fail(const error& why) {
     error own(why.code(), name_, why.path().empty() ? path_ : why.path(), why.detail());
     own_sent_ = why.sent();
+    if (const auto index = why.failed_operation()) own.set_failed_operation(*index);
     end(std::move(own));
   }
 

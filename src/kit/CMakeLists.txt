@@ -2,7 +2,9 @@
 target_sources(
   zkrecipes
   PRIVATE
+    commit_traces.cpp
     idempotent.cpp
+    idempotent_commit.cpp
     lock_break.cpp
     read_budget.cpp
     recipe_driver.cpp

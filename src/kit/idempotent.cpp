@@ -2,6 +2,7 @@
 
 #include "client/compound.hpp"
 #include "client/fence.hpp"
+#include "kit/marked_commit.hpp"
 #include "kit/settled_write.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -11,8 +12,8 @@ namespace {
 /// A machine of one settled write.
 class single_write final : public recipes::settled_machine {
  public:
-  single_write(std::string_view name, recipes::operation what, const stat_t& seen)
-      : settled_machine(name, "/"), what_(std::move(what)), seen_(seen) {}
+  single_write(std::string_view name, std::string marker, recipes::operation what, const stat_t& seen)
+      : settled_machine(name, "/"), marker_(std::move(marker)), what_(std::move(what)), seen_(seen) {}
 
   std::optional<result<recipes::reply_value>> answer;
 
@@ -24,8 +25,12 @@ class single_write final : public recipes::settled_machine {
     if (auto* made = std::get_if<recipes::create_node>(&what_)) create_once(std::move(*made), keep);
     if (auto* set = std::get_if<recipes::set_data>(&what_)) set_once(set->path, std::move(set->data), seen_, keep);
     if (auto* removed = std::get_if<recipes::remove_node>(&what_)) remove_once(removed->path, seen_, keep);
+    if (auto* all = std::get_if<recipes::commit>(&what_)) {
+      commit_once(std::move(all->writes.set(marker_, uuid(), seen_.version)), keep, seen_);
+    }
   }
 
+  const std::string marker_;  // used only for a transaction
   recipes::operation what_;
   const stat_t seen_;
 };
@@ -37,7 +42,7 @@ class repeated_write final : public detail::compound<T> {
   repeated_write(const operations& client, std::string_view name, std::string path, recipes::operation what,
                  const stat_t& seen, call_options wait)
       : detail::compound<T>(client, name, std::move(path), std::move(wait)),
-        machine_(name, std::move(what), seen),
+        machine_(name, this->path(), std::move(what), seen),
         lacks_stat_(!std::is_same_v<T, created> && seen.czxid == 0) {}
 
  private:
@@ -45,13 +50,7 @@ class repeated_write final : public detail::compound<T> {
     if (lacks_stat_)
       return this->fail(error(errc::invalid_argument, {}, {}, "seen: must be the stat of an existing znode"));
     // What is found later says something only if the session is the one in which the write was sent.
-    const auto pin_and_start = [this](const result<void>& connected) {
-      if (!connected) return this->fail(connected.error());
-      this->steps() = this->steps().pinned();
-      feed(recipes::start{});
-    };
-    if (this->core().session().state != session_state::lost) return pin_and_start({});
-    this->steps().async_sync("/", this->template step<void>(pin_and_start), this->rest());
+    this->pin_session([this] { feed(recipes::start{}); });
   }
 
   void feed(const recipes::event& what) {
@@ -60,14 +59,18 @@ class repeated_write final : public detail::compound<T> {
     const auto* const answer = std::get_if<recipes::reply>(&what);
     const bool shows_owner = answer != nullptr && answer->value && std::holds_alternative<node>(*answer->value);
     if (shows_owner && around_.session_id == 0) return this->fail(error(errc::session_lost));
+    unique_function<std::string()> make_uuid = [this] { return recipes::random_uuid(this->steps()); };
+    around_.make_uuid = &make_uuid;
     recipes::actions wanted;
     machine_.on(what, around_, wanted);
+    around_.make_uuid = nullptr;
     if (machine_.answer) return conclude(*machine_.answer);
     for (auto& one : wanted) send(std::get<recipes::request>(one));
   }
 
   void conclude(const result<recipes::reply_value>& answer) {
-    const bool unknown = !answer && answer.error().outcome() == outcome::unknown;
+    // If the server names a failed operation, it has rejected the last attempt, and all earlier ones were not applied.
+    const bool unknown = !answer && answer.error().outcome() == outcome::unknown && !answer.error().failed_operation();
     if constexpr (std::is_same_v<T, removal>) {
       if (answer) return this->succeed(removal::ours);
       if (unknown && answer.error().code() == errc::no_node) return this->succeed(removal::unclear);
@@ -88,6 +91,8 @@ class repeated_write final : public detail::compound<T> {
       by.async_set(set->path, std::move(set->data), set->version, written<stat_t>(which), rest);
     } else if (auto* removed = std::get_if<recipes::remove_node>(&what)) {
       by.async_remove(removed->path, removed->version, written<void>(which), rest);
+    } else if (auto* all = std::get_if<recipes::commit>(&what)) {
+      by.async_commit(std::move(all->writes), written<recipes::committed>(which), rest);
     } else if (auto* read = std::get_if<recipes::read_node>(&what)) {
       by.async_get(read->path, answered<node>(which), {}, rest);
     } else if (auto* exists = std::get_if<recipes::check_exists>(&what)) {
@@ -203,6 +208,13 @@ class background_remover final : public std::enable_shared_from_this<background_
 };
 
 }  // namespace
+
+void detail::start_marked_commit(const operations& client, transaction writes, const created& marker,
+                                 handler<std::vector<transaction_result>> done, call_options wait) {
+  std::make_shared<repeated_write<recipes::committed>>(client, "idempotent_commit", marker.path,
+                                                       recipes::commit{std::move(writes)}, marker.stat, std::move(wait))
+      ->run(std::move(done));
+}
 
 result<created> idempotent_create(const operations& client, std::string path, std::string data, create_options options,
                                   call_options wait) {

@@ -216,7 +216,9 @@ std::int64_t settled_machine::session_id() const noexcept {
 
 std::string settled_machine::uuid() const {
   ZKRECIPES_EXPECT(with_ != nullptr);
-  return (*with_->make_uuid)();
+  auto made = (*with_->make_uuid)();
+  last_uuid_.at(made.copy(last_uuid_.data(), last_uuid_.size() - 1)) = '\0';
+  return made;
 }
 
 }  // namespace zkr::recipes

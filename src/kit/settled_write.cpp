@@ -60,7 +60,9 @@ settled_machine::settled_write::settled_write(settled_machine& of, operation wha
       seen_(seen),
       then_(std::move(then)),
       parents_(std::move(parents)),
-      flight_(of.next_flight()) {}
+      flight_(of.next_flight()),
+      marker_name_is_unique_(is<commit>() && has_own_uuid(witness())),
+      marker_data_is_unique_(is<commit>() && has_own_uuid(marker_data())) {}
 
 const std::string& settled_machine::settled_write::witness() const {
   if (const auto* made = std::get_if<create_node>(&what_)) return made->path;
@@ -75,6 +77,17 @@ std::optional<create_mode> settled_machine::settled_write::creation() const {
   if (!is<commit>()) return std::nullopt;
   const auto* made = std::get_if<transaction::create_op>(&std::get<commit>(what_).writes.operations().back());
   return made != nullptr ? std::optional(made->options.mode) : std::nullopt;
+}
+
+const std::string& settled_machine::settled_write::marker_data() const {
+  const auto& last = std::get<commit>(what_).writes.operations().back();
+  const auto* made = std::get_if<transaction::create_op>(&last);
+  return made != nullptr ? made->data : std::get<transaction::set_op>(last).data;
+}
+
+bool settled_machine::settled_write::has_own_uuid(const std::string& text) const {
+  const std::string_view uuid(of_.last_uuid_.data());
+  return !uuid.empty() && text.find(uuid) != std::string::npos;
 }
 
 bool settled_machine::settled_write::is_ephemeral() const {
@@ -126,8 +139,21 @@ void settled_machine::settled_write::look() {
   if (is<create_node>()) send(read_node{witness()}, [this](settled<node> found) { judge_create(found); });
   if (is<set_data>()) send(read_node{witness()}, [this](settled<node> found) { judge_set(found); });
   if (is<remove_node>()) send(check_exists{witness()}, [this](settled<stat_t> found) { judge_remove(found); });
-  if (is<commit>()) send(check_exists{witness()}, [this](settled<stat_t> found) { judge_commit(found); });
+  if (is<commit>()) look_at_marker();
   send_followers();
+}
+
+void settled_machine::settled_write::look_at_marker() {
+  // The second case is a marker that recipes reuse: an empty ephemeral znode of this session, of which only the version counts.
+  const bool stat_is_enough = creation() ? marker_name_is_unique_ : is_ephemeral() && marker_data().empty();
+  if (stat_is_enough) {
+    return send(check_exists{witness()}, [this](settled<stat_t> found) {
+      judge_commit(found ? result<stat_t>(*found) : found.error(), nullptr);
+    });
+  }
+  send(read_node{witness()}, [this](settled<node> found) {
+    found ? judge_commit(found->stat, &found->data) : judge_commit(found.error(), nullptr);
+  });
 }
 
 // ---- what the server says -------------------------------------------------------------------------------------------
@@ -196,21 +222,43 @@ void settled_machine::settled_write::judge_remove(settled<stat_t> found) {
   again();
 }
 
-void settled_machine::settled_write::judge_commit(settled<stat_t> found) {
+void settled_machine::settled_write::judge_commit(const result<stat_t>& found, const std::string* data) {
   const bool creates = creation().has_value();
-  if (found.is(errc::no_node)) {
+  if (!found && found.error().code() == errc::no_node) {
     return creates ? again()
                    : refuse(errc::connection_loss, outcome::unknown, "another client deleted the marker znode");
   }
   if (!found) return cannot_tell(found.error());
   if (!creates && found->czxid == seen_.czxid && found->version == seen_.version) return again();
   const bool written_once = creates || (found->czxid == seen_.czxid && writes_between(seen_, *found) == 1);
-  const bool as_we_left_it = written_once && (!is_ephemeral() || found->ephemeral_owner == of_.session_id());
-  if (!as_we_left_it)
+  const bool has_our_owner =
+      is_ephemeral() ? found->ephemeral_owner == of_.session_id() : !creates || found->ephemeral_owner == 0;
+  const bool has_our_data = data != nullptr ? *data == marker_data() : creates || found->data_length == 0;
+  if (!written_once || !has_our_owner || !has_our_data)
     return refuse(errc::connection_loss, outcome::unknown, "another client modified the marker znode");
-  committed results(std::get<commit>(what_).writes.operations().size());
-  results.back() = {witness(), *found};
-  answer(std::move(results));
+  const bool is_proof = data == nullptr || marker_name_is_unique_ || marker_data_is_unique_;
+  traces_ = is_proof ? std::vector<commit_trace>() : traces_before_marker(std::get<commit>(what_).writes);
+  check_traces(*found);
+}
+
+void settled_machine::settled_write::check_traces(const stat_t& marker) {
+  if (traces_.empty()) {
+    committed results(std::get<commit>(what_).writes.operations().size());
+    results.back() = {witness(), marker};
+    return answer(std::move(results));
+  }
+  hold_back_followers();
+  send(read_node{traces_.back().path}, [this, marker](settled<node> found) {
+    if (!found && !found.is(errc::no_node)) return cannot_tell(found.error());
+    if (!found || !traces_.back().is_on(*found, creation() ? marker.czxid : marker.mzxid)) {
+      return refuse(errc::connection_loss, outcome::unknown,
+                    "another client may have written the marker znode, because " + traces_.back().path +
+                        " does not show the same transaction");
+    }
+    traces_.pop_back();
+    check_traces(marker);
+  });
+  send_followers();
 }
 
 // ---- the end --------------------------------------------------------------------------------------------------------

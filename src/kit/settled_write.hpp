@@ -1,5 +1,6 @@
 #pragma once
 
+#include "kit/commit_traces.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
 namespace zkr::recipes {
@@ -43,6 +44,11 @@ class settled_machine::settled_write {
   /// How it creates that node; unset where the node is there before.
   [[nodiscard]] std::optional<create_mode> creation() const;
 
+  /// The data that a transaction writes to its marker.
+  [[nodiscard]] const std::string& marker_data() const;
+  /// Whether `text` contains the machine's latest UUID.
+  [[nodiscard]] bool has_own_uuid(const std::string& text) const;
+
   template <typename Operation>
   void send(Operation what, on_answer<Operation> then);
   void hold_back_followers();
@@ -53,7 +59,11 @@ class settled_machine::settled_write {
   void judge_create(settled<node> found);
   void judge_set(settled<node> found);
   void judge_remove(settled<stat_t> found);
-  void judge_commit(settled<stat_t> found);
+  void look_at_marker();
+  /// `data` is null if the marker's data was not read.
+  void judge_commit(const result<stat_t>& found, const std::string* data);
+  /// Reads the znodes of `traces_` one by one, and succeeds if each shows the transaction that wrote the marker.
+  void check_traces(const stat_t& marker);
 
   void again();
   void refuse(errc code, outcome how, std::string detail = {});
@@ -66,7 +76,10 @@ class settled_machine::settled_write {
   const stat_t seen_;
   const callback then_;
   const std::optional<directory_options> parents_;
-  const tag flight_;  ///< Of its own requests, and of its followers: the machine's reads behind it.
+  const tag flight_;                  ///< Of its own requests, and of its followers: the machine's reads behind it.
+  std::vector<commit_trace> traces_;  ///< Those that check_traces() has yet to find.
+  const bool marker_name_is_unique_;
+  const bool marker_data_is_unique_;
   bool awaited_ = true;
   bool repeats_ = true;
   bool done_ = false;

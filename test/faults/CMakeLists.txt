@@ -27,6 +27,7 @@ endif()
 # It counts threads and descriptors; those of an earlier test may still be ending.
 zkr_add_test(faults_random FRESH random_test.cpp LIBS zkrecipes zkrecipes_server)
 
+zkr_add_test(faults_async asio_forms_test.cpp fork_locks_test.cpp LIBS zkrecipes zkrecipes_server asio::asio)
 zkr_add_test(faults_leases lease_test.cpp LIBS zkrecipes zkrecipes_server)
 
 zkr_add_test(

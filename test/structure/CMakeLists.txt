@@ -18,6 +18,9 @@ add_test(NAME structure.links COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_S
 add_test(NAME structure.recipe_pages COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_recipe_pages.py"
                                              "${PROJECT_SOURCE_DIR}")
 set_tests_properties(structure.recipe_pages PROPERTIES LABELS structure TIMEOUT 60)
+add_test(NAME structure.async_forms COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_async_forms.py"
+                                            "${PROJECT_SOURCE_DIR}")
+set_tests_properties(structure.async_forms PROPERTIES LABELS structure TIMEOUT 60)
 add_test(NAME structure.links_self_test COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_links_test.py")
 add_test(NAME structure.pictures COMMAND Python3::Interpreter -B "${PROJECT_SOURCE_DIR}/scripts/pictures" --check)
 set_tests_properties(structure.layers structure.layers_self_test structure.differences structure.mutants

@@ -177,6 +177,8 @@ class broker_registry {
 
   /// Reads the registered brokers, sorted by ID. Timeouts and errors are those of membership::members().
   [[nodiscard]] result<std::vector<broker>> brokers(call_options wait = {});
+  /// Asynchronous form of brokers(). `done` runs on the client's executor.
+  void async_brokers(handler<std::vector<broker>> done, call_options wait = {});
 
   /// Reports brokers that join, leave, restart with a new epoch, or change their data. It works like
   /// membership::observe().

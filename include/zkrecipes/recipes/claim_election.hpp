@@ -24,6 +24,9 @@ struct claim_election_options {
   std::string epoch_path = {};
   acl_list acl = {};  ///< ACL for the leader's znode. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
   acl_list parent_acl = {};  ///< ACL for the parents and the epoch znode. If it is empty, the open ACL is used.
+  /// How long a term of run() may continue after the call was cancelled or has timed out. After that time, the
+  /// leadership is lost. With `std::nullopt`, the term continues until the application ends it.
+  time_limit stop_grace = std::chrono::seconds(1);
 };
 
 /// Leader election in which all candidates try to create the same ephemeral znode, as in Kafka's controller election.
@@ -45,6 +48,8 @@ class claim_election {
   void async_campaign(handler<leadership> done, call_options wait = {});
   /// Campaigns repeatedly and calls `lead` for each term. See leader_election::run().
   result<void> run(unique_function<void(leadership&)> lead, call_options wait = {});
+  /// Asynchronous form of run(). See leader_election::async_run().
+  void async_run(unique_function<void(leadership)> lead, handler<void> done, call_options wait = {});
 
   /// The result of get_or_become_leader(). Exactly one member is set.
   struct claim {
@@ -60,13 +65,19 @@ class claim_election {
   /// @par Blocking
   /// The call blocks for at most `wait.timeout` plus 100 ms.
   [[nodiscard]] result<claim> get_or_become_leader(call_options wait = {});
+  /// Asynchronous form of get_or_become_leader(). `done` runs on the client's executor.
+  void async_get_or_become_leader(handler<claim> done, call_options wait = {});
 
   /// Returns the current leader, or fails with `no_node` if there is none. The result comes from the connected server
   /// and may be stale.
   [[nodiscard]] result<participant> leader(call_options wait = {});
+  /// Asynchronous form of leader(). `done` runs on the client's executor.
+  void async_leader(handler<participant> done, call_options wait = {});
   /// Returns a list with only the leader, or an empty list. Waiting candidates have no znodes, so they cannot be
   /// listed.
   [[nodiscard]] result<std::vector<participant>> participants(call_options wait = {});
+  /// Asynchronous form of participants(). `done` runs on the client's executor.
+  void async_participants(handler<std::vector<participant>> done, call_options wait = {});
   /// Reports the current leader, and then every change of leader. The handler runs on the client's executor.
   [[nodiscard]] subscription observe(unique_function<void(const leader_change&)> handler);
 

@@ -31,6 +31,9 @@ struct leader_election_options {
   /// mutex_options::extra_lock_patterns. The first znode of either kind then wins, and leader_election::leader()
   /// reports it.
   std::vector<std::string> extra_lock_patterns = {};
+  /// How long a term of run() may continue after the call was cancelled or has timed out. After that time, the
+  /// leadership is lost. With `std::nullopt`, the term continues until the application ends it.
+  time_limit stop_grace = std::chrono::seconds(1);
 };
 
 /// Fair leader election with ephemeral sequential znodes. Each candidate watches only its predecessor, so there is no
@@ -68,17 +71,31 @@ class leader_election {
   ///
   /// `lead` runs on the calling thread and should return when grant::lost() fires. After a term of at least one second,
   /// the candidate rejoins immediately. After a shorter term it backs off, starting at 10 ms and doubling up to one
-  /// second. The loop ends when `wait` times out or is cancelled.
+  /// second.
+  ///
+  /// The loop ends when `wait` times out or is cancelled. If that happens during a term, grant::at_risk() fires at once.
+  /// If `lead` has not returned after leader_election_options::stop_grace, grant::held() becomes false and
+  /// grant::lost() fires. The candidate keeps its znode until `lead` returns, so stopping never makes two terms overlap.
   ///
   /// @return The reason why the loop ended, such as `cancelled`, `timed_out` or `closed`. It is `invalid_argument` if
   ///   `lead` is empty.
   result<void> run(unique_function<void(leadership&)> lead, call_options wait = {});
+  /// Asynchronous form of run(). `lead` and `done` run on the client's executor.
+  ///
+  /// `lead` must not block. It takes ownership of the leadership, and moves it to wherever the work is done. **The term
+  /// ends when you release or destroy the leadership**, which you must do when grant::lost() fires. Only then does the
+  /// loop campaign again or call `done`.
+  void async_run(unique_function<void(leadership)> lead, handler<void> done, call_options wait = {});
 
   /// Returns the current leader, or fails with `no_node` if there is none. The result comes from the connected server
   /// and may be stale.
   [[nodiscard]] result<participant> leader(call_options wait = {});
+  /// Asynchronous form of leader(). `done` runs on the client's executor.
+  void async_leader(handler<participant> done, call_options wait = {});
   /// Returns all candidates in queue order, starting with the leader.
   [[nodiscard]] result<std::vector<participant>> participants(call_options wait = {});
+  /// Asynchronous form of participants(). `done` runs on the client's executor.
+  void async_participants(handler<std::vector<participant>> done, call_options wait = {});
   /// Reports the current leader, and then every change of leader. The handler runs on the client's executor.
   [[nodiscard]] subscription observe(unique_function<void(const leader_change&)> handler);
 

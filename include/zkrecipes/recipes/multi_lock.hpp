@@ -66,6 +66,8 @@ class [[nodiscard]] held_locks {
   /// @par Blocking
   /// The call blocks until the znodes are deleted or the session ends.
   result<void> release(call_options wait);
+  /// Asynchronous form of release(). `done` runs on the client's executor, or inside this call if the object is empty.
+  void async_release(handler<void> done, call_options wait = {});
 
  private:
   struct watched;

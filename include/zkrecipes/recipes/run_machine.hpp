@@ -58,12 +58,4 @@ void run_machine(const operations& client, std::unique_ptr<settled_machine> algo
 void run_machine(const operations& client, std::unique_ptr<settled_machine> algorithm, handler<void> done,
                  call_options wait);
 
-/// Wraps `done` so that it runs on the client's executor.
-template <typename T>
-[[nodiscard]] auto on_handlers(const operations& client, handler<T> done) {
-  return [client = client, done = std::move(done)](result<T> outcome) mutable {
-    run_handler(client, [done = std::move(done), outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
-  };
-}
-
 }  // namespace zkr::recipes

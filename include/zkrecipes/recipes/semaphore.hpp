@@ -109,6 +109,8 @@ class semaphore {
   /// @par Blocking
   /// The call blocks for at most `wait.timeout` plus 100 ms.
   [[nodiscard]] result<std::vector<lock_contender>> contenders(call_options wait = {});
+  /// Asynchronous form of contenders(). `done` runs on the client's executor.
+  void async_contenders(handler<std::vector<lock_contender>> done, call_options wait = {});
 
  private:
   operations client_;

@@ -6,6 +6,7 @@
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
 /// docs/own_recipe.md).
 
+#include <array>
 #include <list>
 #include <map>
 #include <memory>
@@ -141,6 +142,11 @@ class settled_machine : public machine {
   /// Its last operation must create (not sequentially) or set a marker znode that no other client writes. If it sets
   /// the marker, `seen` is the marker's metadata. After a lost reply, only the last result is filled in. An ephemeral
   /// marker disappears with its session, in which case the result is `session_lost` with outcome::unknown.
+  ///
+  /// **Put the latest uuid() into the marker's name or data.** The marker alone then proves that the transaction was
+  /// applied. Without it, another client may have written the same marker, so a lost reply counts as a success only if
+  /// every znode that the transaction writes still shows that write. Otherwise the outcome is unknown. As with
+  /// create_once(), only a UUID can distinguish the transaction from an identical one of another client.
   void commit_once(transaction writes, on_answer<commit> then, const stat_t& seen = {});
   /// Deletes an ephemeral znode with a unique name, retrying until it is gone. Only end() waits for the deletion.
   void discard(std::string path);
@@ -256,7 +262,8 @@ class settled_machine : public machine {
   std::unique_ptr<error> problem_;
   tag last_tag_ = 0;
   std::uint32_t discarding_ = 0;
-  std::uint32_t giving_back_ = 0;  // How many of the discarded znodes belong to a grant.
+  std::uint32_t giving_back_ = 0;                // How many of the discarded znodes belong to a grant.
+  mutable std::array<char, 37> last_uuid_ = {};  // The latest result of uuid(), with a terminating zero.
   life life_ = life::idle;
   bool has_session_ = false;
   bool session_ends_ = false;  // A reply showed that the session is over, so later replies are ignored.

@@ -1,6 +1,7 @@
 #include "recipes/common/queue/locking.hpp"
 
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/converted.hpp"
 #include "recipes/common/per_client.hpp"
 #include "recipes/common/queue/survey.hpp"
 #include "zkrecipes/path.hpp"
@@ -61,13 +62,17 @@ void async_try_acquire(const operations& client, queue_settings at, handler<mayb
   start_acquisition(client, std::move(at), queue_patience::once, on_handlers(client, std::move(done)), std::move(wait));
 }
 
-result<std::vector<lock_contender>> contenders(const operations& client, const queue_settings& at, call_options wait) {
-  if (auto refusal = why_refused(client, at)) return *std::move(refusal);
-  auto found = survey(client, at.recipe, at.path, at.markers, survey_scope::everybody, std::move(wait));
-  if (!found) return std::move(found).error();
-  std::vector<lock_contender> all;
-  for (auto& one : *found) all.push_back({std::move(one.id), std::move(one.path), one.fencing_token, one.leads});
-  return all;
+void start_contenders(const operations& client, const queue_settings& at, handler<std::vector<lock_contender>> done,
+                      call_options wait) {
+  if (auto refusal = why_refused(client, at)) return done(*std::move(refusal));
+  const auto convert = [](std::vector<participant> found) {
+    std::vector<lock_contender> all;
+    all.reserve(found.size());
+    for (auto& one : found) all.push_back({std::move(one.id), std::move(one.path), one.fencing_token, one.leads});
+    return all;
+  };
+  start_survey(client, at.path, at.markers, survey_scope::everybody,
+               converted<std::vector<participant>>(std::move(done), convert), std::move(wait));
 }
 
 }  // namespace zkr::recipes

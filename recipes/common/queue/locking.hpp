@@ -31,7 +31,8 @@ result<std::optional<held_lock>> try_acquire(const operations& client, queue_set
 void async_try_acquire(const operations& client, queue_settings at, handler<std::optional<held_lock>> done,
                        call_options wait);
 
-/// All contenders in the order of their turn.
-result<std::vector<lock_contender>> contenders(const operations& client, const queue_settings& at, call_options wait);
+/// Reads all contenders in queue order. `done` runs on the client's inner strand, or inside this call.
+void start_contenders(const operations& client, const queue_settings& at, handler<std::vector<lock_contender>> done,
+                      call_options wait);
 
 }  // namespace zkr::recipes

@@ -22,12 +22,6 @@ class recipe_access {
   [[nodiscard]] static std::uint64_t generation(const operations& of) noexcept { return of.generation_; }
 };
 
-namespace detail {
-struct grant_access {
-  [[nodiscard]] static const std::shared_ptr<grant_state>& state(const grant& of) noexcept { return of.state_; }
-};
-}  // namespace detail
-
 class client_access {
  public:
   [[nodiscard]] static client make(std::shared_ptr<detail::client_core> core) {

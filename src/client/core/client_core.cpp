@@ -225,7 +225,7 @@ void client_core::close() noexcept {
   if (ended && runtime().may_block()) ended->wait_for(options_.close_timeout);
 }
 
-std::shared_ptr<gate> client_core::begin_close() noexcept {
+std::shared_ptr<gate> client_core::begin_close(unique_function<void()> then) noexcept {
   std::shared_ptr<session_link> link;
   {
     section held(*this);
@@ -242,7 +242,10 @@ std::shared_ptr<gate> client_core::begin_close() noexcept {
   }
   if (!link) return nullptr;
   auto ended = std::make_shared<gate>();
-  link->retire(runtime().reaper(), [ended] { ended->open(); });
+  link->retire(runtime().reaper(), [ended, then = std::move(then)]() mutable {
+    ended->open();
+    then();
+  });
   return ended;
 }
 

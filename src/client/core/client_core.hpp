@@ -52,7 +52,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
   /// Ends everything; waits for the session's end on the server, `close_timeout` at most, where this thread may wait.
   void close() noexcept;
   /// The same without the wait, and for this session alone. @return what opens at the session's end; or nothing.
-  std::shared_ptr<gate> begin_close() noexcept;
+  /// If it returns a gate, it also calls `then` when the gate opens.
+  std::shared_ptr<gate> begin_close(unique_function<void()> then = {}) noexcept;
 
   [[nodiscard]] result<session_ticket> ticket() const;
   void adopt_session() noexcept;

@@ -86,6 +86,13 @@ result<void> grant::release(call_options wait) {
   });
 }
 
+void detail::async_release(grant& held, handler<void> done, call_options wait) {  // NOLINT: as all asynchronous forms
+  const auto& state = grant_access::state(held);
+  if (!state || state->forked()) return held.async_release(std::move(done));
+  recipes::limit(state->client(), "release", recipes::on_handlers(state->client(), std::move(done)), wait,
+                 [&](handler<void> limited) { (void)state->release(std::move(limited)); });
+}
+
 void grant::async_release(unique_function<void(result<void>)> done) {
   if (!state_) return done(error(errc::ownership_lost, "release"));
   (void)state_->release([client = state_->client(), done = std::move(done)](result<void> verdict) mutable {

@@ -153,4 +153,8 @@ class grant_state {
   std::atomic<bool> told_{false};
 };
 
+struct grant_access {
+  [[nodiscard]] static const std::shared_ptr<grant_state>& state(const grant& of) noexcept { return of.state_; }
+};
+
 }  // namespace zkr::detail

@@ -135,8 +135,9 @@ TEST_F(settled_writes, the_end_waits_for_a_removal) {
 
 TEST_F(settled_writes, a_transaction_with_a_persistent_receipt_outlasts_the_session) {
   begin([](puppet& it) { it.commit_once(transaction().set("/n", "1").create("/r"), it.decides()); });
-  EXPECT_EQ(next_session(), (lines{"fence /n", "exists /r"}));
-  EXPECT_EQ(m.answer("exists", stat_of(0, 9)), done);
+  EXPECT_EQ(next_session(), (lines{"fence /n", "read /r"}));
+  EXPECT_EQ(m.answer("read", node{"", stat_of(0, 9)}), lines{"read /n"});
+  EXPECT_EQ(m.answer("read", node{"1", stat_of(0, 5, 1, 9)}), done);
 }
 
 TEST_F(settled_writes, a_fence_that_is_refused_settles_nothing) {

@@ -32,6 +32,14 @@ namespace zkr::recipes {
 /// Runs `work` on the client's executor, in order with its other handlers and never inside this call.
 void run_handler(const operations& client, unique_function<void()> work);
 
+/// Wraps `done` so that it runs on the client's executor.
+template <typename T>
+[[nodiscard]] auto on_handlers(const operations& client, handler<T> done) {
+  return [client = client, done = std::move(done)](result<T> outcome) mutable {
+    run_handler(client, [done = std::move(done), outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
+  };
+}
+
 /// Keeps the client ready to acquire a grant quickly, for as long as the returned object exists. Recipe objects that
 /// acquire grants hold one.
 ///

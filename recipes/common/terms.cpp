@@ -1,0 +1,109 @@
+#include "recipes/common/terms.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "zkrecipes/recipes/kit/helpers.hpp"
+#include "zkrecipes/timer.hpp"
+#include "zkrecipes/turn.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+// A function that returns at once would cause thousands of elections per second. The loop therefore backs off after a short
+// term, for twice as long each time.
+constexpr duration least_term_pause = std::chrono::milliseconds(10);
+constexpr duration longest_term_pause = std::chrono::seconds(1);
+
+/// Acquires one leadership after another. Only one call of next() is in progress at a time.
+class term_source : public std::enable_shared_from_this<term_source> {
+ public:
+  explicit term_source(term_settings settings)
+      : settings_(std::move(settings)),
+        deadline_(settings_.wait.timeout ? deadline_after(now(), *settings_.wait.timeout) : no_deadline),
+        reading_(keep_reading(settings_.client)) {}
+
+  [[nodiscard]] const operations& client() const noexcept { return settings_.client; }
+
+  /// Backs off if necessary, and campaigns. `done` runs on the client's inner strand, or inside this call. `on_released`
+  /// is called when the leadership that `done` has received is released.
+  void next(handler<leadership> done, unique_function<void()> on_released) {
+    if (settings_.wait.stop.stop_requested()) return done(error(errc::cancelled, "run"));
+    if (now() >= deadline_) return done(error(errc::timed_out, "run"));
+    const bool was_short = began_ && now() - *began_ < longest_term_pause;
+    pause_ = was_short ? std::clamp(2 * pause_, least_term_pause, longest_term_pause) : duration::zero();
+    if (!was_short) return campaign(std::move(done), std::move(on_released));
+    auto rested = [self = shared_from_this(), done = std::move(done),
+                   on_released = std::move(on_released)](const result<void>& how) mutable {
+      if (!how) return done(error(how.error().code(), "run"));
+      self->campaign(std::move(done), std::move(on_released));
+    };
+    zkr::detail::start_wait(client(), pause_, std::move(rested), left());
+  }
+
+ private:
+  [[nodiscard]] time_point now() const noexcept { return clock_now(client()); }
+
+  [[nodiscard]] call_options left() const {
+    auto rest = settings_.wait;
+    if (rest.timeout) rest.timeout = deadline_ - now();
+    return rest;
+  }
+
+  void campaign(handler<leadership> done, unique_function<void()> on_released) {
+    began_ = now();
+    auto ended = [self = shared_from_this(), done = std::move(done),
+                  on_released = std::move(on_released)](result<leadership> won) mutable {
+      if (!won) return done(std::move(won));
+      done(leadership(make_term(*std::move(won), self->left(), self->settings_.stop_grace, std::move(on_released))));
+    };
+    settings_.campaign(std::move(ended), left());
+  }
+
+  term_settings settings_;
+  const time_point deadline_;
+  const std::shared_ptr<void> reading_;
+  std::optional<time_point> began_;  // when the last campaign started
+  duration pause_{};
+};
+
+/// The state of async_run(). The pending campaign or the current leadership keeps it alive.
+struct term_loop {
+  std::shared_ptr<term_source> terms;
+  unique_function<void(leadership)> lead;
+  handler<void> done;
+};
+
+void continue_term_loop(const std::shared_ptr<term_loop>& loop) {
+  handler<leadership> ended = [loop](result<leadership> won) {
+    if (!won) return loop->done(std::move(won).error());
+    loop->lead(*std::move(won));
+  };
+  loop->terms->next(on_handlers(loop->terms->client(), std::move(ended)), [loop] { continue_term_loop(loop); });
+}
+
+error empty_lead() { return error(errc::invalid_argument, "run", {}, "lead: the function must not be empty"); }
+
+}  // namespace
+
+result<void> run_terms(term_settings settings, unique_function<void(leadership&)>& lead) {
+  if (!lead) return empty_lead();
+  const auto terms = std::make_shared<term_source>(std::move(settings));
+  for (;;) {
+    auto won = block_on<leadership>(terms->client(), "run",
+                                    [&](handler<leadership> done) { terms->next(std::move(done), {}); });
+    if (!won) return std::move(won).error();
+    lead(*won);
+  }
+}
+
+void async_run_terms(term_settings settings, unique_function<void(leadership)> lead, handler<void> done) {
+  if (!lead) return on_handlers(settings.client, std::move(done))(empty_lead());
+  auto terms = std::make_shared<term_source>(std::move(settings));
+  continue_term_loop(std::make_shared<term_loop>(term_loop{std::move(terms), std::move(lead), std::move(done)}));
+}
+
+}  // namespace zkr::recipes

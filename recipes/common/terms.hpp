@@ -1,0 +1,21 @@
+#pragma once
+
+#include "zkrecipes/recipes/leadership.hpp"
+
+// The loop of run() and async_run(), which both elections share.
+namespace zkr::recipes {
+
+struct term_settings {
+  operations client;
+  /// Starts one campaign. The handler runs on the client's inner strand, or inside the call.
+  unique_function<void(handler<leadership>, call_options)> campaign;
+  call_options wait;  ///< Limits the whole loop.
+  time_limit stop_grace;
+};
+
+/// See leader_election::run().
+result<void> run_terms(term_settings settings, unique_function<void(leadership&)>& lead);
+/// See leader_election::async_run().
+void async_run_terms(term_settings settings, unique_function<void(leadership)> lead, handler<void> done);
+
+}  // namespace zkr::recipes

@@ -1,0 +1,176 @@
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "client/compound.hpp"
+#include "client/request_rules.hpp"
+#include "kit/marked_commit.hpp"
+#include "kit/settled_write.hpp"
+#include "zkrecipes/idempotent.hpp"
+#include "zkrecipes/path.hpp"
+
+namespace zkr {
+namespace {
+
+constexpr std::string_view idempotent_commit_name = "idempotent_commit";
+
+/// Deletes a marker in the background, if it exists. `session` is pinned, and the marker disappears with that session.
+void discard_commit_marker(operations session, const std::string& path) {
+  session.async_remove(path, any_version, [session, path](const result<void>& removed) {
+    if (removed || removed.error().code() == errc::no_node) return;
+    const auto kind = recipes::classify(removed.error());
+    if (kind == recipes::trouble::refused) return recipes::report_problem(session, removed.error());
+    if (kind != recipes::trouble::over) discard_commit_marker(session, path);
+  });
+}
+
+/// The steps of idempotent_commit(): create the marker, commit, read the results back if the reply was lost, and delete
+/// the marker.
+class resolved_commit final : public detail::compound<recipes::committed> {
+ public:
+  resolved_commit(const operations& client, transaction writes, idempotent_commit_options options, call_options wait)
+      : compound(client, idempotent_commit_name, std::move(options.marker_parent), std::move(wait)),
+        writes_(std::move(writes)) {}
+
+ private:
+  /// The sequential creates that have one prefix, and the search for their names.
+  struct sequence_search {
+    std::vector<std::size_t> operations;
+    std::vector<std::string> candidates = {};  ///< Not checked yet. The newest is last.
+    std::vector<std::string> found = {};       ///< The newest is first.
+  };
+
+  void begin() override {
+    if (auto why = detail::why_refuse_transaction(writes_, core().largest_request_bytes())) return fail(*why);
+    if (auto why = detail::why_refuse_path(name(), path())) return fail(*why);
+    pin_session([this] {
+      marker_ = join_path(path(), "_commit_" + recipes::random_uuid(steps()));
+      auto made = step<created>([this](const result<created>& marker) { on_marker(marker); });
+      async_idempotent_create(steps(), marker_, {}, {.mode = create_mode::ephemeral}, std::move(made), rest());
+    });
+  }
+
+  void on_marker(const result<created>& marker) {
+    if (!marker) {
+      const auto& why = marker.error();
+      if (why.outcome() == outcome::unknown) discard_marker();
+      const bool is_refusal = why.code() == errc::no_node || why.code() == errc::no_auth;
+      return fail(is_refusal ? error(why.code(), name(), marker_,
+                                     "cannot create the marker znode; set marker_parent to an existing znode under "
+                                     "which this client may create znodes")
+                             : why);
+    }
+    auto ended =
+        write_step<recipes::committed>([this](result<recipes::committed> all) { on_committed(std::move(all)); });
+    detail::start_marked_commit(steps(), writes_, *marker, std::move(ended), rest());
+  }
+
+  void discard_marker() {
+    discard_commit_marker({recipe_access::core(steps()), core().inner_executor(), recipe_access::generation(steps())},
+                          marker_);
+  }
+
+  void on_committed(result<recipes::committed> all) {
+    discard_marker();
+    if (!all) {
+      const auto& why = all.error();
+      if (why.failed_operation() != writes_.operations().size()) return fail(why);
+      return fail(error(why.code(), name(), marker_, "the marker znode could not be written"));
+    }
+    results_ = *std::move(all);
+    zxid_ = results_.back().stat.mzxid;
+    const bool reply_was_lost = !results_.back().path.empty();  // the server's result of a set has no path
+    results_.pop_back();
+    if (reply_was_lost) read_results();
+    finish_if_read();
+  }
+
+  // The transaction has been applied, so a read that fails below only leaves a result empty.
+
+  void read_results() {
+    std::set<std::string_view> written_later;
+    for (auto index = results_.size(); index-- > 0;) {
+      const auto& one = writes_.operations()[index];
+      if (const auto* made = std::get_if<transaction::create_op>(&one)) {
+        if (recipes::is_sequential(made->options.mode)) {
+          searches_[made->path].operations.push_back(index);
+          continue;
+        }
+        results_[index].path = made->path;
+        if (written_later.insert(made->path).second && made->with_stat) read_stat(made->path, index);
+      } else if (const auto* set = std::get_if<transaction::set_op>(&one)) {
+        if (written_later.insert(set->path).second) read_stat(set->path, index);
+      }
+    }
+    for (auto& [prefix, search] : searches_) list_candidates(prefix, search);
+  }
+
+  void read_stat(const std::string& of, std::size_t index) {
+    auto take = [this, index](const result<stat_t>& found) {
+      if (found && found->mzxid == zxid_) results_[index].stat = *found;
+      finish_if_read();
+    };
+    steps().async_exists(of, step<stat_t>(take), {}, rest());
+  }
+
+  void list_candidates(const std::string& prefix, sequence_search& search) {
+    constexpr std::size_t sequence_digits = 10;
+    const auto parent = prefix.substr(0, std::max<std::size_t>(prefix.rfind('/'), 1));
+    auto take = [this, &prefix, &search, parent](const result<child_list>& children) {
+      if (!children) return finish_if_read();
+      for (const auto& child : children->names) {
+        auto candidate = join_path(parent, child);
+        const bool matches = candidate.size() == prefix.size() + sequence_digits && candidate.starts_with(prefix) &&
+                             candidate.find_first_not_of("0123456789", prefix.size()) == std::string::npos;
+        if (matches) search.candidates.push_back(std::move(candidate));
+      }
+      std::sort(search.candidates.begin(), search.candidates.end());
+      check_newest_candidate(search);
+    };
+    steps().async_children(parent, step<child_list>(std::move(take)), {}, rest());
+  }
+
+  /// The transaction created the znodes whose czxid is its zxid. Newer znodes have higher numbers.
+  void check_newest_candidate(sequence_search& search) {
+    if (search.found.size() == search.operations.size()) {
+      for (std::size_t i = 0; i < search.found.size(); ++i) results_[search.operations[i]].path = search.found[i];
+      return finish_if_read();
+    }
+    if (search.candidates.empty()) return finish_if_read();
+    auto take = [this, &search](const result<stat_t>& found) {
+      if (found ? found->czxid < zxid_ : found.error().code() != errc::no_node) return finish_if_read();
+      if (found && found->czxid == zxid_) search.found.push_back(search.candidates.back());
+      search.candidates.pop_back();
+      check_newest_candidate(search);
+    };
+    steps().async_exists(search.candidates.back(), step<stat_t>(take), {}, rest());
+  }
+
+  void finish_if_read() {
+    if (outstanding() == 0) succeed(std::move(results_));
+  }
+
+  const transaction writes_;
+  std::string marker_;
+  recipes::committed results_;
+  std::int64_t zxid_ = 0;
+  std::map<std::string, sequence_search> searches_;  // by prefix; their operations are in reverse order
+};
+
+}  // namespace
+
+result<std::vector<transaction_result>> idempotent_commit(const operations& client, transaction writes,
+                                                          idempotent_commit_options options, call_options wait) {
+  return detail::block_on_compound<recipes::committed>(client, idempotent_commit_name, [&] {
+    return std::make_shared<resolved_commit>(client, std::move(writes), std::move(options), std::move(wait));
+  });
+}
+
+void async_idempotent_commit(const operations& client, transaction writes, idempotent_commit_options options,
+                             handler<std::vector<transaction_result>> done, call_options wait) {
+  detail::start_compound<recipes::committed>(client, idempotent_commit_name, std::move(done), [&] {
+    return std::make_shared<resolved_commit>(client, std::move(writes), std::move(options), std::move(wait));
+  });
+}
+
+}  // namespace zkr

@@ -54,6 +54,10 @@ DEFAULT_WHITELIST = HEALTHY | {
     "sessions": (1, "add cons to 4lw"), "doctor": (3, "incomplete: .* the others passed"),
     "watchers": (1, "wchp is not executed"),
 }
+WITHOUT_CREDENTIALS = {
+    "status": (0, "cannot read the ensemble's configuration"), "check": (3, "cannot read the ensemble's configuration"),
+    "metrics": (0, "zkr_check_complete 0\n"), "doctor": (3, "incomplete"),
+}
 REPLACED = HEALTHY | {
     "status": (0, REMOVED), "check": (1, REMOVED), "metrics": (0, "zkr_ensemble_unlisted_voters 1\n"),
     "top": (0, REMOVED), "doctor": (1, REMOVED),
@@ -163,6 +167,10 @@ class verdict_table(local_ensemble):
         self.succeeds("rm", "-r", "/job")
         self.hold_lock()
         self.expect("default whitelist", DEFAULT_WHITELIST)
+        if user := self.env.pop("ZKR_LOGIN_USER", None):
+            password = self.env.pop("ZKR_PASSWORD")
+            self.expect("default whitelist, no SASL credentials", WITHOUT_CREDENTIALS)
+            self.env |= {"ZKR_LOGIN_USER": user, "ZKR_PASSWORD": password}
         with self.frozen(*self.followers()):
             self.expect("default whitelist, quorum lost", QUORUM_LOST)
         self.release_lock()

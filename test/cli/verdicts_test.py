@@ -135,6 +135,7 @@ class incomplete(fake_ensemble):
             server.answers = stalling(server.answers)
         self.expect(3, "quorum unknown", servers.values(), *SHORT, "check")
         self.expect(1, "cannot read the ensemble's configuration", servers.values(), *SHORT, "status")
+        self.expect(0, "quorum unknown", servers.values(), *SHORT, "top", "--count", "1", "--interval", "100ms")
 
     def test_watchers_of_a_server_that_was_not_queried(self):
         self.succeeds("create", "/a")

@@ -148,11 +148,12 @@ bool activity_follower::take_in() {
 }
 
 std::string activity_text(ensemble_survey survey, const std::vector<server_activity>& servers, std::size_t lines) {
-  // These results of the survey were true only at its time.
-  survey.sessions_stall = false;
   for (std::size_t i = 0; i < servers.size(); ++i) {
-    survey.servers[i].state = servers[i].now;
-    survey.servers[i].in_sync = false;
+    auto& one = survey.servers[i];
+    // The survey is older than the states, so its other results may no longer hold.
+    if (one.state.serves() != servers[i].now.serves()) survey.sessions_stall = false;
+    one.in_sync = false;
+    one.state = servers[i].now;
   }
   auto text = lines_of_servers(survey, servers) + '\n';
   const auto used = static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n'));

@@ -163,7 +163,7 @@ int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t 
   const auto members = config_text_of(lines);
   for (int attempt = 1; attempt <= max_attempts; ++attempt) {
     const auto sent = send_reconfig(client, members, version);
-    if (!sent && attempt == 1 && sent.error().outcome() != outcome::unknown) {
+    if (!sent && attempt == 1 && sent.error().outcome() != zkr::outcome::unknown) {
       return complain(sent.error(), reconfig_advice(sent.error().code()));
     }
     auto now = read_ensemble_config(client);

@@ -41,8 +41,9 @@ int main(int argc, char** words) {
   zkr::tree_cache cache(zk, {.path = words[2], .exclude = exclude, .max_nodes = 1'000'000});
   cache.start({.timeout = std::chrono::minutes(10)}).value();
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
+  const auto snapshot = cache.snapshot();
   fmt::print("{{\"seconds\": {:.3f}, \"nodes\": {}, \"resident_kb\": {}, \"live_kb\": {}}}\n", took.count(),
-             count(*cache.snapshot()->root), resident_kb() - resident, live_kb() - live);
+             count(*snapshot->root), resident_kb() - resident, live_kb() - live);
   std::fflush(stdout);
   std::cin.get();
 }

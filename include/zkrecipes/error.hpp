@@ -6,12 +6,16 @@
 /// docs/errors.md explains how to handle errors.
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 
 #include "zkrecipes/errc.hpp"
+#include "zkrecipes/lifetime.hpp"
 
 namespace zkr {
 
@@ -23,29 +27,54 @@ enum class outcome {
   unknown,
 };
 
+namespace detail {
+/// Matches every kind of string except a view and an array of constant characters, such as a literal.
+template <typename Text>
+concept computed_text =
+    std::is_convertible_v<Text, std::string_view> && !std::is_same_v<std::remove_cvref_t<Text>, std::string_view> &&
+    !(std::is_array_v<std::remove_reference_t<Text>> && std::is_const_v<std::remove_reference_t<Text>>);
+}  // namespace detail
+
 /// Describes why a call failed, and whether it may have taken effect anyway.
 ///
 /// An error never contains znode data or credentials, so it is safe to log.
 class error {
  public:
+  /// Creates an error with your own explanation, for example in a parser or a validator.
+  [[nodiscard]] static error with_detail(errc code, std::string detail) {
+    return error(code, {}, {}, std::move(detail));
+  }
+
   /// Creates an error for a request that was not sent.
   ///
   /// @param code The error code.
-  /// @param operation The name of the operation, such as "create". It is not copied, so it must have static storage
-  ///   duration.
+  /// @param operation The name of the operation, such as "create". A literal or a view of one word is not copied, so it
+  ///   must have static storage duration. Any other text is copied.
   /// @param path The path that the operation concerned.
   /// @param detail An explanation that replaces the code's standard description in message().
   explicit error(errc code, std::string_view operation = {}, std::string path = {}, std::string detail = {})
-      : code_(code), operation_(operation), path_(std::move(path)), detail_(std::move(detail)) {}
+      : code_(code), operation_(operation), path_(std::move(path)), detail_(std::move(detail)) {
+    if (operation.find(' ') != std::string_view::npos)
+      copied_operation_ = std::make_shared<const std::string>(operation);
+  }
+  /// Like the other overload, for a `std::string`, a pointer or a buffer. The error keeps a copy of the text.
+  template <detail::computed_text Text>
+  explicit error(errc code, Text&& operation, std::string path = {}, std::string detail = {})
+      : code_(code),
+        copied_operation_(std::make_shared<const std::string>(std::string_view(operation))),
+        path_(std::move(path)),
+        detail_(std::move(detail)) {}
 
   /// Returns the error code.
   [[nodiscard]] errc code() const noexcept { return code_; }
   /// Returns the name of the operation that failed, such as "create". It may be empty.
-  [[nodiscard]] std::string_view operation() const noexcept { return operation_; }
+  [[nodiscard]] std::string_view operation() const noexcept {
+    return copied_operation_ ? std::string_view(*copied_operation_) : operation_;
+  }
   /// Returns the path that the operation concerned. It may be empty.
-  [[nodiscard]] const std::string& path() const noexcept { return path_; }
+  [[nodiscard]] const std::string& path() const noexcept ZKRECIPES_LIFETIME_BOUND { return path_; }
   /// Returns the specific explanation of this error. It may be empty.
-  [[nodiscard]] const std::string& detail() const noexcept { return detail_; }
+  [[nodiscard]] const std::string& detail() const noexcept ZKRECIPES_LIFETIME_BOUND { return detail_; }
   /// Returns true if the request may have been sent to a server.
   [[nodiscard]] bool sent() const noexcept { return sent_; }
   /// Returns whether a failed write may have been applied.
@@ -75,6 +104,7 @@ class error {
   bool sent_ = false;
   std::optional<std::size_t> failed_operation_;
   std::string_view operation_;
+  std::shared_ptr<const std::string> copied_operation_;  // Replaces operation_ if it is set.
   std::string path_;
   std::string detail_;
 };
@@ -119,6 +149,8 @@ class usage_exception : public exception {
 namespace detail {
 /// Throws the exception class that corresponds to `why`. No other function of the library throws.
 [[noreturn]] void raise(const error& why);
+/// Returns the explanation in an error that an application made: its detail, or the text of `error(code, "text")`.
+[[nodiscard]] std::string explanation(const error& why);
 }  // namespace detail
 
 }  // namespace zkr

@@ -35,6 +35,9 @@ void async_release(grant& held, unique_function<void(result<void>)> done, call_o
 /// thread uses it.
 class [[nodiscard]] grant {
  public:
+  /// Makes zkr::result warn about a temporary in a condition.
+  using is_scoped_resource = void;
+
   /// Creates an empty grant, which is not held.
   grant() noexcept = default;
   /// Wraps the state of a grant. The library calls this constructor; applications do not need it.
@@ -65,7 +68,7 @@ class [[nodiscard]] grant {
   [[nodiscard]] std::int64_t fencing_token() const noexcept;
   /// Returns the path of the grant's own znode. The path changes after shared_mutex::downgrade(). The reference stays
   /// valid as long as this object.
-  [[nodiscard]] const std::string& path() const noexcept;
+  [[nodiscard]] const std::string& path() const noexcept ZKRECIPES_LIFETIME_BOUND;
   /// Returns false if the grant is empty (default-constructed or moved from). Use held() to check ownership.
   [[nodiscard]] bool valid() const noexcept { return state_ != nullptr; }
 

@@ -3,6 +3,7 @@
 /// @file
 /// The znode operations: create, get, set, remove, children, watches, ACLs and transactions.
 
+#include <concepts>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -20,6 +21,8 @@
 #include "zkrecipes/transaction.hpp"
 
 namespace zkr {
+
+class client;
 
 namespace detail {
 class client_core;
@@ -50,7 +53,8 @@ struct read_options_in_place {
 
 /// ZooKeeper's operations on a client, each in a blocking and an asynchronous form.
 ///
-/// This class is a cheap handle. Copies refer to the same client, but do not keep it open.
+/// This class is a cheap handle. Copies refer to the same client, but do not keep it open. If you move a client
+/// into a handle, however, that handle and its copies own the client, and the last of them closes it.
 ///
 /// Every operation completes exactly once: when the reply arrives, its timeout expires
 /// (client_options::operation_timeout by default), it is cancelled, the session is lost, or the client is closed. The
@@ -72,6 +76,18 @@ class operations {
   operations() noexcept = default;
   /// Creates a handle for a client. The library calls this constructor; applications do not need it.
   operations(std::shared_ptr<detail::client_core> core, executor* handlers, std::uint64_t generation) noexcept;
+  /// Takes over a temporary or moved client. It is closed when this handle and all its copies are gone, including the
+  /// copies in recipes, grants and unfinished operations.
+  template <std::same_as<client> Client>
+  operations(Client&& owned) {
+    take_over(std::forward<Client>(owned));
+  }
+  /// Takes over a temporary or moved client, like the constructor.
+  template <std::same_as<client> Client>
+  operations& operator=(Client&& owned) {
+    take_over(std::forward<Client>(owned));
+    return *this;
+  }
 
   /// Creates a znode. For a sequential znode, `path` is the prefix of the name and may end in a slash.
   ///
@@ -194,6 +210,9 @@ class operations {
   std::shared_ptr<detail::client_core> core_;  ///< The client's shared state. For internal use.
   executor* handlers_ = nullptr;               ///< The executor chosen with on(), or null. For internal use.
   std::uint64_t generation_ = 0;               ///< The session chosen with pinned(), or 0 for any. For internal use.
+
+ private:
+  void take_over(client&& owned);
 };
 
 }  // namespace zkr

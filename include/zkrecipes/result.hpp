@@ -21,6 +21,27 @@ template <typename T>
 concept assertion_result = std::is_class_v<T> && requires(const T& one) {
   { one.failure_message() } -> std::convertible_to<const char*>;
 };
+
+template <typename T>
+inline constexpr bool is_optional = false;
+template <typename T>
+inline constexpr bool is_optional<std::optional<T>> = true;
+/// Matches the values that are a yes or a no themselves, so that a test of their result is ambiguous.
+template <typename T>
+concept yes_or_no = std::is_same_v<T, bool> || is_optional<T>;
+/// Matches locks, registrations and the other objects whose destructor gives up what the call has acquired.
+template <typename T>
+concept scoped_resource = requires {
+  typename T::is_scoped_resource;
+};
+/// Matches child_list, config_published and broker_info, which have a list that callers loop over.
+template <typename T>
+concept has_list_member = requires(const T& one) {
+  one.names.begin();
+}
+|| requires(const T& one) { one.changes.begin(); }
+|| requires(const T& one) { one.endpoints.begin(); };
+
 void print(std::ostream& to, const error* problem);
 /// These two abort the program because a result was asked for a value or an error that it does not hold.
 [[noreturn]] void no_value(const error& why) noexcept;
@@ -44,6 +65,9 @@ Next invoke_as(F&& f, Arguments&&... arguments) {
 /// Unlike `std::expected`, a temporary result returns its contents by value and not by reference, so
 /// `for (auto& m : group.members().value())` is safe. The pointer from `operator->` on a temporary is valid until the
 /// end of the expression, as in `client.exists(path)->version`.
+///
+/// The compiler warns (`-Wdeprecated-declarations`) about uses that look right but often are not. docs/errors.md lists
+/// them with their safe forms.
 template <typename T>
 class [[nodiscard]] result {
  public:
@@ -66,14 +90,31 @@ class [[nodiscard]] result {
   /// Returns true if the result holds a value.
   [[nodiscard]] bool has_value() const noexcept { return state_.index() == 0; }
   /// Returns true if the result holds a value.
-  explicit operator bool() const noexcept { return has_value(); }
+  explicit operator bool() const& noexcept { return has_value(); }
+  /// Returns has_value(), with a warning, because the result is true even if its value is false or empty.
+  [[deprecated(
+      "this tests only that there was no error, and is true even if the lock was not acquired or nothing was "
+      "set; test the value, as in `if (auto lock = mutex.try_acquire().value())` and "
+      "`if (counter.compare_and_set(a, b).value())`, or call has_value() to test for an error")]] explicit
+  operator bool() const& noexcept requires detail::yes_or_no<T> {
+    return has_value();
+  }
+  /// Returns has_value(), with a warning, because a temporary releases its lock before the statement's body runs.
+  [[deprecated(
+      "this temporary releases its lock or registration at the end of the condition; keep it in a variable, "
+      "as in `if (auto lock = mutex.acquire())`")]] explicit
+  operator bool() const&& noexcept requires detail::scoped_resource<T> {
+    return has_value();
+  }
   /// Lets GoogleTest's `EXPECT_TRUE(result)` print the error message.
   template <detail::assertion_result Verdict>
   operator Verdict() const {
     return has_value() ? Verdict(true) : Verdict(false) << error().message();
   }
   /// Lets GoogleTest print a result.
-  friend void PrintTo(const result& one, std::ostream* to) { detail::print(*to, one ? nullptr : &one.error()); }
+  friend void PrintTo(const result& one, std::ostream* to) {
+    detail::print(*to, one.has_value() ? nullptr : &one.error());
+  }
 
   /// Returns the value. If the result holds an error, it throws the matching subclass of zkr::exception.
   T& value() & { return check(), *std::get_if<0>(&state_); }
@@ -93,9 +134,25 @@ class [[nodiscard]] result {
   /// Returns a copy of the value, or aborts if there is none.
   [[nodiscard]] T operator*() const&& requires(std::is_copy_constructible_v<T>) { return *value_in(state_); }
   /// Accesses a member of the value, or aborts if there is none.
-  [[nodiscard]] T* operator->() noexcept { return value_in(state_); }
+  [[nodiscard]] T* operator->() & noexcept { return value_in(state_); }
   /// Accesses a member of the value, or aborts if there is none.
-  [[nodiscard]] const T* operator->() const noexcept { return value_in(state_); }
+  [[nodiscard]] const T* operator->() const& noexcept { return value_in(state_); }
+  /// Accesses a member of a temporary's value, or aborts if there is none.
+  [[nodiscard]] T* operator->() && noexcept { return value_in(state_); }
+  /// Accesses a member of a temporary's value, with a warning, because a loop over the member would read freed memory.
+  [[deprecated(
+      "a loop or a reference outlives this temporary; use value(), as in "
+      "`for (const auto& name : client.children(path).value().names)`")]] T*
+  operator->() && noexcept requires(detail::has_list_member<T> && !detail::scoped_resource<T>) {
+    return value_in(state_);
+  }
+  /// Accesses a member of a temporary lock or registration, with a warning, because it is released immediately.
+  [[deprecated(
+      "this temporary releases its lock or registration at the end of the expression; keep it in a variable, "
+      "as in `auto lock = mutex.acquire();`")]] T*
+  operator->() && noexcept requires detail::scoped_resource<T> {
+    return value_in(state_);
+  }
 
   /// Returns the error. If the result holds a value, the program aborts.
   [[nodiscard]] const zkr::error& error() const& noexcept { return *error_in(state_); }

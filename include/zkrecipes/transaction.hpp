@@ -4,6 +4,7 @@
 /// Atomic transactions (ZooKeeper's `multi`).
 
 #include <concepts>
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -28,14 +29,15 @@ namespace zkr {
 class transaction {
  public:
   /// Adds a check that the znode exists with this data version. With zkr::any_version, it only has to exist.
-  transaction& check(std::string path, std::int32_t version = any_version);
+  transaction& check(std::string path, std::int32_t version = any_version) ZKRECIPES_LIFETIME_BOUND;
   /// Adds the creation of a persistent znode with the open ACL.
-  transaction& create(std::string path, std::string data = {}) {
+  transaction& create(std::string path, std::string data = {}) ZKRECIPES_LIFETIME_BOUND {
     return add_create(std::move(path), std::move(data), {});
   }
   /// Adds the creation of a znode with the given create_options.
   template <std::convertible_to<create_options> Options = detail::create_options_in_place>
-  transaction& create(std::string path, std::string data, Options options) {  // NOLINT: both are moved
+  transaction& create(std::string path, std::string data,
+                      Options options) ZKRECIPES_LIFETIME_BOUND {  // NOLINT: both are moved
     return add_create(std::move(path), std::move(data), std::move(options));
   }
   /// Adds the creation of a znode whose metadata is returned in transaction_result::stat.
@@ -46,21 +48,25 @@ class transaction {
   /// - Watches see both `created` and `data_changed`.
   /// - The ACL must give this client the write permission, or the transaction fails with `no_auth`.
   /// - Sequential znodes are `unsupported`, because their names are not known in advance.
-  transaction& create_with_stat(std::string path, std::string data = {}) {
+  transaction& create_with_stat(std::string path, std::string data = {}) ZKRECIPES_LIFETIME_BOUND {
     return add_create_with_stat(std::move(path), std::move(data), {});
   }
   /// Like the other overload, with the given create_options.
   template <std::convertible_to<create_options> Options = detail::create_options_in_place>
-  transaction& create_with_stat(std::string path, std::string data, Options options) {  // NOLINT: both are moved
+  transaction& create_with_stat(std::string path, std::string data,
+                                Options options) ZKRECIPES_LIFETIME_BOUND {  // NOLINT: both are moved
     return add_create_with_stat(std::move(path), std::move(data), std::move(options));
   }
   /// Adds an operation that replaces a znode's data if its version matches.
-  transaction& set(std::string path, std::string data, std::int32_t version = any_version);
+  transaction& set(std::string path, std::string data, std::int32_t version = any_version) ZKRECIPES_LIFETIME_BOUND;
   /// Adds an operation that deletes a znode if its version matches.
-  transaction& remove(std::string path, std::int32_t version = any_version);
+  transaction& remove(std::string path, std::int32_t version = any_version) ZKRECIPES_LIFETIME_BOUND;
   /// Makes the transaction conditional on a lock or leadership. It fails with errc::ownership_lost unless that same
   /// grant is still in effect on the server.
-  transaction& only_while(const grant& held);
+  ///
+  /// Any client of the same ensemble can commit the transaction, but it must have the same chroot as the grant's client.
+  /// Otherwise the commit fails with errc::invalid_argument.
+  transaction& only_while(const grant& held) ZKRECIPES_LIFETIME_BOUND;
 
   /// An operation added by check() or only_while().
   struct check_op {
@@ -89,13 +95,24 @@ class transaction {
   /// One operation of a transaction.
   using operation = std::variant<check_op, create_op, set_op, remove_op>;
   /// Returns the operations in the order in which they were added.
-  [[nodiscard]] const std::vector<operation>& operations() const noexcept { return operations_; }
+  [[nodiscard]] const std::vector<operation>& operations() const& noexcept { return operations_; }
+  /// Returns a copy of the operations of a temporary, so that a loop over them is safe.
+  [[nodiscard]] std::vector<operation> operations() && { return operations_; }
 
  private:
+  friend struct detail::grant_access;
+  /// What only_while() knew of its grant.
+  struct condition {
+    std::size_t index = 0;  ///< The index of its check in operations_.
+    std::string chroot;     ///< The chroot of the grant's client.
+    bool released = false;  ///< True if the holder had released the grant.
+  };
+
   transaction& add_create(std::string path, std::string data, create_options options);
   transaction& add_create_with_stat(std::string path, std::string data, create_options options);
 
   std::vector<operation> operations_;
+  std::vector<condition> conditions_;
 };
 
 /// The result of one operation of a transaction.

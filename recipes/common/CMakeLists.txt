@@ -29,6 +29,7 @@ target_sources(
 zkr_public_headers(
   zkrecipes
   recipes/cached_tree.hpp
+  recipes/snapshot_ptr.hpp
   recipes/freshness.hpp
   recipes/held_lock.hpp
   recipes/leadership.hpp

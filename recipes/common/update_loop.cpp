@@ -1,5 +1,7 @@
 #include "recipes/common/update_loop.hpp"
 
+#include <exception>
+
 #include "recipes/common/campaign.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/tree.hpp"
@@ -54,8 +56,20 @@ void update_loop::create() {
 }
 
 void update_loop::change(node seen) {
-  auto next = how_(seen);
-  if (!next) return end(std::move(next).error());
+  auto next = [&]() -> result<std::optional<std::string>> {
+    const auto threw = [this](const std::string& what) {
+      return error(errc::invalid_argument, on_->settings().recipe, on_->settings().path,
+                   "the update function threw an exception: " + what);
+    };
+    try {
+      return how_(seen);
+    } catch (const std::exception& thrown) {
+      return threw(thrown.what());
+    } catch (...) {
+      return threw("an exception of an unknown type");
+    }
+  }();
+  if (!next.has_value()) return end(std::move(next).error());
   if (!*next) return end(std::move(seen));
   writing_ = true;
   node written{**next, {}};
@@ -69,7 +83,7 @@ void update_loop::change(node seen) {
 
 void update_loop::on_written(node next, const result<std::optional<stat_t>>& answer) {
   if (over_) return;
-  if (!answer) {
+  if (!answer.has_value()) {
     if (!may_write_again(answer.error(), policy_)) return end(answer.error());
   } else if (*answer) {
     next.stat = **answer;

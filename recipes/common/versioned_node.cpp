@@ -83,11 +83,11 @@ result<node> versioned_node::update(change how, when_unknown policy, call_option
     auto seen = read_or_create(left());
     if (!seen) return error(seen.error().code(), settings_.recipe, settings_.path, seen.error().detail());
     auto next = how(*seen);
-    if (!next) return std::move(next).error();
+    if (!next.has_value()) return std::move(next).error();
     if (!*next) return seen;
     auto written = try_write(**next, seen->stat, left());
-    if (written && *written) return node{std::move(**next), **written};
-    if (!written && !may_write_again(written.error(), policy)) return std::move(written).error();
+    if (written.has_value() && *written) return node{std::move(**next), **written};
+    if (!written.has_value() && !may_write_again(written.error(), policy)) return std::move(written).error();
   }
 }
 

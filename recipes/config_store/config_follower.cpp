@@ -57,7 +57,7 @@ void config_follower::stop() noexcept { stop_.request_stop(); }
 void config_follower::read_file() {
   if (from_servers_) return;
   auto found = read_last_known_good(options_.last_known_good);
-  if (!found) return report_problem(client_, found.error());
+  if (!found.has_value()) return report_problem(client_, found.error());
   if (!*found) return;
   if (const auto good = check(*(*found)->content); !good) return report_problem(client_, good.error());
   shown_ = **std::move(found);
@@ -157,7 +157,7 @@ result<void> config_follower::check(const config_content& what) {
     }
   }();
   if (good) return good;
-  return error(good.error().code(), "config_store", options_.path, good.error().detail());
+  return error(good.error().code(), "config_store", options_.path, zkr::detail::explanation(good.error()));
 }
 
 void config_follower::show(config_version what) {

@@ -27,6 +27,11 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
 
   /// Reads the file, once, on the strand.
   void begin();
+  /// Returns true once begin() has been called.
+  [[nodiscard]] bool has_begun() const {
+    const std::scoped_lock lock(mutex_);
+    return begun_;
+  }
   /// Ends the following; waits for nothing.
   void stop() noexcept;
   [[nodiscard]] subscription observe(unique_function<void(const config_view&)> handler);

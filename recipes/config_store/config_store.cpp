@@ -155,7 +155,12 @@ void config_store::async_start(handler<void> done, call_options wait) {
   begin(for_user(follower_, std::move(done)), std::move(wait));
 }
 
-std::shared_ptr<const config_view> config_store::snapshot() const { return follower_->current(); }
+snapshot_ptr<config_view> config_store::snapshot() const {
+  auto now = follower_->current();
+  if (now->generation > 0 || follower_->has_begun()) return now;
+  return std::make_shared<const config_view>(
+      config_view{.problem = detail::not_started("config_store", follower_->options().path)});
+}
 
 subscription config_store::observe(unique_function<void(const config_view&)> handler) {
   return follower_->observe(std::move(handler));

@@ -96,7 +96,7 @@ std::int64_t held_locks::fencing_token(std::string_view path) const noexcept {
   return 0;
 }
 
-const std::vector<grant>& held_locks::grants() const noexcept {
+const std::vector<grant>& held_locks::grants() const& noexcept {
   static const std::vector<grant> none;
   return state_ ? state_->grants : none;
 }

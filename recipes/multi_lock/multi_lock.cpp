@@ -21,7 +21,7 @@ constexpr std::string_view multi_lock_name = "multi_lock";
 template <typename Held>
 handler<std::optional<Held>> as_grant(handler<maybe_grant> done) {
   return [done = std::move(done)](result<std::optional<Held>> outcome) mutable {
-    if (!outcome) return done(std::move(outcome).error());
+    if (!outcome.has_value()) return done(std::move(outcome).error());
     if (!*outcome) return done(maybe_grant());
     grant& held = **outcome;
     done(maybe_grant(std::move(held)));
@@ -84,9 +84,9 @@ class multi_lock::acquisition : public std::enable_shared_from_this<acquisition>
   }
 
   void on_answer(result<maybe_grant> got) {
-    if (!got || !*got) {
+    if (!got.has_value() || !*got) {
       give_back();
-      return done_(got ? result<void>() : result<void>(std::move(got).error()));
+      return done_(got.has_value() ? result<void>() : result<void>(std::move(got).error()));
     }
     held_.push_back(**std::move(got));
     if (held_.size() < parts_.size()) return next();

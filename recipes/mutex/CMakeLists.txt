@@ -1,5 +1,6 @@
-target_sources(zkrecipes PRIVATE cohort.cpp mutex.cpp revocation.cpp revocation_machine.cpp)
+target_sources(zkrecipes PRIVATE cohort.cpp lockable_mutex.cpp mutex.cpp revocation.cpp revocation_machine.cpp)
 
 zkr_public_headers(
   zkrecipes
+  recipes/lockable_mutex.hpp
   recipes/mutex.hpp)

@@ -34,7 +34,7 @@ void cohort::acquire(handler<maybe_lock> done, const call_options& wait) {
   };
   limit(client_, cohort_name, std::move(ended), wait, [&](handler<void> answer) {
     *who = [lock, answer = std::move(answer)](result<maybe_lock> got) mutable {
-      if (!got) return answer(std::move(got).error());
+      if (!got.has_value()) return answer(std::move(got).error());
       *lock = *std::move(got);
       answer({});
     };
@@ -84,7 +84,7 @@ void cohort::on_node(result<maybe_lock> got, const waiter& tried) {
   {
     const std::scoped_lock lock(mutex_);
     if (tried) waiting_.push_front(tried);
-    if (got && *got) {
+    if (got.has_value() && *got) {
       node_ = node::held;
       tenure_ = std::make_shared<tenure>(tenure{**std::move(got)});
       if (waiting_.empty()) {
@@ -99,7 +99,7 @@ void cohort::on_node(result<maybe_lock> got, const waiter& tried) {
       } else if (!give_up_.stop_requested()) {
         next.failed.swap(waiting_);
       }
-      if (!got) next.why = got.error();
+      if (!got.has_value()) next.why = got.error();
       if (!waiting_.empty()) want_node(next);
     }
   }

@@ -38,7 +38,7 @@ void node_cache::async_start(handler<void> done, call_options wait) {
   recipes::async_start_cache(hub_, std::move(done), std::move(wait));
 }
 
-node_snapshot node_cache::snapshot() const { return as_node(*hub_->current()); }
+node_snapshot node_cache::snapshot() const { return as_node(*hub_->snapshot()); }
 
 result<void> node_cache::refresh(call_options wait) { return wait_for(recipes::everything_committed, std::move(wait)); }
 

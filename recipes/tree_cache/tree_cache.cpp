@@ -55,7 +55,7 @@ void tree_cache::async_start(handler<void> done, call_options wait) {
   recipes::async_start_cache(hub_, std::move(done), std::move(wait));
 }
 
-std::shared_ptr<const tree_snapshot> tree_cache::snapshot() const { return hub_->current(); }
+snapshot_ptr<tree_snapshot> tree_cache::snapshot() const { return hub_->snapshot(); }
 
 result<void> tree_cache::refresh(call_options wait) { return wait_for(recipes::everything_committed, std::move(wait)); }
 

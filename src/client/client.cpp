@@ -143,10 +143,17 @@ void async_connect_natively(client_options options, handler<client> done, call_o
   client::async_connect(std::move(options), std::move(done), std::move(wait));
 }
 
+void operations::take_over(client&& owned) {
+  // The pointer to the core shares the ownership of the client, so every copy of this handle keeps the client open.
+  const auto owner = std::make_shared<client>(std::move(owned));
+  *this = static_cast<const operations&>(*owner);
+  if (core_) core_ = std::shared_ptr<detail::client_core>(owner, core_.get());
+}
+
 client& client::operator=(client&& other) noexcept {
   if (this != &other) {
     close();
-    operations::operator=(std::move(other));
+    operations::operator=(static_cast<operations&&>(other));
   }
   return *this;
 }

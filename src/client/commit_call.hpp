@@ -100,7 +100,9 @@ class commit_call final : public typed_call<std::vector<transaction_result>, enc
     const auto index = encode_.origin(*why.failed_operation());
     if (index >= all.size()) return;
     const auto* check = std::get_if<transaction::check_op>(&all[index]);
-    const auto code = check != nullptr && check->ownership ? errc::ownership_lost : why.code();
+    // If this client may not read the grant's znode, the grant can still be held.
+    const bool lost = check != nullptr && check->ownership && why.code() != errc::no_auth;
+    const auto code = lost ? errc::ownership_lost : why.code();
     const auto failed_path = std::visit([](const auto& one) { return one.path; }, all[index]);
     error precise(code, name, failed_path);
     if (why.sent()) precise.set_sent(why.outcome());

@@ -168,6 +168,7 @@ void start_set_acl(client_core& core, std::string path, acl_list acl, std::int32
 void start_commit(client_core& core, transaction writes, handler<std::vector<transaction_result>> done, delivery to,
                   const call_options& wait) {
   auto refused = detail::why_refuse_transaction(writes, core.largest_request_bytes());
+  if (!refused) refused = detail::grant_access::why_refuse_conditions(writes, core.chroot());
   auto one = std::make_shared<detail::commit_call>(std::move(writes), std::move(done));
   send(core, one, std::move(refused), std::move(to), wait);
 }

@@ -1,5 +1,6 @@
 #include "zkrecipes/transaction.hpp"
 
+#include "client/core/access.hpp"
 #include "client/lease/grant_state.hpp"
 
 namespace zkr {
@@ -35,8 +36,30 @@ transaction& transaction::only_while(const grant& held) {
     return *this;
   }
   const auto& from = held.state_->from();
+  if (const auto& core = recipe_access::core(held.state_->client())) {  // null in a forked child
+    conditions_.push_back({operations_.size(), core->chroot(), held.state_->handed_over()});
+  }
   operations_.emplace_back(check_op{from.check_path, from.check_version, true});
   return *this;
+}
+
+std::optional<error> detail::grant_access::why_refuse_conditions(const transaction& writes, const std::string& chroot) {
+  const auto quoted = [](const std::string& root) { return '"' + (root.empty() ? "/" : root) + '"'; };
+  for (const auto& one : writes.conditions_) {
+    const auto& path = std::get<transaction::check_op>(writes.operations_[one.index]).path;
+    // The server cannot detect this release, because the next thread of a cohort takes over the znode.
+    if (one.released) {
+      return error(errc::ownership_lost, "commit", path, "only_while: the grant has been released")
+          .set_failed_operation(one.index);
+    }
+    if (one.chroot != chroot) {
+      return error(errc::invalid_argument, "commit", path,
+                   "only_while: the grant's client has the chroot " + quoted(one.chroot) + ", but this client has " +
+                       quoted(chroot) + "; commit the transaction with the grant's client")
+          .set_failed_operation(one.index);
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace zkr

@@ -28,6 +28,7 @@ zkr_public_headers(
   executor.hpp
   expect.hpp
   lent.hpp
+  lifetime.hpp
   log_level.hpp
   path.hpp
   result.hpp

@@ -96,7 +96,7 @@ std::string_view describe(errc code) noexcept {
 
 std::string error::message() const {
   std::string text;
-  if (!operation_.empty()) text.append(operation_).append(path_.empty() ? "" : " ");
+  if (!operation().empty()) text.append(operation()).append(path_.empty() ? "" : " ");
   text += path_;
   if (!text.empty()) text += ": ";
   text.append(to_string(code_));
@@ -110,6 +110,10 @@ std::string error::message() const {
 namespace detail {
 
 void print(std::ostream& to, const error* problem) { to << (problem == nullptr ? "a value" : problem->message()); }
+
+std::string explanation(const error& why) {
+  return why.detail().empty() && why.path().empty() ? std::string(why.operation()) : why.detail();
+}
 
 void raise(const error& why) {
   if (why.outcome() == outcome::unknown) throw in_doubt_exception(why);

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <atomic>
+#include <exception>
 
 #include "client/core/access.hpp"
 #include "client/fence.hpp"
@@ -168,6 +169,9 @@ class machine_driver final : public driver,
 
   /// @param answered  of a reply: the name of the operation.
   void feed(const event& what, std::string_view answered = {}) {
+    const auto* const released = std::get_if<release>(&what);
+    cancelled_ |= std::holds_alternative<cancel>(what) || (released != nullptr && released->what == release_of::grant);
+    shut_down_ |= std::holds_alternative<shut_down>(what);
     step([&](context& around, actions& wanted) {
       const auto before = machine_->state_name();
       machine_->on(what, around, wanted);
@@ -184,12 +188,44 @@ class machine_driver final : public driver,
     context around{.session_id = session_id_, .make_uuid = &make_uuid};
     actions wanted;
     step_has_reads_ = false;
-    run(around, wanted);
+    auto thrown = exception_from([&] { run(around, wanted); });
+    // The machine counts on the actions that it asked for before an exception.
     for (auto& one : wanted) {
       if (finished_) return;
-      std::visit([this](auto& action) { this->perform(action); }, one);
+      if (auto why = exception_from([&] { std::visit([this](auto& action) { this->perform(action); }, one); })) {
+        fail_wait(*why);  // before a finish action can report another error
+        thrown = std::move(why);
+      }
     }
     send_reads();
+    if (thrown && !finished_) end_after(*thrown);
+  }
+
+  /// Calls `work`. If it throws, this function notifies the observer and returns the error for the caller.
+  template <typename Work>
+  std::unique_ptr<error> exception_from(const Work& work) {
+    try {
+      work();
+      return nullptr;
+    } catch (const std::exception& thrown) {
+      return report_exception(thrown.what());
+    } catch (...) {
+      return report_exception("an exception of an unknown type");
+    }
+  }
+  std::unique_ptr<error> report_exception(const std::string& what) {
+    core_->observer().on_callback_exception(what);
+    return std::make_unique<error>(errc::invalid_state, "campaign", "", "the recipe threw an exception: " + what);
+  }
+  void fail_wait(const error& why) {
+    if (!finished_ && !given_ && !std::exchange(wait_over_, true)) listener_->on_wait_ended(why);
+  }
+  /// Ends a machine that has thrown, in the most orderly way that has not been tried yet.
+  void end_after(const error& thrown) {
+    fail_wait(thrown);
+    if (shut_down_) return perform(finish{});
+    if (cancelled_) return feed(shut_down{});
+    feed(cancel{thrown.code()});
   }
 
   // ---- what the machine asks for ----
@@ -498,6 +534,8 @@ class machine_driver final : public driver,
   bool given_ = false;
   bool warm_ = false;
   bool wait_over_ = false;
+  bool cancelled_ = false;  ///< The machine has received a cancel event, or the release of its grant.
+  bool shut_down_ = false;  ///< The machine has received a shut_down event.
   std::shared_ptr<grant_state> grant_;
   std::unique_ptr<reading_state> reading_;
   bool step_has_reads_ = false;        ///< The machine has queued a read in response to the current event.

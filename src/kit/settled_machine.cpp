@@ -4,6 +4,21 @@
 
 // The life of a settled machine: its sessions, its grant, its end. docs/design/settled.md has the table.
 namespace zkr::recipes {
+namespace {
+
+/// Lends the actions to a machine for one event. It takes them back even if the derived class throws.
+class lent_actions {
+ public:
+  lent_actions(actions*& place, actions& out) noexcept : place_(place) { place_ = &out; }
+  lent_actions(const lent_actions&) = delete;
+  lent_actions& operator=(const lent_actions&) = delete;
+  ~lent_actions() { place_ = nullptr; }
+
+ private:
+  actions*& place_;
+};
+
+}  // namespace
 
 settled_machine::settled_machine(std::string_view recipe, std::string path) : recipe_(recipe), path_(std::move(path)) {}
 settled_machine::~settled_machine() = default;
@@ -14,7 +29,7 @@ void settled_machine::on(const event& what, context& with, actions& out) {
   if (life_ == life::ended) return;
   ZKRECIPES_EXPECT(out_ == nullptr);
   with_ = &with;
-  out_ = &out;
+  const lent_actions lent(out_, out);
   dispatch(what);
   finish_event();
 }
@@ -22,7 +37,7 @@ void settled_machine::on(const event& what, context& with, actions& out) {
 void settled_machine::on_message(const std::any& what, context& with, actions& out) {
   if (life_ >= life::ending) return;
   with_ = &with;
-  out_ = &out;
+  const lent_actions lent(out_, out);
   on_told(what);
   finish_event();
 }

@@ -87,7 +87,7 @@ TEST_F(caches_conformance, tree_is_the_servers_after_random_writes_and_lost_sess
     }
     const auto refreshed = cache.refresh({.timeout = 20s});
     ASSERT_TRUE(refreshed) << refreshed.error().message();
-    EXPECT_EQ(shown(*cache.snapshot()), there()) << "in round " << round;
+    EXPECT_EQ(shown(*std::shared_ptr(cache.snapshot())), there()) << "in round " << round;
   }
   EXPECT_EQ(reader.session().generation, 2U);
 }
@@ -137,7 +137,7 @@ TEST_F(caches_conformance, node_is_followed_through_its_end_and_return) {
   for (int i = 0; i < 3; ++i) {
     const auto made = writer.create(at("n"), std::to_string(i)).value();
     ASSERT_TRUE(cache.wait_for(made.stat.czxid));
-    EXPECT_EQ(cache.snapshot().node->data, std::to_string(i));
+    EXPECT_EQ(std::shared_ptr(cache.snapshot().node)->data, std::to_string(i));
     EXPECT_EQ(cache.snapshot().node->stat, made.stat);
     EXPECT_GE(cache.snapshot().as_of, made.stat.czxid);
     writer.remove(at("n")).value();

@@ -29,7 +29,7 @@ struct hanging_up_server : ::testing::Test {
     tree_cache cache(zk, {.path = "/t"});
     ASSERT_TRUE(cache.start({.timeout = 30s}));
     ASSERT_TRUE(zk.set("/t/b", data));
-    EXPECT_TRUE(eventually([&] { return cache.snapshot()->find("/t/b")->node->data == data; }));
+    EXPECT_TRUE(eventually([&] { return std::shared_ptr(cache.snapshot())->find("/t/b")->node->data == data; }));
   }
 };
 

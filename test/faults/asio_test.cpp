@@ -425,7 +425,7 @@ TEST_F(asio_form, handler_whose_executor_drops_it_does_not_keep_the_context_runn
 
 class asio_recipes : public asio_form {
  protected:
-  [[nodiscard]] std::size_t contenders(const std::string& path) { return zk.children(path)->names.size(); }
+  [[nodiscard]] std::size_t contenders(const std::string& path) { return zk.children(path).value().names.size(); }
 };
 
 TEST_F(asio_recipes, their_functions_take_a_token_where_they_have_a_handler) {

@@ -64,7 +64,8 @@ TEST_F(first_use, handlers_may_be_empty) {
   const auto followed = leader_election(zk, {.path = "/election"}).observe({});
   EXPECT_TRUE(eventually([&] { return zk.exists("/a") && zk.exists("/counter") && zk.exists("/barrier"); }));
   EXPECT_TRUE(zk.set("/", "changed"));
-  EXPECT_TRUE(eventually([&] { return cache.snapshot().node && cache.snapshot().node->data == "changed"; }));
+  EXPECT_TRUE(
+      eventually([&] { return cache.snapshot().node && std::shared_ptr(cache.snapshot().node)->data == "changed"; }));
 }
 
 TEST_F(first_use, what_no_handler_takes_is_given_back) {

@@ -86,7 +86,7 @@ TEST_F(traps, request_numbers_run_over_2_to_the_31) {
                     [&](const result<created>& made) { applied += made ? 1 : 0; });
   }
   EXPECT_TRUE(eventually([&] { return applied == 4 * before_the_end; }));
-  EXPECT_EQ(zk.children("/")->names.size(), 4U * before_the_end + 1);
+  EXPECT_EQ(zk.children("/").value().names.size(), 4U * before_the_end + 1);
   EXPECT_EQ(zk.session().connection, 1U);
 }
 

@@ -102,8 +102,9 @@ TEST_F(operated, a_mutex_and_a_shared_mutex_on_one_path_exclude_each_other) {
   EXPECT_FALSE(plain.held());
   ASSERT_TRUE(writer.release());
   ASSERT_TRUE(world.run_until([&] { return plain.held(); }));
-  EXPECT_FALSE(wait<held_lock>([&](auto done) { both.async_acquire(std::move(done), {.timeout = 1s}); }));
-  EXPECT_FALSE(wait<held_lock>([&](auto done) { both.async_acquire_shared(std::move(done), {.timeout = 1s}); }));
+  EXPECT_FALSE(wait<held_lock>([&](auto done) { both.async_acquire(std::move(done), {.timeout = 1s}); }).has_value());
+  EXPECT_FALSE(
+      wait<held_lock>([&](auto done) { both.async_acquire_shared(std::move(done), {.timeout = 1s}); }).has_value());
 }
 
 TEST_F(operated, thousands_of_locks_notice_their_deleted_znodes_within_one_renewal) {

@@ -89,6 +89,7 @@ PUBLIC_HEADERS = {
     "executor.hpp": "core",
     "expect.hpp": "core",
     "lent.hpp": "core",
+    "lifetime.hpp": "core",
     "log_level.hpp": "core",
     "path.hpp": "core",
     "result.hpp": "core",

@@ -53,6 +53,9 @@ class claim_election {
 
   /// The result of get_or_become_leader(). Exactly one member is set.
   struct claim {
+    /// Makes zkr::result warn about a temporary in a condition.
+    using is_scoped_resource = void;
+
     std::optional<leadership> ours;    ///< The leadership, if this candidate became the leader.
     std::optional<participant> other;  ///< The current leader, if it is another candidate.
   };

@@ -83,6 +83,26 @@ struct config_view {
   std::optional<error> problem = std::nullopt;
 };
 
+namespace detail {
+template <>
+struct temporary_view<config_view> {
+  const std::uint64_t& generation;
+  ZKRECIPES_KEEP_THE_SNAPSHOT const std::shared_ptr<const config_content>& content;
+  const config_view::source& from;
+  const freshness& state;
+  const std::optional<error>& problem;
+
+  static temporary_view of(const config_view& whole) noexcept {
+    const auto& [its_generation, its_content, its_from, its_state, its_problem] = whole;
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"  // Clang counts the initialization as a use.
+    return {its_generation, its_content, its_from, its_state, its_problem};
+#pragma GCC diagnostic pop
+  }
+  const temporary_view* operator->() const noexcept { return this; }
+};
+}  // namespace detail
+
 /// Options for a config_store.
 struct config_store_options {
   /// The store's znode. The first publication creates it, and creates missing parents as containers.
@@ -159,11 +179,14 @@ class config_store {
   void async_start(handler<void> done, call_options wait = {});
 
   /// Returns the current snapshot, which is never null, without contacting the server. After this object has published
-  /// a generation, the snapshot is at least that new.
-  [[nodiscard]] std::shared_ptr<const config_view> snapshot() const;
+  /// a generation, the snapshot is at least that new. Until you call start() or publish a generation, the snapshot
+  /// is empty and its `problem` is `invalid_state`.
+  [[nodiscard]] snapshot_ptr<config_view> snapshot() const;
 
   /// Reports the current snapshot, and then each new one. Changes in quick succession may be coalesced, but the latest
   /// state is always reported. The handler runs on the client's executor.
+  ///
+  /// This function does not start the watch. Call start() before or after it.
   [[nodiscard]] subscription observe(unique_function<void(const config_view&)> handler);
 
   /// Applies changes to the current configuration and publishes the result as a new generation. You do not need to call

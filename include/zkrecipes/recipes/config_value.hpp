@@ -5,6 +5,7 @@
 ///
 /// See docs/config_value.md.
 
+#include <atomic>
 #include <charconv>
 #include <memory>
 #include <mutex>
@@ -45,6 +46,23 @@ struct config_snapshot {
 
 namespace detail {
 
+template <typename T>
+struct temporary_view<config_snapshot<T>> {
+  ZKRECIPES_KEEP_THE_SNAPSHOT const std::shared_ptr<const T>& value;
+  const stat_t& stat;
+  const freshness& state;
+  const std::optional<error>& problem;
+
+  static temporary_view of(const config_snapshot<T>& whole) noexcept {
+    const auto& [its_value, its_stat, its_state, its_problem] = whole;
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"  // Clang counts the initialization as a use.
+    return {its_value, its_stat, its_state, its_problem};
+#pragma GCC diagnostic pop
+  }
+  const temporary_view* operator->() const noexcept { return this; }
+};
+
 /// The state that a config_value shares with its subscriptions.
 template <typename T>
 class config_state {
@@ -59,6 +77,14 @@ class config_state {
   }
 
   [[nodiscard]] std::shared_ptr<const snapshot> current() const { return current_.load(); }
+  /// Returns current(), with a problem if start() has not been called.
+  [[nodiscard]] std::shared_ptr<const snapshot> for_caller() const {
+    auto now = current();
+    if (started_) return now;
+    return std::make_shared<const snapshot>(
+        snapshot{.value = now->value, .problem = not_started("config_value", path_)});
+  }
+  void note_start() noexcept { started_ = true; }
   [[nodiscard]] const operations& client() const noexcept { return client_; }
   [[nodiscard]] bool has_parser() const noexcept { return static_cast<bool>(parse_); }
 
@@ -109,7 +135,7 @@ class config_state {
     refused_ = next.problem = error(errc::invalid_argument, "config_value", path_, "the parser threw an exception");
     auto made = parse_(from.data);
     if (!made) {
-      refused_ = error(made.error().code(), "config_value", path_, made.error().detail());
+      refused_ = error(made.error().code(), "config_value", path_, explanation(made.error()));
       recipes::report_problem(client_, *refused_);
       return;
     }
@@ -139,6 +165,7 @@ class config_state {
   const operations client_;
   const std::string path_;
   latest<snapshot> current_;
+  std::atomic<bool> started_ = false;
 
   // Accessed only on the handlers' strand:
   unique_function<result<T>(const std::string&)> parse_;
@@ -179,10 +206,12 @@ class config_value {
   ///
   /// @param wait Timeout (default: 15 s) and stop token. Watching continues after the wait ends, and you can call
   ///   start() again to wait longer. A timeout of zero starts watching without waiting.
-  /// @return Success if there is a value when the znode has been read, even if it is the fallback.
+  /// @return Success if there is a value when the znode has been read or the timeout expires, even if it is the
+  ///   fallback. After a timeout, the snapshot's `state` is freshness::suspended.
   /// @par Errors
-  /// - The parser's error, `no_node`, `no_auth`: there is neither a valid value nor a fallback. Watching continues.
-  /// - `timed_out`, `cancelled`, `closed`, `invalid_path`, or `invalid_argument` if there is no parser.
+  /// - The parser's error, `no_node`, `no_auth`, `timed_out`: there is neither a valid value nor a fallback. Watching
+  ///   continues.
+  /// - `cancelled`, `closed`, `invalid_path`, or `invalid_argument` if there is no parser.
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()).
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
@@ -205,12 +234,15 @@ class config_value {
 
   /// Returns the current value, or null if there is none yet. The value stays valid for as long as you keep the
   /// pointer.
-  [[nodiscard]] std::shared_ptr<const T> value() const { return state_->current()->value; }
+  [[nodiscard]] snapshot_ptr<T> value() const { return state_->current()->value; }
   /// Returns the current value together with its metadata and freshness. The result is never null.
-  [[nodiscard]] std::shared_ptr<const config_snapshot<T>> snapshot() const { return state_->current(); }
+  /// Until start() is called, its `problem` is `invalid_state`.
+  [[nodiscard]] snapshot_ptr<config_snapshot<T>> snapshot() const { return state_->for_caller(); }
 
   /// Reports the current snapshot, and then each new one. Changes in quick succession may be coalesced, but the latest
   /// state is always reported. The handler runs on the client's executor.
+  ///
+  /// This function does not start the watch. Call start() before or after it.
   [[nodiscard]] subscription observe(unique_function<void(const config_snapshot<T>&)> handler) {
     using snapshot_pointer = std::shared_ptr<const config_snapshot<T>>;
     return cache_.observe(
@@ -227,14 +259,20 @@ class config_value {
     if (!state_->has_parser())
       return done(error(errc::invalid_argument, "config_value", {}, "parse: the function must not be empty"));
     if (!wait.timeout) wait.timeout = std::chrono::seconds(15);
-    recipes::limit(state_->client(), "config_value", std::move(done), wait, [this, &wait](handler<void> answer) {
-      cache_.async_start(
-          [state = state_, answer = std::move(answer)](result<void> how) mutable {
-            if (!how && !is_answer(how.error())) return answer(std::move(how));
-            state->await(std::move(answer));
-          },
-          wait);
-    });
+    state_->note_start();
+    auto accept_fallback = [state = state_, done = std::move(done)](result<void> how) mutable {
+      const bool late = !how && how.error().code() == errc::timed_out;
+      done(late && state->current()->value ? result<void>() : std::move(how));
+    };
+    recipes::limit(state_->client(), "config_value", std::move(accept_fallback), wait,
+                   [this, &wait](handler<void> answer) {
+                     cache_.async_start(
+                         [state = state_, answer = std::move(answer)](result<void> how) mutable {
+                           if (!how && !is_answer(how.error())) return answer(std::move(how));
+                           state->await(std::move(answer));
+                         },
+                         wait);
+                   });
   }
 
   /// Returns true if the server rejected the read (no_auth), in which case there may still be a value.

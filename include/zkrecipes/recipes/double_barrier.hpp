@@ -30,8 +30,11 @@ struct double_barrier_options {
 ///
 /// @par Thread safety
 /// The class is not thread-safe. Use an object from one thread at a time.
-class barrier_member {
+class [[nodiscard]] barrier_member {
  public:
+  /// Makes zkr::result warn about a temporary in a condition.
+  using is_scoped_resource = void;
+
   /// Creates an empty object, which behaves as if it had left.
   barrier_member() noexcept;
   /// Takes over the membership of `other` and leaves it empty.
@@ -44,7 +47,7 @@ class barrier_member {
   ~barrier_member();
 
   /// Returns the path of the member's znode.
-  [[nodiscard]] const std::string& path() const noexcept;
+  [[nodiscard]] const std::string& path() const noexcept ZKRECIPES_LIFETIME_BOUND;
 
   /// Leaves the barrier, and waits until all members that were inside at the time of the call have left. A member whose
   /// session ends counts as having left.

@@ -25,6 +25,9 @@ namespace zkr {
 /// The const member functions are thread-safe. Do not move or destroy the object while another thread uses it.
 class [[nodiscard]] held_locks {
  public:
+  /// Makes zkr::result warn about a temporary in a condition.
+  using is_scoped_resource = void;
+
   /// Creates an empty object, which holds no locks.
   held_locks() noexcept;
   /// Combines grants, with one path for each. The library calls this constructor; applications do not need it.
@@ -49,7 +52,14 @@ class [[nodiscard]] held_locks {
   /// for the set as a whole.
   [[nodiscard]] std::int64_t fencing_token(std::string_view path) const noexcept;
   /// Returns one grant for each lock, sorted by path, for use with transaction::only_while().
-  [[nodiscard]] const std::vector<grant>& grants() const noexcept;
+  [[nodiscard]] const std::vector<grant>& grants() const& noexcept;
+  /// Returns the grants of a temporary, with a warning, because they are destroyed before a loop over them runs.
+  [[deprecated(
+      "this temporary is destroyed before its grants are used; keep it in a variable, as in "
+      "`const auto locks = all.acquire().value();`")]] const std::vector<grant>&
+  grants() const&& noexcept {
+    return grants();
+  }
 
   /// Releases all locks without waiting. held() becomes false immediately, and the znodes are deleted in the
   /// background.
@@ -88,13 +98,13 @@ class multi_lock {
   explicit multi_lock(operations client);
 
   /// Adds a mutex. Each path may be added only once.
-  multi_lock& add(mutex_options lock);
+  multi_lock& add(mutex_options lock) ZKRECIPES_LIFETIME_BOUND;
   /// Adds the exclusive (write) lock of a shared_mutex.
-  multi_lock& add(shared_mutex_options lock);
+  multi_lock& add(shared_mutex_options lock) ZKRECIPES_LIFETIME_BOUND;
   /// Adds a shared (read) lock of a shared_mutex.
-  multi_lock& add_shared(shared_mutex_options lock);
+  multi_lock& add_shared(shared_mutex_options lock) ZKRECIPES_LIFETIME_BOUND;
   /// Adds `count` permits of a semaphore.
-  multi_lock& add(semaphore_options lock, std::int32_t count = 1);
+  multi_lock& add(semaphore_options lock, std::int32_t count = 1) ZKRECIPES_LIFETIME_BOUND;
 
   /// Acquires all locks.
   ///

@@ -28,7 +28,7 @@ struct node_cache_options {
 struct node_snapshot {
   /// The data and metadata, read atomically. It is null if the znode does not exist, has not been read yet, or cannot
   /// be read.
-  std::shared_ptr<const zkr::node> node = nullptr;
+  snapshot_ptr<zkr::node> node = nullptr;
   freshness state = freshness::suspended;  ///< Whether the snapshot is up to date.
   /// The snapshot contains every change up to this zxid, and possibly later ones. It is 0 if nothing has been read yet.
   std::int64_t as_of = 0;
@@ -77,6 +77,7 @@ class node_cache {
   void async_start(handler<void> done, call_options wait = {});
 
   /// Returns the current snapshot without contacting the server or waiting.
+  /// Until start() is called, its `problem` is `invalid_state`.
   [[nodiscard]] node_snapshot snapshot() const;
 
   /// Waits until the snapshot contains every change that any client committed before this call. It sends one request,
@@ -98,6 +99,8 @@ class node_cache {
 
   /// Reports the current snapshot, and then each new one, even if only its `state` or `as_of` changed. Changes in quick
   /// succession may be coalesced, but the latest state is always reported. The handler runs on the client's executor.
+  ///
+  /// This function does not start the watch. Call start() before or after it.
   [[nodiscard]] subscription observe(unique_function<void(const node_snapshot&)> handler);
 
  private:

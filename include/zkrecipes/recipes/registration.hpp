@@ -51,6 +51,9 @@ struct registration_status {
 /// All member functions are thread-safe.
 class [[nodiscard]] registration {
  public:
+  /// Makes zkr::result warn about a temporary in a condition.
+  using is_scoped_resource = void;
+
   /// Creates an empty registration.
   registration() noexcept = default;
   /// Wraps the state of a registration. The library calls this constructor; applications do not need it.
@@ -65,7 +68,7 @@ class [[nodiscard]] registration {
   /// Returns false if the registration was default-constructed or moved from.
   [[nodiscard]] bool valid() const noexcept { return keeper_ != nullptr; }
   /// Returns the path of the znode.
-  [[nodiscard]] const std::string& path() const noexcept;
+  [[nodiscard]] const std::string& path() const noexcept ZKRECIPES_LIFETIME_BOUND;
   /// Returns the last known state without contacting the server.
   [[nodiscard]] registration_status status() const;
 

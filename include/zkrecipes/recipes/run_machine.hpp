@@ -32,11 +32,11 @@ void run_machine(const operations& client, std::unique_ptr<settled_machine> algo
     answerer(const settled_machine& of, Done to, Make by) : of_(of), done_(std::move(to)), make_(std::move(by)) {}
 
     void on_emit(const emit& what) override {
-      if (done_ && what.what > 0) take()(make_(verdict{.said = what}));
+      if (done_ && what.what > 0) answer({.said = what});
       if (done_ && what.what == emit_failed && what.problem) take()(*what.problem);
     }
     void on_granted(grant given) override {
-      if (done_) take()(make_(verdict{.held = std::move(given)}));
+      if (done_) answer({.held = std::move(given)});
     }
     void on_wait_ended(const error& why) override {
       if (done_) take()(of_.interruption(why.code(), why.detail()));
@@ -44,6 +44,10 @@ void run_machine(const operations& client, std::unique_ptr<settled_machine> algo
     void on_finish() override { on_wait_ended(error(errc::closed)); }
 
    private:
+    void answer(verdict&& end) {
+      auto made = make_(std::move(end));  // If this throws, done_ remains and receives the error.
+      take()(std::move(made));
+    }
     Done take() { return *std::exchange(done_, std::nullopt); }
 
     const settled_machine& of_;  // The driver owns both the machine and this listener.

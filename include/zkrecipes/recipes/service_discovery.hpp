@@ -27,7 +27,7 @@ class [[nodiscard]] service_registration : public registration {
   service_registration(registration kept, service_instance instance) noexcept;
 
   /// Returns the instance as it was first registered, including its ID and registration time.
-  [[nodiscard]] const service_instance& instance() const noexcept { return instance_; }
+  [[nodiscard]] const service_instance& instance() const noexcept ZKRECIPES_LIFETIME_BOUND { return instance_; }
 
   /// Changes the published instance, now and whenever its znode is recreated. The name, ID, type and registration time
   /// keep their original values.

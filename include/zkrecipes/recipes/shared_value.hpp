@@ -89,7 +89,8 @@ class shared_value {
   ///
   /// @return The znode as it was written, or as it was read if `how` left it unchanged.
   /// @par Errors
-  /// The errors of try_set().
+  /// The errors of try_set(). If `how` throws, update() lets the exception through, and async_update() fails with
+  /// `invalid_argument`.
   [[nodiscard]] result<node> update(change how, call_options wait = {});
   /// Asynchronous form of update(). `done` runs on the client's executor.
   void async_update(change how, handler<node> done, call_options wait = {});

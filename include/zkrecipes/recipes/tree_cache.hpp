@@ -81,7 +81,8 @@ class tree_cache {
   void async_start(handler<void> done, call_options wait = {});
 
   /// Returns the current snapshot, which is never null, without contacting the server or waiting.
-  [[nodiscard]] std::shared_ptr<const tree_snapshot> snapshot() const;
+  /// Until start() is called, its `problem` is `invalid_state`.
+  [[nodiscard]] snapshot_ptr<tree_snapshot> snapshot() const;
 
   /// Waits until the snapshot contains every change that any client committed before this call. It sends one request,
   /// which a quorum must acknowledge.
@@ -104,6 +105,8 @@ class tree_cache {
   /// Reports the current snapshot, and then each new one, even if only its `state` or `as_of` changed. Changes in quick
   /// succession may be coalesced, but the latest state is always reported. The handler runs on the client's executor.
   /// Unchanged subtrees are the same objects in both snapshots, so you can compare them by pointer.
+  ///
+  /// This function does not start the watch. Call start() before or after it.
   [[nodiscard]] subscription observe(unique_function<void(const tree_snapshot&)> handler);
 
  private:

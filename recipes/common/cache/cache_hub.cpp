@@ -110,6 +110,15 @@ void cache_hub::wait_for(std::int64_t zxid, handler<void> done, call_options wai
   });
 }
 
+std::shared_ptr<const tree_snapshot> cache_hub::snapshot() const {
+  auto now = current();
+  if (now->as_of != 0 || now->problem) return now;  // the usual case, which does not need mutex_
+  const std::scoped_lock lock(mutex_);
+  if (started_) return now;
+  return std::make_shared<const tree_snapshot>(
+      tree_snapshot{.path = settings_.path, .problem = zkr::detail::not_started(settings_.recipe, settings_.path)});
+}
+
 void cache_hub::stop() noexcept {
   if (client_.session().state == session_state::closed) return;  // over already, or a forked child's copy
   const std::scoped_lock lock(mutex_);

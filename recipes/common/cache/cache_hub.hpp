@@ -31,6 +31,8 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   void stop() noexcept;
   [[nodiscard]] subscription observe(snapshot_handler handler);
   [[nodiscard]] std::shared_ptr<const tree_snapshot> current() const { return current_.load(); }
+  /// Returns current(), with a problem if the cache has not been started.
+  [[nodiscard]] std::shared_ptr<const tree_snapshot> snapshot() const;
   [[nodiscard]] const operations& client() const noexcept { return client_; }
   [[nodiscard]] const std::string& path() const noexcept { return settings_.path; }
 

@@ -6,6 +6,10 @@ namespace zkr {
 
 std::string_view to_string(freshness how) noexcept { return how == freshness::fresh ? "fresh" : "suspended"; }
 
+error detail::not_started(std::string_view recipe, std::string path) {
+  return error(errc::invalid_state, recipe, std::move(path), "nothing has been read; call start() first");
+}
+
 const cached_node* tree_snapshot::find(std::string_view at) const noexcept {
   if (!root || !at.starts_with(path)) return nullptr;
   at.remove_prefix(path == "/" ? 0 : path.size());

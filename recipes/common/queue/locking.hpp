@@ -13,7 +13,7 @@ namespace zkr::recipes {
 template <typename Held>
 [[nodiscard]] handler<std::optional<Held>> certainly(handler<Held> done) {
   return [done = std::move(done)](result<std::optional<Held>> outcome) mutable {
-    if (!outcome) return done(std::move(outcome).error());
+    if (!outcome.has_value()) return done(std::move(outcome).error());
     done(**std::move(outcome));
   };
 }

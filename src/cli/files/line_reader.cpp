@@ -42,7 +42,7 @@ result<line_reader> line_reader::open(const std::string& name, std::size_t line_
     ::unlink(copy.c_str());
     reader.pipe_ = std::move(*opened);
   }
-  if (const auto filled = reader.fill(detail::signature_bytes); !filled) return filled.error();
+  if (const auto filled = reader.fill(detail::signature_bytes); !filled.has_value()) return filled.error();
   if (const std::string format = detail::binary_format(reader.buffer_); !format.empty()) {
     return error(errc::invalid_argument, {}, {}, reader.name_ + ": " + format);
   }
@@ -56,7 +56,7 @@ result<std::optional<std::string_view>> line_reader::next() {
   if (!length) return length.error();
   const std::size_t unit = encoding_.unit_bytes;
   // A carriage return may be followed by a line feed that has not been read yet.
-  if (const auto filled = fill(*length + 2 * unit); !filled) return filled.error();
+  if (const auto filled = fill(*length + 2 * unit); !filled.has_value()) return filled.error();
   const std::string_view rest = unconsumed();
   if (rest.empty()) return std::optional<std::string_view>();
   const auto is_at = [&](std::size_t at, std::uint32_t character) {
@@ -99,7 +99,7 @@ result<std::size_t> line_reader::measure_line() {
   const std::size_t unit = encoding_.unit_bytes;
   for (std::size_t length = 0;;) {
     const auto has_more = fill(length + unit);
-    if (!has_more) return has_more.error();
+    if (!has_more.has_value()) return has_more.error();
     const std::string_view rest = unconsumed();
     if (!*has_more) return rest.size();
     for (; length + unit <= rest.size(); length += unit) {

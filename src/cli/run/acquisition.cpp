@@ -21,7 +21,7 @@ handler<Held> as_grant(handler<grant> done) {
 template <typename Held>
 handler<std::optional<Held>> as_grant_if_free(handler<grant> done) {
   return [done = as_grant<Held>(std::move(done))](result<std::optional<Held>> outcome) mutable {
-    if (!outcome) return done(std::move(outcome).error());
+    if (!outcome.has_value()) return done(std::move(outcome).error());
     if (!*outcome) return done(error(errc::cancelled, "try"));
     done(std::move(**outcome));
   };

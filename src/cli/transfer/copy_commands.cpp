@@ -95,7 +95,7 @@ int connect_and_run(const std::string& verb, const connection_settings& global, 
   auto to = connect_end(given.target, std::move(for_target));
   if (!to) return exit_status::failure;
   const auto overlap = ends_overlap(*from, *to);
-  if (!overlap) return complain(overlap.error(), "could not check whether SOURCE and TARGET overlap");
+  if (!overlap.has_value()) return complain(overlap.error(), "could not check whether SOURCE and TARGET overlap");
   if (*overlap) {
     return refuse_copy(verb, "SOURCE and TARGET are the same znode, or one is a descendant of the other",
                        exit_status::usage);

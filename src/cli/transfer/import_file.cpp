@@ -35,7 +35,7 @@ result<import_file> import_file::open(const std::string& name, const std::string
   for (;;) {
     const auto at = from.lines_.tell();
     const auto next = from.lines_.next();
-    if (!next) return next.error();
+    if (!next.has_value()) return next.error();
     if (!*next) break;
     const std::string_view line = **next;
     from.hashes_.push_back(std::hash<std::string_view>()(line));
@@ -102,8 +102,8 @@ result<exported_node> import_file::read(std::size_t index) {
   const entry& which = entries_[index];
   if (lines_.tell().offset != which.offset) lines_.seek({which.offset, which.line});
   const auto line = lines_.next();
-  if (!line && line.error().code() == errc::io_error) return line.error();
-  if (!line || !*line || std::hash<std::string_view>()(**line) != hashes_[which.line - 1]) {
+  if (!line.has_value() && line.error().code() == errc::io_error) return line.error();
+  if (!line.has_value() || !*line || std::hash<std::string_view>()(**line) != hashes_[which.line - 1]) {
     return error(errc::io_error, "import", which.path,
                  fmt::format("line {} of the file was modified during the import", which.line));
   }

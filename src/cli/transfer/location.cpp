@@ -59,7 +59,7 @@ result<bool> is_one_ensemble(const tree_end& one, const tree_end& other) {
   auto there = connect_without_chroot(other);
   if (!there) return std::move(there).error();
   auto seen = sees_probe(*there, *here);
-  return !seen && seen.error().code() == errc::no_auth ? sees_probe(*here, *there) : seen;
+  return !seen.has_value() && seen.error().code() == errc::no_auth ? sees_probe(*here, *there) : seen;
 }
 
 }  // namespace
@@ -111,7 +111,7 @@ result<bool> ends_overlap(tree_end& one, tree_end& other) {
     if (chroot->size() > shared.size()) shared = *chroot;
   }
   auto is_one = may_be_shared(one, other, shared);
-  if (is_one && *is_one) is_one = is_one_ensemble(one, other);
+  if (is_one.has_value() && *is_one) is_one = is_one_ensemble(one, other);
   return is_one;
 }
 

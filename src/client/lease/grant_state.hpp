@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 
@@ -69,6 +70,8 @@ class grant_state {
   /// Gives it back once; later calls give ownership_lost.
   result<void> release(handler<void> done) noexcept;
   [[nodiscard]] bool released() const noexcept { return released_.load(); }
+  /// Returns true if this is a released turn, whose znode can now belong to the next turn.
+  [[nodiscard]] bool handed_over() const noexcept { return base_ && released(); }
   /// Asks for it to go on as a shared one.
   void share(handler<void> done);
 
@@ -155,6 +158,8 @@ class grant_state {
 
 struct grant_access {
   [[nodiscard]] static const std::shared_ptr<grant_state>& state(const grant& of) noexcept { return of.state_; }
+  /// Returns why a client with this chroot must not send the only_while() conditions of a transaction.
+  [[nodiscard]] static std::optional<error> why_refuse_conditions(const transaction& writes, const std::string& chroot);
 };
 
 }  // namespace zkr::detail

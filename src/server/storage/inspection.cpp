@@ -33,7 +33,7 @@ result<void> read(const data_folder& folder, file_report& snapshot) {
   const auto opened = open(folder, snapshot);
   if (!opened) return opened.error();
   const auto complete = looks_complete(**opened, snapshot.file.path);
-  if (!complete) return complete.error();
+  if (!complete.has_value()) return complete.error();
   if (!*complete) return error(errc::io_error, "read", snapshot.file.path, "the snapshot is incomplete");
   database held;
   if (auto failed = read_snapshot(**opened, snapshot.file.path, snapshot.file.zxid, held); !failed) {
@@ -57,7 +57,7 @@ result<void> read(const data_folder& folder, file_report& log, place where, visi
   }
   while (true) {
     const auto payload = entries.next();
-    if (!payload) return payload.error();
+    if (!payload.has_value()) return payload.error();
     if (!*payload) break;
     const auto decoded = decode_payload(**payload);
     if (!decoded) return damage(log.file.path, entries.offset(), "the entry cannot be decoded");

@@ -80,7 +80,7 @@ class loader {
     const auto opened = from_.files().open(which.path, open_mode::read);
     if (!opened) return opened.error();
     const auto complete = looks_complete(**opened, which.path);
-    if (!complete) return complete.error();
+    if (!complete.has_value()) return complete.error();
     if (!*complete) return error(errc::io_error, "read", which.path, "the snapshot is incomplete");
     return read_snapshot(**opened, which.path, which.zxid, into);
   }
@@ -110,7 +110,7 @@ class loader {
     if (auto failed = entries.start(); !failed) return failed;
     while (!is_there()) {
       const auto payload = entries.next();
-      if (!payload) return payload.error();
+      if (!payload.has_value()) return payload.error();
       if (!*payload) break;
       if (auto failed = apply(log, entries.offset(), **payload); !failed) return failed;
     }

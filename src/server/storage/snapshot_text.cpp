@@ -57,7 +57,7 @@ result<void> read_snapshot_text(std::string_view text, database& into) {
   text_to_read from(text);
   const std::string name = text.starts_with("\x1F\x8B") ? "snapshot.gz" : "snapshot";
   const auto complete = looks_complete(from, name);
-  if (!complete || !*complete) return no_snapshot("the data is not a complete snapshot");
+  if (!complete.has_value() || !*complete) return no_snapshot("the data is not a complete snapshot");
   const auto last = read_snapshot(from, name, 0, into);
   if (!last) return no_snapshot(last.error().detail());
   if (const std::string open = node_without_acl(into); !open.empty()) {

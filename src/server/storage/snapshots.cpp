@@ -35,7 +35,7 @@ result<std::int64_t> oldest_kept(const data_folder& in, const std::vector<data_f
     const auto opened = in.files().open(one->path, open_mode::read);
     if (!opened) return opened.error();
     const auto complete = looks_complete(**opened, one->path);
-    if (!complete) return complete.error();
+    if (!complete.has_value()) return complete.error();
     if (*complete && --keep == 0) return one->zxid;
   }
   return std::int64_t{-1};

@@ -62,7 +62,7 @@ TEST_F(CacheSamples, wait_for) {
   const auto written = client.set("/leader", "host-2").value();
   if (auto seen = leader.wait_for(written.mzxid, {.timeout = 5s}); !seen) std::cerr << seen.error().message() << '\n';
   // end
-  EXPECT_EQ(leader.snapshot().node->data, "host-2");
+  EXPECT_EQ(std::shared_ptr(leader.snapshot().node)->data, "host-2");
 }
 
 TEST_F(CacheSamples, observe) {
@@ -118,14 +118,14 @@ TEST_F(CacheSamples, parse) {
   });
   // end
   ASSERT_TRUE(backend.start());
-  EXPECT_EQ(backend.value()->host, "localhost");
+  EXPECT_EQ(std::shared_ptr(backend.value())->host, "localhost");
   ASSERT_TRUE(client.create("/backend", "db"));
   EXPECT_TRUE(eventually([&] {
     const auto now = backend.snapshot();
     return now->problem && now->problem->detail() == "no port";
   }));
   ASSERT_TRUE(client.set("/backend", "db:5432"));
-  EXPECT_TRUE(eventually([&] { return backend.value()->port == 5432; }));
+  EXPECT_TRUE(eventually([&] { return std::shared_ptr(backend.value())->port == 5432; }));
 }
 
 }  // namespace

@@ -67,7 +67,7 @@ struct cached_world {
   result<void> refresh() {
     return wait<void>([&](auto done) { cache->async_refresh(std::move(done), {.timeout = 1min}); });
   }
-  [[nodiscard]] contents shown() const { return flat(*cache->snapshot()); }
+  [[nodiscard]] contents shown() const { return flat(*std::shared_ptr(cache->snapshot())); }
   contents there() {
     contents all;
     auto nodes = wait<std::vector<tree_node>>([&](auto done) {

@@ -62,9 +62,9 @@ TEST_F(SmallSamples, try_set) {
   // sample try_set
   auto seen = plan.get().value();
   auto written = plan.try_set(next_after(seen.data), seen.stat);
-  if (written && !*written) std::cout << "somebody else has changed it meanwhile\n";
+  if (written.has_value() && !*written) std::cout << "somebody else has changed it meanwhile\n";
   // end
-  ASSERT_TRUE(written && *written);
+  ASSERT_TRUE(written.has_value() && *written);
   EXPECT_EQ(client.get("/app/plan").value().data, "first, second");
 }
 

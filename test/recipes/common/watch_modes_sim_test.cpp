@@ -111,7 +111,7 @@ TEST_P(watch_modes, child_watches_work_after_a_tree_cache_of_the_same_path_has_e
   writer.async_commit(std::move(both), {});
   world.run_for(promptly);
   EXPECT_EQ(children, 1U);
-  EXPECT_EQ(contents_of(*shallow.snapshot()), stored("/p"));
+  EXPECT_EQ(contents_of(*std::shared_ptr(shallow.snapshot())), stored("/p"));
 }
 
 TEST_P(watch_modes, a_cache_that_ends_leaves_no_recursive_watch_on_the_server) {
@@ -180,10 +180,10 @@ TEST_P(watch_modes, no_change_is_missed_while_caches_of_the_same_paths_start_and
     if (reader.session().state != session_state::connected) world.run_for(5s);
     ASSERT_EQ(data, stored("/o/p").at("/o/p")) << "round " << round;
     ASSERT_EQ(children, world.nodes("/o/p/").size()) << "round " << round;
-    ASSERT_EQ(contents_of(*shallow.snapshot()), stored("/o")) << "round " << round;
+    ASSERT_EQ(contents_of(*std::shared_ptr(shallow.snapshot())), stored("/o")) << "round " << round;
     for (const auto& [path, cache] : caches) {
       if (cache) {
-        ASSERT_EQ(contents_of(*cache->snapshot()), stored(path)) << path << " in round " << round;
+        ASSERT_EQ(contents_of(*std::shared_ptr(cache->snapshot())), stored(path)) << path << " in round " << round;
       }
     }
   }
@@ -205,7 +205,7 @@ TEST_P(watch_modes, refresh_shows_each_kind_of_change_deep_in_a_tree) {
     ASSERT_TRUE(start(cache));
     change();
     ASSERT_TRUE(refresh(cache));
-    EXPECT_EQ(contents_of(*cache.snapshot()), stored("/t"));
+    EXPECT_EQ(contents_of(*std::shared_ptr(cache.snapshot())), stored("/t"));
     EXPECT_EQ(cache.snapshot()->state, freshness::fresh);
   }
 }
@@ -227,8 +227,8 @@ TEST_P(watch_modes, the_deletion_of_one_znode_never_hides_the_others) {
   remove("/t/50");
   world.run_for(promptly);
   EXPECT_EQ(fewest, count - 1);
-  EXPECT_EQ(contents_of(*whole.snapshot()), stored("/t"));
-  EXPECT_EQ(contents_of(*shallow.snapshot()), stored("/t"));
+  EXPECT_EQ(contents_of(*std::shared_ptr(whole.snapshot())), stored("/t"));
+  EXPECT_EQ(contents_of(*std::shared_ptr(shallow.snapshot())), stored("/t"));
 }
 
 TEST_P(watch_modes, unreadable_members_are_listed_as_they_join_and_leave) {

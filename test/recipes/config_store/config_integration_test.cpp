@@ -21,7 +21,7 @@ using ::testing::HasSubstr;
 
 template <typename T>
 errc code_of(const result<T>& outcome) {
-  return outcome ? errc::ok : outcome.error().code();
+  return outcome.has_value() ? errc::ok : outcome.error().code();
 }
 
 /// Keeps what nobody waits for.
@@ -100,7 +100,7 @@ TEST_F(ConfigStores, history_rollback_and_diff) {
   ASSERT_TRUE(mine.publish({{"a", "1"}, {"b", "1"}}));
   ASSERT_TRUE(mine.publish({{"a", "2"}}));
   ASSERT_TRUE(mine.rollback(1));
-  EXPECT_EQ(*mine.snapshot()->content, (config_content{{"a", "1"}, {"b", "1"}}));
+  EXPECT_EQ(*std::shared_ptr(mine.snapshot())->content, (config_content{{"a", "1"}, {"b", "1"}}));
   const auto history = mine.history().value();
   ASSERT_EQ(history.size(), 3U);
   EXPECT_EQ(history[0].number, 3U);
@@ -143,10 +143,10 @@ TEST_F(ConfigStores, three_mebibytes_are_published_and_read_as_one) {
   auto reading = store(two);
   ASSERT_TRUE(writing.replace(big('a'), {}, {.timeout = 60s}));
   ASSERT_TRUE(reading.start({.timeout = 60s}));
-  EXPECT_EQ(*reading.snapshot()->content, big('a'));
+  EXPECT_EQ(*std::shared_ptr(reading.snapshot())->content, big('a'));
   ASSERT_TRUE(writing.replace(big('b'), {}, {.timeout = 60s}));
   ASSERT_TRUE(eventually([&] { return reading.snapshot()->generation == 2; }));
-  EXPECT_EQ(*reading.snapshot()->content, big('b'));
+  EXPECT_EQ(*std::shared_ptr(reading.snapshot())->content, big('b'));
   EXPECT_GT(writing.history().value().front().bytes, std::size_t{3} << 20U);
   ASSERT_TRUE(writing.replace(big('c'), {}, {.timeout = 60s}));
   ASSERT_TRUE(writing.replace({{"small", "d"}}));  // while the reader loads the former
@@ -198,8 +198,8 @@ TEST_F(ConfigStores, validate_refuses_what_is_published_and_what_is_read_and_the
   for (const std::string key : {"bad", "throws"}) {
     ASSERT_TRUE(careless.publish({{key, "1"}}));
     ASSERT_TRUE(eventually([&] { return strict.snapshot()->problem.has_value(); }));
-    EXPECT_EQ(strict.snapshot()->content->count("good"), 1U);
-    EXPECT_EQ(strict.snapshot()->content->count(key), 0U);
+    EXPECT_EQ(std::shared_ptr(strict.snapshot())->content->count("good"), 1U);
+    EXPECT_EQ(std::shared_ptr(strict.snapshot())->content->count(key), 0U);
     EXPECT_THAT(strict.snapshot()->problem->message(), HasSubstr("generation "));
     ASSERT_TRUE(careless.publish({{key, std::nullopt}}));
     EXPECT_TRUE(eventually([&] { return !strict.snapshot()->problem; }));
@@ -216,7 +216,7 @@ TEST_F(ConfigStores, last_known_good_is_a_file_for_a_start_without_servers) {
       client::connect({.hosts = "127.0.0.1:1", .start = start_mode::background, .observer = heard}).value();
   config_store alone(nowhere, {.path = path, .last_known_good = file.string()});
   ASSERT_TRUE(alone.start({.timeout = 300ms}));
-  EXPECT_EQ(alone.snapshot()->content->at("k"), "kept");
+  EXPECT_EQ(std::shared_ptr(alone.snapshot())->content->at("k"), "kept");
   EXPECT_EQ(alone.snapshot()->from, config_view::source::file);
   EXPECT_EQ(alone.snapshot()->state, freshness::suspended);
 }
@@ -226,7 +226,7 @@ TEST_F(ConfigStores, a_damaged_file_is_refused_once_by_name_and_the_start_goes_o
   std::ofstream(file) << "zkr-config-file 1 half";
   config_store reading(two, {.path = path, .last_known_good = file.string()});
   ASSERT_TRUE(reading.start());
-  EXPECT_EQ(reading.snapshot()->content->at("k"), "v");
+  EXPECT_EQ(std::shared_ptr(reading.snapshot())->content->at("k"), "v");
   EXPECT_THAT(heard->all(), ElementsAre(HasSubstr(file.string() + ": the file is damaged")));
   ASSERT_TRUE(eventually([&] { return std::filesystem::file_size(file) > 40; })) << "and is replaced by a good one";
 }
@@ -256,7 +256,7 @@ TEST_F(ConfigStores, path_of_a_foreign_node_or_a_removed_store) {
   ASSERT_TRUE(one.set(path, "hello"));
   EXPECT_TRUE(eventually([&] { return reading.snapshot()->problem.has_value(); }));
   EXPECT_EQ(reading.snapshot()->problem->code(), errc::data_inconsistency);
-  EXPECT_EQ(reading.snapshot()->content->at("k"), "1");
+  EXPECT_EQ(std::shared_ptr(reading.snapshot())->content->at("k"), "1");
   EXPECT_EQ(code_of(store(one).publish({{"k", "2"}})), errc::data_inconsistency);
   EXPECT_EQ(code_of(store(one).history()), errc::data_inconsistency);
   EXPECT_EQ(code_of(config_store(one, {.path = "/"}).publish({})), errc::invalid_argument);

@@ -148,7 +148,7 @@ TEST(ConfigStoresInSimulation, a_running_store_does_not_go_back_where_the_server
   at.world.run_for(20s);
   ASSERT_EQ(at.zk.session().state, session_state::connected);
   EXPECT_EQ(at.store.snapshot()->generation, 3U);
-  EXPECT_EQ(at.store.snapshot()->content->at("k"), "3");
+  EXPECT_EQ(std::shared_ptr(at.store.snapshot())->content->at("k"), "3");
 }
 
 // A load that is cut off at any moment of it: another generation is there, and maybe nothing of this one, when it goes on.

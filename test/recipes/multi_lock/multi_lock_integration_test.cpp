@@ -82,8 +82,9 @@ TEST_F(MultiLocks, trying_is_all_or_nothing) {
   EXPECT_TRUE(soon("/a", 0));
   held.release({}).value();
   std::promise<bool> had;
-  both(two).async_try_acquire(
-      [&](const result<std::optional<held_locks>>& outcome) { had.set_value(outcome && (*outcome)->held()); });
+  both(two).async_try_acquire([&](const result<std::optional<held_locks>>& outcome) {
+    had.set_value(outcome.has_value() && (*outcome)->held());
+  });
   EXPECT_TRUE(had.get_future().get());
   EXPECT_TRUE(soon("/a", 0) && soon("/b", 0)) << "destroyed, so given back";
 }

@@ -64,7 +64,7 @@ TEST_F(LockSamples, tries) {
 
   // sample try
   auto lock = mutex.try_acquire();
-  if (lock && !*lock) {
+  if (lock.has_value() && !*lock) {
     skipped = true;  // somebody else has it
   }
   // end

@@ -119,8 +119,9 @@ TEST_F(Mutexes, trying_does_not_wait_for_others_and_leaves_nothing) {
   EXPECT_FALSE(mutex(one).try_acquire().value()) << "not re-entrant";
   EXPECT_TRUE(eventually([&] { return nodes().size() == 1; }));
   std::promise<bool> had;
-  mutex(two).async_try_acquire(
-      [&](const result<std::optional<held_lock>>& outcome) { had.set_value(outcome && outcome->has_value()); });
+  mutex(two).async_try_acquire([&](const result<std::optional<held_lock>>& outcome) {
+    had.set_value(outcome.has_value() && outcome->has_value());
+  });
   EXPECT_FALSE(had.get_future().get());
   held->release({}).value();
   EXPECT_TRUE(mutex(two).try_acquire().value());

@@ -106,8 +106,9 @@ TEST_F(Semaphores, trying_does_not_wait_for_others_and_leaves_nothing) {
   ASSERT_TRUE(held && held->held());
   EXPECT_FALSE(permits(two, 1).try_acquire().value());
   std::promise<bool> had;
-  permits(two, 1).async_try_acquire(
-      [&](const result<std::optional<permit>>& outcome) { had.set_value(outcome && outcome->has_value()); });
+  permits(two, 1).async_try_acquire([&](const result<std::optional<permit>>& outcome) {
+    had.set_value(outcome.has_value() && outcome->has_value());
+  });
   EXPECT_FALSE(had.get_future().get());
   EXPECT_TRUE(soon(0, 1));
   held->release({}).value();

@@ -52,7 +52,7 @@ TEST_F(SemaphoreSamples, tries) {
 
   // sample try
   auto permit = licences.try_acquire();
-  if (permit && !*permit) {
+  if (permit.has_value() && !*permit) {
     queued = true;  // none is free
   }
   // end

@@ -35,6 +35,9 @@ struct machine_step {
 
 /// The algorithm of a recipe, as a deterministic state machine: the same events must always produce the same actions.
 ///
+/// If a function of the machine throws, the driver reports the exception to the client's observer, fails the caller's
+/// wait with `invalid_state`, and sends the machine a cancel event so that it can clean up.
+///
 /// @par Thread safety
 /// The driver delivers one event at a time, so a machine needs no locks.
 class machine {

@@ -1,0 +1,12 @@
+#pragma once
+
+/// @file
+/// Internal support for warnings about dangling references. This header has no public names.
+
+/// Marks a parameter, or the object of a member function, that the result refers into. Clang then warns if the result
+/// outlives a temporary. GCC has no such attribute.
+#if __has_cpp_attribute(clang::lifetimebound)
+#define ZKRECIPES_LIFETIME_BOUND [[clang::lifetimebound]]
+#else
+#define ZKRECIPES_LIFETIME_BOUND
+#endif

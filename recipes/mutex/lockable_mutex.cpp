@@ -1,0 +1,120 @@
+#include "zkrecipes/recipes/lockable_mutex.hpp"
+
+#include <condition_variable>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <utility>
+
+#include "zkrecipes/recipes/machine.hpp"
+
+namespace zkr {
+
+class lockable_mutex::state {
+ public:
+  state(const operations& client, mutex_options options, unique_function<void()> on_lost)
+      : client_(client), mutex_(client, std::move(options)), on_lost_(std::move(on_lost)) {}
+
+  /// Without a timeout, it waits without a limit. With a timeout of zero, it does not wait for other contenders.
+  bool lock(std::optional<duration> timeout) {
+    if (!on_lost_) {
+      detail::raise(error(errc::invalid_argument, "lock", {}, "on_lost: the function must not be empty"));
+    }
+    if (const auto why = recipes::why_not_block(client_, "lock")) detail::raise(*why);
+    const auto began = std::chrono::steady_clock::now();
+    if (!enter(timeout)) return false;
+
+    const auto waited = std::chrono::steady_clock::now() - began;
+    auto acquired = acquire(timeout, waited);
+    if (!acquired.has_value() || !*acquired) {
+      leave();
+      return acquired.value().has_value();  // throws the error
+    }
+    lock_ = std::move(**acquired);
+    reported_ = false;
+    watching_.emplace(lock_.lost(), loss_callback{this});
+    return true;
+  }
+
+  void unlock() noexcept {
+    if (!lock_.valid()) return;
+    watching_.reset();  // waits for the callback if it is running
+    // The lease can have run out before the loss thread has noticed it, for example while the process was paused.
+    if (!lock_.release()) report_loss();
+    lock_ = {};
+    leave();
+  }
+
+  [[nodiscard]] const held_lock& current() const noexcept { return lock_; }
+
+ private:
+  struct loss_callback {
+    state* of;
+    void operator()() const noexcept { of->report_loss(); }
+  };
+
+  result<std::optional<held_lock>> acquire(std::optional<duration> timeout, duration waited) {
+    if (timeout && *timeout <= waited) return mutex_.try_acquire();
+    call_options wait;
+    if (timeout) wait.timeout = *timeout - waited;
+    auto acquired = mutex_.acquire(std::move(wait));
+    if (acquired) return std::optional(*std::move(acquired));
+    if (acquired.error().code() == errc::timed_out) return std::optional<held_lock>();
+    return acquired.error();
+  }
+
+  /// Waits for the other threads of this process. The znode cannot exclude them, because it can be lost.
+  bool enter(std::optional<duration> timeout) {
+    std::unique_lock guard(local_mutex_);
+    const auto is_free = [this] { return !entered_; };
+    if (!timeout) {
+      left_.wait(guard, is_free);
+    } else if (!left_.wait_for(guard, *timeout, is_free)) {
+      return false;
+    }
+    entered_ = true;
+    return true;
+  }
+
+  void leave() noexcept {
+    const std::scoped_lock guard(local_mutex_);
+    entered_ = false;
+    left_.notify_all();
+  }
+
+  void report_loss() noexcept {
+    if (!std::exchange(reported_, true)) on_lost_();
+  }
+
+  const operations client_;
+  mutex mutex_;
+  unique_function<void()> on_lost_;
+
+  std::mutex local_mutex_;
+  std::condition_variable left_;
+  bool entered_ = false;  // guarded by local_mutex_
+
+  // These belong to the thread that has entered, and reported_ belongs to the callback while it is registered.
+  held_lock lock_;
+  bool reported_ = false;
+  std::optional<std::stop_callback<loss_callback>> watching_;
+};
+
+lockable_mutex::lockable_mutex(const operations& client, mutex_options options, unique_function<void()> on_lost)
+    : state_(std::make_unique<state>(client, std::move(options), std::move(on_lost))) {}
+
+lockable_mutex::~lockable_mutex() = default;
+
+void lockable_mutex::lock() { state_->lock(std::nullopt); }
+bool lockable_mutex::try_lock() { return state_->lock(duration::zero()); }
+void lockable_mutex::unlock() noexcept { state_->unlock(); }
+bool lockable_mutex::held() const noexcept { return state_->current().held(); }
+const held_lock& lockable_mutex::current() const noexcept { return state_->current(); }
+
+bool lockable_mutex::lock_within(std::chrono::duration<double> timeout) {
+  if (timeout <= duration::zero()) return try_lock();
+  if (timeout > std::chrono::years(100)) return state_->lock(std::nullopt);  // a deadline could overflow
+  return state_->lock(std::chrono::ceil<duration>(timeout));
+}
+
+}  // namespace zkr

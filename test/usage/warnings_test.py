@@ -1,0 +1,41 @@
+#!/usr/bin/env python3
+"""Checks that a compiler warns about exactly the marked lines of warnings.cpp. Usage: warnings_test.py COMPILER"""
+
+import collections
+import os
+import re
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+COMPILER = sys.argv.pop(1)
+SOURCE = Path(__file__).resolve().with_name("warnings.cpp")
+MARK = re.compile(r"\S.*  // (clang )?warns: (.+)")
+
+
+def compile_source(*options):
+    return subprocess.run([COMPILER, "-std=c++20", f"-I{SOURCE.parents[2] / 'include'}", *options, str(SOURCE)],
+                          capture_output=True, text=True, check=False, env=os.environ | {"LC_ALL": "C"})
+
+
+class warnings(unittest.TestCase):
+    def test_each_mistake_compiles_with_its_warning_and_safe_forms_have_none(self):
+        run = compile_source("-fsyntax-only", "-Wall", "-Wextra")
+        self.assertEqual(run.returncode, 0, run.stderr)
+        found = collections.defaultdict(str)
+        for file, line, text in re.findall(r"^(.+?):(\d+):\d+: warning: (.*)", run.stderr, re.MULTILINE):
+            found[file, int(line)] += text
+
+        is_clang = "clang" in subprocess.run([COMPILER, "--version"], capture_output=True, text=True, check=True).stdout
+        for number, line in enumerate(SOURCE.read_text(encoding="utf-8").splitlines(), 1):
+            if mark := MARK.search(line):
+                warning = found.pop((str(SOURCE), number), "")
+                if is_clang or not mark[1]:
+                    with self.subTest(line=line.strip()):
+                        self.assertIn(mark[2], warning)
+        self.assertEqual(dict(found), {})
+
+
+if __name__ == "__main__":
+    unittest.main()

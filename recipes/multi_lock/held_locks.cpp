@@ -9,26 +9,26 @@ namespace {
 
 using loss_callback = std::stop_callback<std::function<void()>>;
 
-/// Waits for the verdicts on several releases; the first that is bad is that of all.
-class verdicts {
- public:
-  verdicts(std::size_t owed, handler<void> done) : owed_(owed), done_(std::move(done)) {}
-
-  /// On the handlers' strand.
-  void add(result<void> one) {
-    if (!one && all_) all_ = std::move(one);
-    if (--owed_ == 0) done_(std::move(all_));
-  }
-
- private:
-  std::size_t owed_;
-  result<void> all_;
-  handler<void> done_;
-};
-
 }  // namespace
 
 struct held_locks::watched {
+  /// Waits for the verdicts on several releases; the first that is bad is that of all.
+  class verdicts {
+   public:
+    verdicts(std::size_t owed, handler<void> done) : owed_(owed), done_(std::move(done)) {}
+
+    /// On the handlers' strand.
+    void add(result<void> one) {
+      if (!one && all_) all_ = std::move(one);
+      if (--owed_ == 0) done_(std::move(all_));
+    }
+
+   private:
+    std::size_t owed_;
+    result<void> all_;
+    handler<void> done_;
+  };
+
   operations client;
   std::vector<std::string> paths;
   std::vector<grant> grants;

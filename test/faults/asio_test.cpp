@@ -445,15 +445,15 @@ TEST_F(asio_recipes, their_functions_take_a_token_where_they_have_a_handler) {
     EXPECT_TRUE(held->held());
     const auto other = co_await async(lock, &mutex::async_try_acquire)(use_awaitable);
     EXPECT_FALSE(other->has_value());
-    EXPECT_EQ((co_await async(permits, &semaphore::async_acquire)(use_awaitable, {}, 2))->count(), 2);
-    EXPECT_TRUE((co_await async(both, &multi_lock::async_acquire)(use_awaitable))->held());
+    EXPECT_EQ((co_await async(permits, &semaphore::async_acquire)(use_awaitable, {}, 2)).value().count(), 2);
+    EXPECT_TRUE((co_await async(both, &multi_lock::async_acquire)(use_awaitable)).value().held());
     EXPECT_EQ((co_await async(number, &counter::async_add)(5, use_awaitable)).value(), 5);
-    EXPECT_TRUE((co_await async(group, &membership::async_join)("me", "data", use_awaitable))->valid());
+    EXPECT_TRUE((co_await async(group, &membership::async_join)("me", "data", use_awaitable)).value().valid());
     auto inside = co_await async(alone, &double_barrier::async_enter)(use_awaitable);
     EXPECT_TRUE(co_await async(*inside, &barrier_member::async_leave)(use_awaitable));
   };
   run(story());
-  EXPECT_TRUE(async(lock, &mutex::async_acquire)(use_future).get()->held());
+  EXPECT_TRUE(async(lock, &mutex::async_acquire)(use_future).get().value().held());
 }
 
 TEST_F(asio_recipes, cancelled_acquisition_leaves_no_contender) {

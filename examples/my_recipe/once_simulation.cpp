@@ -25,7 +25,7 @@ class once_work final : public exploration_work {
     auto& wanted = jobs_[name];
     one.jobs.insert(&wanted);
     auto done = one.at.call<bool>("take", [this, &wanted, name](const zkr::result<bool>& mine) {
-      if (!mine) return failed(mine.error());
+      if (!mine.has_value()) return failed(mine.error());
       if (*mine && std::exchange(wanted.taken, true)) broken("one owner per job", "two processes got " + name);
     });
     my::once(one.at.client, name).async_take(std::move(done), wait);

@@ -58,7 +58,7 @@ std::string first_error(const std::string& bytes, std::size_t limit = max_line_b
   if (!reader) return reader.error().detail();
   for (;;) {
     const auto line = reader->next();
-    if (!line) return line.error().detail();
+    if (!line.has_value()) return line.error().detail();
     if (!*line) return {};
   }
 }

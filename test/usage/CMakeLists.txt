@@ -21,12 +21,13 @@ if(ZKRECIPES_SANITIZE MATCHES "address" AND TARGET zkr AND TARGET example_electi
   set_target_properties(dangling_sample PROPERTIES EXCLUDE_FROM_ALL FALSE)
   get_property(programs DIRECTORY "${PROJECT_SOURCE_DIR}/examples" PROPERTY BUILDSYSTEM_TARGETS)
   list(REMOVE_ITEM programs example_once_simulation)
-  list(APPEND programs faults_client recipes_samples security usage)
+  list(APPEND programs faults_async faults_client recipes_samples security usage)
   set(files "")
   foreach(program IN ITEMS dangling_sample ${programs})
     target_sources(${program} PRIVATE $<TARGET_OBJECTS:zkr_other_client>)
     target_link_options(
       ${program} PRIVATE LINKER:--wrap=_ZN3zkr6client7connectENS_14client_optionsENS_12call_optionsE
+      LINKER:--wrap=_ZN3zkr16connect_nativelyENS_14client_optionsENS_12call_optionsE
       LINKER:--wrap=_ZStlsISt11char_traitsIcEERSt13basic_ostreamIcT_ES5_c
       LINKER:--wrap=_ZStlsISt11char_traitsIcEERSt13basic_ostreamIcT_ES5_PKc)
     list(APPEND files $<TARGET_FILE:${program}>)

@@ -30,7 +30,7 @@ struct work_place {
   template <typename T, typename Then>
   [[nodiscard]] handler<T> call(std::string_view what, Then then) const {
     return [answered = begins(what), then = std::move(then)](result<T> got) mutable {
-      answered(got ? errc::ok : got.error().code());
+      answered(got.has_value() ? errc::ok : got.error().code());
       then(std::move(got));
     };
   }

@@ -107,7 +107,7 @@ struct LastKnownGood : ::testing::Test {
   }
   [[nodiscard]] errc verdict() const {
     const auto read = read_last_known_good(file);
-    return read ? errc::ok : read.error().code();
+    return read.has_value() ? errc::ok : read.error().code();
   }
   static void put(const std::string& where, const std::string& what) {
     std::ofstream(where, std::ios::binary | std::ios::trunc) << what;

@@ -54,7 +54,7 @@ TEST_P(earlier_release, data_folder_and_session_go_on) {
   zk.adopt_session();
   config_store store(zk, {.path = "/app/settings"});
   ASSERT_TRUE(store.start());
-  EXPECT_EQ(*store.snapshot()->content, published);
+  EXPECT_EQ(*std::shared_ptr(store.snapshot())->content, published);
   EXPECT_EQ(store.history().value().size(), 2U);
   EXPECT_THAT(store.content(1).value(), ElementsAre(Pair("gone", "soon"), Pair("name", "first")));
   EXPECT_EQ(store.rollback(1).value().generation, 3U);
@@ -65,7 +65,7 @@ TEST_P(earlier_release, last_known_good_file_is_used_without_servers) {
   client zk = client::connect({.hosts = "127.0.0.1:1", .start = start_mode::background}).value();
   config_store store(zk, {.path = "/app/settings", .last_known_good = folder / "last-known-good"});
   ASSERT_TRUE(store.start({.timeout = 0s}));
-  EXPECT_EQ(*store.snapshot()->content, published);
+  EXPECT_EQ(*std::shared_ptr(store.snapshot())->content, published);
   EXPECT_EQ(store.snapshot()->from, config_view::source::file);
 }
 

@@ -7,6 +7,7 @@ target_sources(
     idempotent_commit.cpp
     lock_break.cpp
     read_budget.cpp
+    read_queue.cpp
     recipe_driver.cpp
     recipe_kit.cpp
     settled_machine.cpp

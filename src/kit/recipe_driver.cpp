@@ -7,7 +7,7 @@
 #include "client/multi_read.hpp"
 #include "client/recursive_watch.hpp"
 #include "client/uuid.hpp"
-#include "kit/read_budget.hpp"
+#include "kit/read_queue.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr::recipes {
@@ -15,11 +15,6 @@ namespace {
 
 using detail::client_core;
 using detail::grant_state;
-
-/// A batch of reads stays far below the 1 MiB that servers accept in one request by default.
-constexpr std::size_t most_batch_request_bytes = std::size_t{128} << 10U;
-/// The size of a read in a `multiRead` request, without its path.
-constexpr std::size_t bytes_per_batched_read = 14;
 
 /// The one driver. Everything but post() and the stop token's callback happens on the core's inner strand.
 class machine_driver final : public driver,
@@ -75,12 +70,9 @@ class machine_driver final : public driver,
         if (!same) {
           generation_ = info.generation;
           over_ = false;
-          if (reading_) {
-            reading_->waiting.clear();
-            reading_->budget = {};
-          }
+          if (reading_) reading_->waiting = {};
         }
-        if (reading_) reading_->budget.forget_sizes();
+        if (reading_) reading_->waiting.forget_sizes();
         session_id_ = info.id;
         started_ = true;
         if (first) {
@@ -135,11 +127,6 @@ class machine_driver final : public driver,
   struct running_timer {
     zkr::recipes::tag tag = 0;
     scheduler::timer number = 0;
-  };
-
-  struct waiting_read {
-    zkr::recipes::tag tag = 0;
-    std::string path;
   };
 
   struct waiting_holder {
@@ -261,8 +248,7 @@ class machine_driver final : public driver,
 
   /// What only a machine that reads data or watches a tree needs. It is allocated on first use, to keep contenders small.
   struct reading_state {
-    std::vector<waiting_read> waiting;  ///< Not sent yet.
-    read_budget budget;
+    read_queue waiting;
     /// The roots of the machine's recursive watches. Each string is also the owner of its watch.
     std::vector<std::shared_ptr<const std::string>> tree_roots;
   };
@@ -275,61 +261,44 @@ class machine_driver final : public driver,
   /// Sends the waiting reads that fit the budget. The others wait for the replies to those in flight.
   void send_reads() {
     if (answering_ || finished_ || over_) return;
-    while (has_waiting_reads() && send_batch()) {
+    if (!shares_reads_) return send_all_reads();
+    while (has_waiting_reads()) {
+      auto batch = reading_->waiting.take(core_->chroot().size());
+      if (batch.empty()) return;
+      send_batch(std::move(batch));
     }
   }
 
   /// Sends all waiting reads, in as many requests as the budget requires.
   void send_all_reads() {
-    while (has_waiting_reads()) {
-      if (!send_batch()) reading().budget.overdraw();
+    while (has_waiting_reads() && shares_reads_) send_batch(reading_->waiting.take_at_once(core_->chroot().size()));
+    if (!has_waiting_reads()) return;
+    for (auto& [which, path] : reading_->waiting.take_all()) {
+      bound().async_get(std::move(path), answer<node>(which, "read"));
     }
   }
 
-  /// @return False if not even the first waiting read fits the budget.
-  bool send_batch() {
-    if (!shares_reads_) {
-      for (auto& [which, path] : std::exchange(reading().waiting, {})) {
-        bound().async_get(std::move(path), answer<node>(which, "read"));
-      }
-      return true;
-    }
+  void send_batch(read_queue::batch batch) {
     std::vector<std::string> paths;
-    std::size_t request_bytes = 0;
-    for (const auto& one : reading().waiting) {
-      if (request_bytes >= most_batch_request_bytes || !reading().budget.admit(one.path)) break;
-      request_bytes += core_->chroot().size() + one.path.size() + bytes_per_batched_read;
-      paths.push_back(one.path);
-    }
-    if (paths.empty()) return false;
-    const auto end = reading().waiting.begin() + static_cast<std::ptrdiff_t>(paths.size());
-    std::vector<waiting_read> batch(std::make_move_iterator(reading().waiting.begin()), std::make_move_iterator(end));
-    reading().waiting.erase(reading().waiting.begin(), end);
+    paths.reserve(batch.size());
+    for (const auto& one : batch) paths.push_back(one.path);
     auto done = [self = shared_from_this(), batch = std::move(batch),
                  generation = generation_](result<std::vector<result<node>>> value) mutable {
       if (self->generation_ == generation && !self->over_) self->on_reads(std::move(batch), std::move(value));
     };
-    if (paths.size() > 1) {
-      detail::async_read_all(bound(), std::move(paths), std::move(done));
-      return true;
-    }
+    if (paths.size() > 1) return detail::async_read_all(bound(), std::move(paths), std::move(done));
     bound().async_get(std::move(paths.front()), [done = std::move(done)](result<node> value) mutable {
       std::vector<result<node>> all;
       all.push_back(std::move(value));
       done(std::move(all));
     });
-    return true;
   }
 
-  void on_reads(std::vector<waiting_read> asked, result<std::vector<result<node>>> value) {
-    for (std::size_t i = 0; i < asked.size(); ++i) {
-      const bool found = value && (*value)[i];
-      reading().budget.settle(asked[i].path, found ? std::optional((*value)[i]->data.size()) : std::nullopt);
-    }
+  void on_reads(read_queue::batch asked, result<std::vector<result<node>>> value) {
+    reading_->waiting.settle(asked, value);
     if (!value && value.error().code() == errc::unsupported) {
       shares_reads_ = false;
-      reading().waiting.insert(reading().waiting.begin(), std::make_move_iterator(asked.begin()),
-                               std::make_move_iterator(asked.end()));
+      reading_->waiting.put_back(std::move(asked));
       return send_reads();
     }
     answering_ = true;
@@ -347,7 +316,7 @@ class machine_driver final : public driver,
     const auto which = asked.tag;
     if (auto* const read = std::get_if<read_node>(&asked.operation); read != nullptr && !read->watch) {
       step_has_reads_ = true;
-      return reading().waiting.push_back({which, std::move(read->path)});
+      return reading().waiting.add({which, std::move(read->path)});
     }
     const auto* const list = std::get_if<list_children>(&asked.operation);
     const bool may_overtake = list != nullptr && !list->watch && !step_has_reads_;

@@ -1,0 +1,47 @@
+#include "kit/read_queue.hpp"
+
+#include <iterator>
+#include <optional>
+#include <utility>
+
+namespace zkr::recipes {
+namespace {
+
+/// A batch of reads stays far below the 1 MiB that servers accept in one request by default.
+constexpr std::size_t most_batch_request_bytes = std::size_t{128} << 10U;
+/// The size of a read in a `multiRead` request, without its path.
+constexpr std::size_t bytes_per_batched_read = 14;
+
+}  // namespace
+
+read_queue::batch read_queue::take(std::size_t chroot_bytes) {
+  std::size_t request_bytes = 0;
+  auto end = waiting_.begin();
+  for (; end != waiting_.end() && request_bytes < most_batch_request_bytes && budget_.admit(end->path); ++end) {
+    request_bytes += chroot_bytes + end->path.size() + bytes_per_batched_read;
+  }
+  batch taken(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(end));
+  waiting_.erase(waiting_.begin(), end);
+  return taken;
+}
+
+read_queue::batch read_queue::take_at_once(std::size_t chroot_bytes) {
+  if (auto taken = take(chroot_bytes); !taken.empty()) return taken;
+  budget_.overdraw();
+  return take(chroot_bytes);
+}
+
+read_queue::batch read_queue::take_all() noexcept { return std::exchange(waiting_, {}); }
+
+void read_queue::settle(const batch& sent, const result<std::vector<result<node>>>& answers) {
+  for (std::size_t i = 0; i < sent.size(); ++i) {
+    const bool found = answers && (*answers)[i];
+    budget_.settle(sent[i].path, found ? std::optional((*answers)[i]->data.size()) : std::nullopt);
+  }
+}
+
+void read_queue::put_back(batch sent) {
+  waiting_.insert(waiting_.begin(), std::make_move_iterator(sent.begin()), std::make_move_iterator(sent.end()));
+}
+
+}  // namespace zkr::recipes

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kit/read_budget.hpp"
+#include "zkrecipes/recipes/kit/actions.hpp"
+
+namespace zkr::recipes {
+
+/// Holds the reads that a machine has asked for, and divides them into batches that neither exceed the size of a request
+/// nor make the server build too large a reply. It does no I/O and is not thread-safe.
+class read_queue {
+ public:
+  struct read {
+    zkr::recipes::tag tag = 0;
+    std::string path;
+  };
+  using batch = std::vector<read>;
+
+  void add(read one) { waiting_.push_back(std::move(one)); }
+  [[nodiscard]] bool empty() const noexcept { return waiting_.empty(); }
+
+  /// Takes the first reads that fit the budget. The result is empty if not even one fits.
+  [[nodiscard]] batch take(std::size_t chroot_bytes);
+  /// Like take(), for reads that cannot wait for the replies to earlier ones. The result has at least one read.
+  [[nodiscard]] batch take_at_once(std::size_t chroot_bytes);
+  /// Takes all reads, regardless of the budget, to send each in a request of its own.
+  [[nodiscard]] batch take_all() noexcept;
+
+  /// Records the reply to a batch.
+  void settle(const batch& sent, const result<std::vector<result<node>>>& answers);
+  /// Puts a settled batch back at the front.
+  void put_back(batch sent);
+  /// Forgets the sizes of znodes, because they may have changed unnoticed.
+  void forget_sizes() noexcept { budget_.forget_sizes(); }
+
+ private:
+  batch waiting_;
+  read_budget budget_;
+};
+
+}  // namespace zkr::recipes

@@ -128,7 +128,7 @@ class asio_stop {
 
  private:
   struct relay {
-    std::stop_source to;
+    mutable std::stop_source to;  // request_stop() is const only in libstdc++
     void operator()() const { to.request_stop(); }
   };
   std::stop_source source_;

@@ -61,7 +61,7 @@ struct held_locks::watched {
 
   void pass_on(const std::stop_token& from, const std::stop_source& to) {
     callbacks.push_back(
-        std::make_unique<loss_callback>(from, std::function<void()>([to]() mutable { to.request_stop(); })));
+        std::make_unique<loss_callback>(from, std::function<void()>([to = to]() mutable { to.request_stop(); })));
   }
 };
 

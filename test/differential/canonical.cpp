@@ -1,6 +1,7 @@
 #include "differential/canonical.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>

@@ -1,6 +1,7 @@
 #include "cli/inspect/session_survey.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <limits>

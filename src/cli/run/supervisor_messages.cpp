@@ -1,6 +1,7 @@
 #include "cli/run/supervisor_messages.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 

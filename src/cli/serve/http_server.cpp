@@ -10,10 +10,12 @@
 #include <array>
 #include <chrono>
 #include <condition_variable>
+#include <cstdlib>
 #include <limits>
 #include <mutex>
 #include <set>
 #include <thread>
+#include <utility>
 
 #include "cli/serve/http.hpp"
 
@@ -36,11 +38,14 @@ class few_workers final : public httplib::TaskQueue {
  public:
   few_workers() : pool_(workers) {}
 
-  void enqueue(std::function<void()> work) override {
+  /// This is void in old versions of cpp-httplib. In newer ones it is a bool that says whether the work was accepted.
+  using accepted = decltype(std::declval<httplib::TaskQueue&>().enqueue({}));
+
+  accepted enqueue(std::function<void()> work) override {
     std::unique_lock lock(mutex_);
     free_.wait(lock, [this] { return busy_ < workers; });
     ++busy_;
-    pool_.enqueue([this, work = std::move(work)] {
+    return pool_.enqueue([this, work = std::move(work)] {
       work();
       const std::lock_guard done(mutex_);
       --busy_;
@@ -75,8 +80,15 @@ class connection final : public httplib::Stream {
   /// Whoever it is may send and take as much as he likes, as long as something moves.
   void trust() noexcept { trusted_ = true; }
 
-  bool is_readable() const override { return at_ < got_ || wait_for(socket_, POLLIN, read_until_); }
-  bool is_writable() const override { return wait_for(socket_, POLLOUT, write_until()); }
+#ifdef CPPHTTPLIB_VERSION_NUM  // only recent versions of cpp-httplib define it
+  bool is_readable() const override { return at_ < got_; }
+  bool wait_readable() const override { return can_read(); }
+  bool wait_writable() const override { return can_write(); }
+  time_t duration() const override { return 0; }  // only the library's HTTP client uses it
+#else
+  bool is_readable() const override { return can_read(); }
+  bool is_writable() const override { return can_write(); }
+#endif
 
   ssize_t read(char* into, std::size_t size) override {
     if (at_ == got_) {
@@ -95,7 +107,7 @@ class connection final : public httplib::Stream {
   }
 
   ssize_t write(const char* from, std::size_t size) override {
-    if (!is_writable()) return -1;
+    if (!can_write()) return -1;
     return ::send(socket_, from, size, MSG_NOSIGNAL | MSG_DONTWAIT);
   }
 
@@ -114,6 +126,9 @@ class connection final : public httplib::Stream {
   socket_t socket() const override { return socket_; }
 
  private:
+  bool can_read() const { return at_ < got_ || wait_for(socket_, POLLIN, read_until_); }
+  bool can_write() const { return wait_for(socket_, POLLOUT, write_until()); }
+
   // The time for the answer begins with the answer.
   time_point write_until() const {
     if (write_until_ == time_point() || trusted_) write_until_ = steady_clock::now() + patience;
@@ -165,7 +180,7 @@ class bounded_server final : public httplib::Server, public http_server {
                                             const httplib::ContentReader& content) {
       http_request asked = read(from);
       std::size_t most = largest_body;
-      if (from.get_header_value<std::uint64_t>("Content-Length") > most) {
+      if (std::strtoull(from.get_header_value("Content-Length").c_str(), nullptr, 10) > most) {
         auto refused = gate ? gate(asked) : http_answer{.status = 413, .body = {}};
         if (refused) return send(*std::move(refused), to);
         most = std::numeric_limits<std::size_t>::max();
@@ -228,7 +243,15 @@ class bounded_server final : public httplib::Server, public http_server {
       bool closed = false;
       // Ranges are not for answers that are made anew each time, and a list of them would multiply what they are made
       // of.
-      done = process_request(bytes, true, closed, [](httplib::Request& asked) { asked.ranges.clear(); });
+      const auto drop_ranges = [](httplib::Request& asked) { asked.ranges.clear(); };
+#ifdef CPPHTTPLIB_VERSION_NUM
+      std::string peer;
+      int peer_port = 0;
+      bytes.get_remote_ip_and_port(peer, peer_port);
+      done = process_request(bytes, peer, peer_port, {}, port_, true, closed, drop_ranges);
+#else
+      done = process_request(bytes, true, closed, drop_ranges);
+#endif
       const std::lock_guard lock(mutex_);
       sockets_.erase(socket);
     }

@@ -12,6 +12,13 @@ foreach(component IN ITEMS libraries development tool server documentation)
     EXCLUDE_FROM_ALL)
 endforeach()
 
+install(
+  FILES CHANGELOG.md
+  DESTINATION "${CMAKE_INSTALL_DATAROOTDIR}/doc/${CPACK_DEBIAN_DOCUMENTATION_PACKAGE_NAME}"
+  RENAME NEWS
+  COMPONENT documentation
+  EXCLUDE_FROM_ALL)
+
 # The examples' CMakeLists.txt works only as a part of this project.
 install(
   DIRECTORY build/docs/html examples

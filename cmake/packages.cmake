@@ -9,13 +9,15 @@ set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME zkrecipes)
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")  # each has its own
 set(CPACK_PACKAGE_VENDOR "The zkrecipes authors")
-set(CPACK_PACKAGE_CONTACT "The zkrecipes authors <zkrecipes@localhost>")
+# Debian requires an address with a domain. The project has no mailbox, so this one is in a reserved domain.
+set(CPACK_PACKAGE_CONTACT "The zkrecipes authors <maintainers@zkrecipes.invalid>")
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_PRE_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/package_policy.cmake")
 
 # debian_package(<install component> <name> <section> <summary> <more> [<variable> <value>]…): of CPACK_DEBIAN_<component>_…
 function(debian_package component name section summary more)
@@ -32,6 +34,17 @@ endfunction()
 debian_package(
   libraries libzkrecipes${soversion} libs "C++ client and recipes for Apache ZooKeeper"
   "Locks, leader election, membership, configuration and more, for programs\nthat coordinate through ZooKeeper.")
+# The shlibs file lets dpkg-shlibdeps compute the dependency of other packages on these libraries. CPack can generate it only for all
+# packages at once, and then warns about the tool's modules.
+set(shlibs "")
+foreach(suffix IN ITEMS "" _core _kerberos _prometheus _server _testing _tls)
+  if(TARGET zkrecipes${suffix})
+    string(APPEND shlibs "libzkrecipes${suffix} ${soversion} libzkrecipes${soversion} (>= ${PROJECT_VERSION})\n")
+  endif()
+endforeach()
+file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/debian/shlibs" CONTENT "${shlibs}")
+set(CPACK_DEBIAN_LIBRARIES_PACKAGE_CONTROL_EXTRA "${PROJECT_BINARY_DIR}/debian/shlibs" "${PROJECT_SOURCE_DIR}/packaging/debian/triggers")
+
 debian_package(
   development libzkrecipes-dev libdevel "C++ client and recipes for Apache ZooKeeper (development files)"
   "Headers, static libraries, and files for CMake and pkg-config."

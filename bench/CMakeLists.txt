@@ -8,11 +8,13 @@ foreach(program load attack)
 endforeach()
 
 # What bench/client runs: the client beside bare calls of the C library.
-add_executable(bench_calls calls.cpp)
-target_link_libraries(bench_calls PRIVATE zkrecipes ZooKeeperMT::ZooKeeperMT fmt::fmt CLI11::CLI11)
-target_compile_definitions(bench_calls PRIVATE THREADED)  # zookeeper.h: with its blocking functions
-if(TARGET zkrecipes_tls)
-  target_link_libraries(bench_calls PRIVATE zkrecipes_tls)
+if(ZKRECIPES_HAS_LIBZOOKEEPER)
+  add_executable(bench_calls calls.cpp)
+  target_link_libraries(bench_calls PRIVATE zkrecipes ZooKeeperMT::ZooKeeperMT fmt::fmt CLI11::CLI11)
+  target_compile_definitions(bench_calls PRIVATE THREADED)  # zookeeper.h: with its blocking functions
+  if(TARGET zkrecipes_tls)
+    target_link_libraries(bench_calls PRIVATE zkrecipes_tls)
+  endif()
 endif()
 
 # What bench/peers/run compares with other clients.

@@ -67,8 +67,14 @@ function(install_library target about)
   install(FILES "${module}" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig" COMPONENT development)
 endfunction()
 
+set(c_client "")
+if(ZKRECIPES_HAS_LIBZOOKEEPER)
+  set(c_client zookeeper_mt)
+  install(FILES cmake/FindZooKeeperMT.cmake DESTINATION "${config_dir}" COMPONENT development)
+endif()
+
 install_library(zkrecipes_core "Code shared by the zkrecipes libraries" LIBRARIES nettle pthread)
-install_library(zkrecipes "Client and recipes for Apache ZooKeeper" NEEDS zkrecipes-core LIBRARIES zookeeper_mt)
+install_library(zkrecipes "Client and recipes for Apache ZooKeeper" NEEDS zkrecipes-core LIBRARIES ${c_client})
 install_library(zkrecipes_server "ZooKeeper server for tests" NEEDS zkrecipes-core INSIDE zlib LIBRARIES nettle)
 install_library(zkrecipes_testing "Simulation and fault injection for testing recipes" NEEDS zkrecipes zkrecipes-server)
 install_library(zkrecipes_tls "TLS for clients and servers of zkrecipes" ALWAYS_LINK NEEDS zkrecipes-core INSIDE openssl)
@@ -82,7 +88,6 @@ install(
         "${CMAKE_CURRENT_BINARY_DIR}/zkrecipesConfigVersion.cmake"
         cmake/FindGSSAPI.cmake
         cmake/FindNettle.cmake
-        cmake/FindZooKeeperMT.cmake
   DESTINATION "${config_dir}"
   COMPONENT development)
 

@@ -45,11 +45,15 @@ endforeach()
 file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/debian/shlibs" CONTENT "${shlibs}")
 set(CPACK_DEBIAN_LIBRARIES_PACKAGE_CONTROL_EXTRA "${PROJECT_BINARY_DIR}/debian/shlibs" "${PROJECT_SOURCE_DIR}/packaging/debian/triggers")
 
+set(c_client_package "")
+if(ZKRECIPES_HAS_LIBZOOKEEPER)
+  set(c_client_package "libzookeeper-mt-dev, ")
+endif()
 debian_package(
   development libzkrecipes-dev libdevel "C++ client and recipes for Apache ZooKeeper (development files)"
   "Headers, static libraries, and files for CMake and pkg-config."
   # The pkg-config modules and the CMake package refer to these libraries.
-  PACKAGE_DEPENDS "libzkrecipes${soversion} (= ${PROJECT_VERSION}), libzookeeper-mt-dev, nettle-dev, zlib1g-dev, libssl-dev, \
+  PACKAGE_DEPENDS "libzkrecipes${soversion} (= ${PROJECT_VERSION}), ${c_client_package}nettle-dev, zlib1g-dev, libssl-dev, \
 libkrb5-dev, prometheus-cpp-dev"
   PACKAGE_SUGGESTS "libasio-dev"
   PACKAGE_SHLIBDEPS OFF)

@@ -6,6 +6,9 @@
 #   LIBZOOKEEPER: it is about that transport (docs/transports.md); all others hold for each, and run with this build's,
 #   ZKRECIPES_TEST_TRANSPORT. FRESH: each test wants a process in which nothing has happened yet.
 #
+#   A build without libzookeeper leaves out the LIBZOOKEEPER programs. It reports any other test as skipped if the test fails because
+#   it asks for that transport. If ZKRECIPES_PROPERTY_TESTS is off, the sources that include RapidCheck are left out.
+#
 #   With a sanitizer, which takes longer to start than most tests take, a program's tests share four processes, unit.wire.NAME.1
 #   and so on.
 
@@ -28,6 +31,23 @@ function(zkr_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "ONE_THREAD;LIBZOOKEEPER;FRESH" "TIMEOUT" "LIBS;PROPERTIES")
   if(arg_ONE_THREAD AND ZKRECIPES_SANITIZE STREQUAL "thread")
     return()
+  endif()
+  if(NOT ZKRECIPES_HAS_LIBZOOKEEPER)
+    if(arg_LIBZOOKEEPER)
+      return()
+    endif()
+    # The tests of a sanitizer build share processes, and one skipped test must not hide the failure of another.
+    if(NOT ZKRECIPES_SANITIZE)
+      list(APPEND arg_PROPERTIES SKIP_REGULAR_EXPRESSION "exception with description.*zkrecipes was built without libzookeeper")
+    endif()
+  endif()
+  if(NOT ZKRECIPES_PROPERTY_TESTS)
+    foreach(source IN LISTS arg_UNPARSED_ARGUMENTS)
+      file(STRINGS "${source}" uses_rapidcheck REGEX "^#include <rapidcheck")
+      if(uses_rapidcheck)
+        list(REMOVE_ITEM arg_UNPARSED_ARGUMENTS "${source}")
+      endif()
+    endforeach()
   endif()
   if(NOT DEFINED arg_TIMEOUT)
     set(arg_TIMEOUT 60)

@@ -8,10 +8,10 @@ target_link_libraries(
 zkr_use_headers(zkrecipes_core fmt::fmt-header-only asio::asio)
 
 zkr_add_library(zkrecipes zkrecipes)
-target_link_libraries(
-  zkrecipes
-  PUBLIC zkrecipes_core
-  PRIVATE ZooKeeperMT::ZooKeeperMT)
+target_link_libraries(zkrecipes PUBLIC zkrecipes_core)
+if(ZKRECIPES_HAS_LIBZOOKEEPER)
+  target_link_libraries(zkrecipes PRIVATE ZooKeeperMT::ZooKeeperMT)
+endif()
 zkr_use_headers(zkrecipes fmt::fmt-header-only asio::asio nlohmann_json::nlohmann_json)
 
 zkr_add_library(zkrecipes_server server)

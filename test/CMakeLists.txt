@@ -1,12 +1,19 @@
 # A folder a kind of test; zkr_add_test names each test <folder>.<suite>.<test> and labels it with the folder:
 # `ctest --preset dev -L unit`.
 
+option(ZKRECIPES_PROPERTY_TESTS "Build the test files that need RapidCheck" ON)
+
 find_package(GTest REQUIRED)
-find_package(rapidcheck REQUIRED)
+if(ZKRECIPES_PROPERTY_TESTS)
+  find_package(rapidcheck REQUIRED)
+endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 set(ZKRECIPES_TEST_TIME_FACTOR 1 CACHE STRING "Multiplies every time limit of the tests; larger where they run slower")
 set(ZKRECIPES_TEST_TRANSPORT native CACHE STRING "Of the clients in tests that hold for each: native or libzookeeper")
+if(ZKRECIPES_TEST_TRANSPORT STREQUAL "libzookeeper" AND NOT ZKRECIPES_HAS_LIBZOOKEEPER)
+  message(FATAL_ERROR "ZKRECIPES_TEST_TRANSPORT is libzookeeper, but this build has no such transport; see ZKRECIPES_WITH_LIBZOOKEEPER")
+endif()
 include(zkr_add_test)
 
 # What costs most is what each file includes.

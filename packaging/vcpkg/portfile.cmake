@@ -1,7 +1,9 @@
 # An overlay port that builds this clone: vcpkg install zkrecipes --overlay-ports=packaging/vcpkg
 # The dependencies are system packages, all of which are in Debian.
-message(WARNING "zkrecipes depends on system libraries. On Debian: apt install libasio-dev libfmt-dev libzookeeper-mt-dev "
-                "nettle-dev nlohmann-json3-dev zlib1g-dev")
+#
+# This port has never been run with vcpkg; docs/install.md says what has been checked.
+message(WARNING "zkrecipes depends on system libraries. On Debian: apt install libasio-dev libfmt-dev nettle-dev "
+                "nlohmann-json3-dev zlib1g-dev")
 
 cmake_path(SET SOURCE_PATH NORMALIZE "${CMAKE_CURRENT_LIST_DIR}/../..")
 
@@ -12,6 +14,7 @@ vcpkg_cmake_configure(
     -DZKRECIPES_BUILD_EXAMPLES=OFF
     -DZKRECIPES_BUILD_TOOL=OFF
     -DZKRECIPES_BUILD_BENCH=OFF
+    -DZKRECIPES_WITH_LIBZOOKEEPER=OFF
     -DCMAKE_DISABLE_FIND_PACKAGE_OpenSSL=ON
     -DCMAKE_DISABLE_FIND_PACKAGE_GSSAPI=ON
     -DCMAKE_DISABLE_FIND_PACKAGE_prometheus-cpp=ON)

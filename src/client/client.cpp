@@ -34,6 +34,13 @@ result<transport::factory> choose_transport(const client_options& options) {
   const auto chosen = options.transport ? *options.transport : transport_of_environment();
   if (!chosen) return chosen.error();
   const bool natively = *chosen == client_transport::native;
+  auto make_transport = natively ? transport::make_native_transport : transport::find_c_transport();
+  if (!make_transport) {
+    return error(errc::unsupported, "connect", {},
+                 std::string(options.transport ? "transport" : "environment variable ZKRECIPES_TRANSPORT") +
+                     ": zkrecipes was built without libzookeeper; use the native transport, or rebuild zkrecipes with "
+                     "-DZKRECIPES_WITH_LIBZOOKEEPER=ON");
+  }
   if (!natively && (options.tls || options.login || options.kerberos)) {
     return error(errc::unsupported, "connect", {},
                  "libzookeeper does not support tls, login or kerberos; use the native transport");
@@ -44,7 +51,7 @@ result<transport::factory> choose_transport(const client_options& options) {
   if (options.kerberos && wire::find_kerberos() == nullptr) {
     return error(errc::unsupported, "connect", {}, "kerberos: this program is not linked with zkrecipes_kerberos");
   }
-  return transport::factory(natively ? transport::make_native_transport : transport::make_c_transport);
+  return make_transport;
 }
 
 /// Turns the failure of a new client's first request into the result of connect().

@@ -3,12 +3,6 @@ target_sources(
   PRIVATE
     addresses/background_resolver.cpp
     addresses/reachability.cpp
-    c_calls.cpp
-    c_session.cpp
-    c_session_requests.cpp
-    c_session_servers.cpp
-    c_transport.cpp
-    c_watches.cpp
     chroot.cpp
     login.cpp
     native_session.cpp
@@ -18,8 +12,22 @@ target_sources(
     native_transport.cpp
     option_check.cpp
     owned_request.cpp
-    peer_socket.cpp
     protocol.cpp
     request_check.cpp
-    resolver.cpp
-    zk_log.cpp)
+    resolver.cpp)
+
+if(ZKRECIPES_HAS_LIBZOOKEEPER)
+  target_sources(
+    zkrecipes
+    PRIVATE
+      c_calls.cpp
+      c_session.cpp
+      c_session_requests.cpp
+      c_session_servers.cpp
+      c_transport.cpp
+      c_watches.cpp
+      peer_socket.cpp
+      zk_log.cpp)
+else()
+  target_sources(zkrecipes PRIVATE no_c_transport.cpp)
+endif()

@@ -44,8 +44,10 @@ class c_transport final : public transport {
 
 }  // namespace
 
-std::unique_ptr<transport> make_c_transport(const transport_options& options, sink& reports_to, scheduler& clock) {
-  return make_c_transport_with(options, reports_to, clock, {});
+factory find_c_transport() {
+  return [](const transport_options& options, sink& reports_to, scheduler& clock) {
+    return make_c_transport_with(options, reports_to, clock, {});
+  };
 }
 
 std::unique_ptr<transport> make_c_transport_with(const transport_options& options, sink& reports_to, scheduler& clock,

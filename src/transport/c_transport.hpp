@@ -5,7 +5,8 @@
 
 namespace zkr::transport {
 
-/// The production transport: libzookeeper-mt, its asynchronous functions only.
+/// Returns the factory of the transport that uses the asynchronous functions of libzookeeper-mt. The factory is empty
+/// if zkrecipes was built without that library.
 ///
 /// What it does with what the seam leaves open, because of the library below:
 /// - Host names are resolved in the background. The addresses hold for the session; the attempts at a first
@@ -23,10 +24,9 @@ namespace zkr::transport {
 /// - The library's descriptors are not close-on-exec: whoever executes another program closes them.
 /// - All one-shot watches go in one frame after a reconnect: beyond 1 MiB of paths a server cuts the connection, and
 ///   the session cannot be resumed any more (ZOOKEEPER-706).
-[[nodiscard]] std::unique_ptr<transport> make_c_transport(const transport_options& options, sink& reports_to,
-                                                          scheduler& clock);
+[[nodiscard]] factory find_c_transport();
 
-/// The same with another way from names to addresses.
+/// Creates that transport with the given resolver. It is defined only in a build with libzookeeper-mt.
 [[nodiscard]] std::unique_ptr<transport> make_c_transport_with(const transport_options& options, sink& reports_to,
                                                                scheduler& clock, resolver names);
 

@@ -6,6 +6,7 @@
 
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
+#include "support/transport_choice.hpp"
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/server.hpp"
@@ -80,8 +81,7 @@ TEST_P(ephemeral_paths, that_another_client_deletes_make_room_again) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(transports, ephemeral_paths,
-                         ::testing::Values(client_transport::native, client_transport::libzookeeper));
+INSTANTIATE_TEST_SUITE_P(transports, ephemeral_paths, ::testing::ValuesIn(zkr::testing::client_transports()));
 
 }  // namespace
 }  // namespace zkr::testing::ephemeral_limit

@@ -15,6 +15,7 @@
 #include "client/session/followed_servers.hpp"
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
+#include "support/transport_choice.hpp"
 #include "unit/transport/scripted_server.hpp"
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
@@ -145,8 +146,7 @@ TEST_P(slow_name_server, reports_an_unknown_name_as_soon_as_it_answers) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(transports, slow_name_server,
-                         ::testing::Values(client_transport::native, client_transport::libzookeeper));
+INSTANTIATE_TEST_SUITE_P(transports, slow_name_server, ::testing::ValuesIn(zkr::testing::client_transports()));
 
 // The client shuffles the addresses, and the closed port is the last one tried in half of the runs.
 TEST(connection_error, names_the_server_that_hung_up_rather_than_the_closed_port) {

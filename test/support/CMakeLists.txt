@@ -4,7 +4,13 @@
 add_library(zkr_test_support INTERFACE)
 target_include_directories(zkr_test_support INTERFACE "${PROJECT_SOURCE_DIR}/test" "${PROJECT_SOURCE_DIR}/src"
                                                       "${PROJECT_SOURCE_DIR}")
-target_link_libraries(zkr_test_support INTERFACE GTest::gmock rapidcheck rapidcheck_gtest fmt::fmt asio::asio)
+target_link_libraries(zkr_test_support INTERFACE GTest::gmock fmt::fmt asio::asio)
+if(ZKRECIPES_PROPERTY_TESTS)
+  target_link_libraries(zkr_test_support INTERFACE rapidcheck rapidcheck_gtest)
+endif()
+if(NOT ZKRECIPES_HAS_LIBZOOKEEPER)
+  target_compile_definitions(zkr_test_support INTERFACE ZKRECIPES_TEST_WITHOUT_LIBZOOKEEPER)
+endif()
 
 # What most tests include of others than this project is compiled once.
 add_library(zkr_test_headers OBJECT headers.cpp)

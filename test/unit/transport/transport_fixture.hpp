@@ -17,7 +17,23 @@ using namespace std::chrono_literals;
 
 using transport_maker = std::unique_ptr<transport> (*)(const transport_options&, sink&, scheduler&, resolver);
 
-/// A transport of the C library's, its sink and its scheduler. Servers are tried in the order of the list.
+struct named_maker {
+  const char* name;
+  transport_maker make;
+
+  friend std::ostream& operator<<(std::ostream& to, const named_maker& one) { return to << one.name; }
+};
+
+/// Returns the transports of this build. The libzookeeper transport comes first, if the build has it.
+inline std::vector<named_maker> built_transports() {
+#ifdef ZKRECIPES_TEST_WITHOUT_LIBZOOKEEPER
+  return {{"native", make_native_transport_with}};
+#else
+  return {{"c", make_c_transport_with}, {"native", make_native_transport_with}};
+#endif
+}
+
+/// The first of the built transports, with its sink and its scheduler. Servers are tried in the order of the list.
 class transport_test : public ::testing::Test {
  protected:
   ~transport_test() override {
@@ -60,7 +76,7 @@ class transport_test : public ::testing::Test {
     EXPECT_TRUE(sessions.back().resumed);
   }
 
-  transport_maker maker = make_c_transport_with;
+  transport_maker maker = built_transports().front().make;
   detail::boot_scheduler clock{"zkr-test-clock"};
   recording_sink sink;
   transport_options options{
@@ -69,23 +85,14 @@ class transport_test : public ::testing::Test {
   std::uint64_t last_id = 0;
 };
 
-struct named_maker {
-  const char* name;
-  transport_maker make;
-
-  friend std::ostream& operator<<(std::ostream& to, const named_maker& one) { return to << one.name; }
-};
-
 /// What holds for each transport that has sockets.
 class any_transport_test : public transport_test, public ::testing::WithParamInterface<named_maker> {
  protected:
   any_transport_test() { maker = GetParam().make; }
 };
 
-#define ZKR_FOR_EACH_TRANSPORT(suite)                                                                                \
-  INSTANTIATE_TEST_SUITE_P(                                                                                          \
-      Transports, suite,                                                                                             \
-      ::testing::Values(named_maker{"c", make_c_transport_with}, named_maker{"native", make_native_transport_with}), \
-      [](const auto& of) { return std::string(of.param.name); })
+#define ZKR_FOR_EACH_TRANSPORT(suite)                                                  \
+  INSTANTIATE_TEST_SUITE_P(Transports, suite, ::testing::ValuesIn(built_transports()), \
+                           [](const auto& of) { return std::string(of.param.name); })
 
 }  // namespace zkr::transport

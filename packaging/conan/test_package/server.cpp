@@ -11,6 +11,6 @@ int main() {
     std::cerr << server.error().message() << '\n';
     return 1;
   }
-  std::cout << "listening on " << server->hosts() << '\n' << std::flush;
+  std::cout << "listening on " << server->connect_string() << '\n' << std::flush;
   ::pause();
 }

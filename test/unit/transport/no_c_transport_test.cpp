@@ -29,7 +29,7 @@ struct without_libzookeeper : ::testing::Test {
 
 TEST_F(without_libzookeeper, the_option_is_rejected_in_every_start_mode) {
   for (const auto start : {start_mode::wait, start_mode::background}) {
-    client_options options{.hosts = zookeeper.hosts()};
+    client_options options{.hosts = zookeeper.connect_string()};
     options.start = start;
     options.transport = client_transport::libzookeeper;
     expect_rejection(client::connect(options), "transport: ");
@@ -38,8 +38,8 @@ TEST_F(without_libzookeeper, the_option_is_rejected_in_every_start_mode) {
 
 TEST_F(without_libzookeeper, the_environment_variable_is_rejected_unless_the_option_overrides_it) {
   ::setenv("ZKRECIPES_TRANSPORT", "libzookeeper", 1);
-  expect_rejection(client::connect({.hosts = zookeeper.hosts()}), "ZKRECIPES_TRANSPORT");
-  EXPECT_TRUE(client::connect({.hosts = zookeeper.hosts(), .transport = client_transport::native}));
+  expect_rejection(client::connect({.hosts = zookeeper.connect_string()}), "ZKRECIPES_TRANSPORT");
+  EXPECT_TRUE(client::connect({.hosts = zookeeper.connect_string(), .transport = client_transport::native}));
 }
 
 }  // namespace

@@ -153,7 +153,14 @@ target_link_libraries(zkr PRIVATE zkrecipes_core zkrecipes_server zkrecipes zkr_
 # Scripts call it again and again, and half of such a call was the loading of libraries. zkr_http.so loads a libstdc++ of its
 # own: no exception may cross from one into the other.
 if(NOT ZKRECIPES_SANITIZE)
-  target_link_options(zkr PRIVATE -static-libstdc++ -static-libgcc)
+  # Some systems have no static C++ library, and with libc++ these options may leave out libc++abi.
+  include(CheckCXXSourceCompiles)
+  set(CMAKE_REQUIRED_LINK_OPTIONS -static-libstdc++ -static-libgcc)
+  check_cxx_source_compiles("int main() { try { throw 0; } catch (int status) { return status; } }" ZKRECIPES_LINKS_STATIC_RUNTIME)
+  if(ZKRECIPES_LINKS_STATIC_RUNTIME)
+    target_link_options(zkr PRIVATE ${CMAKE_REQUIRED_LINK_OPTIONS})
+  endif()
+  unset(CMAKE_REQUIRED_LINK_OPTIONS)
 endif()
 
 target_sources(zkr PRIVATE main.cpp)

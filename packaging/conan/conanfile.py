@@ -27,6 +27,7 @@ class Zkrecipes(ConanFile):
     description = "C++20 client and recipes for Apache ZooKeeper"
     license = "Apache-2.0"
     package_type = "library"
+    test_package_folder = "../../test/package/conan_consumer"
     settings: Any = "os", "arch", "compiler", "build_type"
     options: Any = {"shared": [True, False], "with_tls": [True, False], "with_libzookeeper": [True, False]}
     default_options = {"shared": False, "with_tls": True, "with_libzookeeper": True}

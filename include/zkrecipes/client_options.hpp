@@ -140,7 +140,8 @@ struct client_options {
   /// with its chroot plus 4 bytes. A create or a transaction that would exceed the limit fails with errc::too_large.
   ///
   /// Apache ZooKeeper logs the end of a session as one transaction that lists these paths. If the servers cannot read that
-  /// transaction, the ensemble goes down, so keep this limit below their `jute.maxbuffer` (1 MiB by default).
+  /// transaction, the ensemble goes down, so keep this limit below their `jute.maxbuffer` (1 MiB by default). If you lower
+  /// max_request_bytes, the client applies that limit to the paths too.
   std::size_t max_ephemeral_bytes = 1'048'000;
 
   /// Parses options from a URI such as `zk://host1,host2:2182/app?session_timeout=10s&auth=digest:user:password`.

@@ -162,6 +162,7 @@ class node_watcher final : public subscription_state,
     reading_ = false;
     if (!answer) armed_ = false;  // a read that fails leaves no watch
     if (answer) {
+      busy_pause_ = {};
       const seen now{.present = true,
                      .czxid = answer->stat.czxid,
                      .changed = Kind::changed(*answer),
@@ -195,12 +196,15 @@ class node_watcher final : public subscription_state,
 
   void on_problem(const error& why) {
     if (why.code() == errc::session_lost || why.code() == errc::closed) return;  // the session's own event follows
-    report({.problem = why.code()}, Kind::report(path_, {}, why));
+    // An overloaded server only delays the subscription, as a lost connection does.
+    const bool busy = why.code() == errc::throttled || why.code() == errc::request_timeout;
+    if (!busy) report({.problem = why.code()}, Kind::report(path_, {}, why));
     const auto core = this->core();
     if (!core) return;
+    busy_pause_ = std::clamp<duration>(busy_pause_ * 2, 50ms, 1s);
     // Nothing tells when an ACL changes: ask again now and then.
     auto& clock = core->runtime().clock();
-    clock.schedule(clock.now() + std::max<duration>(core->options().session_timeout, 1s),
+    clock.schedule(clock.now() + (busy ? busy_pause_ : std::max<duration>(core->options().session_timeout, 1s)),
                    [self = weak(), strand = core->inner_strand(), generation = generation_] {
                      strand->run([self, generation] {
                        const auto watcher = self.lock();
@@ -262,6 +266,7 @@ class node_watcher final : public subscription_state,
   std::uint64_t generation_ = 0;
   bool reading_ = false;
   bool again_ = false;
+  duration busy_pause_{};            ///< The last wait before a retry on an overloaded server.
   bool armed_ = false;               ///< A one-shot watch of get or children waits.
   bool armed_for_creation_ = false;  ///< One of exists does.
 

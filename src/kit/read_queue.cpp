@@ -8,7 +8,7 @@ namespace zkr::recipes {
 namespace {
 
 /// A batch of reads stays far below the 1 MiB that servers accept in one request by default.
-constexpr std::size_t most_batch_request_bytes = std::size_t{128} << 10U;
+constexpr std::size_t most_batch_request_bytes = std::size_t{32} << 10U;
 /// The size of a read in a `multiRead` request, without its path.
 constexpr std::size_t bytes_per_batched_read = 14;
 

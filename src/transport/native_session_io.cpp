@@ -134,7 +134,9 @@ void native_session::read() {
     // Some servers would want to hear of TLS first. Who refuses the connection is none of them.
     const bool was_open = why == on->wire->stream::why_over() || why == std::generic_category().message(ECONNRESET);
     if (was_open && !protocol_.connected() && !options_.tls)
-      why += " before the handshake response; check whether this port requires TLS";
+      why +=
+          " before the handshake response; check whether this port requires TLS, or the server has no quorum or has "
+          "reached maxClientCnxns";
     return lose_connection(why);
   }
   std::string_view bytes(room->data(), got.bytes);

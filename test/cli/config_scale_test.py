@@ -35,6 +35,12 @@ class config_scale(tool_test):
                          json.loads(texts["json"])["content"])
         return found
 
+    def test_a_large_configuration_is_split_to_fit_a_lower_request_size(self):
+        file = self.folder / "large.txt"
+        file.write_text("".join(f"key{i}={'v' * 1000}\n" for i in range(700)), "ascii")
+        self.succeeds("--servers", f"zk://{self.servers}?max_request_bytes=300000", "config", "publish", "/large", str(file))
+        self.assertEqual(self.succeeds("config", "get", "/large").count("\n"), 700)
+
     @unittest.skipUnless(HAS_GNU_TIME, "needs GNU time")
     def test_ten_times_the_keys_cost_about_ten_times_as_much(self):
         check_linear_growth(self, self.costs, KEYS, "keys")

@@ -30,6 +30,14 @@ struct sim_ephemeral_paths : ::testing::Test {
   simulation::process& process = world.add_process();
 };
 
+TEST_F(sim_ephemeral_paths, stay_below_a_lowered_request_size) {
+  auto zk = process.connect({.max_request_bytes = 300'000}).value();
+  const auto prefix = "/" + std::string(100'000, 'n');
+  EXPECT_EQ(create(zk, prefix), errc::ok);
+  EXPECT_EQ(create(zk, prefix), errc::ok);
+  EXPECT_EQ(create(zk, prefix), errc::too_large);
+}
+
 TEST_F(sim_ephemeral_paths, count_if_the_reply_was_lost) {
   auto zk = connect();
   world.lose_next_reply(process);

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -90,6 +91,34 @@ TEST(sim_profiles, new_sessions_back_off_while_the_server_ends_each_at_once) {
     }));
   }
   EXPECT_LE(one.zk.session().generation, 25U);
+}
+
+TEST(sim_profiles, unsupported_is_reported_only_after_the_server_has_hung_up) {
+  simulation world({.compatibility = apache_3_5});
+  connected_client one(world);
+  std::optional<session_info> at_the_error;
+  one.zk.async_count_below("/", [&](const result<std::int32_t>&) { at_the_error = one.zk.session(); });
+  ASSERT_TRUE(world.run_until([&] { return at_the_error.has_value(); }));
+  EXPECT_EQ(at_the_error->state, session_state::connected);
+  EXPECT_EQ(at_the_error->connection, 2U) << "on the first connection, a close request would have been lost";
+}
+
+TEST(sim_profiles, subscriptions_catch_up_soon_after_a_server_has_stopped_throttling) {
+  simulation world({.servers = 3});
+  connected_client reader(world, {0});
+  connected_client writer(world, {1});
+  std::vector<std::string> seen;
+  const auto note = [&](const node_change& now) {
+    seen.push_back(now.problem ? "error" : now.node ? now.node->data : "none");
+  };
+  const auto watching = reader.zk.watch("/n", note);
+  world.run_for(100ms);
+  world.throttle_server(0, true);
+  writer.zk.async_create("/n", "new", {}, {});
+  world.run_for(500ms);
+  world.throttle_server(0, false);
+  world.run_for(1s);
+  EXPECT_EQ(seen, (std::vector<std::string>{"none", "new"}));
 }
 
 struct on_every_profile : ::testing::TestWithParam<server_compatibility> {

@@ -121,9 +121,13 @@ int with_store(const connection_settings& with, const arguments& given, Action w
   const auto acl = acl_for_generation(*connected, given);
   if (!acl) return complain(acl.error());
   const bool is_hidden = std::any_of(acl->begin(), acl->end(), hides_its_hash);
-  config_store store(
-      *connected,
-      {.path = given.path, .history = given.history, .acl = is_hidden ? acl_list() : *acl, .parent_acl = given.acl});
+  const auto part_bytes =
+      std::min(config_store_options().part_bytes, (make_client_options(with).max_request_bytes + 1) / 2);
+  config_store store(*connected, {.path = given.path,
+                                  .history = given.history,
+                                  .part_bytes = part_bytes,
+                                  .acl = is_hidden ? acl_list() : *acl,
+                                  .parent_acl = given.acl});
   const int status = what(store, given, wait_of(with));
   if (is_hidden && status == exit_status::ok) {
     fmt::print(stderr,

@@ -240,6 +240,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
                      const transport::reply_info& info);
 
   // core_ephemerals.cpp, with the lock held:
+  [[nodiscard]] std::size_t ephemeral_limit() const noexcept;
   [[nodiscard]] bool admit_ephemerals(const std::shared_ptr<call>& one, std::unique_lock<spinning_mutex>& lock);
   void count_ephemerals(call& one, errc code, bool outcome_unknown, const wire::reply& body);
   void continue_recount();
@@ -297,7 +298,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   bool adopted_ = false;
   std::vector<auth_entry> auth_;
   std::int64_t last_zxid_ = 0;
-  ephemeral_budget ephemerals_{options_.max_ephemeral_bytes, chroot_.size()};
+  ephemeral_budget ephemerals_{ephemeral_limit(), chroot_.size()};
   lease_keeper keeper_;
   std::map<executor*, std::shared_ptr<strand>> strands_;
   std::vector<listening> listeners_;

@@ -264,7 +264,10 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
     const bool lacks = one && one->role != support_role::none && learn_support(held, *one, answered, code, body, info);
     if (!one || one->at == call::stage::done) return;
     if (lacks) {
-      if (!wire::is_transaction(one->type)) return finish(held, one, unsupported_error(*one));
+      // If the server is about to close the connection, the call fails only on the next one. Otherwise a caller that closes
+      // the client at once would leave its session behind.
+      const bool fails_now = !wire::is_transaction(one->type) && !support_.expects_hang_up();
+      if (fails_now) return finish(held, one, unsupported_error(*one));
       one->sent = false;  // it was not applied, and another type may replace it
       return queue_.put_back(std::move(one));
     }

@@ -82,6 +82,14 @@ class recount_call final : public inner_call {
 
 }  // namespace
 
+// A lower max_request_bytes says that the servers' jute.maxbuffer is lower. The margin is the one between the two defaults.
+std::size_t client_core::ephemeral_limit() const noexcept {
+  const client_options defaults;
+  if (options_.max_request_bytes >= defaults.max_request_bytes) return options_.max_ephemeral_bytes;
+  const auto margin = defaults.max_request_bytes - defaults.max_ephemeral_bytes;
+  return std::min(options_.max_ephemeral_bytes, options_.max_request_bytes - margin);
+}
+
 // Returns false if the call is not to be sent now: it has either failed, or gone back into the queue to wait for a recount.
 // The calls after it wait as well, because requests are applied in order. To fail a call, this function releases the lock.
 bool client_core::admit_ephemerals(const std::shared_ptr<call>& one, std::unique_lock<spinning_mutex>& lock) {
@@ -99,7 +107,7 @@ bool client_core::admit_ephemerals(const std::shared_ptr<call>& one, std::unique
   const error why(errc::too_large, one->name, one->path,
                   "max_ephemeral_bytes: the paths of this session's ephemeral znodes would take " +
                       std::to_string(ephemerals_.used() + bytes) + " bytes, but the limit is " +
-                      std::to_string(options_.max_ephemeral_bytes) +
+                      std::to_string(ephemeral_limit()) +
                       "; delete some of them, use shorter paths, or use several clients");
   reject(one, why, lock);
   return false;

@@ -9,8 +9,9 @@
 namespace zkr::detail {
 namespace {
 
-/// Of paths in one request. Servers take 1 MiB (jute.maxbuffer) unless told otherwise; Java's client sends as much as this.
-constexpr std::size_t most_bytes_at_once = std::size_t{128} << 10U;
+/// The most bytes of paths in one request. It stays far below any usual jute.maxbuffer, because a server that rejects it
+/// would reject it again on every connection.
+constexpr std::size_t most_bytes_at_once = std::size_t{32} << 10U;
 
 }  // namespace
 

@@ -86,6 +86,7 @@ server_support::plan server_support::next(wire::opcode type, const traffic& in_f
                                           const scheduler& clock) noexcept {
   using step = plan::step;
   if (in_flight.alone != 0) return {step::wait};
+  if (closing_) return {step::ask_first, wire::opcode::exists, support_role::check};
   if (type == wire::opcode::add_watch && events_name_root_) return {step::reject, type};
   auto index = feature_index(type);
   if (index != universal && needs_flags_) return {step::ask_first, wire::opcode::get_data, support_role::flags};
@@ -99,7 +100,6 @@ server_support::plan server_support::next(wire::opcode type, const traffic& in_f
     }
     index = feature_index(type);
   }
-  if (closing_) return {step::ask_first, wire::opcode::exists, support_role::check};
   if (in_flight.trials != 0 && wire::is_transaction(type)) return {step::wait};
   if (index == universal || features_[index].state == knowledge::proven) return {step::send, type};
   return plan_first_use(index, in_flight);

@@ -69,6 +69,9 @@ class server_support {
   /// @return true if the type now counts as missing.
   bool lost(wire::opcode type, support_role role, bool promptly, time_point now) noexcept;
 
+  /// Whether the server has rejected an unknown type, and probably closes this connection next.
+  [[nodiscard]] bool expects_hang_up() const noexcept { return closing_; }
+
   /// Notes that an event of a recursive watch has named the watch's root instead of the znode that changed. From then on,
   /// the client sets no recursive watches.
   void saw_event_naming_root() noexcept { events_name_root_ = true; }
@@ -101,7 +104,7 @@ class server_support {
   bool events_name_root_ = false;
   bool needs_flags_ = false;
   bool exact_zxid_ = true;
-  bool closing_ = false;   ///< The server has rejected an unknown type, and probably closes this connection next.
+  bool closing_ = false;
   bool provoked_ = false;  ///< An optional request may have ended this connection.
   bool checked_ = false;   ///< A check has succeeded, and no test has followed it yet.
 };

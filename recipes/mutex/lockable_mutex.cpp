@@ -12,8 +12,8 @@ namespace zkr {
 
 class lockable_mutex::state {
  public:
-  state(const operations& client, mutex_options options, unique_function<void()> on_lost)
-      : client_(client), mutex_(client, std::move(options)), on_lost_(std::move(on_lost)) {}
+  state(operations client, mutex_options options, unique_function<void()> on_lost)
+      : client_(std::move(client)), mutex_(client_, std::move(options)), on_lost_(std::move(on_lost)) {}
 
   /// Without a timeout, it waits without a limit. With a timeout of zero, it does not wait for other contenders.
   bool lock(std::optional<duration> timeout) {
@@ -55,6 +55,10 @@ class lockable_mutex::state {
 
   result<std::optional<held_lock>> acquire(std::optional<duration> timeout, duration waited) {
     if (timeout && *timeout <= waited) return mutex_.try_acquire();
+    // A timeout that may be shorter than the round trips to the server must not do worse than no timeout.
+    if (timeout && *timeout < std::chrono::milliseconds(100)) {
+      if (auto free = mutex_.try_acquire(); !free.has_value() || *free) return free;
+    }
     call_options wait;
     if (timeout) wait.timeout = *timeout - waited;
     auto acquired = mutex_.acquire(std::move(wait));
@@ -100,8 +104,8 @@ class lockable_mutex::state {
   std::optional<std::stop_callback<loss_callback>> watching_;
 };
 
-lockable_mutex::lockable_mutex(const operations& client, mutex_options options, unique_function<void()> on_lost)
-    : state_(std::make_unique<state>(client, std::move(options), std::move(on_lost))) {}
+lockable_mutex::lockable_mutex(operations client, mutex_options options, unique_function<void()> on_lost)
+    : state_(std::make_unique<state>(std::move(client), std::move(options), std::move(on_lost))) {}
 
 lockable_mutex::~lockable_mutex() = default;
 

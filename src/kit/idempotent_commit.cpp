@@ -97,6 +97,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
           continue;
         }
         results_[index].path = made->path;
+        created_by_name_.insert(made->path);
         if (written_later.insert(made->path).second && made->with_stat) read_stat(made->path, index);
       } else if (const auto* set = std::get_if<transaction::set_op>(&one)) {
         if (written_later.insert(set->path).second) read_stat(set->path, index);
@@ -122,7 +123,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
         auto candidate = join_path(parent, child);
         const bool matches = candidate.size() == prefix.size() + sequence_digits && candidate.starts_with(prefix) &&
                              candidate.find_first_not_of("0123456789", prefix.size()) == std::string::npos;
-        if (matches) search.candidates.push_back(std::move(candidate));
+        if (matches && !created_by_name_.contains(candidate)) search.candidates.push_back(std::move(candidate));
       }
       std::sort(search.candidates.begin(), search.candidates.end());
       check_newest_candidate(search);
@@ -154,6 +155,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
   std::string marker_;
   recipes::committed results_;
   std::int64_t zxid_ = 0;
+  std::set<std::string> created_by_name_;            // They may look like sequential znodes of this transaction.
   std::map<std::string, sequence_search> searches_;  // by prefix; their operations are in reverse order
 };
 

@@ -47,6 +47,17 @@ const create_options sequential{.mode = create_mode::persistent_sequential};
 
 bool is_unknown(const auto& answer) { return !answer && answer.error().outcome() == outcome::unknown; }
 
+TEST(idempotent_commits, do_not_take_a_named_znode_for_a_deleted_sequential_one) {
+  with_rival at;
+  ASSERT_TRUE(at.rival_commits(transaction().create("/q")));
+  const auto results =
+      at.interrupted_commit(transaction().create("/q/o-", "", sequential).create("/q/o-0000009999"), true,
+                            [&] { EXPECT_TRUE(at.rival_commits(transaction().remove("/q/o-0000000000"))); });
+  ASSERT_EQ(code_of(results), errc::ok);
+  EXPECT_EQ(results->at(0).path, "");
+  EXPECT_EQ(results->at(1).path, "/q/o-0000009999");
+}
+
 TEST(idempotent_commits, are_applied_once_with_full_results_whichever_message_is_lost) {
   at_every_step<with_rival>([](with_rival& at, auto fault) {
     ASSERT_TRUE(

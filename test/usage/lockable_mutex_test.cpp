@@ -4,9 +4,9 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdio>
 #include <future>
 #include <mutex>
-#include <stop_token>
 #include <thread>
 #include <utility>
 
@@ -85,17 +85,26 @@ TEST_F(LockableMutex, an_error_is_thrown_and_leaves_it_unlocked) {
   EXPECT_THROW(lockable_mutex(one, {.path = "/a"}, {}).lock(), usage_exception);
 }
 
+TEST_F(LockableMutex, a_free_lock_is_acquired_however_short_the_timeout) {
+  EXPECT_TRUE(std::unique_lock(ours, 50us).owns_lock());
+}
+
+TEST_F(LockableMutex, a_temporary_client_stays_open) {
+  lockable_mutex own(client::connect({.hosts = zk.connect_string()}).value(), {.path = "/a"}, [] {});
+  const std::scoped_lock guard(own);
+  EXPECT_TRUE(own.held());
+}
+
 TEST_F(LockableMutex, sample) {
   auto& client = one;
   ASSERT_TRUE(client.create("/index"));
   // sample lockable
-  std::stop_source lost;
-  zkr::lockable_mutex mutex(client, {.path = "/app/index-lock"}, [&] { lost.request_stop(); });
+  zkr::lockable_mutex mutex(client, {.path = "/app/index-lock"}, [] { std::puts("lost the index lock"); });
 
   const std::scoped_lock guard(mutex);  // throws if the lock cannot be acquired
   zkr::transaction write;
   write.only_while(mutex.current()).set("/index", "42");
-  const auto written = client.commit(std::move(write), {.stop = lost.get_token()});
+  const auto written = client.commit(std::move(write), {.stop = mutex.current().lost()});
   // end
   EXPECT_TRUE(written);
 }

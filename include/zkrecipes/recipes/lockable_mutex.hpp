@@ -33,7 +33,7 @@ class lockable_mutex {
   /// @param on_lost Called once for each acquisition that is lost before unlock(). It must stop the protected work. It
   ///   runs on the runtime's loss thread, or inside a locking function or unlock(), and has returned when unlock()
   ///   returns. It must return quickly, and must not throw or call this object.
-  lockable_mutex(const operations& client, mutex_options options, unique_function<void()> on_lost);
+  lockable_mutex(operations client, mutex_options options, unique_function<void()> on_lost);
   lockable_mutex(const lockable_mutex&) = delete;
   lockable_mutex& operator=(const lockable_mutex&) = delete;
   /// Releases the lock if it is still locked.

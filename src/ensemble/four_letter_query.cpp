@@ -100,6 +100,7 @@ void four_letter_query::write() {
   int problem = 0;
   socklen_t size = sizeof problem;
   if (::getsockopt(socket_->socket(), SOL_SOCKET, SO_ERROR, &problem, &size) != 0) problem = errno;
+  if (problem == ECONNRESET || problem == EPIPE) return fail_as_closed(std::strerror(problem));
   if (problem != 0) return fail(std::strerror(problem));
   current_.accepted = true;
   connecting_ = false;
@@ -128,12 +129,18 @@ void four_letter_query::read() {
     if (!got.over) return;
     // Some servers reset the connection after a complete reply.
     if (!current_.text.empty() && !current_.text.starts_with(tls_alert)) return finish();
-    current_.closed = target_.tls || !socket_->failed() || !current_.text.empty();
-    if (target_.tls || !current_.closed) return fail(stream_->why_over());
-    return fail("closed the connection without replying; this may be a TLS port");
+    return fail_as_closed(stream_->why_over());
   }
   current_.closed = true;
   fail("its reply is longer than 64 MiB");
+}
+
+// A process has accepted the connection, so the server may well be serving others. It is a matter of timing whether the
+// close arrives as the end of the stream or as a reset.
+void four_letter_query::fail_as_closed(std::string tls_reason) {
+  current_.accepted = current_.closed = true;
+  if (target_.tls) return fail(std::move(tls_reason));
+  fail("closed the connection without replying; this may be a TLS port, or this host may have reached maxClientCnxns");
 }
 
 void four_letter_query::fail(std::string why) {

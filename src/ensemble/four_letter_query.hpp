@@ -62,6 +62,7 @@ class four_letter_query {
   void write();
   void read();
   void fail(std::string why);
+  void fail_as_closed(std::string tls_reason);
   void finish();
   void disconnect();
 

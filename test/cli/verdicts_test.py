@@ -5,7 +5,9 @@ Usage: verdicts_test.py ZKR [CLASS...]. verdict_table_test.py tests the same com
 
 import json
 import re
+import socket
 import ssl
+import struct
 import subprocess
 import threading
 import time
@@ -90,6 +92,16 @@ class membership(fake_ensemble):
         ours, theirs = self.make(), self.make(quorum_port=4000)
         self.expect(2, f"{theirs[3].address} belongs to another ensemble", [ours[1], ours[2], theirs[3]], "check")
 
+    def test_a_listed_standalone_server_is_critical_and_hides_no_outage(self):
+        servers = self.make()
+        stray = self.serve(words_server({"srvr": srvr("standalone")}))
+        listed = [*servers.values(), stray]
+        self.expect(1, f"{stray.address}: is a standalone server", listed, *SHORT, "doctor")
+        for frozen in ([], servers.values()):
+            self.freeze(*frozen)
+            self.expect(2, "the list includes a standalone server", listed, *SHORT, "check")
+            self.expect(1, "the list includes a standalone server", listed, *SHORT, "status")
+
     def test_one_server_is_judged_alone(self):
         servers = self.make()
         self.freeze(servers[3])
@@ -112,6 +124,17 @@ class incomplete(fake_ensemble):
         self.freeze(servers[2], servers[3])
         for status, *words in ((2, "check"), (1, "status"), (1, "sessions"), (1, "doctor"), (0, "top", "--count", "1")):
             self.expect(status, "no quorum: 1 of 3 servers are serving", servers.values(), *SHORT, *words)
+
+    def test_servers_that_reset_each_connection_are_not_called_down(self):
+        def reset(request, _):
+            request.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            request.close()
+
+        servers = self.make()
+        for server in servers.values():
+            server.process_request = reset
+        for _ in range(5):
+            self.expect(3, "maxClientCnxns", servers.values(), "check")
 
     def test_unknown_roles_are_neither_a_quorum_nor_its_loss(self):
         servers = self.make()

@@ -169,9 +169,6 @@ void judge_quorum(const ensemble_survey& survey, outcome& result) {
     // They follow a leader, or they would not be serving.
     result.say(level::ok, fmt::format("{} of {} servers are serving; their leader is not among them", together.serving,
                                       members.size()));
-  } else if (members[*together.leader].role == member_role::standalone) {
-    // Clients see either its data or that of the others.
-    result.say(members.size() > 1 ? level::critical : level::ok, text);
   } else {
     result.say(together.leaders > 1 ? level::warning : level::ok, text);
   }

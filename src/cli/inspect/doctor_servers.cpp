@@ -114,15 +114,13 @@ std::vector<member_status> statuses_of(const std::vector<server_info>& servers) 
 void examine_quorum(const ensemble_survey& survey, diagnosis& found) {
   const auto members = survey.members();
   const auto together = testing::judge(members);
-  const bool standalone = together.leader && members[*together.leader].role == member_role::standalone;
-  if (survey.quorum() == quorum_state::lost && members.size() > 1) {
+  if (const auto* const stray = stray_standalone(members)) {
+    found.add(stray->address, "is a standalone server, so its data is separate from that of the others",
+              "stop its clients, whose locks the other servers do not see, and remove it from the server list");
+  } else if (survey.quorum() == quorum_state::lost && members.size() > 1) {
     found.add("ensemble", survey.verdict(), "start the servers that are down");
   } else if (survey.quorum() == quorum_state::unknown && members.size() > 1) {
     found.skip(survey.verdict());
-  } else if (standalone && members.size() > 1) {
-    found.add(members[*together.leader].address,
-              "is a standalone server, so its data is separate from that of the others",
-              "stop its clients, whose locks the other servers do not see, and remove it from the server list");
   } else if (together.leaders > 1) {
     found.add("ensemble", member_verdict(members), "check that the servers can reach each other");
   }

@@ -42,6 +42,7 @@ std::string verdict(const std::vector<member_status>& members, const quorum_stat
   // Observers have no vote: with or without them, the service goes on.
   const auto needed = together.voters / 2 + 1;
   const char* const who = together.voters == members.size() ? "servers" : "voters";
+  if (stray_standalone(members) != nullptr) return "not an ensemble: the list includes a standalone server";
   if (together.leaders > 1) {
     return fmt::format("{} leaders: one of them is partitioned and has not noticed yet; try again", together.leaders);
   }
@@ -57,10 +58,7 @@ std::string verdict(const std::vector<member_status>& members, const quorum_stat
   }
   if (!together.leader) return "no leader found; check that the list names every server of the ensemble";
   const member_status& leader = members[*together.leader];
-  if (leader.role == member_role::standalone) {
-    return members.size() == 1 ? "this is a standalone server, not part of an ensemble"
-                               : "not an ensemble: the list includes a standalone server";
-  }
+  if (leader.role == member_role::standalone) return "this is a standalone server, not part of an ensemble";
   if (together.serving == members.size()) {
     return fmt::format("quorum: all {} servers are serving; the leader is {}", members.size(), leader.address);
   }
@@ -74,7 +72,14 @@ std::string verdict(const std::vector<member_status>& members, const quorum_stat
 
 }  // namespace
 
+const member_status* stray_standalone(const std::vector<member_status>& members) {
+  const auto found =
+      std::find_if(members.begin(), members.end(), [](const auto& one) { return one.role == member_role::standalone; });
+  return members.size() > 1 && found != members.end() ? &*found : nullptr;
+}
+
 quorum_state quorum_of(const std::vector<member_status>& members) {
+  if (stray_standalone(members) != nullptr) return quorum_state::lost;
   const quorum_status together = testing::judge(members);
   const bool standalone = together.leader && members[*together.leader].role == member_role::standalone;
   const auto needed = together.voters / 2 + 1;

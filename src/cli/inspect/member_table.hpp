@@ -17,6 +17,9 @@ enum class quorum_state {
 /// Counts the voters that are serving. A leader alone proves nothing: it keeps its role for syncLimit ticks after it has
 /// lost its followers.
 [[nodiscard]] quorum_state quorum_of(const std::vector<testing::member_status>& members);
+/// Returns a standalone server that is listed beside other servers, or null. Such a list has no quorum, because its
+/// clients do not share their data.
+[[nodiscard]] const testing::member_status* stray_standalone(const std::vector<testing::member_status>& members);
 
 /// One line, such as "quorum: all 3 servers are serving; the leader is 127.0.0.1:2183".
 [[nodiscard]] std::string member_verdict(const std::vector<testing::member_status>& members);

@@ -129,6 +129,18 @@ std::set<std::int64_t> find_serving_voters(const connection_settings& with, cons
   return serving;
 }
 
+/// Removes the servers from `serving` that get another quorum address or client port.
+std::set<std::int64_t> without_moved(std::set<std::int64_t> serving, const testing::published_config& current,
+                                     const testing::published_config& next) {
+  for (const auto& after : next.servers) {
+    const auto* const before = current.find(after.id);
+    if (before == nullptr) continue;
+    const bool same_client_port = !after.client || (before->client && before->client->port == after.client->port);
+    if (before->quorum != after.quorum || !same_client_port) serving.erase(after.id);
+  }
+  return serving;
+}
+
 /// Returns why `config` has no quorum, or an empty string if it has one.
 std::string quorum_problem(const char* which, const testing::published_config& config,
                            const std::set<std::int64_t>& serving) {
@@ -152,6 +164,7 @@ const char* reconfig_advice(errc code) {
     case errc::reconfig_disabled: return "set reconfigEnabled=true in the zoo.cfg of every server, and restart them";
     case errc::no_auth: return "a change needs WRITE on /zookeeper/config, which by default only the superuser has";
     case errc::bad_version: return "another client has changed the configuration; check it and try again";
+    case errc::bad_arguments:
     case errc::invalid_argument:
       return "check each HOST:QUORUM_PORT:ELECTION_PORT; a single voter also needs standaloneEnabled=false";
     default: return "";
@@ -223,6 +236,10 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
   const auto serving = find_serving_voters(with, current, next);
   for (const auto& problem : {quorum_problem("current", current, serving), quorum_problem("new", next, serving)}) {
     if (!problem.empty()) return reject_reconfig(problem);
+  }
+  if (const auto problem = quorum_problem("new", next, without_moved(serving, current, next)); !problem.empty()) {
+    return reject_reconfig(
+        "a voter may fail to listen on its new address, so change the addresses of fewer servers at a time");
   }
   return given.dry_run ? print_raw(config_text_of(lines)) : apply_reconfig(*client, lines, current.version);
 }

@@ -134,6 +134,16 @@ class machine_driver final : public driver,
     handler<void> done;
   };
 
+  /// What only a machine that gives up a grant needs. It is allocated on first use, to keep waiting contenders small.
+  struct releasing_state {
+    std::vector<waiting_holder> holders;
+    std::optional<result<void>> verdict;
+  };
+  releasing_state& releasing() {
+    if (!releasing_) releasing_ = std::make_unique<releasing_state>();
+    return *releasing_;
+  }
+
   /// On the inner strand, bound to the session of `generation_`.
   [[nodiscard]] operations bound() const { return {core_, core_->inner_executor(), generation_}; }
 
@@ -415,16 +425,16 @@ class machine_driver final : public driver,
       if (done) done(error(errc::ownership_lost, "release"));
       return;
     }
-    if (done) waiting_.push_back({what, std::move(done)});
+    if (done) releasing().holders.push_back({what, std::move(done)});
     feed(release{what});
   }
 
   /// Answers those who gave this back.
   void answer_holders(release_of what, const result<void>& verdict) {
-    std::vector<waiting_holder> all;
-    std::swap(all, waiting_);
+    if (!releasing_) return;
+    auto all = std::exchange(releasing_->holders, {});
     for (auto& one : all) {
-      if (one.gave != what) waiting_.push_back(std::move(one));
+      if (one.gave != what) releasing_->holders.push_back(std::move(one));
     }
     for (auto& one : all) {
       if (one.done) one.done(verdict);
@@ -462,7 +472,7 @@ class machine_driver final : public driver,
 
   void perform(const emit& said) {
     if (said.what == emit_released) {
-      verdict_ = std::make_unique<result<void>>(said.problem ? result<void>(*said.problem) : result<void>());
+      releasing().verdict = said.problem ? result<void>(*said.problem) : result<void>();
     }
     if (said.what == emit_downgraded) {
       return answer_holders(release_of::exclusivity, said.problem ? result<void>(*said.problem) : result<void>());
@@ -481,7 +491,8 @@ class machine_driver final : public driver,
     leave_trees();
     core_->keep_reading(-1);
     core_->stop_listening(this);
-    const auto verdict = verdict_ ? *verdict_ : result<void>(error(errc::ownership_lost, "release"));
+    const auto verdict =
+        releasing_ && releasing_->verdict ? *releasing_->verdict : result<void>(error(errc::ownership_lost, "release"));
     answer_holders(release_of::grant, verdict);
     // Who gave back less has nothing now, even where the release that overtook it was in order.
     answer_holders(release_of::exclusivity, verdict ? result<void>(error(errc::ownership_lost, "downgrade")) : verdict);
@@ -503,16 +514,15 @@ class machine_driver final : public driver,
   bool given_ = false;
   bool warm_ = false;
   bool wait_over_ = false;
-  bool cancelled_ = false;  ///< The machine has received a cancel event, or the release of its grant.
-  bool shut_down_ = false;  ///< The machine has received a shut_down event.
+  bool cancelled_ = false;       ///< The machine has received a cancel event, or the release of its grant.
+  bool shut_down_ = false;       ///< The machine has received a shut_down event.
+  bool step_has_reads_ = false;  ///< The machine has queued a read in response to the current event.
+  bool answering_ = false;       ///< With more answers to come at once.
+  bool shares_reads_ = true;     ///< Until a server, or the transport, says that it cannot.
   std::shared_ptr<grant_state> grant_;
   std::unique_ptr<reading_state> reading_;
-  bool step_has_reads_ = false;        ///< The machine has queued a read in response to the current event.
-  bool answering_ = false;             ///< With more answers to come at once.
-  bool shares_reads_ = true;           ///< Until a server, or the transport, says that it cannot.
   std::vector<running_timer> timers_;  ///< One or two.
-  std::vector<waiting_holder> waiting_;
-  std::unique_ptr<result<void>> verdict_;
+  std::unique_ptr<releasing_state> releasing_;
   std::atomic<scheduler::timer> wait_timer_ = 0;  // begin() sets it while the machine may be running already
   std::optional<std::stop_callback<stopper>> on_stop_;
 };

@@ -124,7 +124,7 @@ TEST_F(RegistrationsInSimulation, cancelling_leaves_nothing_at_any_moment) {
       EXPECT_EQ(a.problem.value_or(errc::cancelled), errc::cancelled);
       a.kept = {};
       ASSERT_TRUE(until([&] { return world.nodes("/g/").empty() && a.connected(); }));
-      world.run_for(100ms);
+      world.run_for(1s);  // Reconnects back off, because the connection is lost in every other round.
       EXPECT_TRUE(world.nodes("/g/").empty());
     }
   }

@@ -90,7 +90,8 @@ int sessions(const connection_settings& with, const std::string& hosts, bool as_
   auto listed = query_states(with, *named);
   const auto survey =
       listed.size() == 1 ? ensemble_survey{std::move(listed)} : survey_ensemble(with, std::move(listed));
-  if (survey.quorum() == quorum_state::lost && !survey.serving().empty()) {
+  if (survey.quorum() == quorum_state::lost && !survey.serving().empty() &&
+      stray_standalone(survey.members()) == nullptr) {
     fmt::print(stderr, "zkr: {}\n", printable(survey.verdict()));
     return exit_status::failure;
   }

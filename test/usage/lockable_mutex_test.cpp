@@ -17,7 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct LockableMutex : with_server {
+struct lockable_mutexes : with_server {
   std::atomic<int> losses = 0;
   lockable_mutex ours{one, {.path = "/a"}, [this] { ++losses; }};
   lockable_mutex theirs{two, {.path = "/a"}, [this] { ++losses; }};
@@ -27,7 +27,7 @@ struct LockableMutex : with_server {
   }
 };
 
-TEST_F(LockableMutex, the_standard_guards_exclude_other_processes_and_threads) {
+TEST_F(lockable_mutexes, the_standard_guards_exclude_other_processes_and_threads) {
   {
     const std::scoped_lock guard(ours);
     EXPECT_TRUE(ours.held());
@@ -42,7 +42,7 @@ TEST_F(LockableMutex, the_standard_guards_exclude_other_processes_and_threads) {
   EXPECT_EQ(losses, 0);
 }
 
-TEST_F(LockableMutex, scoped_lock_takes_two_locks_in_either_order) {
+TEST_F(lockable_mutexes, scoped_lock_takes_two_locks_in_either_order) {
   lockable_mutex second(one, {.path = "/b"}, [this] { ++losses; });
   int turns = 0;
   const auto work = [&turns](lockable_mutex* early, lockable_mutex* late) {
@@ -58,7 +58,7 @@ TEST_F(LockableMutex, scoped_lock_takes_two_locks_in_either_order) {
   EXPECT_EQ(turns, 10);
 }
 
-TEST_F(LockableMutex, a_loss_is_reported_once_and_other_threads_stay_out_until_unlock) {
+TEST_F(lockable_mutexes, a_loss_is_reported_once_and_other_threads_stay_out_until_unlock) {
   {
     const std::unique_lock guard(ours);
     ASSERT_TRUE(zk.expire_session(one.session().id));
@@ -71,31 +71,31 @@ TEST_F(LockableMutex, a_loss_is_reported_once_and_other_threads_stay_out_until_u
   EXPECT_EQ(losses, 1);
 }
 
-TEST_F(LockableMutex, a_loss_has_been_reported_when_unlock_returns) {
+TEST_F(lockable_mutexes, a_loss_has_been_reported_when_unlock_returns) {
   ours.lock();
   one.close();
   ours.unlock();
   EXPECT_EQ(losses, 1);
 }
 
-TEST_F(LockableMutex, an_error_is_thrown_and_leaves_it_unlocked) {
+TEST_F(lockable_mutexes, an_error_is_thrown_and_leaves_it_unlocked) {
   lockable_mutex invalid(one, {.path = "relative"}, [] {});
   EXPECT_THROW(invalid.lock(), usage_exception);
   EXPECT_THROW((void)invalid.try_lock(), usage_exception);
   EXPECT_THROW(lockable_mutex(one, {.path = "/a"}, {}).lock(), usage_exception);
 }
 
-TEST_F(LockableMutex, a_free_lock_is_acquired_however_short_the_timeout) {
+TEST_F(lockable_mutexes, a_free_lock_is_acquired_however_short_the_timeout) {
   EXPECT_TRUE(std::unique_lock(ours, 50us).owns_lock());
 }
 
-TEST_F(LockableMutex, a_temporary_client_stays_open) {
+TEST_F(lockable_mutexes, a_temporary_client_stays_open) {
   lockable_mutex own(client::connect({.hosts = zk.connect_string()}).value(), {.path = "/a"}, [] {});
   const std::scoped_lock guard(own);
   EXPECT_TRUE(own.held());
 }
 
-TEST_F(LockableMutex, sample) {
+TEST_F(lockable_mutexes, sample) {
   auto& client = one;
   ASSERT_TRUE(client.create("/index"));
   // sample lockable

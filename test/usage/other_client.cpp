@@ -28,16 +28,16 @@
 #include "zkrecipes/tree.hpp"
 
 // The names are those of client::connect, connect_natively and two overloads of operator<<, as the linker sees them.
-#define CONNECT_SYMBOL "_ZN3zkr6client7connectENS_14client_optionsENS_12call_optionsE"
-#define NATIVELY_SYMBOL "_ZN3zkr16connect_nativelyENS_14client_optionsENS_12call_optionsE"
-#define PRINT_SYMBOL "_ZStlsISt11char_traitsIcEERSt13basic_ostreamIcT_ES5_"
-zkr::result<zkr::client> real_connect(zkr::client_options, zkr::call_options) asm("__real_" CONNECT_SYMBOL);
-zkr::result<zkr::client> wrap_connect(zkr::client_options, zkr::call_options) asm("__wrap_" CONNECT_SYMBOL);
-zkr::result<zkr::client> wrap_natively(zkr::client_options, zkr::call_options) asm("__wrap_" NATIVELY_SYMBOL);
-std::ostream& real_print(std::ostream&, char) asm("__real_" PRINT_SYMBOL "c");
-std::ostream& wrap_print(std::ostream&, char) asm("__wrap_" PRINT_SYMBOL "c");
-std::ostream& real_print(std::ostream&, const char*) asm("__real_" PRINT_SYMBOL "PKc");
-std::ostream& wrap_print(std::ostream&, const char*) asm("__wrap_" PRINT_SYMBOL "PKc");
+#define ZKRECIPES_CONNECT_SYMBOL "_ZN3zkr6client7connectENS_14client_optionsENS_12call_optionsE"
+#define ZKRECIPES_NATIVELY_SYMBOL "_ZN3zkr16connect_nativelyENS_14client_optionsENS_12call_optionsE"
+#define ZKRECIPES_PRINT_SYMBOL "_ZStlsISt11char_traitsIcEERSt13basic_ostreamIcT_ES5_"
+zkr::result<zkr::client> real_connect(zkr::client_options, zkr::call_options) asm("__real_" ZKRECIPES_CONNECT_SYMBOL);
+zkr::result<zkr::client> wrap_connect(zkr::client_options, zkr::call_options) asm("__wrap_" ZKRECIPES_CONNECT_SYMBOL);
+zkr::result<zkr::client> wrap_natively(zkr::client_options, zkr::call_options) asm("__wrap_" ZKRECIPES_NATIVELY_SYMBOL);
+std::ostream& real_print(std::ostream&, char) asm("__real_" ZKRECIPES_PRINT_SYMBOL "c");
+std::ostream& wrap_print(std::ostream&, char) asm("__wrap_" ZKRECIPES_PRINT_SYMBOL "c");
+std::ostream& real_print(std::ostream&, const char*) asm("__real_" ZKRECIPES_PRINT_SYMBOL "PKc");
+std::ostream& wrap_print(std::ostream&, const char*) asm("__wrap_" ZKRECIPES_PRINT_SYMBOL "PKc");
 
 namespace {
 

@@ -26,13 +26,13 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 
-struct Usage : with_server {
+struct usages : with_server {
   [[nodiscard]] bool has_sessions(std::size_t count) const {
     return eventually([&] { return zk.sessions().size() == count; });
   }
 };
 
-TEST_F(Usage, a_handle_closes_the_client_that_was_moved_into_it) {
+TEST_F(usages, a_handle_closes_the_client_that_was_moved_into_it) {
   {
     operations copy;
     {
@@ -45,7 +45,7 @@ TEST_F(Usage, a_handle_closes_the_client_that_was_moved_into_it) {
   EXPECT_EQ(code_of(one.exists("/alive")), errc::no_node);
 }
 
-TEST_F(Usage, a_handle_closes_the_client_that_was_assigned_to_it) {
+TEST_F(usages, a_handle_closes_the_client_that_was_assigned_to_it) {
   operations kept;
   kept = connect();
   ASSERT_TRUE(kept.create("/alive", "", {.mode = create_mode::ephemeral}));
@@ -55,7 +55,7 @@ TEST_F(Usage, a_handle_closes_the_client_that_was_assigned_to_it) {
   EXPECT_EQ(code_of(one.exists("/alive")), errc::no_node);
 }
 
-TEST_F(Usage, a_temporary_client_lives_as_long_as_the_recipe_and_its_lock) {
+TEST_F(usages, a_temporary_client_lives_as_long_as_the_recipe_and_its_lock) {
   {
     const auto lock = mutex(connect(), {.path = "/m"}).acquire().value();
     config_value<int> limit(connect(), {.path = "/v", .parse = config_number<int>(1, 99), .fallback = 10});
@@ -84,7 +84,7 @@ TEST(UsageOfErrors, a_literal_operation_outlives_its_error) {
   EXPECT_EQ(error(errc::no_node, name).operation().data(), name);
 }
 
-TEST_F(Usage, the_text_of_a_parser_or_a_validator_reaches_the_caller) {
+TEST_F(usages, the_text_of_a_parser_or_a_validator_reaches_the_caller) {
   ASSERT_TRUE(one.create("/v", "x"));
   for (const auto& why :
        {error(errc::invalid_argument, "no port"), error::with_detail(errc::invalid_argument, "no port")}) {
@@ -95,7 +95,7 @@ TEST_F(Usage, the_text_of_a_parser_or_a_validator_reaches_the_caller) {
   }
 }
 
-TEST_F(Usage, a_value_starts_with_its_fallback_if_no_server_responds) {
+TEST_F(usages, a_value_starts_with_its_fallback_if_no_server_responds) {
   ASSERT_TRUE(one.create("/v", "50"));
   config_value<int> limit(one, {.path = "/v", .parse = config_number<int>(1, 99), .fallback = 10});
   config_value<int> required(one, {.path = "/v", .parse = config_number<int>(1, 99)});
@@ -108,7 +108,7 @@ TEST_F(Usage, a_value_starts_with_its_fallback_if_no_server_responds) {
   EXPECT_TRUE(eventually([&] { return *limit.value() == 50; }));
 }
 
-TEST_F(Usage, a_snapshot_says_that_start_was_not_called) {
+TEST_F(usages, a_snapshot_says_that_start_was_not_called) {
   ASSERT_TRUE(config_store(one, {.path = "/s"}).replace({{"k", "v"}}));
   ASSERT_TRUE(one.create("/v", "50"));
   const auto check = [](auto recipe, auto problem_of) {
@@ -123,7 +123,7 @@ TEST_F(Usage, a_snapshot_says_that_start_was_not_called) {
   check(node_cache(two, {.path = "/v"}), [](const auto& recipe) { return recipe.snapshot().problem; });
 }
 
-TEST_F(Usage, a_reference_to_a_configured_number_survives_a_change) {
+TEST_F(usages, a_reference_to_a_configured_number_survives_a_change) {
   ASSERT_TRUE(one.create("/v", "50"));
   config_value<int> limit(two, {.path = "/v", .parse = config_number<int>(1, 99)});
   ASSERT_TRUE(limit.start());
@@ -133,12 +133,12 @@ TEST_F(Usage, a_reference_to_a_configured_number_survives_a_change) {
   EXPECT_EQ(before, 50);
 }
 
-TEST_F(Usage, only_while_names_an_empty_grant) {
+TEST_F(usages, only_while_names_an_empty_grant) {
   const held_lock none;
   EXPECT_THAT(one.commit(transaction().only_while(none).create("/x")).error().message(), HasSubstr("grant is empty"));
 }
 
-TEST_F(Usage, only_while_rejects_a_grant_from_another_chroot) {
+TEST_F(usages, only_while_rejects_a_grant_from_another_chroot) {
   const auto lock = mutex(one, {.path = "/m"}).acquire().value();
   auto other = client::connect({.hosts = zk.connect_string() + "/sub", .chroot = missing_chroot::create}).value();
   const auto why = other.commit(transaction().create("/y").only_while(lock)).error();
@@ -148,14 +148,14 @@ TEST_F(Usage, only_while_rejects_a_grant_from_another_chroot) {
   EXPECT_TRUE(two.commit(transaction().create("/y").only_while(lock)));
 }
 
-TEST_F(Usage, only_while_does_not_report_a_missing_permission_as_a_lost_lock) {
+TEST_F(usages, only_while_does_not_report_a_missing_permission_as_a_lost_lock) {
   ASSERT_TRUE(one.add_auth("digest", "ann:secret"));
   const auto lock = mutex(one, {.path = "/m", .acl = creator_all_acl()}).acquire().value();
   EXPECT_EQ(code_of(two.commit(transaction().only_while(lock).create("/y"))), errc::no_auth);
   EXPECT_TRUE(lock.held());
 }
 
-TEST_F(Usage, only_while_rejects_a_released_lock_whose_znode_another_thread_took_over) {
+TEST_F(usages, only_while_rejects_a_released_lock_whose_znode_another_thread_took_over) {
   mutex shared(one, {.path = "/m", .cohort = 8});
   auto first = shared.acquire().value();
   std::promise<result<held_lock>> next;
@@ -181,7 +181,7 @@ struct scripted_machine final : recipes::settled_machine {
   step cancelling;
 };
 
-struct UsageOfMachines : with_server {
+struct usage_of_machines : with_server {
   struct counting_observer final : observer {
     void on_callback_exception(std::string_view) override { ++exceptions; }
     std::atomic<int> exceptions = 0;
@@ -209,15 +209,15 @@ struct UsageOfMachines : with_server {
   }
 };
 
-TEST_F(UsageOfMachines, an_exception_at_the_start_fails_the_call) { expect_failure(throws, ends, 1); }
+TEST_F(usage_of_machines, an_exception_at_the_start_fails_the_call) { expect_failure(throws, ends, 1); }
 
-TEST_F(UsageOfMachines, an_exception_during_the_cleanup_still_ends_the_machine) { expect_failure(throws, throws, 2); }
+TEST_F(usage_of_machines, an_exception_during_the_cleanup_still_ends_the_machine) { expect_failure(throws, throws, 2); }
 
-TEST_F(UsageOfMachines, an_exception_while_the_result_is_made_fails_the_call) {
+TEST_F(usage_of_machines, an_exception_while_the_result_is_made_fails_the_call) {
   expect_failure([](scripted_machine& machine) { machine.succeed({1}); }, ends, 1);
 }
 
-TEST_F(UsageOfMachines, a_machine_cleans_up_after_an_exception_in_a_reaction) {
+TEST_F(usage_of_machines, a_machine_cleans_up_after_an_exception_in_a_reaction) {
   const auto creates = [](scripted_machine& machine) {
     machine.create_once({"/mine", "", {.mode = create_mode::ephemeral}}, [&machine] { throws(machine); });
   };
@@ -229,7 +229,7 @@ TEST_F(UsageOfMachines, a_machine_cleans_up_after_an_exception_in_a_reaction) {
   EXPECT_TRUE(eventually([&] { return code_of(one.exists("/mine")) == errc::no_node; }));
 }
 
-TEST_F(Usage, an_exception_in_an_asynchronous_update_fails_the_call) {
+TEST_F(usages, an_exception_in_an_asynchronous_update_fails_the_call) {
   std::promise<result<node>> end;
   shared_value(one, {.path = "/v"})
       .async_update([](const std::string&) -> std::optional<std::string> { throw std::runtime_error("out of paper"); },

@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "kit/read_budget.hpp"
+#include "zkrecipes/node.hpp"
 #include "zkrecipes/recipes/kit/actions.hpp"
+#include "zkrecipes/result.hpp"
 
 namespace zkr::recipes {
 

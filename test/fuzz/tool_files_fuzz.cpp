@@ -49,14 +49,14 @@ void fuzz_lines(std::string_view bytes) {
   for (;;) {
     const auto start = reader->tell();
     const auto line = reader->next();
-    require(line || !is_text, "every line of a text file can be read");
-    if (!line) return;
+    require(line.has_value() || !is_text, "every line of a text file can be read");
+    if (!line.has_value()) return;
     if (!*line) break;
     const std::string first(**line);
     require(!is_text || first == cli::take_first_line(rest), "both readers return the same line");
     reader->seek(start);
     const auto again = reader->next();
-    require(again && *again == first, "a line is the same after a seek");
+    require(again.has_value() && *again == first, "a line is the same after a seek");
   }
   require(is_text && rest.empty(), "only a text file is read to its end, and no line is left out");
 }

@@ -144,6 +144,17 @@ struct client_options {
   /// max_request_bytes, the client applies that limit to the paths too.
   std::size_t max_ephemeral_bytes = 1'048'000;
 
+  /// If true, a companion process closes the session as soon as this process has died, so that its locks and leaderships
+  /// pass to others within milliseconds instead of after the session timeout. It cannot be combined with `resume`. See
+  /// docs/failover.md.
+  bool close_on_crash = false;
+  /// How long the session of a dead process stays open before `close_on_crash` or `session_file` closes it. Use a delay if
+  /// requests of the dead process may still reach a resource that cannot check fencing tokens.
+  duration close_on_crash_delay = {};
+  /// A file in which the client records its current session. At startup, the client closes the session that a dead
+  /// process has left in this file. Each running client needs its own file. If it is empty, the client keeps no file.
+  std::string session_file = {};
+
   /// Parses options from a URI such as `zk://host1,host2:2182/app?session_timeout=10s&auth=digest:user:password`.
   ///
   /// The part between the scheme and the question mark becomes `hosts`. The query sets other options:

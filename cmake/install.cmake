@@ -1,7 +1,7 @@
 # Install rules. Programs find each library as a component of the CMake package and as a module of pkg-config, and need only what
 # that library needs. Static and shared ones may stand beside each other: scripts/package installs both.
 #
-# The install components are those of the packages: libraries, development, tool, server, documentation.
+# The install components are those of the packages: libraries, development, companion, tool, server, documentation.
 
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
@@ -81,7 +81,8 @@ install_library(zkrecipes_tls "TLS for clients and servers of zkrecipes" ALWAYS_
 install_library(zkrecipes_kerberos "Kerberos authentication for zkrecipes clients" ALWAYS_LINK NEEDS zkrecipes-core INSIDE krb5-gssapi krb5)
 install_library(zkrecipes_prometheus "Prometheus metrics for zkrecipes clients" NEEDS zkrecipes prometheus-cpp-core)
 
-configure_package_config_file(cmake/zkrecipesConfig.cmake.in zkrecipesConfig.cmake INSTALL_DESTINATION "${config_dir}")
+configure_package_config_file(cmake/zkrecipesConfig.cmake.in zkrecipesConfig.cmake INSTALL_DESTINATION "${config_dir}"
+                              PATH_VARS CMAKE_INSTALL_LIBEXECDIR)
 write_basic_package_version_file(zkrecipesConfigVersion.cmake COMPATIBILITY SameMinorVersion)
 install(
   FILES "${CMAKE_CURRENT_BINARY_DIR}/zkrecipesConfig.cmake"
@@ -90,6 +91,10 @@ install(
         cmake/FindNettle.cmake
   DESTINATION "${config_dir}"
   COMPONENT development)
+
+if(TARGET zkrecipes_companion)
+  install(TARGETS zkrecipes_companion RUNTIME DESTINATION "${CMAKE_INSTALL_LIBEXECDIR}/zkrecipes" COMPONENT companion)
+endif()
 
 if(TARGET zkr)
   install(TARGETS zkr RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT tool)

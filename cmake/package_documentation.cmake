@@ -3,7 +3,7 @@
 #
 # A plain `cmake --install` skips these rules, because the site exists only after scripts/docs has run.
 
-foreach(component IN ITEMS libraries development tool server documentation)
+foreach(component IN ITEMS libraries development companion tool server documentation)
   string(TOUPPER ${component} key)
   install(
     FILES packaging/debian/copyright

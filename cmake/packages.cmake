@@ -31,9 +31,15 @@ function(debian_package component name section summary more)
   endwhile()
 endfunction()
 
+# Programs that link the static libraries need it too, as does the tool, so it has a package of its own.
+debian_package(
+  companion zkrecipes-companion libs "C++ client and recipes for Apache ZooKeeper (companion process)"
+  "Closes the ZooKeeper session of a process that has crashed, so that its locks\nand leaderships pass to other processes at once.")
+set(companion_package "zkrecipes-companion (>= ${PROJECT_VERSION})")
 debian_package(
   libraries libzkrecipes${soversion} libs "C++ client and recipes for Apache ZooKeeper"
-  "Locks, leader election, membership, configuration and more, for programs\nthat coordinate through ZooKeeper.")
+  "Locks, leader election, membership, configuration and more, for programs\nthat coordinate through ZooKeeper."
+  PACKAGE_DEPENDS "${companion_package}")
 # The shlibs file lets dpkg-shlibdeps compute the dependency of other packages on these libraries. CPack can generate it only for all
 # packages at once, and then warns about the tool's modules.
 set(shlibs "")
@@ -58,7 +64,8 @@ libkrb5-dev, prometheus-cpp-dev"
   PACKAGE_SUGGESTS "libasio-dev"
   PACKAGE_SHLIBDEPS OFF)
 debian_package(tool zkr utils "Command-line tool for Apache ZooKeeper"
-               "Reads and writes znodes, runs commands under a lock or an election, and\ninspects ensembles. Includes a server for development and tests.")
+               "Reads and writes znodes, runs commands under a lock or an election, and\ninspects ensembles. Includes a server for development and tests."
+               PACKAGE_DEPENDS "${companion_package}")
 debian_package(
   server zkr-server net "Standalone ZooKeeper server for tests and small deployments"
   "Runs the server of zkr as a systemd service. It does not need Java, and it\nuses the protocol and file formats of Apache ZooKeeper."

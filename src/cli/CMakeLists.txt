@@ -78,6 +78,7 @@ target_sources(
     nodes/write_commands.cpp
     run/acquisition.cpp
     run/command_loop.cpp
+    run/crash_options.cpp
     run/descendants.cpp
     run/elect_command.cpp
     run/event_printer.cpp
@@ -164,6 +165,9 @@ if(NOT ZKRECIPES_SANITIZE)
 endif()
 
 target_sources(zkr PRIVATE main.cpp)
+if(TARGET zkrecipes_companion)
+  add_dependencies(zkr zkrecipes_companion)
+endif()
 
 # The HTTP ports of `zkr server`, loaded when they are asked for.
 add_library(zkr_http MODULE)

@@ -19,6 +19,7 @@ target_sources(
     core/client_core.cpp
     core/core_calls.cpp
     core/core_chroot.cpp
+    core/core_crash.cpp
     core/core_ephemerals.cpp
     core/core_polls.cpp
     core/core_session.cpp
@@ -29,6 +30,11 @@ target_sources(
     core/inner_calls.cpp
     core/runtime.cpp
     core/server_follower.cpp
+    crash/companion.cpp
+    crash/companion_path.cpp
+    crash/detached_process.cpp
+    crash/instructions.cpp
+    crash/session_record.cpp
     dispatch/deferred_work.cpp
     dispatch/strand.cpp
     lease/grant.cpp
@@ -46,6 +52,20 @@ target_sources(
     watch/subscription.cpp
     watch/watch_budget.cpp
     watch/watch_table.cpp)
+
+# Where the library looks for zkr-companion. The file is compiled by itself, so that only its object depends on these paths.
+cmake_path(RELATIVE_PATH companion_directory BASE_DIRECTORY "${CMAKE_INSTALL_FULL_BINDIR}" OUTPUT_VARIABLE from_programs)
+cmake_path(RELATIVE_PATH companion_directory BASE_DIRECTORY "${CMAKE_INSTALL_FULL_LIBDIR}" OUTPUT_VARIABLE from_libraries)
+file(REAL_PATH "${CMAKE_BINARY_DIR}" build_root)
+set_source_files_properties(crash/companion_path.cpp TARGET_DIRECTORY zkrecipes PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_property(
+  SOURCE crash/companion_path.cpp TARGET_DIRECTORY zkrecipes
+  PROPERTY COMPILE_DEFINITIONS
+           "ZKRECIPES_COMPANION_DIRECTORY=\"${companion_directory}\""
+           "ZKRECIPES_BINDIR_TO_COMPANION=\"${from_programs}\""
+           "ZKRECIPES_LIBDIR_TO_COMPANION=\"${from_libraries}\""
+           "ZKRECIPES_BUILD_ROOT=\"${build_root}\""
+           "ZKRECIPES_BUILD_DIRECTORY=\"${PROJECT_BINARY_DIR}\"")
 
 zkr_public_headers(
   zkrecipes

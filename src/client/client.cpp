@@ -1,10 +1,13 @@
 #include "zkrecipes/client.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 #include <stop_token>
 #include <system_error>
 
 #include "client/core/access.hpp"
+#include "client/crash/companion.hpp"
+#include "client/crash/session_record.hpp"
 #include "client/dispatch/call_context.hpp"
 #include "client/session/host_list.hpp"
 #include "core/thread.hpp"
@@ -54,6 +57,28 @@ result<transport::factory> choose_transport(const client_options& options) {
   return make_transport;
 }
 
+/// Locks the session file and starts the companion, if the options ask for them and `companion` is null.
+result<detail::crash_guard> make_crash_guard(const client_options& options,
+                                             std::shared_ptr<detail::companion> companion = nullptr) {
+  detail::crash_guard guard{.companion = std::move(companion)};
+  if (!options.close_on_crash && options.session_file.empty()) return guard;
+  if (auto valid = options.validate(); !valid) return valid.error();
+  if (options.close_on_crash && !guard.companion) {
+    auto started = detail::companion::start(options);
+    if (!started) return started.error();
+    guard.companion = *std::move(started);
+    if (!guard.companion && options.observer) {
+      options.observer->on_log(log_level::warning, "close_on_crash has no effect in PID 1; use session_file instead");
+    }
+  }
+  if (!options.session_file.empty()) {
+    auto record = detail::session_record::lock(options.session_file);
+    if (!record) return record.error();
+    guard.record = *std::move(record);
+  }
+  return guard;
+}
+
 /// Turns the failure of a new client's first request into the result of connect().
 result<void> explain_first_failure(const detail::client_core& core, const error& why) {
   if (auto problem = core.start_problem()) return *std::move(problem);
@@ -73,7 +98,11 @@ result<void> explain_first_failure(const detail::client_core& core, const error&
 /// step strand.
 void await_first_session(const std::shared_ptr<detail::client_core>& core, handler<void> done, call_options wait,
                          bool is_retry = false) {
-  if (!wait.timeout) wait.timeout = core->options().operation_timeout;
+  if (!wait.timeout) {
+    const auto& options = core->options();
+    const auto delay = options.session_file.empty() ? duration::zero() : options.close_on_crash_delay;
+    wait.timeout = std::min(options.operation_timeout, duration::max() - delay) + delay;
+  }
   const auto deadline = deadline_after(core->runtime().clock().now(), *wait.timeout);
   auto answered = [core, done = std::move(done), deadline, stop = wait.stop,
                    is_retry](const result<stat_t>& root) mutable {
@@ -97,7 +126,7 @@ result<void> replace_servers(detail::client_core& core, const std::string& hosts
 }  // namespace
 
 result<client> client_access::connect(client_options options, const transport::factory& make_transport,
-                                      const call_options& wait) {
+                                      const call_options& wait, detail::crash_guard guard) {
   const bool waits = options.start == start_mode::wait;
   if (waits && detail::no_blocking::here()) return error(errc::would_deadlock, "connect");
   detail::settle(options);
@@ -108,7 +137,7 @@ result<client> client_access::connect(client_options options, const transport::f
                  "start_mode::wait cannot be used in a simulation; use start_mode::background");
   }
   auto made = make(*core);
-  if (auto started = (*core)->start(); !started) return started.error();
+  if (auto started = (*core)->start_guarded(std::move(guard)); !started) return started.error();
   if (!waits) return made;
   const auto connected = recipes::block_on<void>(
       made, "connect", [&](handler<void> done) { await_first_session(*core, std::move(done), wait); });
@@ -116,20 +145,29 @@ result<client> client_access::connect(client_options options, const transport::f
   return made;
 }
 
-result<client> client::connect(client_options options, call_options wait) {
+result<client> client_access::connect_with_companion(client_options options, const call_options& wait,
+                                                     std::shared_ptr<detail::companion> companion) {
   const auto make_transport = choose_transport(options);
   if (!make_transport) return make_transport.error();
-  return client_access::connect(std::move(options), *make_transport, wait);
+  auto guard = make_crash_guard(options, std::move(companion));
+  if (!guard) return guard.error();
+  return connect(std::move(options), *make_transport, wait, *std::move(guard));
+}
+
+result<client> client::connect(client_options options, call_options wait) {
+  return client_access::connect_with_companion(std::move(options), wait, nullptr);
 }
 
 void client::async_connect(client_options options, handler<client> done, call_options wait) {
   const auto make_transport = choose_transport(options);
   if (!make_transport) return done(make_transport.error());
+  auto guard = make_crash_guard(options);
+  if (!guard) return done(guard.error());
   detail::settle(options);
   const auto core = detail::client_core::create(std::move(options), *make_transport);
   if (!core) return done(core.error());
   auto made = client_access::make(*core);
-  if (auto started = (*core)->start(); !started) return done(started.error());
+  if (auto started = (*core)->start_guarded(*std::move(guard)); !started) return done(started.error());
   auto deliver = recipes::on_handlers(made, std::move(done));
   if ((*core)->options().start != start_mode::wait) return deliver(std::move(made));
   auto connected = [made = std::move(made), deliver = std::move(deliver)](const result<void>& how) mutable {

@@ -57,6 +57,13 @@ result<void> client_options::validate() const {
     return bad("follow_servers: cannot be combined with tls, because an ensemble does not publish its TLS ports");
   if (follow_servers && transport == client_transport::libzookeeper)
     return bad("follow_servers: requires the native transport, because libzookeeper cannot read outside its chroot");
+  if (resume && (close_on_crash || !session_file.empty())) {
+    return bad(std::string(close_on_crash ? "close_on_crash" : "session_file") +
+               ": cannot be combined with resume, because it closes the session that the next process would resume");
+  }
+  if (close_on_crash_delay < 0s) return bad("close_on_crash_delay: must not be negative");
+  if (close_on_crash_delay >= session_timeout)
+    return bad("close_on_crash_delay: must be less than session_timeout, because the session would expire first");
   for (const auto& entry : auth) {
     if (entry.scheme.empty()) return bad("auth: an entry has no scheme");
   }

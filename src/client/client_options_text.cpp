@@ -101,6 +101,8 @@ using options = client_options;
 constexpr std::array all_options{
     named_option{"auth", set<&options::auth>},
     named_option{"chroot", set<&options::chroot>},
+    named_option{"close_on_crash", set<&options::close_on_crash>},
+    named_option{"close_on_crash_delay", set<&options::close_on_crash_delay>},
     named_option{"close_timeout", set<&options::close_timeout>},
     named_option{"follow_servers", set<&options::follow_servers>},
     named_option{"follower_timeout", set<&options::follower_timeout>},
@@ -119,6 +121,7 @@ constexpr std::array all_options{
     named_option{"max_watch_bytes", set<&options::max_watch_bytes>},
     named_option{"on_session_loss", set<&options::on_session_loss>},
     named_option{"operation_timeout", set<&options::operation_timeout>},
+    named_option{"session_file", set<&options::session_file>},
     named_option{"session_timeout", set<&options::session_timeout>},
     named_option{"start", set<&options::start>},
     named_option{"tick_time", set<&options::tick_time>},

@@ -16,6 +16,9 @@ void native_session::on_handshake(std::string_view frame) {
   }
   if (!event) return lose_connection("the server sent an invalid handshake response");
   if (event->what == session_event::kind::expired) return end(*event);
+  // TLS and Kerberos need the server's name. The address is better otherwise, because a name can stand for several servers.
+  const bool by_name = (options_.tls || options_.kerberos) && !link_->to.name.empty();
+  event->server = host_and_port(by_name ? link_->to.name : link_->to.ip, link_->to.port);
   attempts_.answered(event->at - attempt_at_);
   quiet_ = false;
   refusals_ = 0;

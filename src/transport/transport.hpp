@@ -59,6 +59,7 @@ struct session_event {
   bool resumed = false;                 ///< False for the handshake that created the session.
   time_point handshake_submitted = {};  ///< Not later than the moment when the handshake left.
   bool clickhouse_keeper = false;       ///< Whether the handshake shows that the server is ClickHouse Keeper.
+  std::string server = {};              ///< The server, as an entry of a host list. It may be empty.
   std::string reason = {};              ///< Of `auth_failed`, for people; may be empty.
 };
 

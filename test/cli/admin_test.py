@@ -297,7 +297,7 @@ class numbers(admin_test):
         self.fails(1, "", "--timeout", "300ms", "get", "/e")
         got = self.metrics()[0]
         self.assertGreaterEqual(got["connection_rejected", None], 1)
-        held.send(signal.SIGKILL)
+        held.kill_with_companion()
         wait_until(lambda: self.metrics()[0]["stale_sessions_expired", None] == 1, "the end of its session")
         self.assertGreaterEqual(self.metrics()[0]["connection_drop_count", None], 1)
         self.assertEqual(self.metrics()[0]["global_sessions", None], 0)

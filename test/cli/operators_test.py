@@ -185,7 +185,7 @@ class sessions(operators_test):
         self.assertRegex(table[1], rf"^ *{one['session']:#x}  {self.servers}  {one['client']} +30s  20\S+Z  20\S+Z +1$")
         self.assertEqual(table[2:], ["1 session"])
 
-        leader.send(signal.SIGKILL)
+        leader.kill_with_companion()
         wait_until(lambda: "1 session, 1 of them without a known connection" in self.succeeds("sessions"), "the client's end")
         self.assertNotIn("server", json.loads(self.succeeds("sessions", "--json"))["sessions"][0])
 
@@ -419,7 +419,7 @@ class doctor(operators_test):
         left = self.succeeds("create", "-p", "/jobs/_c_01234567-89ab-cdef-0123-456789abcdef-lock-", "--mode", "sequential").strip()
         dead = self.elect("/jobs", "--", "sleep", "600", verb="lock", session_ms=30000)
         wait_until(lambda: "waits" in self.succeeds("who", "/jobs"), "a contender")
-        dead.send(signal.SIGKILL)
+        dead.kill_with_companion()
         wait_until(lambda: "without a known connection" in self.succeeds("sessions"), "its end")
         found, _ = self.examine("/jobs")
         self.assertEqual(len(found), 2, found)

@@ -102,10 +102,16 @@ class background:
     def running(self):
         return self.process.poll() is None
 
+    def kill_with_companion(self):
+        """As when the whole container is killed: the session stays open until it expires."""
+        with contextlib.suppress(ProcessLookupError):
+            if companion := companion_of(self.pid):
+                os.kill(companion, signal.SIGKILL)
+        self.process.kill()
+
     def end(self):
         if self.running():
-            with contextlib.suppress(ProcessLookupError):
-                self.process.kill()
+            self.kill_with_companion()  # a companion would go on connecting to a port that another test may use next
         self.process.wait()
         self.out_file.close()
         self.err_file.close()
@@ -157,6 +163,15 @@ def alive(pid):
         return Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rsplit(")", 1)[1].split()[0] != "Z"
     except (FileNotFoundError, ProcessLookupError):
         return False
+
+
+def companion_of(pid):
+    """Returns the PID of the zkr-companion that the process has started, or None."""
+    for entry in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open(f"/proc/{entry}/comm", "rb") as name:
+            if name.read() == b"zkr-companion\n" and Path(f"/proc/{entry}/cmdline").read_bytes().split(b"\0")[1:2] == [b"%d" % pid]:
+                return int(entry)
+    return None
 
 
 def stopped(pid):

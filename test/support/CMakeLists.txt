@@ -48,6 +48,10 @@ target_link_libraries(zkr_test_servers PUBLIC zkr_test_support zkrecipes_testing
 add_executable(suspended_client suspended_client.cpp)
 target_link_libraries(suspended_client PRIVATE zkrecipes)
 
+# An application that is killed, for the tests of close_on_crash and session_file.
+add_executable(crash_holder crash_holder.cpp)
+target_link_libraries(crash_holder PRIVATE zkrecipes $<TARGET_NAME_IF_EXISTS:zkrecipes_tls>)
+
 # A holder of each kind of lock, for the tests of zkr break.
 add_executable(lock_holder lock_holder.cpp)
 target_link_libraries(lock_holder PRIVATE zkrecipes)

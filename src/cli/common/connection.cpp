@@ -38,6 +38,11 @@ int take_uri(connection_settings& with) {
   with.uri = std::exchange(with.servers, all->hosts);
   if (!with.tls) with.tls = std::move(all->tls);
   if (!with.kerberos) with.kerberos = std::move(all->kerberos);
+  // Only the commands that hold something use these, because a session file cannot serve two clients.
+  all->close_on_crash = false;
+  const auto delay = std::exchange(all->close_on_crash_delay, {});
+  if (!with.crash_delay) with.crash_delay = delay;
+  if (auto file = std::exchange(all->session_file, {}); with.session_file.empty()) with.session_file = std::move(file);
   with.other = *std::move(all);
   return exit_status::ok;
 }
@@ -112,8 +117,13 @@ int complain_about_connecting(const error& why, const connection_settings& with)
 }
 
 background_connect::background_connect(client_options options, call_options wait, const wakeup& when_done)
-    : thread_([this, options = std::move(options), wait = std::move(wait), &when_done]() mutable {
-        auto connected = client::connect(std::move(options), std::move(wait));
+    : background_connect(
+          [options = std::move(options), wait = std::move(wait)] { return client::connect(options, wait); },
+          when_done) {}
+
+background_connect::background_connect(unique_function<result<client>()> connect, const wakeup& when_done)
+    : thread_([this, connect = std::move(connect), &when_done]() mutable {
+        auto connected = connect();
         {
           const std::scoped_lock lock(mutex_);
           done_.emplace(std::move(connected));

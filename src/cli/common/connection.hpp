@@ -19,9 +19,11 @@ struct connection_settings {
   std::string servers = "127.0.0.1:2181";
   std::string uri;  ///< The whole value of `--servers` if it was a zk:// URI; `servers` then has only the hosts.
   std::optional<duration> session_timeout;
-  std::optional<duration> timeout;  ///< Of the command; each gives it a default.
-  bool verbose = false;             ///< What happens inside goes to standard error.
-  client_options other;             ///< What `servers` said beside them, as zk://HOSTS?NAME=VALUE.
+  std::optional<duration> timeout;      ///< Of the command; each gives it a default.
+  std::optional<duration> crash_delay;  ///< client_options::close_on_crash_delay, for `elect`, `lock` and `register`.
+  std::string session_file;             ///< client_options::session_file, for the same commands.
+  bool verbose = false;                 ///< What happens inside goes to standard error.
+  client_options other;                 ///< What `servers` said beside them, as zk://HOSTS?NAME=VALUE.
   // See identity.hpp:
   std::optional<tls_options> tls;
   std::optional<login_options> login;
@@ -56,6 +58,8 @@ class background_connect {
  public:
   /// `when_done` is set once `take()` has something to give; it outlives this object.
   background_connect(client_options options, call_options wait, const wakeup& when_done);
+  /// The same with a function that connects.
+  background_connect(unique_function<result<client>()> connect, const wakeup& when_done);
 
   [[nodiscard]] std::optional<result<client>> take();
   /// Says once, on a terminal, that no server has answered for a second. @return after how many milliseconds to call it

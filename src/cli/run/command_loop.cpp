@@ -8,6 +8,8 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "cli/run/crash_options.hpp"
+
 namespace zkr::cli {
 
 command_loop::command_loop(const connection_settings& connection, supervisor* runner)
@@ -21,7 +23,11 @@ int command_loop::run(std::optional<duration> warn_before) {
   auto options = make_client_options(connection_);
   options.operation_timeout = default_timeout;  // --timeout limits the wait for the resource, not each request
   options.warn_before = warn_before;
-  connecting_.emplace(std::move(options), remaining_wait(), mail_->wake());
+  connecting_.emplace(
+      [this, options = std::move(options), wait = remaining_wait()] {
+        return connect_as_holder(connection_, options, wait, supervisor_ != nullptr ? supervisor_->all_clear() : -1);
+      },
+      mail_->wake());
   for (auto until = no_deadline; !status_;) {
     wait(until);
     while (const auto number = signals_.read()) on_signal(*number);

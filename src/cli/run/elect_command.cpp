@@ -5,6 +5,7 @@
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
+#include "cli/run/crash_options.hpp"
 #include "cli/run/holder.hpp"
 
 namespace zkr::cli {
@@ -89,6 +90,7 @@ void add_elect_command(CLI::App& app, command_line& line) {
                     "Print the current leader and every change of leader, without being a candidate");
   command->add_flag("--once", given->once, "Exit with status 111 if the leadership is lost (only without COMMAND)");
   add_contender_options(*command, given->settings, given->restart);
+  add_crash_options(*command, line.with);
   command->footer(elect_footer);
   command->callback([&line, given] {
     line.run = [&line, given] {

@@ -3,12 +3,15 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/follow.hpp"
 #include "cli/common/runnable.hpp"
+#include "cli/run/crash_options.hpp"
 #include "cli/run/holder_loop.hpp"
 
 namespace zkr::cli {
 
 int run_holder(const connection_settings& connection, const holder_settings& settings,
                const inherited_signals& signals) {
+  if (const int status = prepare_crash_options(connection, !settings.command.empty()); status != exit_status::ok)
+    return status;
   return with_supervisor(settings.command, signals, [&](supervisor* runner) {
     return holder_loop(connection, settings, runner).run(settings.warn_before);
   });

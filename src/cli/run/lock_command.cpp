@@ -5,6 +5,7 @@
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
+#include "cli/run/crash_options.hpp"
 #include "cli/run/holder.hpp"
 
 namespace zkr::cli {
@@ -105,6 +106,7 @@ void add_lock_command(CLI::App& app, command_line& line) {
       "job: start zkr once per PERIOD on each host, for example from cron")
       ->type_name("PERIOD");
   add_contender_options(*command, given->settings, given->restart);
+  add_crash_options(*command, line.with);
   command->footer(lock_footer);
   command->callback([&line, given] {
     line.run = [&line, given] {

@@ -51,7 +51,8 @@ void kill_orphans(int socket) {
 
 }  // namespace
 
-void run_reaper(descriptor socket, const std::vector<std::string>& command, const inherited_signals& for_command) {
+void run_reaper(descriptor socket, int all_clear, const std::vector<std::string>& command,
+                const inherited_signals& for_command) {
   sigset_t all;
   sigfillset(&all);
   sigprocmask(SIG_SETMASK, &all, nullptr);  // also for the supervisor: the tool decides which signals to forward
@@ -61,10 +62,11 @@ void run_reaper(descriptor socket, const std::vector<std::string>& command, cons
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t self = getpid();
   const pid_t supervisor = fork();
-  if (supervisor == 0) run_supervisor(std::move(socket), self, terminal, command, for_command);
+  if (supervisor == 0) run_supervisor(std::move(socket), all_clear, self, terminal, command, for_command);
   if (supervisor < 0) fmt::print(stderr, "zkr: cannot start the supervisor process: {}\n", std::strerror(errno));
   if (supervisor < 0 || !wait_for_supervisor(supervisor)) {
     kill_orphans(socket.get());
+    report_all_clear(all_clear);
     notify_tool(socket.get(), {.what = from_supervisor::kind::vanished});
   }
   _exit(0);

@@ -13,7 +13,9 @@ namespace zkr::cli {
 ///
 /// The tool cannot do this itself. It may be stopped, and it may have inherited children from a shell, whose orphans it
 /// could not tell from those of the command.
-[[noreturn]] void run_reaper(descriptor socket, const std::vector<std::string>& command,
+///
+/// @param all_clear  the write end of the pipe of `supervisor::all_clear()`.
+[[noreturn]] void run_reaper(descriptor socket, int all_clear, const std::vector<std::string>& command,
                              const inherited_signals& for_command);
 
 }  // namespace zkr::cli

@@ -7,6 +7,7 @@
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
+#include "cli/run/crash_options.hpp"
 #include "cli/run/register.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -91,6 +92,7 @@ void add_register_command(CLI::App& app, command_line& line) {
   add_service_option("--payload", instance.payload, "Additional data of the service instance, as JSON", "JSON");
   add_service_option("--uri-spec", instance.uri_spec,
                      "URI template of the service instance, such as '{scheme}://{address}:{port}'", "SPEC");
+  add_crash_options(*command, line.with);
   command->footer(register_footer);
   command->callback([&line, given, service, address, port, ssl_port] {
     if (port->count() > 0) given->instance.port = given->port;

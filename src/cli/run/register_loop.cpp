@@ -8,6 +8,7 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
+#include "cli/run/crash_options.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/service_discovery.hpp"
 
@@ -156,6 +157,8 @@ void register_loop::print_status(const std::string& line) {
 
 int run_register(const connection_settings& connection, const register_settings& settings,
                  const inherited_signals& signals) {
+  if (const int status = prepare_crash_options(connection, !settings.command.empty()); status != exit_status::ok)
+    return status;
   return with_supervisor(settings.command, signals,
                          [&](supervisor* runner) { return register_loop(connection, settings, runner).run(); });
 }

@@ -1,5 +1,6 @@
 #include "cli/run/supervisor.hpp"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -22,17 +23,21 @@ result<supervisor> supervisor::start(const std::vector<std::string>& command, co
   }
   descriptor ours(ends[0]);
   descriptor its(ends[1]);
+  if (pipe2(ends, O_CLOEXEC) != 0) return error(errc::io_error, "pipe", {}, std::strerror(errno));
+  descriptor all_clear(ends[0]);
+  const descriptor all_clear_writer(ends[1]);
   const pid_t pid = fork();
   if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
   if (pid == 0) {
     ours.reset();
-    run_reaper(std::move(its), command, for_command);
+    all_clear.reset();
+    run_reaper(std::move(its), all_clear_writer.get(), command, for_command);
   }
-  return supervisor(std::move(ours), pid);
+  return supervisor(std::move(ours), std::move(all_clear), pid);
 }
 
 supervisor::supervisor(supervisor&& other) noexcept
-    : socket_(std::move(other.socket_)), pid_(std::exchange(other.pid_, 0)) {}
+    : socket_(std::move(other.socket_)), all_clear_(std::move(other.all_clear_)), pid_(std::exchange(other.pid_, 0)) {}
 
 supervisor::~supervisor() {
   if (pid_ == 0) return;

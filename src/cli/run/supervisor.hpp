@@ -52,6 +52,9 @@ class supervisor {
   ~supervisor();
 
   [[nodiscard]] int fd() const noexcept { return socket_.get(); }
+  /// The read end of a pipe. It gets a byte once no process of the command is left and none can be started any more. If
+  /// the reaper and the supervisor are both killed, it is closed without one.
+  [[nodiscard]] int all_clear() const noexcept { return all_clear_.get(); }
   /// The tool's child, which is the reaper.
   [[nodiscard]] pid_t pid() const noexcept { return pid_; }
 
@@ -72,10 +75,12 @@ class supervisor {
   [[nodiscard]] std::optional<report> read();
 
  private:
-  supervisor(descriptor socket, pid_t pid) noexcept : socket_(std::move(socket)), pid_(pid) {}
+  supervisor(descriptor socket, descriptor all_clear, pid_t pid) noexcept
+      : socket_(std::move(socket)), all_clear_(std::move(all_clear)), pid_(pid) {}
   void send(const to_supervisor& packet, const std::string& tail = {}) const;
 
   descriptor socket_;
+  descriptor all_clear_;
   pid_t pid_ = 0;
   int typed_ = 0;           // the last signal that the terminal sent to the tool's process group
   int interrupted_by_ = 0;  // the signal from the terminal that terminated the command

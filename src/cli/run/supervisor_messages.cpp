@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
@@ -56,6 +57,8 @@ std::optional<std::string> receive_packet(int socket) {
 }
 
 void notify_tool(int socket, from_supervisor packet) noexcept { send_packet(socket, &packet, sizeof packet); }
+
+void report_all_clear(int pipe) noexcept { [[maybe_unused]] const auto written = ::write(pipe, "!", 1); }
 
 void report_survivors(int socket) {
   const auto line = fmt::format(

@@ -317,9 +317,12 @@ class supervisor_loop {
 
 }  // namespace
 
-void run_supervisor(descriptor socket, pid_t reaper, lent_terminal& terminal, const std::vector<std::string>& command,
-                    const inherited_signals& for_command) {
-  _exit(supervisor_loop(std::move(socket), reaper, terminal, command, for_command).run() ? 0 : 1);
+void run_supervisor(descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,
+                    const std::vector<std::string>& command, const inherited_signals& for_command) {
+  supervisor_loop loop(std::move(socket), reaper, terminal, command, for_command);
+  if (!loop.run()) _exit(1);
+  report_all_clear(all_clear);
+  _exit(0);
 }
 
 }  // namespace zkr::cli

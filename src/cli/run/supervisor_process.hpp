@@ -17,8 +17,9 @@ inline constexpr int kill_interval_ms = 10;
 inline constexpr int survivor_kill_interval_ms = 250;
 
 /// The main function of the supervisor, the command's parent. It follows the tool's instructions from `socket`, and exits
-/// when the tool or the reaper has exited and no process of the command is left. All signals must be blocked.
-[[noreturn]] void run_supervisor(descriptor socket, pid_t reaper, lent_terminal& terminal,
+/// when the tool or the reaper has exited and no process of the command is left. It then reports that to `all_clear`.
+/// All signals must be blocked.
+[[noreturn]] void run_supervisor(descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,
                                  const std::vector<std::string>& command, const inherited_signals& for_command);
 
 }  // namespace zkr::cli

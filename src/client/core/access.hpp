@@ -38,7 +38,10 @@ class client_access {
   }
   /// client::connect over another transport than libzookeeper: for simulations and tests.
   [[nodiscard]] static result<client> connect(client_options options, const transport::factory& make_transport,
-                                              const call_options& wait = {});
+                                              const call_options& wait = {}, detail::crash_guard guard = {});
+  /// client::connect with a companion that the caller has started. If it is null, `close_on_crash` applies.
+  [[nodiscard]] static result<client> connect_with_companion(client_options options, const call_options& wait,
+                                                             std::shared_ptr<detail::companion> companion);
 };
 
 }  // namespace zkr

@@ -9,6 +9,8 @@
 #include "client/core/runtime_here.hpp"
 #include "client/core/server_follower.hpp"
 #include "client/core/session_link.hpp"
+#include "client/crash/companion.hpp"
+#include "client/crash/session_record.hpp"
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/deferred_work.hpp"
 #include "client/dispatch/gate.hpp"
@@ -160,7 +162,8 @@ result<void> client_core::start() {
     queue_.transport_changed();
     link_ = link;
     can_ = link->wire().what_it_can();
-    const bool another_follows = !ends_another || options_.on_session_loss == session_loss::reopen;
+    const bool another_follows =
+        !ends_another || options_.on_session_loss == session_loss::reopen || machine_.info().generation == 0;
     if (another_follows && machine_.begin()) announce(held, errc::ok);
   }
   auto opened = link->wire().open();
@@ -214,6 +217,7 @@ result<void> client_core::set_servers(const std::string& hosts) {
     const std::scoped_lock lock(mutex_);
     if (link_ != link) continue;  // another session meanwhile, with the list of before
     hosts_ = hosts;
+    if (guard_.companion) guard_.companion->set_servers(hosts_);
     break;
   }
   return {};
@@ -227,9 +231,11 @@ void client_core::close() noexcept {
 
 std::shared_ptr<gate> client_core::begin_close(unique_function<void()> then) noexcept {
   std::shared_ptr<session_link> link;
+  bool was_connected = false;
   {
     section held(*this);
     if (machine_.info().state == session_state::closed) return nullptr;
+    was_connected = machine_.info().state == session_state::connected;
     link = std::move(link_);
     machine_.closed();
     keeper_.session_over(error(errc::closed, "lease"));
@@ -240,9 +246,14 @@ std::shared_ptr<gate> client_core::begin_close(unique_function<void()> then) noe
       if (*timer != 0) runtime().clock().cancel(std::exchange(*timer, 0));
     }
   }
-  if (!link) return nullptr;
+  if (guard_.record) guard_.record->release(was_connected);  // all grants have ended
+  if (!link) {
+    if (guard_.companion) guard_.companion->dismiss();
+    return nullptr;
+  }
   auto ended = std::make_shared<gate>();
-  link->retire(runtime().reaper(), [ended, then = std::move(then)]() mutable {
+  link->retire(runtime().reaper(), [ended, companion = guard_.companion, then = std::move(then)]() mutable {
+    if (companion) companion->dismiss();  // not earlier, because the process may die before its request is sent
     ended->open();
     then();
   });
@@ -305,12 +316,14 @@ void client_core::submit_auth(const auth_entry& entry) {
 void client_core::add_auth(const auth_entry& entry) {
   const std::scoped_lock lock(mutex_);
   auth_.push_back(entry);
+  if (guard_.companion) guard_.companion->set_auth(auth_);
 }
 
 void client_core::remove_auth(const auth_entry& entry) {
   const std::scoped_lock lock(mutex_);
   std::erase_if(
       auth_, [&](const auth_entry& one) { return one.scheme == entry.scheme && one.credentials == entry.credentials; });
+  if (guard_.companion) guard_.companion->set_auth(auth_);
 }
 
 // ---- grants ---------------------------------------------------------------------------------------------------------

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/core/call_queue.hpp"
+#include "client/crash/crash_guard.hpp"
 #include "client/lease/lease_keeper.hpp"
 #include "client/session/ephemeral_budget.hpp"
 #include "client/session/session_machine.hpp"
@@ -44,6 +45,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
   client_core& operator=(const client_core&) = delete;
   ~client_core();
 
+  /// Takes over the guard, and calls start() once `close_on_crash_delay` allows it. Call it instead of start().
+  result<void> start_guarded(crash_guard guard);
   /// Asks for the first session.
   result<void> start();
   void submit(const std::shared_ptr<call>& one, const call_options& wait);
@@ -179,6 +182,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
   // Reports of the transport, by way of its link.
   void on_session_event(const session_link& from, const transport::session_event& event);
+  void record_session(const session_link& from, const transport::session_event& connected);
   void on_trouble(const session_link& from, std::string_view what);
   void on_open_failed(const session_link& from, const error& why);
   void on_watch_event(const session_link& from, const transport::watch_event& event);
@@ -263,6 +267,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   std::shared_ptr<strand> step_strand_;
   std::shared_ptr<strand> own_strand_;  ///< Of handlers that were given no executor.
 
+  crash_guard guard_;  ///< It does not change once the client has started.
   watch_budget watched_;
   std::mutex changing_servers_;  ///< Taken before mutex_.
 

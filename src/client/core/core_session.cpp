@@ -8,6 +8,7 @@
 namespace zkr::detail {
 
 void client_core::on_session_event(const session_link& from, const transport::session_event& event) {
+  if (event.what == transport::session_event::kind::connected) record_session(from, event);
   section held(*this);
   if (&from != link_.get()) return;
   if (machine_.unended()) return on_given_up_session(held, event);
@@ -25,7 +26,8 @@ void client_core::on_open_failed(const session_link& from, const error& why) {
   {
     section held(*this);
     if (&from != link_.get()) return;
-    connect_waits = options_.start == start_mode::wait && machine_.info().generation == 1 && !machine_.unended();
+    connect_waits = options_.start == start_mode::wait && machine_.info().generation == 1 &&
+                    machine_.info().state == session_state::connecting;
     if (connect_waits) {
       start_problem_ = why;
     } else {
@@ -135,7 +137,8 @@ void client_core::session_over(section& held, errc cause) {
 
 /// Begins what is next, where anything is: the next session, or the end of one that was given up.
 void client_core::go_on(duration after) {
-  if (options_.on_session_loss == session_loss::stay_closed && !machine_.unended()) return;
+  const bool first_is_pending = machine_.info().state == session_state::connecting;  // after a predecessor's session
+  if (options_.on_session_loss == session_loss::stay_closed && !machine_.unended() && !first_is_pending) return;
   reopen_timer_ = runtime().clock().schedule(runtime().clock().now() + after, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) {
       if (auto started = self->start(); !started) self->log(log_level::error, started.error().message());

@@ -58,6 +58,8 @@ class session_machine {
   /// proves it where the connection is lost meanwhile.
   /// @return how often they were asked by now.
   unsigned unended_lives() noexcept;
+  /// Treats the session of a dead process like one that this client has given up.
+  void inherit_unended(const identity& session) noexcept { unended_ = session; }
   void unended_is_over() noexcept { unended_.reset(); }
 
  private:

@@ -9,14 +9,14 @@
 #include <string_view>
 #include <system_error>
 
+#include "client/session/ticket_text.hpp"
 #include "core/atomic_file.hpp"
 #include "core/descriptor.hpp"
 
 namespace zkr {
 namespace {
 
-// One line: "zkrecipes-session 1 ID PASSWORD", the last two in hexadecimal digits.
-constexpr std::string_view magic = "zkrecipes-session 1 ";
+constexpr std::string_view magic = detail::ticket_magic;
 constexpr std::size_t id_digits = 16;
 constexpr std::size_t secret_digits = 32;
 constexpr std::size_t file_bytes = magic.size() + id_digits + 1 + secret_digits + 1;
@@ -44,13 +44,31 @@ bool read_hex(std::string_view digits, Number& into) {
 
 }  // namespace
 
-result<void> session_ticket::save(const std::string& file) const {
+std::string detail::format_ticket(std::int64_t id, const session_ticket::password& secret) {
   std::string text(magic);
-  append_hex(text, static_cast<std::uint64_t>(id_));
+  append_hex(text, static_cast<std::uint64_t>(id));
   text += ' ';
-  for (const char byte : secret_) append_hex(text, static_cast<std::uint8_t>(byte));
+  for (const char byte : secret) append_hex(text, static_cast<std::uint8_t>(byte));
   text += '\n';
-  if (const auto failure = detail::replace_file(file, text, {})) {
+  return text;
+}
+
+std::optional<session_ticket> detail::parse_ticket(std::string_view line) {
+  std::uint64_t id = 0;
+  session_ticket::password secret{};
+  bool good = line.size() == file_bytes && line.starts_with(magic) && line.back() == '\n' &&
+              line[magic.size() + id_digits] == ' ' && read_hex(line.substr(magic.size(), id_digits), id) && id != 0;
+  for (std::size_t i = 0; good && i < secret.size(); ++i) {
+    std::uint8_t byte = 0;
+    good = read_hex(line.substr(magic.size() + id_digits + 1 + 2 * i, 2), byte);
+    secret[i] = static_cast<char>(byte);
+  }
+  if (!good) return std::nullopt;
+  return session_ticket(static_cast<std::int64_t>(id), secret);
+}
+
+result<void> session_ticket::save(const std::string& file) const {
+  if (const auto failure = detail::replace_file(file, detail::format_ticket(id_, secret_), {})) {
     return error(errc::io_error, "session_ticket", {}, failure->message());
   }
   return {};
@@ -70,18 +88,9 @@ result<session_ticket> session_ticket::load(const std::string& file) {
     if (got < 0 && errno != EINTR) return failed("cannot be read", file);
     if (got > 0) length += static_cast<std::size_t>(got);
   }
-  const auto line = std::string_view(text).substr(0, length);
-  std::uint64_t id = 0;
-  password secret{};
-  bool good = length == file_bytes && line.starts_with(magic) && line.back() == '\n' &&
-              line[magic.size() + id_digits] == ' ' && read_hex(line.substr(magic.size(), id_digits), id) && id != 0;
-  for (std::size_t i = 0; good && i < secret.size(); ++i) {
-    std::uint8_t byte = 0;
-    good = read_hex(line.substr(magic.size() + id_digits + 1 + 2 * i, 2), byte);
-    secret[i] = static_cast<char>(byte);
-  }
-  if (!good) return refused("the file is not a session ticket", file);
-  return session_ticket(static_cast<std::int64_t>(id), secret);
+  const auto ticket = detail::parse_ticket(std::string_view(text).substr(0, length));
+  if (!ticket) return refused("the file is not a session ticket", file);
+  return *ticket;
 }
 
 }  // namespace zkr

@@ -41,6 +41,17 @@ foreach(component IN LISTS COMPONENTS)
   endif()
 endforeach()
 
+if("zkrecipes" IN_LIST COMPONENTS OR ZKRECIPES_SOURCE_DIR)
+  add_executable(uses_companion uses_companion.cpp)
+  target_link_libraries(uses_companion PRIVATE zkrecipes::zkrecipes)
+  # An installed static library cannot know where it was moved to, so the program needs the companion next to it.
+  get_target_property(kind zkrecipes::zkrecipes TYPE)
+  if(zkrecipes_FOUND AND kind STREQUAL "STATIC_LIBRARY")
+    add_custom_command(TARGET uses_companion POST_BUILD COMMAND "${CMAKE_COMMAND}" -E copy
+                       $<TARGET_FILE:zkrecipes::companion> $<TARGET_FILE_DIR:uses_companion>)
+  endif()
+endif()
+
 # The opt-in header, which the user brings asio for.
 if("zkrecipes" IN_LIST COMPONENTS)
   add_executable(uses_asio uses_asio.cpp)

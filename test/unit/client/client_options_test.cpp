@@ -18,6 +18,20 @@ std::string complaint(const result<client_options>& made) {
 }
 std::string uri_complaint(std::string_view uri) { return complaint(client_options::from_uri(uri)); }
 
+TEST(client_options_uri, names_the_crash_options) {
+  auto made = client_options::from_uri("zk://h?close_on_crash=true&close_on_crash_delay=2s&session_file=/run/app");
+  ASSERT_TRUE(made) << made.error().message();
+  EXPECT_TRUE(made->close_on_crash);
+  EXPECT_EQ(made->close_on_crash_delay, 2s);
+  EXPECT_EQ(made->session_file, "/run/app");
+  EXPECT_TRUE(uri_complaint("zk://h?close_on_crash_delay=20s").starts_with("close_on_crash_delay: must be less"));
+
+  made->resume.emplace(1, session_ticket::password{});
+  EXPECT_TRUE(made->validate().error().detail().starts_with("close_on_crash: cannot be combined with resume"));
+  made->close_on_crash = false;
+  EXPECT_TRUE(made->validate().error().detail().starts_with("session_file: cannot be combined with resume"));
+}
+
 TEST(client_options_uri, names_hosts_chroot_and_options) {
   const auto made = client_options::from_uri(
       "zk://h1,[::1]:2182/app/%C3%A4?session_timeout=20s&operation_timeout=1500ms&handshake_timeout=1s&loss_timeout=30s"

@@ -1,0 +1,81 @@
+#include "cli/run/crash_options.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/file.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <thread>
+
+#include "cli/common/command_line.hpp"
+#include "cli/common/exit_status.hpp"
+#include "cli/common/text.hpp"
+#include "client/core/access.hpp"
+#include "client/crash/companion.hpp"
+
+namespace zkr::cli {
+namespace {
+
+/// The descriptor is never closed, so the lock lasts until the tool and all processes that inherit it have exited.
+int lock_for_descendants(const std::string& path) {
+  // The supervisor of a killed predecessor needs a moment to kill its command.
+  const auto deadline = boot_clock::now() + std::chrono::seconds(2);
+  const int file = ::open(path.c_str(), O_RDONLY | O_CREAT | O_NOCTTY | O_NONBLOCK, 0600);
+  while (file >= 0) {
+    if (::flock(file, LOCK_EX | LOCK_NB) == 0) return exit_status::ok;
+    if (errno != EWOULDBLOCK) break;
+    if (boot_clock::now() >= deadline) {
+      fmt::print(
+          stderr,
+          "zkr: --session-file: another zkr or a process of its command is still running and has locked {}; stop "
+          "that process, or give each zkr its own file\n",
+          printable(path));
+      return exit_status::failure;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+  const char* const reason = std::strerror(errno);
+  fmt::print(stderr, "zkr: --session-file: cannot lock {}: {}\n", printable(path), reason);
+  return exit_status::failure;
+}
+
+}  // namespace
+
+void add_crash_options(CLI::App& command, connection_settings& connection) {
+  add_duration(
+      command, "--close-on-crash-delay", [&connection](duration delay) { connection.crash_delay = delay; },
+      "If zkr is killed, keep its session open for this long (default: 0s)")
+      ->envname("ZKR_CLOSE_ON_CRASH_DELAY");
+  command
+      .add_option("--session-file", connection.session_file,
+                  "Record the session in FILE, and close the session that a killed zkr has left there")
+      ->type_name("FILE");
+}
+
+int prepare_crash_options(const connection_settings& connection, bool has_command) {
+  const auto session_timeout = make_client_options(connection).session_timeout;
+  if (const auto delay = connection.crash_delay.value_or(duration::zero());
+      delay > duration::zero() && delay >= session_timeout) {
+    fmt::print(stderr, "zkr: --close-on-crash-delay is {}, but it must be less than the session timeout of {}\n",
+               format_duration(delay), format_duration(session_timeout));
+    return exit_status::usage;
+  }
+  if (!has_command || connection.session_file.empty()) return exit_status::ok;
+  return lock_for_descendants(connection.session_file + ".lock");
+}
+
+result<client> connect_as_holder(const connection_settings& connection, client_options options,
+                                 const call_options& wait, int all_clear) {
+  options.close_on_crash_delay = connection.crash_delay.value_or(duration::zero());
+  options.session_file = connection.session_file;
+  auto companion = detail::companion::start(options, all_clear);
+  if (!companion) {
+    fmt::print(stderr, "zkr: warning: if zkr is killed, its session stays open until it expires: {}\n",
+               printable(companion.error().detail()));
+  }
+  return client_access::connect_with_companion(std::move(options), wait, companion ? *std::move(companion) : nullptr);
+}
+
+}  // namespace zkr::cli

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "client/crash/instructions.hpp"
+#include "core/descriptor.hpp"
+#include "transport/transport.hpp"
+
+namespace zkr::detail {
+
+/// A client's handle to its companion process, which closes the client's session when this process has died. See
+/// docs/design/companion.md.
+///
+/// The member functions are thread-safe and do not block. The destructor only closes the socket, so a forked child can
+/// destroy its copy without any effect on the companion.
+class companion {
+ public:
+  /// Starts the process and waits until it is ready, which takes a few milliseconds.
+  ///
+  /// @param all_clear  if it is not -1, the read end of a pipe. After the death of this process, the companion then also
+  ///                   waits for a byte from the pipe. It leaves the session open if the pipe is closed without one.
+  /// @return nullptr if this process is PID 1, because the kernel would kill the companion together with it.
+  /// @par Errors  unsupported: the program is missing or unsuitable, or the kernel has no pidfds. io_error: other failures.
+  [[nodiscard]] static result<std::shared_ptr<companion>> start(const client_options& options, int all_clear = -1);
+
+  companion(descriptor socket, const client_options& options);
+
+  /// Passes on a `connected` event. @return false if the companion has exited or does not read its socket.
+  [[nodiscard]] bool set_session(const transport::session_event& connected);
+  /// @param hosts  the server list, without a chroot.
+  void set_servers(const std::string& hosts);
+  void set_auth(const std::vector<auth_entry>& auth);
+  /// Tells the companion to exit without closing the session.
+  void dismiss() noexcept;
+
+ private:
+  bool send(std::string_view packet) const noexcept;
+
+  std::mutex mutex_;
+  descriptor socket_;                    // guarded by mutex_
+  companion_instructions instructions_;  // guarded by mutex_
+};
+
+}  // namespace zkr::detail

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "core/descriptor.hpp"
+#include "zkrecipes/session_ticket.hpp"
+
+namespace zkr::detail {
+
+/// The file of client_options::session_file, which stays locked for as long as its client is open.
+///
+/// Getting the lock proves that the client which wrote the file is closed or that its process is dead. The file is
+/// rewritten in place, because the lock belongs to its inode. The member functions are thread-safe. The destructor only
+/// closes the descriptor, so a forked child can destroy its copy without unlocking the file.
+class session_record {
+ public:
+  /// Creates or opens the file, and locks it.
+  /// @par Errors  invalid_state: a client has locked it. invalid_argument: it is another kind of file. io_error.
+  [[nodiscard]] static result<std::shared_ptr<session_record>> lock(const std::string& path);
+
+  session_record(descriptor file, std::string inode_line, std::optional<session_ticket> predecessor) noexcept;
+
+  /// The session that the previous client has left open, if any.
+  [[nodiscard]] const std::optional<session_ticket>& predecessor() const noexcept { return predecessor_; }
+  /// Records the client's session. @return false if the file cannot be written.
+  [[nodiscard]] bool write(std::int64_t id, const session_ticket::password& password);
+  /// Unlocks the file. The client must not hold anything from now on.
+  /// @param session_ends  true if the client closes the recorded session, so that the next client need not.
+  void release(bool session_ends) noexcept;
+
+ private:
+  const std::string inode_line_;
+  const std::optional<session_ticket> predecessor_;
+  std::mutex mutex_;
+  descriptor file_;           // guarded by mutex_
+  std::int64_t written_ = 0;  // guarded by mutex_
+};
+
+}  // namespace zkr::detail

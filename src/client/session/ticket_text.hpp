@@ -1,0 +1,19 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "zkrecipes/session_ticket.hpp"
+
+// A ticket is stored as one line: "zkrecipes-session 1 ID PASSWORD", the last two in hexadecimal digits.
+namespace zkr::detail {
+
+inline constexpr std::string_view ticket_magic = "zkrecipes-session 1 ";
+
+/// Returns the line, including its newline.
+[[nodiscard]] std::string format_ticket(std::int64_t id, const session_ticket::password& secret);
+/// Returns nothing unless `line` is exactly one such line.
+[[nodiscard]] std::optional<session_ticket> parse_ticket(std::string_view line);
+
+}  // namespace zkr::detail

@@ -57,6 +57,9 @@ class periods(tool_test):
                 order.append(late)
             machines = []
             for one in order:
+                if one == late:  # if it overtook the others in the first period, it would set the schedule
+                    for _, _, earlier in machines:
+                        earlier.wait(60)
                 at = period * DAY_S + chance.uniform(0, 10) + skew[one] + (DAY_S / 2 - 20 if one == late else 0)
                 done = f"echo {period} >>{runs}"
                 mark = self.folder / f"killed-{period}"

@@ -68,6 +68,16 @@ class check_terms(unittest.TestCase):
         early = [granted("b", 2, 2.9, 5), ended(2, 4)]
         self.refuses("led at once", {"a": A, "b": early})
 
+    def test_a_death_ends_the_term_before_its_lease(self):
+        logs = {"a": A, "b": [granted("b", 2, 2.1, 5), ended(2, 4)]}
+        self.accepts(logs, "--died", f"a={2 * S}")
+        self.refuses("led at once", logs, "--died", f"a={int(2.2 * S)}")
+        self.refuses("no unfinished term", logs, "--died", f"b={3 * S}")
+        self.assertEqual(self.check(logs, "--died", "a=soon")[0], 2)
+
+    def test_a_term_lasts_until_its_last_event_whatever_the_time_of_death(self):
+        self.refuses("led at once", {"a": A, "b": [granted("b", 2, 1.4, 5), ended(2, 4)]}, "--died", f"a={int(1.2 * S)}")
+
     def test_overlap_after_an_early_end_is_none(self):
         self.accepts({"a": [*A, ended(1, 2.5)], "b": [granted("b", 2, 2.9, 5), ended(2, 4)]})
 

@@ -29,12 +29,15 @@ class client : public operations {
   /// - `timed_out`: no session was established in time. The message says why the last attempt failed.
   /// - `cancelled`: a stop was requested.
   /// - `auth_failed`: a certificate or the credentials were rejected. The message gives the reason.
-  /// - `unsupported`: TLS was requested, but the program is not linked with it.
+  /// - `unsupported`: TLS was requested, but the program is not linked with it. Or `close_on_crash` is set, and the
+  ///   companion process cannot run; see docs/failover.md.
+  /// - `invalid_state`: another client has locked `session_file`.
+  /// - `io_error`: `session_file` cannot be used, or the system lacks the resources for the companion process.
   /// @par Blocking
   /// The call blocks until there is a session, unless client_options::start is start_mode::background.
   [[nodiscard]] static result<client> connect(client_options options, call_options wait = {});
   /// Asynchronous form of connect(). `done` runs on the new client's executor, or inside this call if the options are
-  /// rejected.
+  /// rejected. With `close_on_crash`, the call waits a few milliseconds for the companion process to start.
   static void async_connect(client_options options, handler<client> done, call_options wait = {});
 
   /// Creates an empty client, whose operations fail with errc::closed.
@@ -69,7 +72,8 @@ class client : public operations {
   /// Returns the ticket with which another process can resume this session (see client_options::resume).
   ///
   /// close() and the destructor close the session. It can be resumed only if this process exits without them, for
-  /// example because it is killed or calls `_exit`, and only until the session times out.
+  /// example because it is killed or calls `_exit`, and only until the session times out. Do not set
+  /// client_options::close_on_crash in that case.
   ///
   /// @par Errors
   /// - `session_lost`: the client has no session at the moment.

@@ -149,10 +149,12 @@ struct client_options {
   /// docs/failover.md.
   bool close_on_crash = false;
   /// How long the session of a dead process stays open before `close_on_crash` or `session_file` closes it. Use a delay if
-  /// requests of the dead process may still reach a resource that cannot check fencing tokens.
+  /// requests of the dead process may still reach a resource that cannot check fencing tokens. It must be less
+  /// than `session_timeout`.
   duration close_on_crash_delay = {};
   /// A file in which the client records its current session. At startup, the client closes the session that a dead
   /// process has left in this file. Each running client needs its own file. If it is empty, the client keeps no file.
+  /// It cannot be combined with `resume`.
   std::string session_file = {};
 
   /// Parses options from a URI such as `zk://host1,host2:2182/app?session_timeout=10s&auth=digest:user:password`.

@@ -18,7 +18,8 @@ PAGE_GROUPS = [
                           "config_store caches persistent_node membership service_discovery broker_registry "
                           "change_notifications counter shared_value barrier double_barrier own_recipe")),
     ("Guarantees and performance", 1.0, docs("promises leases benchmarks")),
-    ("Operations", 1.2, [*docs("production ensemble kubernetes observability troubleshooting upgrading"), "compose/README.md"]),
+    ("Operations", 1.2, [*docs("production failover ensemble kubernetes observability troubleshooting upgrading"),
+                         "compose/README.md"]),
     ("Testing", 0.9, docs("testing simulation")),
     ("The tool and the server", 0.9, docs("tool copying server server-fidelity compatibility")),
     ("Examples", 0.3, ["examples/*"]),

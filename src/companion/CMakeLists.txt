@@ -1,5 +1,5 @@
 # The program that closes the session of a dead process; see docs/design/companion.md.
-add_executable(zkrecipes_companion close_session.cpp detach.cpp main.cpp)
+add_executable(zkrecipes_companion close_session.cpp detach.cpp main.cpp prepare_tls.cpp)
 add_executable(zkrecipes::companion ALIAS zkrecipes_companion)
 set_target_properties(
   zkrecipes_companion
@@ -10,6 +10,10 @@ set_target_properties(
 zkr_private_includes(zkrecipes_companion)
 target_link_libraries(zkrecipes_companion PRIVATE zkrecipes $<TARGET_NAME_IF_EXISTS:zkrecipes_tls>
                                                   $<TARGET_NAME_IF_EXISTS:zkrecipes_kerberos>)
+if(TARGET zkrecipes_tls)
+  target_compile_definitions(zkrecipes_companion PRIVATE ZKRECIPES_COMPANION_HAS_TLS)
+  target_link_libraries(zkrecipes_companion PRIVATE OpenSSL::SSL)
+endif()
 if(BUILD_SHARED_LIBS)
   cmake_path(RELATIVE_PATH CMAKE_INSTALL_FULL_LIBDIR BASE_DIRECTORY "${companion_directory}" OUTPUT_VARIABLE to_libraries)
   set_property(TARGET zkrecipes_companion APPEND PROPERTY INSTALL_RPATH "$ORIGIN/${to_libraries}")

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <link.h>
+#include <malloc.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -50,6 +51,9 @@ bool keep_only(std::vector<int>& kept) {
   return true;
 }
 
-void release_startup_pages() noexcept { ::dl_iterate_phdr(release_read_only_segments, nullptr); }
+void release_unused_pages() noexcept {
+  ::malloc_trim(0);
+  ::dl_iterate_phdr(release_read_only_segments, nullptr);
+}
 
 }  // namespace zkr::companion

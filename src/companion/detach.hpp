@@ -9,8 +9,8 @@ namespace zkr::companion {
 /// @return false if one of `kept` is not open.
 [[nodiscard]] bool keep_only(std::vector<int>& kept);
 
-/// Unmaps the read-only pages that the dynamic linker and the libraries' initializers have touched. They stay in the page
-/// cache, and the kernel maps them again when they are used.
-void release_startup_pages() noexcept;
+/// Returns free heap memory to the kernel, and unmaps the code and the constants that have been used so far. Those stay in
+/// the page cache, and the kernel maps them again when they are needed.
+void release_unused_pages() noexcept;
 
 }  // namespace zkr::companion

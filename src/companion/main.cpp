@@ -11,11 +11,13 @@
 #include <cstdio>
 #include <filesystem>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "client/crash/instructions.hpp"
 #include "companion/close_session.hpp"
 #include "companion/detach.hpp"
+#include "companion/prepare_tls.hpp"
 #include "wire/sasl.hpp"
 #include "wire/tls.hpp"
 
@@ -29,6 +31,11 @@ void greet(int socket) {
   if (wire::find_tls() != nullptr) greeting += detail::companion_has_tls;
   if (wire::find_kerberos() != nullptr) greeting += detail::companion_has_kerberos;
   ::send(socket, greeting.data(), greeting.size(), MSG_NOSIGNAL);
+}
+
+void change_directory(const std::filesystem::path& directory) {
+  std::error_code ignored;  // it matters only if a file name is relative, and then that file cannot be read
+  std::filesystem::current_path(directory, ignored);
 }
 
 enum class socket_state { open, closed, dismissed };
@@ -48,10 +55,17 @@ socket_state read_packets(int socket, companion_instructions& latest) {
 /// Follows the client's instructions until its process is dead. @return false if there is no session to close.
 ///
 /// Only the pidfd proves death. The socket is also closed by exec(), and a forked child can keep it open.
-bool wait_for_death(int socket, int process, companion_instructions& latest) {
+bool wait_for_death(int socket, int process, const std::filesystem::path& directory, companion_instructions& latest) {
+  bool tls_is_prepared = false;
   for (auto give_up = no_deadline; boot_clock::now() < give_up;) {
     const bool listens = give_up == no_deadline;
     std::array polled{pollfd{process, POLLIN, 0}, pollfd{listens ? socket : -1, POLLIN, 0}};
+    if (latest.options.tls && latest.session_id != 0 && !std::exchange(tls_is_prepared, true)) {
+      change_directory(directory);
+      prepare_tls(*latest.options.tls);
+      change_directory("/");
+    }
+    release_unused_pages();
     if (::poll(polled.data(), polled.size(), listens ? -1 : 1000) < 0 && errno != EINTR) return false;
     const auto state = read_packets(socket, latest);  // after poll(), so that it sees all that a dead process has sent
     if (state == socket_state::dismissed) return false;
@@ -74,16 +88,15 @@ int run(std::vector<int> descriptors) {
   // File names in the options and in the environment may be relative, but a working directory keeps its file system busy.
   std::error_code ignored;
   const auto directory = std::filesystem::current_path(ignored);
-  std::filesystem::current_path("/", ignored);
+  change_directory("/");
   if (!keep_only(descriptors)) return 1;
   greet(descriptors[0]);
-  release_startup_pages();
 
   companion_instructions latest;
-  if (!wait_for_death(descriptors[0], descriptors[1], latest)) return 0;
+  if (!wait_for_death(descriptors[0], descriptors[1], directory, latest)) return 0;
   if (descriptors.size() > 2 && !wait_for_all_clear(descriptors[2])) return 0;
   std::this_thread::sleep_for(latest.options.close_on_crash_delay);
-  std::filesystem::current_path(directory, ignored);
+  change_directory(directory);
   return close_session(latest) ? 0 : 1;
 }
 

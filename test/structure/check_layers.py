@@ -26,7 +26,7 @@ MAY_INCLUDE = {
     "transport": {"core": "", "wire": "", "transport": ""},
     "client": {"core": "", "wire": "", "transport": "", "client": ""},
     "kit": {"core": "", "wire": "", "transport": "", "client": "", "kit": ""},
-    "companion": {"core": "", "wire": "", "client": "", "companion": ""},
+    "companion": {"core": "", "wire": "", "tls": "", "client": "", "companion": ""},
     "recipes": {"core": PUBLIC_ONLY, "client": PUBLIC_ONLY, "kit": PUBLIC_ONLY, "recipes": ""},
     "server": {"core": "", "wire": "", "server": ""},
     "ensemble": {"core": "", "wire": "", "server": "", "ensemble": ""},

@@ -54,7 +54,7 @@ void add_crash_options(CLI::App& command, connection_settings& connection) {
       ->type_name("FILE");
 }
 
-int prepare_crash_options(const connection_settings& connection, bool has_command) {
+int prepare_crash_options(const connection_settings& connection) {
   const auto session_timeout = make_client_options(connection).session_timeout;
   if (const auto delay = connection.crash_delay.value_or(duration::zero());
       delay > duration::zero() && delay >= session_timeout) {
@@ -62,7 +62,7 @@ int prepare_crash_options(const connection_settings& connection, bool has_comman
                format_duration(delay), format_duration(session_timeout));
     return exit_status::usage;
   }
-  if (!has_command || connection.session_file.empty()) return exit_status::ok;
+  if (connection.session_file.empty()) return exit_status::ok;
   return lock_for_descendants(connection.session_file + ".lock");
 }
 

@@ -10,8 +10,7 @@ namespace zkr::cli {
 
 int run_holder(const connection_settings& connection, const holder_settings& settings,
                const inherited_signals& signals) {
-  if (const int status = prepare_crash_options(connection, !settings.command.empty()); status != exit_status::ok)
-    return status;
+  if (const int status = prepare_crash_options(connection); status != exit_status::ok) return status;
   return with_supervisor(settings.command, signals, [&](supervisor* runner) {
     return holder_loop(connection, settings, runner).run(settings.warn_before);
   });

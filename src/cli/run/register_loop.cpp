@@ -157,8 +157,7 @@ void register_loop::print_status(const std::string& line) {
 
 int run_register(const connection_settings& connection, const register_settings& settings,
                  const inherited_signals& signals) {
-  if (const int status = prepare_crash_options(connection, !settings.command.empty()); status != exit_status::ok)
-    return status;
+  if (const int status = prepare_crash_options(connection); status != exit_status::ok) return status;
   return with_supervisor(settings.command, signals,
                          [&](supervisor* runner) { return register_loop(connection, settings, runner).run(); });
 }

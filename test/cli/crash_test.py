@@ -219,7 +219,8 @@ class companions(application_test):
                             "--sasl-users", f"{self.folder}/users")
         said = wait_until(lambda: server.out().count("\n") == 2 and server.out(), "the addresses")
         plain, secure = re.findall(r"(\d+)(?:, by TLS)?\n", said)
-        self.env = {"ZKR_SERVERS": f"127.0.0.1:{plain}", "ZKR_LOGIN_USER": "bob", "ZKR_PASSWORD": "secret"}
+        self.env = {"ZKR_SERVERS": f"127.0.0.1:{plain}", "ZKR_LOGIN_USER": "bob", "ZKR_PASSWORD": "secret",
+                    "ZKRECIPES_TRANSPORT": "native"}
         process = self.holder("&transport=native&tls_ca_file=ca.pem&tls_certificate_file=alice.pem&login_user=bob"
                               "&login_password=secret", servers=f"localhost:{secure}", prefix=("env", "-C", str(self.folder)))
         if not SANITIZED:

@@ -1,3 +1,4 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -355,10 +356,11 @@ TEST(unusual_server, that_does_not_know_a_request_is_named_as_the_reason) {
   auto zk = client::connect({.hosts = old.address(), .session_timeout = 1s}).value();
   const auto made = zk.create("/a");
   ASSERT_FALSE(made);
-  EXPECT_EQ(
+  // The native transport has also tried the older create request, which has no name of its own.
+  EXPECT_THAT(
       made.error().message(),
-      "create /a: unsupported (the server does not support this request; it is too old, or the feature is disabled in "
-      "its configuration)");
+      ::testing::MatchesRegex("create /a: unsupported \\(the server does not support (create2|this request); it "
+                              "is too old, or the feature is disabled in its configuration\\)"));
   EXPECT_EQ(made.error().outcome(), outcome::not_applied);
 }
 

@@ -7,6 +7,7 @@
 //   lock-uncontended  acquires and releases one lock N times
 //   lock-handoff      K clients, a thread each, acquire one lock in turn: N grants in all; from a release's call to the next grant
 //   leader-handoff    K clients, a candidacy each; the leader resigns N times; from its call to the next leader
+//   lock-queue        N waiters of K clients queue for one lock; from a release's call to the next grant, at constant length
 //   get-pipelined     N reads of 100 bytes, 1,000 in flight
 //   wait              like lock-uncontended, but waits for each release's answer
 
@@ -28,6 +29,7 @@
 
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
+#include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
 namespace {
@@ -124,6 +126,64 @@ void lock_handoff(const settings& asked) {
   show(fmt::format("{}-{}", asked.phase, asked.clients), std::move(took), steady::now() - began);
 }
 
+/// Counts the contenders that have their watch set.
+struct waiter_count final : zkr::observer {
+  void on_machine_step(const zkr::recipes::machine_step& step) override {
+    waiting += static_cast<std::ptrdiff_t>(step.to == "waiting") - static_cast<std::ptrdiff_t>(step.from == "waiting");
+  }
+  void await(std::size_t count) const {
+    while (waiting != static_cast<std::ptrdiff_t>(count)) std::this_thread::sleep_for(std::chrono::microseconds(200));
+  }
+  std::atomic<std::ptrdiff_t> waiting = 0;
+};
+
+void lock_queue(const settings& asked) {
+  constexpr std::size_t warm_turns = 200;
+  constexpr std::size_t measured_turns = 300;
+  constexpr std::size_t batch = 200;
+  std::mutex guard;  // of what follows
+  std::condition_variable changed;
+  zkr::held_lock next;
+
+  const auto count = std::make_shared<waiter_count>();
+  std::vector<zkr::client> clients;
+  for (std::size_t i = 0; i < asked.clients; ++i) {
+    clients.push_back(zkr::client::connect({.hosts = asked.hosts, .observer = count}).value());
+  }
+  const zkr::mutex_options options{.path = fmt::format("/bench/zkr-queue-{}", getpid())};
+  const auto join = [&, joined = std::size_t{0}]() mutable {
+    zkr::mutex(clients[joined++ % clients.size()], options).async_acquire([&](zkr::result<zkr::held_lock> got) {
+      if (!got) return;  // the clients close at the end
+      const std::scoped_lock mine(guard);
+      next = *std::move(got);
+      changed.notify_one();
+    });
+  };
+  auto held = zkr::mutex(clients.front(), options).acquire().value();
+  mark();
+  const auto began = steady::now();
+  for (std::size_t i = 1; i <= asked.count; ++i) {
+    join();
+    if (i % batch == 0 || i == asked.count) count->await(i);
+  }
+  const auto lining_up = steady::now() - began;
+  std::vector<double> took;
+  for (std::size_t turn = 0; turn < warm_turns + measured_turns; ++turn) {
+    const auto at = steady::now();
+    held.release().value();
+    {
+      std::unique_lock mine(guard);
+      changed.wait(mine, [&] { return next.valid(); });
+      if (turn >= warm_turns) took.push_back(us_since(at));
+      held = std::move(next);
+    }
+    join();
+    count->await(asked.count);
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));  // the same idle time for every length
+  }
+  show(asked.phase, std::move(took), lining_up);
+}
+
 void leader_handoff(const settings& asked) {
   std::vector<zkr::client> clients;
   for (std::size_t i = 0; i < asked.clients; ++i) clients.push_back(connect(asked));
@@ -196,6 +256,8 @@ int main(int count, char** words) {
     lock_uncontended(asked);
   } else if (asked.phase == "lock-handoff") {
     lock_handoff(asked);
+  } else if (asked.phase == "lock-queue") {
+    lock_queue(asked);
   } else if (asked.phase == "leader-handoff") {
     leader_handoff(asked);
   } else if (asked.phase == "get-pipelined") {

@@ -11,6 +11,16 @@
 #include "zkrecipes/grant.hpp"
 #include "zkrecipes/operations.hpp"
 
+namespace zkr::detail {
+/// Derives a grant whose `at_risk()` fires when `asked` does, and that ends `grace` later. The underlying grant is released
+/// with the result, or when the result has ended and no `valid_until()` that it returned is still ahead.
+[[nodiscard]] grant make_yielding(grant of, const std::stop_token& asked, time_limit grace);
+/// Returns true if the grant derives from make_yielding() and has been asked to end.
+[[nodiscard]] bool is_yielding(const grant& held) noexcept;
+/// Returns a function that releases the grant. The function may outlive the grant.
+[[nodiscard]] unique_function<void()> releaser_of(const grant& held);
+}  // namespace zkr::detail
+
 namespace zkr::recipes {
 
 /// Derives a grant for one of several local holders that use a lock one after another (see mutex_options::cohort).

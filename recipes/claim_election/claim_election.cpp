@@ -22,6 +22,7 @@ std::optional<error> refuse(const operations& client, const claim_election_optio
   if (options.path == options.epoch_path) {
     return error(errc::invalid_argument, "campaign", options.path, "epoch_path: must differ from path");
   }
+  if (auto why = recipes::why_unusable(options.health, options.path)) return why;
   if (client.session().state == session_state::closed) return error(errc::closed, "campaign", options.path);
   return std::nullopt;
 }
@@ -35,8 +36,12 @@ std::unique_ptr<claim_election_machine> make_machine(const operations& client, c
 void start_campaign(const operations& client, const claim_election_options& options, handler<leadership> done,
                     call_options wait) {
   if (auto why = refuse(client, options)) return done(*std::move(why));
-  recipes::start_campaign(client, make_machine(client, options, claim_patience::wait), std::move(done),
-                          std::move(wait));
+  auto start = [client, options](handler<leadership> won, call_options left) {
+    recipes::start_campaign(client, make_machine(client, options, claim_patience::wait), std::move(won),
+                            std::move(left));
+  };
+  recipes::campaign_while_healthy(client, options.path, options.health, std::move(start), std::move(done),
+                                  std::move(wait));
 }
 
 participant leader_of(const claim_election_options& options, std::string id, std::int64_t token) {
@@ -53,8 +58,13 @@ recipes::term_settings terms_of(const operations& client, const claim_election_o
 void start_claim(const operations& client, const claim_election_options& options, handler<claim_election::claim> done,
                  call_options wait) {
   if (auto why = refuse(client, options)) return done(*std::move(why));
+  if (!options.health.healthy()) {
+    return done(error(errc::invalid_state, "campaign", options.path, "the candidate's watchdog is not being fed"));
+  }
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
   auto answer = [options](recipes::verdict end) {
+    if (end.held.valid() && options.health.timeout())
+      end.held = detail::make_watched(std::move(end.held), options.health);
     if (end.held.valid()) return claim_election::claim{leadership(std::move(end.held)), std::nullopt};
     return claim_election::claim{std::nullopt, leader_of(options, end.said.text, end.said.number)};
   };

@@ -1,13 +1,88 @@
 #include "recipes/common/campaign.hpp"
 
+#include "core/either_stop.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
+namespace {
+
+/// One call of campaign_while_healthy(). Its pending wait or campaign keeps it alive.
+class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
+ public:
+  healthy_campaign(operations client, std::string path, watchdog health, campaign_starter start,
+                   handler<leadership> done, call_options wait)
+      : client_(std::move(client)),
+        path_(std::move(path)),
+        health_(std::move(health)),
+        start_(std::move(start)),
+        done_(std::move(done)),
+        deadline_(wait.timeout ? deadline_after(clock_now(client_), *wait.timeout) : no_deadline),
+        stop_(std::move(wait.stop)),
+        reading_(keep_reading(client_)) {}
+
+  void await_health() {
+    auto ended = [self = shared_from_this()](const result<void>& how) {
+      if (how) return self->campaign();
+      self->done_(error(how.error().code(), "campaign", self->path_,
+                        "the candidate was not in the election, because its watchdog was not being fed"));
+    };
+    zkr::detail::await_health(client_, health_, true, std::move(ended), left(stop_));
+  }
+
+ private:
+  [[nodiscard]] call_options left(std::stop_token stop) const {
+    return {.timeout = deadline_ == no_deadline ? time_limit() : deadline_ - clock_now(client_),
+            .stop = std::move(stop)};
+  }
+
+  void campaign() {
+    const auto round = std::make_shared<zkr::detail::either_stop>(stop_);
+    auto withdraw = [round](const result<void>& unhealthy) {
+      if (unhealthy) round->request_stop();
+    };
+    zkr::detail::await_health(client_, health_, false, std::move(withdraw), {.stop = round->token()});
+    auto ended = [self = shared_from_this(), round](result<leadership> won) {
+      round->request_stop();
+      self->on_campaign_end(std::move(won));
+    };
+    start_(std::move(ended), left(round->token()));
+  }
+
+  void on_campaign_end(result<leadership> won) {
+    if (won && health_.healthy()) return done_(leadership(zkr::detail::make_watched(*std::move(won), health_)));
+    const bool withdrew = won || (won.error().code() == errc::cancelled && !stop_.stop_requested());
+    if (!withdrew) return done_(std::move(won));
+    await_health();
+  }
+
+  const operations client_;
+  const std::string path_;
+  const watchdog health_;
+  const campaign_starter start_;
+  handler<leadership> done_;
+  const time_point deadline_;
+  const std::stop_token stop_;
+  const std::shared_ptr<void> reading_;  // so that a candidate that recovers can lead at once
+};
+
+}  // namespace
 
 void start_campaign(const operations& client, std::unique_ptr<settled_machine> algorithm, handler<leadership> done,
                     call_options wait) {
   run_machine(client, std::move(algorithm), std::move(done), std::move(wait),
               [](verdict end) { return leadership(std::move(end.held)); });
+}
+
+std::optional<error> why_unusable(const watchdog& health, const std::string& path) {
+  if (!health.timeout() || *health.timeout() > duration::zero()) return std::nullopt;
+  return error(errc::invalid_argument, "campaign", path, "health: the watchdog's timeout must be greater than 0");
+}
+
+void campaign_while_healthy(const operations& client, const std::string& path, const watchdog& health,
+                            campaign_starter start, handler<leadership> done, call_options wait) {
+  if (!health.timeout()) return start(std::move(done), std::move(wait));
+  std::make_shared<healthy_campaign>(client, path, health, std::move(start), std::move(done), std::move(wait))
+      ->await_health();
 }
 
 }  // namespace zkr::recipes

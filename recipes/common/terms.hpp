@@ -1,14 +1,13 @@
 #pragma once
 
-#include "zkrecipes/recipes/leadership.hpp"
+#include "recipes/common/campaign.hpp"
 
 // The loop of run() and async_run(), which both elections share.
 namespace zkr::recipes {
 
 struct term_settings {
   operations client;
-  /// Starts one campaign. The handler runs on the client's inner strand, or inside the call.
-  unique_function<void(handler<leadership>, call_options)> campaign;
+  campaign_starter campaign;
   call_options wait;  ///< Limits the whole loop.
   time_limit stop_grace;
 };

@@ -2,7 +2,11 @@ target_sources(
   zkrecipes
   PRIVATE
     leader_election.cpp
-    leader_observation.cpp)
+    leader_observation.cpp
+    handoff.cpp
+    handoff_machine.cpp
+    ranked_machine.cpp
+    ranks.cpp)
 
 zkr_public_headers(
   zkrecipes

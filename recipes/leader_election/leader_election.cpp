@@ -5,6 +5,7 @@
 #include "recipes/common/per_client.hpp"
 #include "recipes/common/queue/survey.hpp"
 #include "recipes/common/terms.hpp"
+#include "recipes/leader_election/handoff.hpp"
 #include "recipes/leader_election/leader_election_machine.hpp"
 #include "recipes/leader_election/leader_observation.hpp"
 #include "zkrecipes/path.hpp"
@@ -16,14 +17,40 @@ namespace {
 using recipes::leader_election_machine;
 using participants_result = std::vector<participant>;
 
+std::optional<error> why_not_campaign(const operations& client, const leader_election_options& options) {
+  if (auto valid = check_path(options.path); !valid) return std::move(valid).error();
+  const auto bad = [&](std::string detail) {
+    return error(errc::invalid_argument, "campaign", options.path, std::move(detail));
+  };
+  const auto priority = options.priority.value_or(0);
+  if (priority < 0 || priority > leader_election_options::max_priority) {
+    return bad("priority: " + std::to_string(priority) + " is not between 0 and " +
+               std::to_string(leader_election_options::max_priority));
+  }
+  if (options.priority && options.path == "/") return bad("priority: the election's path must not be the root");
+  if (options.failback_after && !options.priority) return bad("failback_after: the candidate needs a priority");
+  if (options.failback_after && *options.failback_after < leader_election_options::min_failback_after) {
+    return bad("failback_after: must be at least 100 ms");
+  }
+  if (options.handoff_grace && *options.handoff_grace < duration::zero())
+    return bad("handoff_grace: must not be negative");
+  if (auto why = recipes::why_unusable(options.health, options.path)) return why;
+  if (client.session().state == session_state::closed) return error(errc::closed, "campaign", options.path);
+  return std::nullopt;
+}
+
 /// `done` on the client's inner strand.
 void start_campaign(const operations& client, const leader_election_options& options, handler<leadership> done,
                     call_options wait) {
-  if (auto valid = check_path(options.path); !valid) return done(std::move(valid).error());
-  if (client.session().state == session_state::closed) return done(error(errc::closed, "campaign", options.path));
-  recipes::start_campaign(
-      client, std::make_unique<leader_election_machine>(options, recipes::per_client<recipes::line_ends>(client)),
-      std::move(done), std::move(wait));
+  if (auto why = why_not_campaign(client, options)) return done(*std::move(why));
+  auto start = [client, options](handler<leadership> won, call_options left) {
+    if (options.priority) return recipes::start_ranked_campaign(client, options, std::move(won), std::move(left));
+    recipes::start_campaign(
+        client, std::make_unique<leader_election_machine>(options, recipes::per_client<recipes::line_ends>(client)),
+        std::move(won), std::move(left));
+  };
+  recipes::campaign_while_healthy(client, options.path, options.health, std::move(start), std::move(done),
+                                  std::move(wait));
 }
 
 recipes::term_settings terms_of(const operations& client, const leader_election_options& options, call_options wait) {
@@ -70,6 +97,29 @@ result<void> leader_election::run(unique_function<void(leadership&)> lead, call_
 
 void leader_election::async_run(unique_function<void(leadership)> lead, handler<void> done, call_options wait) {
   recipes::async_run_terms(terms_of(client_, options_, std::move(wait)), std::move(lead), std::move(done));
+}
+
+result<participant> leader_election::hand_off(std::string successor, call_options wait) {
+  return recipes::block_on<participant>(client_, "hand_off", [&](handler<participant> done) {
+    recipes::start_handoff(client_, options_, nullptr, std::move(successor), std::move(done), std::move(wait));
+  });
+}
+
+void leader_election::async_hand_off(std::string successor, handler<participant> done, call_options wait) {
+  recipes::start_handoff(client_, options_, nullptr, std::move(successor),
+                         recipes::on_handlers(client_, std::move(done)), std::move(wait));
+}
+
+result<participant> leader_election::hand_off(leadership& own, std::string successor, call_options wait) {
+  return recipes::block_on<participant>(client_, "hand_off", [&](handler<participant> done) {
+    recipes::start_handoff(client_, options_, &own, std::move(successor), std::move(done), std::move(wait));
+  });
+}
+
+void leader_election::async_hand_off(leadership& own, std::string successor, handler<participant> done,
+                                     call_options wait) {
+  recipes::start_handoff(client_, options_, &own, std::move(successor), recipes::on_handlers(client_, std::move(done)),
+                         std::move(wait));
 }
 
 result<participant> leader_election::leader(call_options wait) {

@@ -18,15 +18,21 @@ class leader_election_machine final : public queue_machine {
     return all;
   }
 
+  [[nodiscard]] static queue_settings queue_of(const leader_election_options& options,
+                                               std::shared_ptr<line_ends> ends = nullptr) {
+    return {.recipe = "leader_election",
+            .path = options.path,
+            .id = options.id,
+            .acl = options.acl,
+            .parent_acl = options.parent_acl,
+            .markers = markers(options),
+            .list_when_woken = !options.extra_lock_patterns.empty(),
+            .marks_from = long_queue,
+            .ends = std::move(ends)};
+  }
+
   explicit leader_election_machine(const leader_election_options& options, std::shared_ptr<line_ends> ends = nullptr)
-      : queue_machine({.recipe = "leader_election",
-                       .path = options.path,
-                       .id = options.id,
-                       .acl = options.acl,
-                       .parent_acl = options.parent_acl,
-                       .markers = markers(options),
-                       .list_when_woken = !options.extra_lock_patterns.empty(),
-                       .ends = std::move(ends)}) {}
+      : queue_machine(queue_of(options, std::move(ends))) {}
 };
 
 }  // namespace zkr::recipes

@@ -81,6 +81,8 @@ target_sources(
     run/crash_options.cpp
     run/descendants.cpp
     run/elect_command.cpp
+    run/handoff_command.cpp
+    run/health_check.cpp
     run/event_printer.cpp
     run/holder.cpp
     run/holder_loop.cpp

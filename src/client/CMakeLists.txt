@@ -51,7 +51,9 @@ target_sources(
     watch/root_audit.cpp
     watch/subscription.cpp
     watch/watch_budget.cpp
-    watch/watch_table.cpp)
+    watch/watch_table.cpp
+    grant_limit.cpp
+    watchdog.cpp)
 
 # Where the library looks for zkr-companion. The file is compiled by itself, so that only its object depends on these paths.
 cmake_path(RELATIVE_PATH companion_directory BASE_DIRECTORY "${CMAKE_INSTALL_FULL_BINDIR}" OUTPUT_VARIABLE from_programs)
@@ -101,4 +103,5 @@ zkr_public_headers(
   transaction.hpp
   tree.hpp
   turn.hpp
+  watchdog.hpp
   watch_stream.hpp)

@@ -172,6 +172,14 @@ struct settled_machine::discarded {
   bool of_grant = false;
   bool in_doubt = false;  ///< An earlier attempt may have removed it.
   bool reported = false;
+  std::optional<set_data> note = std::nullopt;  ///< Written together with the first attempt.
+
+  [[nodiscard]] operation attempt() const {
+    if (!note) return remove_node{path};
+    transaction writes;
+    writes.remove(path).set(note->path, note->data, note->version);
+    return commit{std::move(writes)};
+  }
 };
 
 void settled_machine::discard(std::string path) {
@@ -188,10 +196,22 @@ void settled_machine::give_back(std::string path) {
   remove_until_gone(std::make_shared<discarded>(discarded{std::move(path), true}));
 }
 
+void settled_machine::give_back(std::string path, set_data note) {
+  if (!was_granted_ || !has_session_) return give_back(std::move(path));
+  drop_grant();
+  ++discarding_;
+  ++giving_back_;
+  remove_until_gone(
+      std::make_shared<discarded>(discarded{.path = std::move(path), .of_grant = true, .note = std::move(note)}));
+}
+
 void settled_machine::remove_until_gone(const std::shared_ptr<discarded>& one) {
-  auto& sent = send_unrepeated(next_flight(), remove_node{one->path}, [this, one](machine&, const event& what) {
-    const settled<no_data> gone(std::get<reply>(what).value);
-    if (gone || gone.is(errc::no_node)) {
+  auto& sent = send_unrepeated(next_flight(), one->attempt(), [this, one](machine&, const event& what) {
+    const settled<reply_value> gone(std::get<reply>(what).value);
+    const bool had_note = std::exchange(one->note, std::nullopt).has_value();
+    if (had_note && !gone && classify(gone.error()) == trouble::refused) {
+      remove_until_gone(one);
+    } else if (gone || gone.is(errc::no_node)) {
       ZKRECIPES_EXPECT(discarding_ != 0);
       --discarding_;
       if (!one->of_grant) return;

@@ -5,6 +5,7 @@ target_sources(
   PRIVATE
     exploration/contender.cpp
     exploration/elections.cpp
+    exploration/ranked_election.cpp
     exploration/locks.cpp
     exploration/meeting_faults.cpp
     exploration/operator.cpp

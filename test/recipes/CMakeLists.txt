@@ -102,6 +102,14 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(
+  recipes_failover_sim
+  ONE_THREAD
+  leader_election/failover_sim_test.cpp
+  mutex/long_queue_sim_test.cpp
+  LIBS
+  zkrecipes_testing)
+
+zkr_add_test(
   recipes_cache_sim
   ONE_THREAD
   common/cache_sim_test.cpp

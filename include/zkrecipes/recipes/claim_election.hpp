@@ -11,6 +11,7 @@
 
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/recipes/leadership.hpp"
+#include "zkrecipes/watchdog.hpp"
 
 namespace zkr {
 
@@ -27,6 +28,9 @@ struct claim_election_options {
   /// How long a term of run() may continue after the call was cancelled or has timed out. After that time, the
   /// leadership is lost. With `std::nullopt`, the term continues until the application ends it.
   time_limit stop_grace = std::chrono::seconds(1);
+  /// If it is set, the candidate takes part only while the watchdog is healthy, and its leadership ends when the watchdog
+  /// expires or fails. While it is unhealthy, claim_election::get_or_become_leader() fails with `invalid_state`.
+  watchdog health = {};
 };
 
 /// Leader election in which all candidates try to create the same ephemeral znode, as in Kafka's controller election.

@@ -5,12 +5,15 @@
 ///
 /// See docs/leader_election.md.
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/recipes/leadership.hpp"
+#include "zkrecipes/watchdog.hpp"
 
 namespace zkr {
 
@@ -34,6 +37,25 @@ struct leader_election_options {
   /// How long a term of run() may continue after the call was cancelled or has timed out. After that time, the
   /// leadership is lost. With `std::nullopt`, the term continues until the application ends it.
   time_limit stop_grace = std::chrono::seconds(1);
+  /// The candidate's priority, from 0 to max_priority. When the leadership becomes free, the candidate with the highest
+  /// priority gets it, and among equals the one that is first in the queue. A candidate does not displace a leader unless
+  /// you set `failback_after`.
+  ///
+  /// **Only candidates that have a priority take part in priorities and in leader_election::hand_off()**, so set it on all
+  /// of them; 0 is enough. Without one, a candidate keeps its place in the queue, as Curator's candidates do.
+  std::optional<std::int32_t> priority = std::nullopt;
+  /// If it is set, the candidate requests a handoff to itself after it has waited this long, without interruption, behind
+  /// one leader with a lower priority. It requires `priority`, and must be at least min_failback_after.
+  time_limit failback_after = std::nullopt;
+  /// How long this candidate may continue as the leader after it has accepted a handoff and grant::at_risk() has fired.
+  /// After that time, the leadership is lost. With `std::nullopt`, the term continues until the application ends it.
+  time_limit handoff_grace = std::chrono::seconds(10);
+  /// If it is set, the candidate takes part only while the watchdog is healthy, and its leadership ends when the watchdog
+  /// expires or fails.
+  watchdog health = {};
+
+  static constexpr std::int32_t max_priority = 1'000'000;                         ///< The highest `priority`.
+  static constexpr duration min_failback_after = std::chrono::milliseconds(100);  ///< The shortest `failback_after`.
 };
 
 /// Fair leader election with ephemeral sequential znodes. Each candidate watches only its predecessor, so there is no
@@ -86,6 +108,33 @@ class leader_election {
   /// ends when you release or destroy the leadership**, which you must do when grant::lost() fires. Only then does the
   /// loop campaign again or call `done`.
   void async_run(unique_function<void(leadership)> lead, handler<void> done, call_options wait = {});
+
+  /// Moves the leadership to another candidate, and waits until that candidate leads. Any client may call this function.
+  ///
+  /// The leader is asked only after the successor has confirmed that it is ready. Then the leader's grant::at_risk() fires,
+  /// and it has leader_election_options::handoff_grace to finish its work and release the leadership. The leader, the
+  /// successor and all candidates between them need a leader_election_options::priority.
+  ///
+  /// @param successor The successor's ID. If it is empty, the waiting candidate with the highest priority is chosen. If
+  ///   several candidates have the ID, the last one in the queue is chosen. If that is the leader, nothing changes.
+  /// @param wait Timeout (default: no limit) and stop token.
+  /// @return The new leader.
+  /// @par Errors
+  /// - `no_node`: there is no leader or no such candidate, or the successor left the election meanwhile.
+  /// - `invalid_state`: the successor or the leader did not respond within 5 s. The leader stays.
+  /// - `unsupported`: a candidate that the message names has no priority. The leader stays.
+  /// - `node_exists`: another handoff is in progress.
+  /// - `timed_out`, `cancelled`, `session_lost`: with outcome::unknown, the leader may already have started to resign.
+  /// - `closed`, `invalid_path`, `would_deadlock`, or an error from the server such as `no_auth`.
+  [[nodiscard]] result<participant> hand_off(std::string successor, call_options wait = {});
+  /// Asynchronous form of hand_off(). `done` runs on the client's executor.
+  void async_hand_off(std::string successor, handler<participant> done, call_options wait = {});
+  /// The form of hand_off() for a leader that has finished its work. It releases `own` as soon as the successor is ready.
+  /// If the successor is not ready, `own` is still held afterwards. The function fails with `ownership_lost` if `own` does
+  /// not lead this election.
+  [[nodiscard]] result<participant> hand_off(leadership& own, std::string successor, call_options wait = {});
+  /// Asynchronous form of the leader's hand_off(). You may move or destroy `own` before `done` runs.
+  void async_hand_off(leadership& own, std::string successor, handler<participant> done, call_options wait = {});
 
   /// Returns the current leader, or fails with `no_node` if there is none. The result comes from the connected server
   /// and may be stale.

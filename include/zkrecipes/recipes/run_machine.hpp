@@ -20,18 +20,27 @@ struct verdict {
   grant held = {};  ///< The grant that the machine acquired. It is released unless you move it out.
 };
 
+/// The default `notice` function of run_machine().
+struct ignore_notices {
+  /// Does nothing.
+  void operator()(const emit& /*what*/) const noexcept {}
+};
+
 /// Runs a machine until it produces one result.
 ///
 /// `done` is called once, either with `make(verdict)` or with the error that ended the machine or the wait. It runs on
 /// the machine's thread or inside this call, so it must not block. Wrap a user's handler with on_handlers().
-template <typename Done, typename Make>
+/// `notice` is called on the machine's thread for each emit_notice, also after `done`.
+template <typename Done, typename Make, typename Notice = ignore_notices>
 void run_machine(const operations& client, std::unique_ptr<settled_machine> algorithm, Done done, call_options wait,
-                 Make make) {
+                 Make make, Notice notice = {}) {
   class answerer final : public driver::listener {
    public:
-    answerer(const settled_machine& of, Done to, Make by) : of_(of), done_(std::move(to)), make_(std::move(by)) {}
+    answerer(const settled_machine& of, Done to, Make by, Notice tell)
+        : of_(of), done_(std::move(to)), make_(std::move(by)), notice_(std::move(tell)) {}
 
     void on_emit(const emit& what) override {
+      if (what.what == emit_notice) notice_(what);
       if (done_ && what.what > 0) answer({.said = what});
       if (done_ && what.what == emit_failed && what.problem) take()(*what.problem);
     }
@@ -53,8 +62,9 @@ void run_machine(const operations& client, std::unique_ptr<settled_machine> algo
     const settled_machine& of_;  // The driver owns both the machine and this listener.
     std::optional<Done> done_;
     [[no_unique_address]] Make make_;
+    [[no_unique_address]] Notice notice_;
   };
-  auto listens = std::make_shared<answerer>(*algorithm, std::move(done), std::move(make));
+  auto listens = std::make_shared<answerer>(*algorithm, std::move(done), std::move(make), std::move(notice));
   driver::run(client, std::move(algorithm), std::move(listens), std::move(wait));
 }
 

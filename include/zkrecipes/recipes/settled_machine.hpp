@@ -94,6 +94,12 @@ class settled_machine : public machine {
   void ask_behind(Operation what, on_answer<Operation> then, reaction<watch_event_type> changed = {}) {
     send(last_flight(), std::move(what), std::move(then.call_), std::move(changed.call_));
   }
+  /// Like ask(), but the reply and the watch remain awaited when the machine enters another state. They end with the
+  /// session.
+  template <typename Operation>
+  void ask_lasting(Operation what, on_answer<Operation> then, reaction<watch_event_type> changed = {}) {
+    send(next_flight(), std::move(what), std::move(then.call_), std::move(changed.call_)).lasts = lasting::session;
+  }
   /// Sends a write barrier (a recipes::fence). If the reads that follow it with ask_behind() do not show an earlier
   /// write, that write will never be applied.
   void fence_off() { send_fence(next_flight(), path_); }
@@ -153,6 +159,9 @@ class settled_machine : public machine {
   /// Like discard(), for the znode of the grant. If it was already gone, the holder's release fails with
   /// `ownership_lost`.
   void give_back(std::string path);
+  /// Like give_back(), but the first attempt is a transaction that also applies `note`. If that transaction fails, the
+  /// znode is deleted without it.
+  void give_back(std::string path, set_data note);
 
   // ---- Grants ----
 

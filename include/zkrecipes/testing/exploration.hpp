@@ -55,6 +55,8 @@ struct exploration_subject {
   std::size_t permits = 1;
   /// Creates the workload for one run of a recipe that hands out no grants. See exploration_work.
   std::function<std::unique_ptr<exploration_work>(const simulation& world, const exploration_schedule& in)> work = {};
+  /// If true, the session of a crashed contender ends at once, as with client_options::close_on_crash.
+  bool closes_on_crash = false;
 };
 
 /// Whether the faults of a schedule respect the assumptions in docs/promises.md.

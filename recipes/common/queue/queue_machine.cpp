@@ -14,6 +14,11 @@ bool has_one_of(const std::vector<std::string>& markers, const contender& who) {
                      [&](const std::string& marker) { return parse_sequence(who.name, marker).has_value(); });
 }
 
+/// The data of the directory after a release, followed by the name of the released znode.
+constexpr std::string_view release_mark = "zkrecipes-released ";
+
+std::string release_mark_of(const std::string& path) { return std::string(release_mark).append(node_name(path)); }
+
 }  // namespace
 
 queue_machine::queue_machine(queue_settings settings, const std::string& named)
@@ -23,16 +28,18 @@ queue_machine::queue_machine(queue_settings settings, const std::string& named)
 
 void queue_machine::begin() {
   enter("creating");
-  uuid_ = uuid();
   last_ = nullptr;
+  is_long_ = false;
+  mark_version_ = any_version;
   if (settings_.ends && settings_.patience == queue_patience::wait) {
+    if (may_use_marks() && !std::exchange(is_counted_, true)) settings_.ends->join(settings_.path);
+    is_long_ = is_counted_ && settings_.ends->contenders(settings_.path) > settings_.marks_from;
     auto known = settings_.ends->take(settings_.path);
     const bool in_our_way = known && has_one_of(settings_.markers, *known) && !passes(*known);
     if (in_our_way) last_ = std::make_unique<contender>(*std::move(known));
   }
-  create_sequential(join_path(settings_.path, protected_name(uuid_, settings_.markers.front())),
-                    &queue_machine::on_created);
-  if (!last_) ask_behind(list_children{settings_.path}, &queue_machine::on_listed);
+  create_sequential(join_path(settings_.path, protected_name(uuid(), own_marker())), &queue_machine::on_created);
+  if (!last_ && !is_long_) ask_behind(list_children{settings_.path}, &queue_machine::on_listed);
 }
 
 void queue_machine::begin_anew() {
@@ -49,8 +56,20 @@ void queue_machine::on_created(settled<created> made) {
   if (!made) return fail(made.error());
   own_ = own_node{made->path, made->stat.czxid};
   if (made->stat.ephemeral_owner != session_id()) return begin_anew();
+  if (is_long_) return line_up_in_crowd();
   if (last_) return line_up_behind_last();
   go_on("listing");
+}
+
+/// This client has many contenders in the queue, so the one that it created before us is probably our predecessor.
+void queue_machine::line_up_in_crowd() {
+  const auto name = node_name(own_->path);
+  const auto sequence = parse_sequence(name, settings_.markers.front());
+  if (!sequence || is_exhausted(*sequence)) return list();
+  auto newest = settings_.ends->exchange_newest(settings_.path, {std::string(name), *sequence});
+  if (!newest || !has_one_of(settings_.markers, *newest)) return list();
+  last_ = std::make_unique<contender>(*std::move(newest));
+  line_up_behind_last();
 }
 
 /// Numbers are given without a gap: whoever has the one before ours is our predecessor. Whether it is our turn once that one
@@ -79,7 +98,7 @@ void queue_machine::on_listed(settled<child_list> children) {
     report(std::move(one));
   }
   const auto own_name = node_name(own_->path);
-  const auto prefix = protected_name(uuid_, settings_.markers.front());
+  const auto prefix = own_name.substr(0, own_name.rfind(settings_.markers.front()) + settings_.markers.front().size());
   std::erase_if(all.ordered, [&](const contender& one) {
     const bool stray = one.name.starts_with(prefix) && one.name != own_name;
     if (stray) discard(join_path(settings_.path, one.name));  // a lost create of ours came true after all
@@ -97,6 +116,7 @@ void queue_machine::take_turn(const std::vector<contender>& turns) {
                             "the server did not give the znode a sequence number"));
   }
   if (is_exhausted(own->sequence)) return leave_with(counter_exhausted(settings_.path));
+  is_long_ = may_use_marks() && turns.size() > settings_.marks_from;
   const auto before = std::find_if(std::make_reverse_iterator(own), turns.rend(),
                                    [this](const contender& other) { return !passes(other); });
   if (before == turns.rend()) {
@@ -158,6 +178,25 @@ void queue_machine::on_change(watch_event_type change) {
 void queue_machine::move_up() {
   if (settings_.list_after_writer && parse_sequence(node_name(predecessor_), writer_marker)) return list();
   if (predecessor_is_first_ && !settings_.list_when_woken) return on_turn();
+  is_long_ ? read_mark() : list();
+}
+
+/// A mark says that its writer was first in the queue. That is enough only if no contender can be inserted before us, and if
+/// the writer has waited for every kind of contender that we wait for.
+bool queue_machine::may_use_marks() const noexcept { return settings_.marks_from && !settings_.list_when_woken; }
+
+void queue_machine::read_mark() {
+  enter("reading_mark");
+  ask(check_exists{own_->path}, [this](settled<stat_t> own) {
+    if (!own) list();
+  });
+  ask_behind(read_node{settings_.path}, &queue_machine::on_mark);
+}
+
+void queue_machine::on_mark(settled<node> directory) {
+  const bool is_ours = directory && (directory->data.empty() || directory->data.starts_with(release_mark));
+  mark_version_ = is_ours ? directory->stat.version : any_version;
+  if (is_ours && directory->data == release_mark_of(predecessor_)) return on_turn();
   list();
 }
 
@@ -170,6 +209,10 @@ void queue_machine::on_turn() {
 
 void queue_machine::on_cancel() {
   if (was_granted() && settings_.ends && last_) settings_.ends->leave(settings_.path, std::move(*last_));
+  if (was_granted() && own_ && mark_version_ != any_version) {
+    give_back(own_->path, {settings_.path, release_mark_of(own_->path), mark_version_});
+    own_.reset();
+  }
   leave();
 }
 
@@ -182,6 +225,7 @@ void queue_machine::on_session_over() {
 
 void queue_machine::on_end() {
   if (was_granted() && settings_.ends) settings_.ends->left(settings_.path);
+  if (is_counted_) settings_.ends->part(settings_.path);
 }
 
 void queue_machine::withdraw() {

@@ -16,6 +16,9 @@ namespace zkr::recipes {
 /// Whether a contender waits for those before it.
 enum class queue_patience { wait, once };
 
+/// The usual queue_settings::marks_from. Listing a shorter queue costs no more than reading and writing the mark.
+inline constexpr std::uint8_t long_queue = 32;
+
 /// Who lines up, and where.
 struct queue_settings {
   /// The recipe, for errors; a literal.
@@ -35,6 +38,8 @@ struct queue_settings {
   bool list_when_woken = false;
   /// The same, but only if the predecessor is a writer of a shared_mutex.
   bool list_after_writer = false;
+  /// In a queue of more than this many contenders, a holder leaves a release mark, which saves its successor the listing. Unset: never.
+  std::optional<std::uint8_t> marks_from = std::nullopt;
   queue_patience patience = queue_patience::wait;
   /// The client's; null: every contender lists.
   std::shared_ptr<line_ends> ends = nullptr;
@@ -61,6 +66,12 @@ class queue_machine : public settled_machine {
     std::int64_t czxid = 0;
   };
 
+  void begin() override;
+  void on_session_over() override;
+  /// The part of our name between the UUID and the number. It ends with the first of queue_settings::markers.
+  [[nodiscard]] virtual std::string own_marker() const { return settings_.markers.front(); }
+  /// Acts on a listing of the queue.
+  virtual void take_turn(const std::vector<contender>& turns);
   /// Nobody stands in our way.
   virtual void on_turn();
   /// Removes what is ours, also where it seems to be gone: a removal too many costs nothing.
@@ -73,6 +84,8 @@ class queue_machine : public settled_machine {
   /// Whether the server gave this number after the end of its counter, and the error for that case.
   [[nodiscard]] static bool is_exhausted(std::int32_t sequence) noexcept;
   [[nodiscard]] error counter_exhausted(const std::string& directory) const;
+  void begin_anew();
+  void list();
   void leave();
   void leave_with(error why);
   void decline();
@@ -82,8 +95,6 @@ class queue_machine : public settled_machine {
   std::unique_ptr<contender> last_;  // before the create: who may stand last; with a turn: who stood last behind it
 
  private:
-  void begin() override;
-  void on_session_over() override;
   void on_end() override;
 
   void on_created(settled<created> made);
@@ -91,20 +102,24 @@ class queue_machine : public settled_machine {
   void on_predecessor(settled<reply_value> found);
   void on_change(watch_event_type change);
 
-  void begin_anew();
   void line_up_behind_last();
-  void list();
-  void take_turn(const std::vector<contender>& turns);
+  void line_up_in_crowd();
   void arm();
   void move_up();
+  void read_mark();
+  void on_mark(settled<node> directory);
+  [[nodiscard]] bool may_use_marks() const noexcept;
   [[nodiscard]] bool passes(const contender& other) const;
 
   const queue_settings settings_;
   name_reports unknown_;
-  std::string uuid_;                   // of the last create
   std::string predecessor_;            // the last of those before us that stand in our way
   bool predecessor_is_first_ = false;  // of the list: when it goes, it is our turn
   bool use_exists_ = false;            // predecessors may not be read
+  bool is_long_ = false;               // the queue was long enough for release marks when we last saw it
+  bool is_counted_ = false;            // line_ends counts this contender
+  std::int32_t mark_version_ =
+      any_version;  // the directory's version, if we have seen that we may write a mark over it
 };
 
 }  // namespace zkr::recipes

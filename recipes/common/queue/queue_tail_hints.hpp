@@ -26,8 +26,25 @@ class line_ends {
     return found ? std::optional(std::move(found.mapped())) : std::nullopt;
   }
 
+  /// Counts a contender of this client, until part().
+  void join(const std::string& directory) { ++crowds_[directory].contenders; }
+  void part(const std::string& directory) {
+    if (--crowds_.at(directory).contenders == 0) crowds_.erase(directory);
+  }
+  [[nodiscard]] std::size_t contenders(const std::string& directory) const { return crowds_.at(directory).contenders; }
+  /// Records the znode that a counted contender has just created, and returns the one recorded before it.
+  [[nodiscard]] std::optional<contender> exchange_newest(const std::string& directory, contender created) {
+    return std::exchange(crowds_.at(directory).newest, std::move(created));
+  }
+
  private:
+  struct crowd {
+    std::size_t contenders = 0;
+    std::optional<contender> newest;
+  };
+
   std::map<std::string, contender> all_;
+  std::map<std::string, crowd> crowds_;
 };
 
 }  // namespace zkr::recipes

@@ -42,20 +42,23 @@ acl_use claim_access(const std::string& path) {
 
 }  // namespace
 
-acquisition leadership_acquisition(election_kind kind, const contender_options& contender) {
-  return {
-      .start =
-          [=](const operations& on, handler<grant> done, call_options wait) {
-            any_election(on, kind, contender).async_campaign(as_grant<leadership>(std::move(done)), std::move(wait));
-          },
-      .access = kind == election_kind::claim ? claim_access(contender.path) : queue_access({contender.path}),
-      .resource_name = "the leadership of",
-      .waiting = "is a candidate at",
-      .holding = "leads"};
+acquisition leadership_acquisition(election_kind kind, const contender_options& contender,
+                                   const candidate_options& candidate) {
+  return {.start =
+              [=](const operations& on, const watchdog& health, handler<grant> done, call_options wait) {
+                auto watched = candidate;
+                watched.health = health;
+                any_election(on, kind, contender, watched)
+                    .async_campaign(as_grant<leadership>(std::move(done)), std::move(wait));
+              },
+          .access = kind == election_kind::claim ? claim_access(contender.path) : queue_access({contender.path}),
+          .resource_name = "the leadership of",
+          .waiting = "is a candidate at",
+          .holding = "leads"};
 }
 
 acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode) {
-  const auto start = [=](const operations& on, handler<grant> done, call_options wait) {
+  const auto start = [=](const operations& on, const watchdog& /*health*/, handler<grant> done, call_options wait) {
     // Exclusive locks, shared locks and elections on one path exclude each other, so each kind also waits for the
     // znode names of the other kinds, and for those of kazoo.
     if (kind == lock_kind::exclusive) {
@@ -92,7 +95,7 @@ acquisition lock_acquisition(lock_kind kind, const contender_options& contender,
 acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode) {
   return {
       .start =
-          [=](const operations& on, handler<grant> done, call_options wait) {
+          [=](const operations& on, const watchdog& /*health*/, handler<grant> done, call_options wait) {
             semaphore all(on, {.path = contender.path,
                                .permits = permits,
                                .id = contender.id,

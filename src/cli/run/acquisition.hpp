@@ -14,8 +14,8 @@ namespace zkr::cli {
 
 /// How the tool acquires a lock, a permit or the leadership, and the words that its messages use for it.
 struct acquisition {
-  /// Starts to acquire it. The handler runs on the client's executor.
-  std::function<void(const operations& on, handler<grant> done, call_options wait)> start;
+  /// Starts to acquire it. The handler runs on the client's executor. Only elections use `health`.
+  std::function<void(const operations& on, const watchdog& health, handler<grant> done, call_options wait)> start;
   acl_use access;                  ///< What the recipe needs from --acl.
   std::string_view resource_name;  ///< "... PATH was lost"
   std::string_view waiting;        ///< "ID ... PATH"
@@ -26,7 +26,8 @@ enum class lock_kind { exclusive, shared };
 /// What to do if another process holds the lock. With `try_once`, the acquisition fails with `cancelled`.
 enum class wait_mode { wait, try_once };
 
-[[nodiscard]] acquisition leadership_acquisition(election_kind kind, const contender_options& contender);
+[[nodiscard]] acquisition leadership_acquisition(election_kind kind, const contender_options& contender,
+                                                 const candidate_options& candidate);
 [[nodiscard]] acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode);
 [[nodiscard]] acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode);
 

@@ -33,11 +33,20 @@ enum class election_kind {
   claim,  ///< claim_election: the process that creates a single znode is the leader.
 };
 
+/// The options that only elections have. A claim election uses only `health`.
+struct candidate_options {
+  std::int32_t priority = 0;
+  time_limit failback_after = std::nullopt;
+  time_limit handoff_grace = leader_election_options().handoff_grace;
+  watchdog health = {};
+};
+
 /// A common interface for both kinds of election.
 class any_election {
  public:
-  any_election(const operations& client, election_kind kind, const contender_options& contender)
-      : election_(make(client, kind, contender)) {}
+  any_election(const operations& client, election_kind kind, const contender_options& contender,
+               const candidate_options& candidate = {})
+      : election_(make(client, kind, contender, candidate)) {}
 
   void async_campaign(handler<leadership> done, call_options wait) {
     std::visit([&](auto& e) { e.async_campaign(std::move(done), std::move(wait)); }, election_);
@@ -49,15 +58,21 @@ class any_election {
  private:
   using either = std::variant<leader_election, claim_election>;
 
-  static either make(const operations& client, election_kind kind, const contender_options& contender) {
+  static either make(const operations& client, election_kind kind, const contender_options& contender,
+                     const candidate_options& candidate) {
     const auto& [path, id, acl] = contender;
     if (kind == election_kind::claim)
-      return claim_election(client, {.path = path, .id = id, .acl = acl, .parent_acl = acl});
+      return claim_election(client,
+                            {.path = path, .id = id, .acl = acl, .parent_acl = acl, .health = candidate.health});
     return leader_election(client, {.path = path,
                                     .id = id,
                                     .acl = acl,
                                     .parent_acl = acl,
-                                    .extra_lock_patterns = others_than(contender_names::latch)});
+                                    .extra_lock_patterns = others_than(contender_names::latch),
+                                    .priority = candidate.priority,
+                                    .failback_after = candidate.failback_after,
+                                    .handoff_grace = candidate.handoff_grace,
+                                    .health = candidate.health});
   }
 
   either election_;

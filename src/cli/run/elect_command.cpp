@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <array>
 #include <memory>
 
 #include "cli/common/command_line.hpp"
@@ -13,6 +14,7 @@ namespace {
 
 struct elect_arguments {
   holder_settings settings;
+  candidate_options candidate;
   bool claim = false;
   bool observe = false;
   bool once = false;
@@ -30,15 +32,22 @@ its descendants before it resigns, and before its lease runs out. COMMAND's envi
 ZKR_FENCING_TOKEN, ZKR_PATH, ZKR_NODE and ZKR_ID. Pass the token to every resource that COMMAND
 writes to, and have the resource reject tokens smaller than the largest one it has seen.
 
+When the leadership is handed off (zkr handoff, --failback) or --check fails, COMMAND gets
+SIGTERM, and zkr resigns when it has exited. Add --restart to stay in the election afterwards.
+
+The command of --check runs with /bin/sh, both while zkr waits and while it leads. Its environment
+contains ZKR_PATH and ZKR_ID, and ZKR_FENCING_TOKEN only while zkr leads.
+
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:
   0    Without COMMAND: zkr was the leader, and resigned when it received a signal.
   110  zkr was not elected before --timeout passed or a signal arrived.
-  111  The leadership was lost or was about to be lost, so COMMAND was terminated.
+  111  The leadership was lost, was about to be lost or was given up, so COMMAND was terminated.
 
 Examples:
   zkr elect /app/worker -- worker --all
   zkr elect /app/primary --id "$HOSTNAME" --events
+  zkr elect /db/primary --priority 10 --failback 1m --check 'pg_isready -q' --restart -- serve
   zkr elect /controller --claim --observe)";
 
 /// Returns nullptr if the options fit together.
@@ -55,7 +64,48 @@ const char* find_elect_usage_error(const elect_arguments& given) {
   if (given.once && has_command)
     return "--once cannot be used with a COMMAND; exiting after a loss is already the default";
   if (settings.warn_before && !has_command) return "--warn-before needs a COMMAND";
+  const auto& failback = given.candidate.failback_after;
+  if (failback && *failback < leader_election_options::min_failback_after) return "--failback must be at least 100ms";
+  if (failback && given.candidate.priority == 0)
+    return "--failback needs a --priority above that of other candidates, so above 0";
   return nullptr;
+}
+
+void add_ranking_options(CLI::App& command, candidate_options& candidate) {
+  const std::array options = {
+      command
+          .add_option("--priority", candidate.priority,
+                      "When the leadership is free, the highest priority gets it (0 to 1000000; default: 0)")
+          ->check(CLI::Range(0, leader_election_options::max_priority).description(""))
+          ->type_name("N"),
+      add_duration(
+          command, "--failback", [&candidate](duration span) { candidate.failback_after = span; },
+          "Take over from a leader with a lower priority after waiting this long behind it"),
+      add_duration(
+          command, "--handoff-grace", [&candidate](duration span) { candidate.handoff_grace = span; },
+          "Time that COMMAND has between SIGTERM and SIGKILL in a handoff (default: 10s)")};
+  for (auto* one : options) one->excludes("--claim")->excludes("--observe");
+}
+
+void add_check_options(CLI::App& command, health_check_settings& check) {
+  auto* const main =
+      command
+          .add_option("--check", check.command, "Be a candidate or the leader only while this shell command succeeds")
+          ->type_name("LINE")
+          ->excludes("--observe");
+  add_duration(
+      command, "--check-interval", [&check](duration span) { check.interval = span; },
+      "Pause between two runs of --check (default: 1s)")
+      ->needs(main);
+  add_duration(
+      command, "--check-timeout", [&check](duration span) { check.timeout = span; },
+      "Kill a run of --check after this time, and count it as failed (default: 5s)")
+      ->needs(main);
+  command
+      .add_option("--check-failures", check.failures, "Leave the election after N failed checks in a row (default: 3)")
+      ->check(CLI::Range(1, 1'000'000).description(""))
+      ->type_name("N")
+      ->needs(main);
 }
 
 }  // namespace
@@ -90,6 +140,8 @@ void add_elect_command(CLI::App& app, command_line& line) {
                     "Print the current leader and every change of leader, without being a candidate");
   command->add_flag("--once", given->once, "Exit with status 111 if the leadership is lost (only without COMMAND)");
   add_contender_options(*command, given->settings, given->restart);
+  add_ranking_options(*command, given->candidate);
+  add_check_options(*command, given->settings.check);
   add_crash_options(*command, line.with);
   command->footer(elect_footer);
   command->callback([&line, given] {
@@ -102,7 +154,7 @@ void add_elect_command(CLI::App& app, command_line& line) {
       }
       const auto kind = given->claim ? election_kind::claim : election_kind::queue;
       if (!given->observe) set_default_id(settings);
-      settings.acquisition = leadership_acquisition(kind, settings);
+      settings.acquisition = leadership_acquisition(kind, settings, given->candidate);
       if (given->once || (!settings.command.empty() && !given->restart)) settings.when_lost = after_loss_action::exit;
       return given->observe ? run_observe(line.with, settings, kind) : run_holder(line.with, settings, line.signals);
     };

@@ -8,6 +8,7 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/signals.hpp"
 #include "cli/run/acquisition.hpp"
+#include "cli/run/health_check.hpp"
 
 namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's own
 class App;
@@ -24,6 +25,7 @@ struct holder_settings : contender_options {
   bool events = false;
   after_loss_action when_lost = after_loss_action::campaign_again;
   std::optional<duration> warn_before;
+  health_check_settings check = {};
   std::optional<duration> once_per;  ///< Run the command only if it has not been run in this period (job_runs.hpp).
   int not_acquired_status = exit_status::not_elected;  ///< The exit status after a timeout, a signal or a failed --try.
   std::vector<std::string> command;  ///< If it is empty, the tool holds the leadership until a signal arrives.

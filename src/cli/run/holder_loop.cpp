@@ -1,6 +1,7 @@
 #include "cli/run/holder_loop.hpp"
 
 #include <fmt/format.h>
+#include <signal.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -10,6 +11,7 @@
 #include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/turn.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -47,11 +49,17 @@ int holder_loop::check_access() {
 }
 
 void holder_loop::begin() {
+  if (!settings_.check.command.empty() && !check_) {
+    health_ = watchdog(client_, duration::max(), watchdog_scope::always);
+    check_.emplace(settings_.check, std::vector{"ZKR_PATH=" + settings_.path, "ZKR_ID=" + settings_.id},
+                   [post = poster()] { post(nullptr); });
+  }
+  apply_health();
   printer_.waiting();
   auto done = [this, post = poster()](result<grant> end) {
     post([this, end = std::move(end), at = boot_clock::now()]() mutable { on_acquired(std::move(end), at); });
   };
-  settings_.acquisition.start(client_, std::move(done), remaining_wait());
+  settings_.acquisition.start(client_, health_, std::move(done), remaining_wait());
 }
 
 void holder_loop::on_acquired(result<grant> end, time_point at) {
@@ -67,6 +75,7 @@ void holder_loop::on_acquired(result<grant> end, time_point at) {
 
 time_point holder_loop::poll_state() {
   if (!output_works_) printer_.give_up();
+  apply_health();
   check_term();
   output_works_ = printer_.works();
   if (!holding()) return no_deadline;
@@ -94,6 +103,7 @@ void holder_loop::begin_term(grant granted, time_point at) {
     return;
   }
   printer_.granted(grant.fencing_token(), at, term_->announced);
+  if (check_) check_->set_fencing_token(grant.fencing_token());
   if (supervisor_ == nullptr || !is_due()) return;
   command_runs_ = true;
   supervisor_->run(term_->announced, kill_settings(),
@@ -116,11 +126,33 @@ void holder_loop::check_term() {
     printer_.renewed(grant.fencing_token(), boot_clock::now(), valid_until, is_longer);
     if (command_runs_) supervisor_->renewed(valid_until);
   }
+  if (term_->warned || !grant.at_risk().stop_requested()) return;
+  if (detail::is_yielding(grant)) return on_handoff();
   if (!command_runs_) return;
-  if (!term_->warned && grant.at_risk().stop_requested()) {
-    term_->warned = true;
-    supervisor_->at_risk();
+  term_->warned = true;
+  supervisor_->at_risk();
+}
+
+/// The grant ends with the handoff's grace period, so the supervisor sends SIGKILL in time as it does for any lease.
+void holder_loop::on_handoff() {
+  constexpr std::string_view why = "was handed off";
+  if (!command_runs_) {
+    close_term();
+    return campaign_again_or_exit(why);
   }
+  term_->warned = true;
+  term_->ended_early = why;
+  supervisor_->renewed(term_->grant.valid_until());
+  supervisor_->forward(SIGTERM);
+}
+
+void holder_loop::apply_health() {
+  if (!check_) return;
+  if (check_->healthy()) return health_.feed();
+  if (!command_runs_) return health_.fail();
+  if (!holding() || std::exchange(term_->warned, true)) return;
+  term_->ended_early = "was given up because the health check failed";
+  supervisor_->at_risk();
 }
 
 void holder_loop::announce_end() {
@@ -139,6 +171,7 @@ void holder_loop::close_term() {
   announce_end();
   const auto released = term_->grant.release({.timeout = resign_timeout});
   if (held && !released) complain(released.error());
+  if (check_) check_->set_fencing_token(0);
   term_.reset();
 }
 
@@ -149,8 +182,12 @@ void holder_loop::on_loss() {
     return;
   }
   close_term();
+  campaign_again_or_exit("was lost");
+}
+
+void holder_loop::campaign_again_or_exit(std::string_view why) {
   if (settings_.when_lost == after_loss_action::exit || stopping_) {
-    fmt::print(stderr, "zkr: {} was lost\n", resource());
+    fmt::print(stderr, "zkr: {} {}\n", resource(), why);
     status_ = exit_status::leadership_lost;
     return;
   }
@@ -196,16 +233,16 @@ void holder_loop::record_run(const supervisor::report& end) {
 
 void holder_loop::on_command_end(const supervisor::report& end) {
   record_run(end);
+  const auto early = term_->ended_early;
+  const auto why = early.empty() ? "was lost or was about to be lost" : early;
   close_term();
-  if (!end.ended_by_us) {
+  if (!end.ended_by_us && early.empty()) {
     status_ = end.wait_status ? exit_status_of(*end.wait_status) : exit_status::cannot_run;
   } else if (settings_.when_lost == after_loss_action::exit || stopping_) {
-    fmt::print(stderr, "zkr: {} was lost or was about to be lost, so the command was terminated\n", resource());
+    fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource(), why);
     status_ = exit_status::leadership_lost;
   } else {
-    fmt::print(stderr,
-               "zkr: {} was lost or was about to be lost, so the command was terminated; waiting to restart it\n",
-               resource());
+    fmt::print(stderr, "zkr: {} {}, so the command was terminated; waiting to restart it\n", resource(), why);
     new_deadline();
     begin();
   }

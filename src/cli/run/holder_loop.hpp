@@ -28,6 +28,8 @@ class holder_loop final : public command_loop {
     time_point announced{};  ///< The end of the lease, as it was last printed.
     bool warned = false;
     bool over = false;
+    /// Why the tool ends the term although its lease is in order, as in "... was handed off". Empty if it does not.
+    std::string_view ended_early = {};
   };
 
   int check_access() override;
@@ -47,6 +49,10 @@ class holder_loop final : public command_loop {
   void announce_end();
   void close_term();
   void on_loss();
+  void on_handoff();
+  /// Passes the verdict of --check to the election, or first to the command if that is running.
+  void apply_health();
+  void campaign_again_or_exit(std::string_view why);
   /// Whether the command has to run now. If not, it closes the term and sets the status.
   bool is_due();
   void record_run(const supervisor::report& end);
@@ -56,6 +62,8 @@ class holder_loop final : public command_loop {
   const holder_settings& settings_;
   event_printer printer_;
   std::optional<term> term_;
+  watchdog health_;
+  std::optional<health_check> check_;
   const std::int64_t came_ms_ = wall_clock_ms();
   job_run run_;  ///< The current run, for `once_per`.
 };

@@ -11,7 +11,7 @@ namespace detail {
 
 duration grant_state::remaining() const noexcept {
   if (!held()) return duration::zero();
-  return std::max(lease_->valid_until.load() - clock_.now(), duration::zero());
+  return std::max(ends_at() - clock_.now(), duration::zero());
 }
 
 result<void> grant_state::release(handler<void> done) noexcept {

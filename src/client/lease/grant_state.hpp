@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <forward_list>
 #include <functional>
@@ -34,6 +35,8 @@ class grant_state {
   };
   /// Called by the handle: gives the node back, or what `what` says; `done` may be empty.
   using releaser = std::function<void(recipes::release_of what, handler<void> done)>;
+  /// A further end of a turn, which its owner may move (grant_limit.hpp).
+  using deadline = std::shared_ptr<const std::atomic<time_point>>;
 
   grant_state(origin from, operations client, scheduler& clock, std::shared_ptr<lease_cell> lease,
               std::uint64_t generation, releaser give_back)
@@ -44,23 +47,23 @@ class grant_state {
         generation_(generation),
         give_back_(std::move(give_back)) {}
   /// A turn of `base` (recipes::make_turn): held at most as long.
-  grant_state(std::shared_ptr<grant_state> base, releaser give_back, unique_function<void()> on_loss)
+  grant_state(std::shared_ptr<grant_state> base, releaser give_back, unique_function<void()> on_loss,
+              deadline limit = nullptr)
       : grant_state(base->from(), base->client_, base->clock_, base->lease_, base->generation_, std::move(give_back)) {
     base_ = std::move(base);
     on_loss_ = std::move(on_loss);
+    limit_ = std::move(limit);
   }
 
   [[nodiscard]] bool held() const noexcept {
     if (ended_.load() || forked()) return false;
     if (base_ && !base_->held()) return false;
-    if (clock_.now() < lease_->valid_until.load()) return !ended_.load();
+    if (clock_.now() < ends_at()) return !ended_.load();
     ended_.store(true);  // a renewal that is being written down at this moment comes too late
     return false;
   }
   [[nodiscard]] duration remaining() const noexcept;
-  [[nodiscard]] time_point valid_until() const noexcept {
-    return ended_.load() || forked() ? clock_.now() : lease_->valid_until.load();
-  }
+  [[nodiscard]] time_point valid_until() const noexcept { return ended_.load() || forked() ? clock_.now() : ends_at(); }
   /// Whether this is a child's copy of what its parent has.
   [[nodiscard]] bool forked() const noexcept { return process_number() != process_; }
   /// For good. @return true for the first to say so.
@@ -72,6 +75,9 @@ class grant_state {
   [[nodiscard]] bool released() const noexcept { return released_.load(); }
   /// Returns true if this is a released turn, whose znode can now belong to the next turn.
   [[nodiscard]] bool handed_over() const noexcept { return base_ && released(); }
+  /// Records that the holder has been asked to hand the grant off.
+  void mark_yielding() noexcept { yielding_.store(true); }
+  [[nodiscard]] bool yielding() const noexcept { return yielding_.load() || (base_ && base_->yielding()); }
   /// Asks for it to go on as a shared one.
   void share(handler<void> done);
 
@@ -122,6 +128,10 @@ class grant_state {
   [[nodiscard]] std::stop_token lost() const noexcept { return lost_.get_token(); }
 
  private:
+  [[nodiscard]] time_point ends_at() const noexcept {
+    const auto lease_end = base_ ? base_->ends_at() : lease_->valid_until.load();
+    return limit_ ? std::min(lease_end, limit_->load()) : lease_end;
+  }
   [[nodiscard]] std::shared_ptr<grant_state> turn() const noexcept {
     const std::scoped_lock lock(turn_mutex_);
     return turn_.lock();
@@ -153,6 +163,8 @@ class grant_state {
   std::weak_ptr<grant_state> turn_;    // guarded by turn_mutex_
   std::shared_ptr<grant_state> base_;  // as the next, const from the construction on
   unique_function<void()> on_loss_;
+  deadline limit_;
+  std::atomic<bool> yielding_{false};
   std::atomic<bool> told_{false};
 };
 

@@ -1,5 +1,7 @@
 #include <algorithm>
 
+#include "recipes/common/queue/locking.hpp"
+#include "recipes/mutex/mutex_queue.hpp"
 #include "testing/exploration/subjects.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
@@ -35,6 +37,18 @@ exploration_subject mutex_subject() {
               },
           .own_nodes = {"/m/"},
           .most_watchers = 1};
+}
+
+exploration_subject mutex_long_queue_subject() {
+  auto subject = mutex_subject();
+  subject.name = "mutex_long_queue";
+  subject.acquire = [](const operations& client, const std::string& id, handler<grant> done, call_options wait) {
+    auto queue = recipes::mutex_queue({.path = "/m", .id = id});
+    // Some contenders find the queue too short for marks. They also stand for Curator and for earlier releases.
+    queue.marks_from = static_cast<std::uint8_t>(recipes::random_number(client) % 5 / 2);
+    recipes::async_acquire(client, std::move(queue), as_grant<held_lock>(std::move(done)), std::move(wait));
+  };
+  return subject;
 }
 
 exploration_subject shared_mutex_subject() {

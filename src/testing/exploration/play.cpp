@@ -56,6 +56,11 @@ class player final : public stage {
     }
   }
 
+  void gone(std::size_t number) override {
+    auto& one = *here_[number];
+    if (recipe_.closes_on_crash && one.now() == participant::state::dead) world_.expire_sessions(one.process());
+  }
+
   bool wipe() override {
     judge_.wiped();
     return true;

@@ -4,7 +4,8 @@ namespace zkr::testing {
 
 std::vector<exploration_subject> grant_subjects() {
   return {leader_election_subject(), claim_election_subject(),         mutex_subject(),
-          shared_mutex_subject(),    shared_mutex_downgrade_subject(), semaphore_subject()};
+          shared_mutex_subject(),    shared_mutex_downgrade_subject(), semaphore_subject(),
+          ranked_election_subject(), mutex_long_queue_subject()};
 }
 
 std::vector<exploration_subject> work_subjects() {

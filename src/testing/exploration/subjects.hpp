@@ -8,8 +8,12 @@ namespace zkr::testing {
 
 /// The project's own recipes, each in a file of its own.
 [[nodiscard]] exploration_subject leader_election_subject();
+/// The leader election with priorities, handoffs, failback, watchdogs and close_on_crash.
+[[nodiscard]] exploration_subject ranked_election_subject();
 [[nodiscard]] exploration_subject claim_election_subject();
 [[nodiscard]] exploration_subject mutex_subject();
+/// The mutex with release marks, which it otherwise uses only in long queues.
+[[nodiscard]] exploration_subject mutex_long_queue_subject();
 [[nodiscard]] exploration_subject shared_mutex_subject();
 /// The shared mutex where every third contender becomes a reader by being a writer first.
 [[nodiscard]] exploration_subject shared_mutex_downgrade_subject();

@@ -55,6 +55,47 @@ TEST_F(ElectionSamples, run) {
   EXPECT_EQ(end.error().code(), zkr::errc::cancelled);
 }
 
+TEST_F(ElectionSamples, priority) {
+  bool flushed = false;
+  const auto serve_until = [&](const std::stop_token&) { shutting_down.request_stop(); };
+  const auto flush = [&] { flushed = true; };
+
+  // sample priority
+  zkr::leader_election election(client,
+                                {.path = "/app/primary", .id = "host-1", .priority = 10, .failback_after = 1min});
+  auto end = election.run(
+      [&](zkr::leadership& lead) {
+        serve_until(lead.at_risk());  // also fires when the leadership is being handed off
+        if (lead.held()) flush();
+      },
+      {.stop = shutting_down.get_token()});
+  // end
+  EXPECT_EQ(end.error().code(), zkr::errc::cancelled);
+  EXPECT_TRUE(flushed);
+}
+
+TEST_F(ElectionSamples, watchdog) {
+  int requests = 0;
+  const auto serve_one_request = [&] {
+    if (++requests == 3) shutting_down.request_stop();
+  };
+
+  // sample watchdog
+  const zkr::watchdog health(client, 5s, zkr::watchdog_scope::while_leading);
+  zkr::leader_election election(client, {.path = "/app/primary", .id = "host-1", .health = health});
+  auto end = election.run(
+      [&](zkr::leadership& lead) {
+        while (!lead.at_risk().stop_requested()) {
+          serve_one_request();  // if this hangs for 5 s, another candidate takes over
+          health.feed();
+        }
+      },
+      {.stop = shutting_down.get_token()});
+  // end
+  EXPECT_EQ(end.error().code(), zkr::errc::cancelled);
+  EXPECT_GE(requests, 3);
+}
+
 TEST_F(ElectionSamples, observe) {
   zkr::leader_election election(client, {.path = "/app/primary", .id = "host-1:8080"});
   auto lead = election.campaign().value();

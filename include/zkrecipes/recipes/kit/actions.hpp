@@ -134,6 +134,8 @@ inline constexpr int emit_report = -3;
 /// A value of emit::what: the response to a release of release_of::exclusivity. The grant is now shared, unless
 /// `problem` is set, in which case it is unchanged.
 inline constexpr int emit_downgraded = -4;
+/// A value of emit::what: a message that is not the machine's result. run_machine() passes it to its `notice` function.
+inline constexpr int emit_notice = -5;
 /// Action: sends a message to the recipe's driver::listener.
 struct emit {
   int what = 0;  ///< The kind of message: a positive value that the recipe defines, or one of the `emit_` constants.

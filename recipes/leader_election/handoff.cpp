@@ -1,0 +1,103 @@
+#include "recipes/leader_election/handoff.hpp"
+
+#include <algorithm>
+
+#include "recipes/common/queue/survey.hpp"
+#include "recipes/leader_election/handoff_machine.hpp"
+#include "recipes/leader_election/leader_election_machine.hpp"
+#include "recipes/leader_election/ranked_machine.hpp"
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
+#include "zkrecipes/turn.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+std::optional<std::int32_t> priority_of(const participant& one) { return priority_in(node_name(one.path)); }
+
+/// Returns the successor's position in `queue`. It is 0 if the leader has the wanted ID.
+result<std::size_t> choose_successor(const std::string& path, const std::vector<participant>& queue,
+                                     const std::string& id) {
+  const auto refuse = [&](errc code, std::string detail) { return error(code, "hand_off", path, std::move(detail)); };
+  if (queue.empty()) return refuse(errc::no_node, "there is no leader");
+  const auto unranked = std::find_if_not(queue.begin(), queue.end(), priority_of);
+  auto chosen = queue.begin() + 1;
+  if (!id.empty()) {
+    // A restarted process queues behind its dead predecessor, which has the same ID.
+    const auto newest = std::find_if(queue.rbegin(), queue.rend(), [&](const auto& one) { return one.id == id; });
+    if (newest == queue.rend()) {
+      return refuse(errc::no_node, "no candidate has the ID '" + id + "'; it may be down or unhealthy");
+    }
+    chosen = std::prev(newest.base());
+    if (chosen == queue.begin()) return std::size_t{0};
+  } else if (chosen == queue.end()) {
+    return refuse(errc::no_node, "the leader is the only candidate");
+  } else if (chosen < unranked) {
+    chosen = std::max_element(chosen, unranked, [](auto& a, auto& b) { return priority_of(a) < priority_of(b); });
+  }
+  if (unranked > chosen) return static_cast<std::size_t>(chosen - queue.begin());
+  const std::string role = unranked == queue.begin() ? "the leader"
+                           : unranked == chosen      ? "the successor"
+                                                     : "the candidate";
+  return refuse(errc::unsupported, role + " '" + unranked->id +
+                                       "' has no priority, so it does not take part in handoffs" +
+                                       "; the leader, the successor and all candidates between them need one");
+}
+
+void fail_back(const operations& client, const leader_election_options& options, const handoff_request& wanted) {
+  handler<void> done = [client](const result<void>& how) {
+    // The other errors mean that the queue has changed, or that another handoff came first.
+    const bool is_problem = !how && (how.error().code() == errc::invalid_state || how.error().code() == errc::no_auth);
+    if (is_problem) report_problem(client, how.error());
+  };
+  run_machine(client, std::make_unique<handoff_machine>(options.path, wanted, options.acl), std::move(done), {});
+}
+
+}  // namespace
+
+void start_ranked_campaign(const operations& client, const leader_election_options& options, handler<leadership> done,
+                           call_options wait) {
+  std::stop_source yield;
+  auto make = [asked = yield.get_token(), grace = options.handoff_grace](verdict end) {
+    return leadership(zkr::detail::make_yielding(std::move(end.held), asked, grace));
+  };
+  auto notice = [client, options, yield](const emit& what) mutable {
+    if (what.number == ranked_machine::notice_yield) yield.request_stop();
+    if (const auto wanted = handoff_request::parse(what.text)) fail_back(client, options, *wanted);
+  };
+  run_machine(client, std::make_unique<ranked_machine>(options), std::move(done), std::move(wait), std::move(make),
+              std::move(notice));
+}
+
+void start_handoff(const operations& client, const leader_election_options& options, const leadership* own,
+                   std::string successor, handler<participant> done, call_options wait) {
+  const error not_ours(errc::ownership_lost, "hand_off", options.path,
+                       "the given leadership does not lead this election");
+  if (own != nullptr && !own->held()) return done(not_ours);
+  auto surveyed = [client, options, not_ours, successor = std::move(successor), done = std::move(done), wait,
+                   began = clock_now(client), own_path = own != nullptr ? own->path() : std::string(),
+                   release = own != nullptr ? zkr::detail::releaser_of(*own) : unique_function<void()>()](
+                      result<std::vector<participant>> queue) mutable {
+    if (!queue) return done(std::move(queue).error());
+    if (!own_path.empty() && (queue->empty() || queue->front().path != own_path)) return done(not_ours);
+    const auto position = choose_successor(options.path, *queue, successor);
+    if (!position) return done(position.error());
+    auto next = queue->at(*position);
+    next.leads = true;
+    if (*position == 0) return done(std::move(next));
+    if (wait.timeout) *wait.timeout -= clock_now(client) - began;
+    handoff_request wanted{.uuid = {},
+                           .leader = std::string(node_name(queue->front().path)),
+                           .successor = std::string(node_name(next.path))};
+    run_machine(
+        client, std::make_unique<handoff_machine>(options.path, std::move(wanted), options.acl), std::move(done),
+        std::move(wait), [next](const verdict&) { return next; },
+        [release = std::move(release)](const emit&) mutable {
+          if (release) release();
+        });
+  };
+  start_survey(client, options.path, leader_election_machine::markers(options), survey_scope::everybody,
+               std::move(surveyed), std::move(wait));
+}
+
+}  // namespace zkr::recipes

@@ -1,0 +1,143 @@
+#include "recipes/leader_election/ranked_machine.hpp"
+
+#include <algorithm>
+
+#include "recipes/leader_election/leader_election_machine.hpp"
+#include "zkrecipes/path.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+queue_settings ranked_queue(const leader_election_options& options) {
+  auto queue = leader_election_machine::queue_of(options);
+  queue.list_when_woken = true;  // a better candidate may have joined since the last listing
+  return queue;
+}
+
+}  // namespace
+
+ranked_machine::ranked_machine(const leader_election_options& options)
+    : queue_machine(ranked_queue(options)),
+      priority_(options.priority.value_or(0)),
+      failback_after_(options.failback_after) {}
+
+void ranked_machine::begin() {
+  chosen_ = false;
+  if (!std::exchange(follows_request_, true)) follow_request();
+  queue_machine::begin();
+}
+
+void ranked_machine::on_session_over() {
+  follows_request_ = false;
+  request_.reset();
+  stable_leader_.clear();
+  queue_machine::on_session_over();
+}
+
+bool ranked_machine::is_own(const std::string& name) const { return own_ && node_name(own_->path) == name; }
+
+/// In any other state before the grant, a listing is already on its way.
+void ranked_machine::list_if_waiting() {
+  if (state_name() == "arming" || state_name() == "waiting") list();
+}
+
+// ---- the position in the queue --------------------------------------------------------------------------------------
+
+void ranked_machine::take_turn(const std::vector<contender>& turns) {
+  const auto found = std::find_if(turns.begin(), turns.end(), [this](const auto& one) { return is_own(one.name); });
+  if (found != turns.end()) {
+    const auto own = static_cast<std::size_t>(found - turns.begin());
+    if (steps_aside(turns, own)) return begin_anew();
+    const bool is_asked = request_ && request_->stage == handoff_stage::asked && is_own(request_->successor);
+    if (is_asked && own == 1 && turns.front().name == request_->leader) advance_request(handoff_stage::ready);
+    if (failback_after_ && own != 0) consider_failback(turns, own);
+  }
+  queue_machine::take_turn(turns);
+}
+
+bool ranked_machine::steps_aside(const std::vector<contender>& turns, std::size_t own) const {
+  if (chosen_ || (request_ && is_own(request_->successor))) return false;
+  const bool makes_way = request_ && (own == 0 || turns.front().name == request_->leader);
+  for (auto behind = own + 1; behind < turns.size(); ++behind) {
+    const auto priority = priority_in(turns[behind].name);
+    if (!priority) return false;  // that candidate never steps aside, so it would get the leadership
+    if (makes_way && turns[behind].name == request_->successor) return true;
+    if (own == 0 && *priority > priority_) return true;
+  }
+  return false;
+}
+
+// ---- handoff requests -----------------------------------------------------------------------------------------------
+
+void ranked_machine::follow_request() {
+  ask_lasting(check_exists{handoff_path(path()), true}, &ranked_machine::on_request_stat,
+              &ranked_machine::follow_request);
+}
+
+void ranked_machine::on_request_stat(settled<stat_t> found) {
+  if (found) return ask_lasting(read_node{handoff_path(path())}, &ranked_machine::on_request);
+  request_.reset();
+  // A rejected request sets no watch.
+  if (!found.is(errc::no_node)) after(look_again_after, &ranked_machine::follow_request, lasting::session);
+}
+
+void ranked_machine::on_request(settled<node> found) {
+  request_ = found ? handoff_request::parse(found->data) : std::nullopt;
+  if (!request_) return;
+  request_version_ = found->stat.version;
+  if (request_->stage == handoff_stage::accepted && is_own(request_->successor)) chosen_ = true;
+  if (request_->stage == handoff_stage::asked) list_if_waiting();
+  answer_as_leader();
+}
+
+void ranked_machine::answer_as_leader() {
+  if (!request_ || !holds_grant() || request_->stage == handoff_stage::leading) return;
+  if (is_own(request_->successor)) return advance_request(handoff_stage::leading);
+  if (!is_own(request_->leader)) return;
+  if (request_->stage == handoff_stage::ready) return advance_request(handoff_stage::accepted);
+  if (request_->stage == handoff_stage::accepted && !std::exchange(yields_, true)) {
+    act(emit{.what = emit_notice, .number = notice_yield});
+  }
+}
+
+/// The reply does not matter. If the write is applied, the watch on the request reports it.
+void ranked_machine::advance_request(handoff_stage to) {
+  ZKRECIPES_EXPECT(request_.has_value());
+  auto next = *request_;
+  next.stage = to;
+  transaction writes;
+  writes.check(handoff_guard_path(path(), next.uuid), any_version)
+      .check(join_path(path(), next.successor), any_version)
+      .set(handoff_path(path()), next.text(), request_version_);
+  ask_lasting(commit{std::move(writes)}, {});
+}
+
+// ---- failback -------------------------------------------------------------------------------------------------------
+
+void ranked_machine::consider_failback(const std::vector<contender>& turns, std::size_t own) {
+  const auto& leader = turns.front().name;
+  if (std::exchange(stable_leader_, leader) != leader) return restart_stable_period();
+  if (!is_stable_) return;
+  restart_stable_period();
+  const auto is_worse = [this](const contender& one) { return priority_in(one.name).value_or(priority_) < priority_; };
+  const auto ahead = turns.begin() + static_cast<std::ptrdiff_t>(own);
+  if (request_ || !std::all_of(turns.begin(), ahead, is_worse)) return;
+  const handoff_request wanted{.uuid = {}, .leader = leader, .successor = ahead->name};
+  act(emit{.what = emit_notice, .text = wanted.text(), .number = notice_failback});
+}
+
+void ranked_machine::restart_stable_period() {
+  is_stable_ = false;
+  stop(stable_timer_);
+  const auto stable = [this] {
+    is_stable_ = true;
+    list_if_waiting();
+  };
+  stable_timer_ = after(failback_after_.value_or(duration::max()), stable, lasting::session);
+}
+
+void ranked_machine::on_reconnected() {
+  if (!stable_leader_.empty()) restart_stable_period();
+}
+
+}  // namespace zkr::recipes

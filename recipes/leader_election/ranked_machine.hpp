@@ -1,0 +1,54 @@
+#pragma once
+
+#include "recipes/common/queue/queue_machine.hpp"
+#include "recipes/leader_election/ranks.hpp"
+#include "zkrecipes/recipes/leader_election.hpp"
+
+namespace zkr::recipes {
+
+/// A candidate with a priority. It adds one move to the contender queue: it may leave and rejoin at the back. PROTOCOL.md
+/// has the table that this class follows.
+class ranked_machine final : public queue_machine {
+ public:
+  /// Values of emit::number in an emit_notice. This one says that the leader has accepted a handoff.
+  static constexpr std::int64_t notice_yield = 1;
+  /// The candidate wants the leadership back. emit::text is the request to make.
+  static constexpr std::int64_t notice_failback = 2;
+
+  /// `options` must have a priority.
+  explicit ranked_machine(const leader_election_options& options);
+
+ private:
+  [[nodiscard]] std::string own_marker() const override { return ranked_marker(priority_); }
+  void begin() override;
+  void take_turn(const std::vector<contender>& turns) override;
+  void on_grant_given() override { answer_as_leader(); }
+  void on_session_over() override;
+  void on_reconnected() override;
+
+  [[nodiscard]] bool steps_aside(const std::vector<contender>& turns, std::size_t own) const;
+  [[nodiscard]] bool is_own(const std::string& name) const;
+  void list_if_waiting();
+
+  void follow_request();
+  void on_request_stat(settled<stat_t> found);
+  void on_request(settled<node> found);
+  void answer_as_leader();
+  void advance_request(handoff_stage to);
+
+  void consider_failback(const std::vector<contender>& turns, std::size_t own);
+  void restart_stable_period();
+
+  const std::int32_t priority_;
+  const time_limit failback_after_;
+  std::optional<handoff_request> request_;
+  std::int32_t request_version_ = 0;
+  bool follows_request_ = false;  // in this session
+  bool chosen_ = false;           // a leader has accepted a handoff to our present znode
+  bool yields_ = false;
+  std::string stable_leader_;  // the leader's name when the stable period began
+  tag stable_timer_ = 0;
+  bool is_stable_ = false;
+};
+
+}  // namespace zkr::recipes

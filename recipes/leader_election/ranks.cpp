@@ -1,0 +1,57 @@
+#include "recipes/leader_election/ranks.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+#include "recipes/leader_election/leader_election_machine.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+constexpr std::string_view handoff_format = "zkrecipes-handoff 1";
+constexpr std::array<std::string_view, 4> handoff_stage_names = {"asked", "ready", "accepted", "leading"};
+
+}  // namespace
+
+std::string ranked_marker(std::int32_t priority) {
+  return ("p" + std::to_string(priority) + "-").append(leader_election_machine::marker);
+}
+
+std::optional<std::int32_t> priority_in(std::string_view name) {
+  const auto at = name.rfind("-p");
+  if (at == std::string_view::npos) return std::nullopt;
+  std::int32_t priority = 0;
+  if (std::from_chars(name.data() + at + 2, name.data() + name.size(), priority).ec != std::errc()) return std::nullopt;
+  return name.substr(at + 1).starts_with(ranked_marker(priority)) ? std::optional(priority) : std::nullopt;
+}
+
+std::string handoff_request::text() const {
+  std::string all;
+  for (const auto line : std::initializer_list<std::string_view>{
+           handoff_format, handoff_stage_names.at(static_cast<std::size_t>(stage)), uuid, leader, successor}) {
+    all.append(line).append("\n");
+  }
+  return all;
+}
+
+std::optional<handoff_request> handoff_request::parse(std::string_view text) {
+  std::array<std::string, 5> lines;
+  for (auto& line : lines) {
+    const auto end = text.find('\n');
+    if (end == std::string_view::npos) return std::nullopt;
+    line = text.substr(0, end);
+    text.remove_prefix(end + 1);
+  }
+  const auto* const stage = std::find(handoff_stage_names.begin(), handoff_stage_names.end(), lines[1]);
+  if (lines[0] != handoff_format || stage == handoff_stage_names.end()) return std::nullopt;
+  return handoff_request{static_cast<handoff_stage>(stage - handoff_stage_names.begin()), lines[2], lines[3], lines[4]};
+}
+
+std::string handoff_path(const std::string& election) { return election + "_handoff"; }
+
+std::string handoff_guard_path(const std::string& election, const std::string& uuid) {
+  return handoff_path(election) + "-" + uuid;
+}
+
+}  // namespace zkr::recipes

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+// What ranked candidates tell each other: the priority in a znode's name, and the data of a handoff request.
+namespace zkr::recipes {
+
+/// Returns the part of a ranked candidate's name that follows the UUID: `p<priority>-latch-`.
+[[nodiscard]] std::string ranked_marker(std::int32_t priority);
+/// Returns the priority in a candidate's name, or `std::nullopt` if the candidate is not ranked.
+[[nodiscard]] std::optional<std::int32_t> priority_in(std::string_view name);
+
+/// The progress of a handoff. Each stage names who writes it.
+enum class handoff_stage {
+  asked,     ///< The requester.
+  ready,     ///< The successor, when it is next in the queue.
+  accepted,  ///< The leader, before it starts to finish its work.
+  leading    ///< The successor, when it has the leadership.
+};
+
+/// The data of the request znode.
+struct handoff_request {
+  handoff_stage stage = handoff_stage::asked;
+  std::string uuid;       ///< Names the guard znode.
+  std::string leader;     ///< The name of the leader's znode.
+  std::string successor;  ///< The name of the successor's znode.
+
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] static std::optional<handoff_request> parse(std::string_view text);
+};
+
+/// Returns the path of an election's request znode.
+[[nodiscard]] std::string handoff_path(const std::string& election);
+/// Returns the path of the znode that exists only as long as one particular request does. Writes to the request check it,
+/// because a version alone cannot tell a request from the next one.
+[[nodiscard]] std::string handoff_guard_path(const std::string& election, const std::string& uuid);
+
+}  // namespace zkr::recipes

@@ -1,0 +1,85 @@
+#include <fmt/format.h>
+#include <poll.h>
+#include <signal.h>
+
+#include <memory>
+
+#include "cli/common/command_line.hpp"
+#include "cli/common/exit_status.hpp"
+#include "cli/common/follow.hpp"
+#include "cli/common/text.hpp"
+#include "cli/run/any_election.hpp"
+
+namespace zkr::cli {
+namespace {
+
+struct handoff_arguments {
+  std::string path;
+  std::string successor;
+};
+
+constexpr const char* handoff_footer =
+    R"(zkr first waits until the successor confirms that it is ready. If it does not within 5 s, the
+leader stays. Otherwise the leader finishes its work and resigns, and zkr waits until the
+successor leads. --timeout limits that wait (default: no limit).
+
+The leader, the successor and the candidates between them must be `zkr elect` processes without
+--claim, or programs that set leader_election_options::priority. `zkr who PATH` lists their IDs.
+
+The exit status is 0 if the successor leads, and 1 otherwise.
+
+Examples:
+  zkr handoff /app/primary --to host-2
+  zkr handoff /app/primary)";
+
+/// A signal cancels the call, which withdraws the request. Otherwise the request would stay until the session expires.
+result<participant> await_handoff(leader_election& election, const handoff_arguments& given, time_limit timeout,
+                                  signal_source& signals) {
+  const auto outcome = std::make_shared<inbox<result<participant>>>();
+  std::stop_source stop;
+  election.async_hand_off(given.successor, [outcome](result<participant> end) { outcome->put(std::move(end)); },
+                          {.timeout = timeout, .stop = stop.get_token()});
+  for (;;) {
+    pollfd polled[] = {{signals.fd(), POLLIN, 0}, {outcome->fd(), POLLIN, 0}};
+    poll(polled, 2, -1);
+    outcome->wake().clear();
+    if (auto end = outcome->take()) return *std::move(end);
+    if (signals.read()) stop.request_stop();
+  }
+}
+
+int hand_off(const connection_settings& with, const handoff_arguments& given) {
+  auto client = connect_or_complain(with);
+  if (!client) return exit_status::failure;
+  const auto claimed = client->exists(given.path);
+  if (claimed && claimed->ephemeral_owner != 0) {
+    fmt::print(stderr, "zkr: {} is the znode of a claim election, which has no queue to choose a successor from\n",
+               printable(given.path));
+    return exit_status::failure;
+  }
+  signal_source signals({SIGTERM, SIGINT, SIGHUP});
+  leader_election election(*client, {.path = given.path, .extra_lock_patterns = others_than(contender_names::latch)});
+  const auto leader = await_handoff(election, given, with.timeout, signals);
+  if (!leader) {
+    const bool may_go_on = leader.error().outcome() == outcome::unknown;
+    return complain(leader.error(), may_go_on ? "the leader may already be resigning; check with `zkr who`" : "");
+  }
+  fmt::print("{} leads, fencing token {}\n", printable(leader->id), leader->fencing_token);
+  return exit_status::ok;
+}
+
+}  // namespace
+
+void add_handoff_command(CLI::App& app, command_line& line) {
+  auto* command = app.add_subcommand("handoff", "Move the leadership of an election to another candidate");
+  const auto given = std::make_shared<handoff_arguments>();
+  add_path(*command, given->path)->description("Path of the election");
+  command
+      ->add_option("--to", given->successor,
+                   "ID of the successor (default: the waiting candidate with the highest priority)")
+      ->type_name("ID");
+  command->footer(handoff_footer);
+  command->callback([&line, given] { line.run = [&line, given] { return hand_off(line.with, *given); }; });
+}
+
+}  // namespace zkr::cli

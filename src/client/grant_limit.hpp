@@ -1,0 +1,43 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <stop_token>
+
+#include "zkrecipes/grant.hpp"
+#include "zkrecipes/operations.hpp"
+
+namespace zkr::detail {
+
+/// A movable deadline that limits a grant in addition to its lease. All members are thread-safe.
+class grant_limit {
+ public:
+  /// A value of until() that has always passed.
+  static constexpr time_point passed{};
+
+  grant_limit(operations client, time_point until) : client_(std::move(client)), until_(until), furthest_(until) {}
+
+  [[nodiscard]] const std::atomic<time_point>& until() const noexcept { return until_; }
+  /// The latest value that until() has ever had.
+  [[nodiscard]] time_point furthest() const noexcept { return furthest_.load(); }
+  [[nodiscard]] time_point now() const noexcept;
+  [[nodiscard]] bool has_passed() const noexcept;
+  /// Returns a token that fires when the deadline moves to an earlier time, or moves after it has passed. A timer for
+  /// until() covers all other changes. Take the token before you read the deadline.
+  [[nodiscard]] std::stop_token changed();
+  void move_to(time_point until) noexcept;
+
+ private:
+  const operations client_;
+  std::atomic<time_point> until_;
+  std::atomic<time_point> furthest_;
+  std::mutex mutex_;
+  std::stop_source changed_{std::nostopstate};  // guarded by mutex_
+};
+
+/// Derives a grant that also ends when `limit` passes. The underlying grant is released when the holder releases the result,
+/// and at the latest when every valid_until() that the holder may have read has passed.
+[[nodiscard]] grant make_limited(grant of, std::shared_ptr<grant_limit> limit);
+
+}  // namespace zkr::detail

@@ -41,7 +41,7 @@ foreach(component IN LISTS COMPONENTS)
   endif()
 endforeach()
 
-if("zkrecipes" IN_LIST COMPONENTS OR ZKRECIPES_SOURCE_DIR)
+if(COMPONENTS MATCHES "^(zkrecipes|tls)$")
   add_executable(uses_companion uses_companion.cpp)
   target_link_libraries(uses_companion PRIVATE zkrecipes::zkrecipes)
   # An installed static library cannot know where it was moved to, so the program needs the companion next to it.

@@ -40,7 +40,7 @@ class search_test(unittest.TestCase):
             "authentication": ["docs_security"],
             "retry": ["docs_client", "docs_errors"],
             "quorum": ["docs_ensemble"],
-            "failover": ["docs_production", "docs_ensemble"],
+            "failover": ["docs_failover", "docs_production", "docs_ensemble"],
             "thread-safe": ["docs_client"],
             "session expired": ["docs_sessions"],
             "mutex": ["docs_mutex"],

@@ -36,4 +36,11 @@ if(TARGET zkr)
   add_test(NAME ensemble.break_holders COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/break_holders.py"
                                                $<TARGET_FILE:zkr> $<TARGET_FILE:lock_holder>)
   set_tests_properties(ensemble.break_holders PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 RUN_SERIAL TRUE)
+
+  add_test(NAME ensemble.failover_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/failover_chaos.py"
+                                                $<TARGET_FILE:zkr>)
+  set_tests_properties(
+    ensemble.failover_chaos
+    PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2
+               ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
 endif()

@@ -24,3 +24,13 @@ target_link_libraries(zkr_peer_bench PRIVATE zkrecipes fmt::fmt)
 # What bench/cache compares with Curator's.
 add_executable(bench_cache cache.cpp)
 target_link_libraries(bench_cache PRIVATE zkrecipes fmt::fmt)
+
+# The candidate that bench/failover compares with those of Curator and kazoo.
+add_executable(bench_candidate peers/candidate.cpp)
+target_link_libraries(bench_candidate PRIVATE zkrecipes fmt::fmt)
+if(TARGET zkrecipes_tls)
+  target_link_libraries(bench_candidate PRIVATE zkrecipes_tls)
+endif()
+if(TARGET zkrecipes_companion)
+  add_dependencies(bench_candidate zkrecipes_companion)
+endif()

@@ -151,7 +151,7 @@ void lock_queue(const settings& asked) {
     clients.push_back(zkr::client::connect({.hosts = asked.hosts, .observer = count}).value());
   }
   const zkr::mutex_options options{.path = fmt::format("/bench/zkr-queue-{}", getpid())};
-  const auto join = [&, joined = std::size_t{0}]() mutable {
+  auto join = [&, joined = std::size_t{0}]() mutable {
     zkr::mutex(clients[joined++ % clients.size()], options).async_acquire([&](zkr::result<zkr::held_lock> got) {
       if (!got) return;  // the clients close at the end
       const std::scoped_lock mine(guard);

@@ -20,13 +20,18 @@ result<std::size_t> choose_successor(const std::string& path, const std::vector<
                                      const std::string& id) {
   const auto refuse = [&](errc code, std::string detail) { return error(code, "hand_off", path, std::move(detail)); };
   if (queue.empty()) return refuse(errc::no_node, "there is no leader");
+  if (!parse_sequence(node_name(queue.front().path), leader_election_machine::marker)) {
+    return refuse(errc::unsupported,
+                  "the path is held as a lock, by '" + queue.front().id + "'; only elections have handoffs");
+  }
   const auto unranked = std::find_if_not(queue.begin(), queue.end(), priority_of);
   auto chosen = queue.begin() + 1;
   if (!id.empty()) {
     // A restarted process queues behind its dead predecessor, which has the same ID.
     const auto newest = std::find_if(queue.rbegin(), queue.rend(), [&](const auto& one) { return one.id == id; });
     if (newest == queue.rend()) {
-      return refuse(errc::no_node, "no candidate has the ID '" + id + "'; it may be down or unhealthy");
+      return refuse(errc::no_node, "no candidate has the ID '" + id +
+                                       "'; it may be down or unhealthy. The leader is '" + queue.front().id + "'");
     }
     chosen = std::prev(newest.base());
     if (chosen == queue.begin()) return std::size_t{0};
@@ -48,7 +53,10 @@ void fail_back(const operations& client, const leader_election_options& options,
   handler<void> done = [client](const result<void>& how) {
     // The other errors mean that the queue has changed, or that another handoff came first.
     const bool is_problem = !how && (how.error().code() == errc::invalid_state || how.error().code() == errc::no_auth);
-    if (is_problem) report_problem(client, how.error());
+    if (!is_problem) return;
+    report_problem(client, error(how.error().code(), "hand_off", how.error().path(),
+                                 "cannot fail back: " +
+                                     (how.error().detail().empty() ? "permission denied" : how.error().detail())));
   };
   run_machine(client, std::make_unique<handoff_machine>(options.path, wanted, options.acl), std::move(done), {});
 }
@@ -84,7 +92,8 @@ void start_handoff(const operations& client, const leader_election_options& opti
     if (!position) return done(position.error());
     auto next = queue->at(*position);
     next.leads = true;
-    if (*position == 0) return done(std::move(next));
+    // A ranked leader is asked even if it is the successor, because it may be resigning.
+    if (*position == 0 && !priority_of(next)) return done(std::move(next));
     if (wait.timeout) *wait.timeout -= clock_now(client) - began;
     handoff_request wanted{.uuid = {},
                            .leader = std::string(node_name(queue->front().path)),

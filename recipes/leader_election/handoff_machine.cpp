@@ -25,7 +25,9 @@ void handoff_machine::on_guard(settled<created> made) {
 
 void handoff_machine::on_requested(settled<created> made) {
   if (made.is(errc::node_exists)) {
-    return leave_with(own_error(errc::node_exists, "another handoff is in progress; try again when it has ended"));
+    return leave_with(own_error(errc::node_exists,
+                                "another handoff is in progress; try again when it has ended, or when the session of "
+                                "its requester has expired"));
   }
   if (!made) return leave_with(made.error());
   has_request_ = true;
@@ -59,6 +61,10 @@ void handoff_machine::on_request(settled<node> found) {
     conclude({.what = 1});
     return leave();
   }
+  if (now->stage == handoff_stage::busy) {
+    return leave_with(
+        own_error(errc::node_exists, "another handoff is in progress, and the leader is finishing its work"));
+  }
   const bool accepted = now->stage == handoff_stage::accepted;
   if (successor_left_) {
     return leave_with(own_error(errc::no_node, accepted
@@ -79,8 +85,10 @@ void handoff_machine::on_withdrawn(settled<no_data> gone) {
   has_request_ = false;
   leave_with(
       own_error(errc::invalid_state,
-                request_.stage == handoff_stage::ready
-                    ? "the leader did not respond within 5 s, so it stays"
+                request_.stage == handoff_stage::ready || request_.leader == request_.successor
+                    ? "the leader did not respond within 5 s, so it stays; it may be stopped, or lack the READ or "
+                      "WRITE permission on " +
+                          handoff_path(path())
                     : "the successor was not ready within 5 s, so the leader stays; the successor or a candidate "
                       "ahead of it is not responding"));
 }

@@ -8,6 +8,9 @@
 namespace zkr::recipes {
 namespace {
 
+constexpr duration shortest_failback_retry = std::chrono::seconds(15);
+constexpr duration longest_failback_retry = std::chrono::minutes(5);
+
 queue_settings ranked_queue(const leader_election_options& options) {
   auto queue = leader_election_machine::queue_of(options);
   queue.list_when_woken = true;  // a better candidate may have joined since the last listing
@@ -57,7 +60,8 @@ void ranked_machine::take_turn(const std::vector<contender>& turns) {
 
 bool ranked_machine::steps_aside(const std::vector<contender>& turns, std::size_t own) const {
   if (chosen_ || (request_ && is_own(request_->successor))) return false;
-  const bool makes_way = request_ && (own == 0 || turns.front().name == request_->leader);
+  const bool makes_way =
+      request_ && request_->stage < handoff_stage::leading && (own == 0 || turns.front().name == request_->leader);
   for (auto behind = own + 1; behind < turns.size(); ++behind) {
     const auto priority = priority_in(turns[behind].name);
     if (!priority) return false;  // that candidate never steps aside, so it would get the leadership
@@ -91,16 +95,24 @@ void ranked_machine::on_request(settled<node> found) {
 }
 
 void ranked_machine::answer_as_leader() {
-  if (!request_ || !holds_grant() || request_->stage == handoff_stage::leading) return;
-  if (is_own(request_->successor)) return advance_request(handoff_stage::leading);
-  if (!is_own(request_->leader)) return;
-  if (request_->stage == handoff_stage::ready) return advance_request(handoff_stage::accepted);
-  if (request_->stage == handoff_stage::accepted && !std::exchange(yields_, true)) {
-    act(emit{.what = emit_notice, .number = notice_yield});
+  if (!request_ || !holds_grant() || request_->stage >= handoff_stage::leading) return;
+  if (!is_own(request_->leader) && !is_own(request_->successor)) return;
+  if (!yields_for_.empty()) {
+    if (request_->uuid != yields_for_) advance_request(handoff_stage::busy);
+    return;
   }
+  if (is_own(request_->successor)) return advance_request(handoff_stage::leading);
+  if (request_->stage == handoff_stage::ready) return advance_request(handoff_stage::accepted);
+  if (request_->stage == handoff_stage::accepted) yield_for(request_->uuid);
 }
 
-/// The reply does not matter. If the write is applied, the watch on the request reports it.
+void ranked_machine::yield_for(const std::string& request) {
+  if (!yields_for_.empty() || !holds_grant()) return;
+  yields_for_ = request;
+  act(emit{.what = emit_notice, .number = notice_yield});
+}
+
+/// If the write is applied, the watch on the request reports it, unless the request is withdrawn right afterwards.
 void ranked_machine::advance_request(handoff_stage to) {
   ZKRECIPES_EXPECT(request_.has_value());
   auto next = *request_;
@@ -109,19 +121,39 @@ void ranked_machine::advance_request(handoff_stage to) {
   writes.check(handoff_guard_path(path(), next.uuid), any_version)
       .check(join_path(path(), next.successor), any_version)
       .set(handoff_path(path()), next.text(), request_version_);
-  ask_lasting(commit{std::move(writes)}, {});
+  ask_lasting(commit{std::move(writes)}, [this, to, request = next.uuid](settled<committed> written) {
+    if (written && to == handoff_stage::accepted) yield_for(request);
+    if (written.is(errc::no_auth)) {
+      report(error(errc::no_auth, "hand_off", handoff_path(path()),
+                   "this candidate cannot answer a handoff request, because it has no WRITE permission on it"));
+    }
+  });
 }
 
 // ---- failback -------------------------------------------------------------------------------------------------------
 
 void ranked_machine::consider_failback(const std::vector<contender>& turns, std::size_t own) {
   const auto& leader = turns.front().name;
-  if (std::exchange(stable_leader_, leader) != leader) return restart_stable_period();
+  if (std::exchange(stable_leader_, leader) != leader) {
+    retry_pause_ = {};
+    reported_blocker_ = false;
+    return restart_stable_period();
+  }
   if (!is_stable_) return;
-  restart_stable_period();
-  const auto is_worse = [this](const contender& one) { return priority_in(one.name).value_or(priority_) < priority_; };
   const auto ahead = turns.begin() + static_cast<std::ptrdiff_t>(own);
-  if (request_ || !std::all_of(turns.begin(), ahead, is_worse)) return;
+  const auto is_rival = [this](const contender& one) { return priority_in(one.name) >= priority_; };
+  if (request_ || std::any_of(turns.begin(), ahead, is_rival)) return restart_stable_period();
+  const auto blocker = std::find_if(turns.begin(), ahead, [](const contender& one) { return !priority_in(one.name); });
+  if (blocker != ahead) {
+    if (!std::exchange(reported_blocker_, true)) {
+      report(error(errc::unsupported, "hand_off", join_path(path(), blocker->name),
+                   "cannot fail back, because this candidate is ahead in the queue and has no priority"));
+    }
+    return restart_stable_period();
+  }
+  // An attempt blocks other handoffs while it lasts.
+  retry_pause_ = std::clamp<duration>(2 * retry_pause_, shortest_failback_retry, longest_failback_retry);
+  restart_stable_period();
   const handoff_request wanted{.uuid = {}, .leader = leader, .successor = ahead->name};
   act(emit{.what = emit_notice, .text = wanted.text(), .number = notice_failback});
 }
@@ -133,7 +165,7 @@ void ranked_machine::restart_stable_period() {
     is_stable_ = true;
     list_if_waiting();
   };
-  stable_timer_ = after(failback_after_.value_or(duration::max()), stable, lasting::session);
+  stable_timer_ = after(std::max(retry_pause_, failback_after_.value_or(duration::max())), stable, lasting::session);
 }
 
 void ranked_machine::on_reconnected() {

@@ -35,6 +35,7 @@ class ranked_machine final : public queue_machine {
   void on_request(settled<node> found);
   void answer_as_leader();
   void advance_request(handoff_stage to);
+  void yield_for(const std::string& request);
 
   void consider_failback(const std::vector<contender>& turns, std::size_t own);
   void restart_stable_period();
@@ -45,10 +46,12 @@ class ranked_machine final : public queue_machine {
   std::int32_t request_version_ = 0;
   bool follows_request_ = false;  // in this session
   bool chosen_ = false;           // a leader has accepted a handoff to our present znode
-  bool yields_ = false;
-  std::string stable_leader_;  // the leader's name when the stable period began
+  std::string yields_for_;        // the UUID of the request that we have accepted as the leader
+  std::string stable_leader_;     // the leader's name when the stable period began
   tag stable_timer_ = 0;
+  duration retry_pause_{};  // lengthens the stable period after a failed attempt behind the same leader
   bool is_stable_ = false;
+  bool reported_blocker_ = false;
 };
 
 }  // namespace zkr::recipes

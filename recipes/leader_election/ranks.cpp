@@ -10,7 +10,7 @@ namespace zkr::recipes {
 namespace {
 
 constexpr std::string_view handoff_format = "zkrecipes-handoff 1";
-constexpr std::array<std::string_view, 4> handoff_stage_names = {"asked", "ready", "accepted", "leading"};
+constexpr std::array<std::string_view, 5> handoff_stage_names = {"asked", "ready", "accepted", "leading", "busy"};
 
 }  // namespace
 

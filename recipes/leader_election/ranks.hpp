@@ -18,7 +18,8 @@ enum class handoff_stage {
   asked,     ///< The requester.
   ready,     ///< The successor, when it is next in the queue.
   accepted,  ///< The leader, before it starts to finish its work.
-  leading    ///< The successor, when it has the leadership.
+  leading,   ///< The successor, when it has the leadership.
+  busy       ///< The leader, if it is already finishing its work for an earlier request.
 };
 
 /// The data of the request znode.

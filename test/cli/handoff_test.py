@@ -96,6 +96,22 @@ class handoff(tool_test):
         first.send(signal.SIGTERM)
         self.assertEqual(first.wait(), 110)
 
+    def test_a_running_check_dies_with_the_tool(self):
+        pid, session = self.folder / "pid", self.folder / "session"
+        first = self.candidate("first", "--session-file", session, "--check-timeout", "1h",
+                               "--check", f"sleep 1000 & echo $! >{pid}; wait", joins=False)
+        child = int(wait_until(lambda: pid.exists() and pid.read_text("ascii"), "the check"))
+        first.send(signal.SIGKILL)
+        wait_until(lambda: not alive(child), "the check to die")
+        self.succeeds("elect", "/e", "--session-file", session, "--close-on-crash-delay", "0s", "--", "true")
+
+    def test_a_failback_that_cannot_work_is_reported(self):
+        self.elect("/e", "--id", "locker", "--", "sleep", "1000", verb="lock", session_ms=20000)
+        wait_until(lambda: "locker" in self.queue(), "the lock")
+        high = self.candidate("high", "--priority", "5", "--failback", "100ms")
+        wait_until(lambda: "cannot fail back" in high.err(), "a warning")
+        self.fails(1, "held as a lock", "handoff", "/e")
+
     def test_mistakes_get_one_clear_error(self):
         self.fails(1, "there is no leader", "handoff", "/e")
         self.candidate("first")

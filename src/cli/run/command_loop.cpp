@@ -8,9 +8,21 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
 
 namespace zkr::cli {
+namespace {
+
+/// A failback has no caller, and the user would otherwise never learn why it does not happen.
+class handoff_warnings final : public observer {
+ public:
+  void on_background_error(const error& problem) override {
+    if (problem.operation() == "hand_off") fmt::print(stderr, "zkr: warning: {}\n", printable(problem.message()));
+  }
+};
+
+}  // namespace
 
 command_loop::command_loop(const connection_settings& connection, supervisor* runner)
     : connection_(connection),
@@ -23,6 +35,7 @@ int command_loop::run(std::optional<duration> warn_before) {
   auto options = make_client_options(connection_);
   options.operation_timeout = default_timeout;  // --timeout limits the wait for the resource, not each request
   options.warn_before = warn_before;
+  if (!options.observer) options.observer = std::make_shared<handoff_warnings>();
   connecting_.emplace(
       [this, options = std::move(options), wait = remaining_wait()] {
         return connect_as_holder(connection_, options, wait, supervisor_ != nullptr ? supervisor_->all_clear() : -1);

@@ -46,7 +46,7 @@ int lock_for_descendants(const std::string& path) {
 void add_crash_options(CLI::App& command, connection_settings& connection) {
   add_duration(
       command, "--close-on-crash-delay", [&connection](duration delay) { connection.crash_delay = delay; },
-      "If zkr is killed, keep its session open for this long (default: 0s)")
+      "If zkr is killed, keep its session open for this long (default: 0s)", zero::allowed)
       ->envname("ZKR_CLOSE_ON_CRASH_DELAY");
   command
       .add_option("--session-file", connection.session_file,

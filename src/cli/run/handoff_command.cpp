@@ -9,6 +9,7 @@
 #include "cli/common/follow.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/any_election.hpp"
+#include "cli/run/crash_options.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -49,8 +50,10 @@ result<participant> await_handoff(leader_election& election, const handoff_argum
 }
 
 int hand_off(const connection_settings& with, const handoff_arguments& given) {
-  auto client = connect_or_complain(with);
-  if (!client) return exit_status::failure;
+  // With a companion, the request of a killed zkr does not block other handoffs.
+  auto client =
+      connect_as_holder(with, make_client_options(with), {.timeout = with.timeout.value_or(default_timeout)}, -1);
+  if (!client) return complain_about_connecting(client.error(), with);
   const auto claimed = client->exists(given.path);
   if (claimed && claimed->ephemeral_owner != 0) {
     fmt::print(stderr, "zkr: {} is the znode of a claim election, which has no queue to choose a successor from\n",
@@ -62,7 +65,8 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
   const auto leader = await_handoff(election, given, with.timeout, signals);
   if (!leader) {
     const bool may_go_on = leader.error().outcome() == outcome::unknown;
-    return complain(leader.error(), may_go_on ? "the leader may already be resigning; check with `zkr who`" : "");
+    return complain(leader.error(),
+                    may_go_on ? "the leader may already be resigning; `zkr elect --observe` shows when it has" : "");
   }
   fmt::print("{} leads, fencing token {}\n", printable(leader->id), leader->fencing_token);
   return exit_status::ok;

@@ -20,8 +20,9 @@
 namespace zkr::cli {
 namespace {
 
-/// Starts `/bin/sh -c command` in its own process group. @return 0 or an error number.
-int spawn_check(std::string command, std::vector<std::string> added, pid_t& pid) {
+/// Starts `/bin/sh -c command` in the process group `group`, or in a new one if that is 0. Its standard input is `input`, or
+/// /dev/null if that is -1. @return 0 or an error number.
+int spawn_check(std::string command, std::vector<std::string> added, pid_t group, int input, pid_t& pid) {
   std::vector<char*> variables;
   for (char** one = environ; *one != nullptr; ++one) {
     const std::string_view entry(*one);
@@ -39,10 +40,18 @@ int spawn_check(std::string command, std::vector<std::string> added, pid_t& pid)
 
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  if (input >= 0) {
+    posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
+  } else {
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  }
   posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
+#if __GLIBC_PREREQ(2, 34)
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);  // such as the lock of --session-file
+#endif
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
+  posix_spawnattr_setpgroup(&attributes, group);
   sigset_t signals;
   sigemptyset(&signals);
   posix_spawnattr_setsigmask(&attributes, &signals);
@@ -55,7 +64,40 @@ int spawn_check(std::string command, std::vector<std::string> added, pid_t& pid)
   return problem;
 }
 
-/// Leaves the process a zombie, so that its ID still names its process group.
+/// The process group of one run. Its leader kills the group when a pipe closes, so that no check outlives a killed tool.
+class check_group {
+ public:
+  check_group() {
+    int ends[2] = {-1, -1};
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+      problem_ = errno;
+      return;
+    }
+    const descriptor read_end(ends[0]);
+    write_end_ = descriptor(ends[1]);
+    problem_ = spawn_check("read line; kill -9 0", {}, 0, read_end.get(), leader_);
+  }
+  check_group(const check_group&) = delete;
+  check_group& operator=(const check_group&) = delete;
+  ~check_group() {
+    if (problem_ != 0) return;
+    kill(-leader_, SIGKILL);
+    while (waitpid(leader_, nullptr, 0) < 0 && errno == EINTR) {
+    }
+  }
+
+  /// @return 0 or an error number.
+  int spawn(const std::string& command, std::vector<std::string> added, pid_t& pid) const {
+    return problem_ != 0 ? problem_ : spawn_check(command, std::move(added), leader_, -1, pid);
+  }
+
+ private:
+  descriptor write_end_;
+  pid_t leader_ = 0;
+  int problem_ = 0;
+};
+
+/// Leaves the process a zombie, so that its ID is not reused.
 bool check_has_exited(pid_t pid) {
   siginfo_t info{};
   return waitid(P_PID, static_cast<id_t>(pid), &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
@@ -96,7 +138,8 @@ std::optional<std::string> health_check::run_once() const {
   auto added = environment_;
   if (const auto token = token_.load(); token != 0) added.push_back(fmt::format("ZKR_FENCING_TOKEN={}", token));
   pid_t pid = 0;
-  if (const int problem = spawn_check(settings_.command, std::move(added), pid); problem != 0) {
+  const check_group group;  // at the end, it kills what the command has left running
+  if (const int problem = group.spawn(settings_.command, std::move(added), pid); problem != 0) {
     return "could not be started: " + std::generic_category().message(problem);
   }
   const descriptor process(static_cast<int>(syscall(SYS_pidfd_open, pid, 0)));
@@ -105,7 +148,7 @@ std::optional<std::string> health_check::run_once() const {
     wait(process.get(), process ? deadline - boot_clock::now() : std::chrono::milliseconds(10));
   }
   const bool has_exited = check_has_exited(pid);
-  kill(-pid, SIGKILL);  // also what the command has left running
+  kill(pid, SIGKILL);
   int status = 0;
   while (waitpid(pid, &status, 0) < 0) {
     if (errno != EINTR) return "could not be waited for: " + std::generic_category().message(errno);

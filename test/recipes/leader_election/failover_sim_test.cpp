@@ -246,6 +246,10 @@ TEST_F(failover, an_accepted_handoff_outlives_its_requester) {
   ASSERT_THAT(outcome(), HasSubstr("timed_out"));
   EXPECT_EQ(handed->error().outcome(), zkr::outcome::unknown);
   EXPECT_FALSE(has_request());
+  for (const auto* id : {"a", "b", "c"}) {
+    hand_off(id);
+    EXPECT_THAT(outcome(), HasSubstr("another handoff is in progress")) << id;
+  }
   resign(a);
   EXPECT_EQ(leaders(), "c");
 }
@@ -294,6 +298,18 @@ TEST_F(failover, a_better_candidate_takes_over_after_its_stable_period) {
   resign(a);
   EXPECT_EQ(leaders(), "c");
   EXPECT_FALSE(has_request());
+}
+
+TEST_F(failover, a_failback_that_fails_leaves_room_for_other_handoffs) {
+  auto& a = join("a", 1);
+  auto& b = connect("b", 2);
+  b.options.failback_after = 1s;
+  join(b);
+  a.process.pause();
+  run(2s);
+  EXPECT_TRUE(has_request());
+  run(5s);
+  EXPECT_FALSE(world.run_until([this] { return has_request(); }, 7s));
 }
 
 TEST_F(failover, an_equal_candidate_never_fails_back) {

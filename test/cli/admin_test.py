@@ -146,7 +146,7 @@ class commands(admin_test):
 
     def test_they_tell_the_truth(self):
         self.serve("--admin", "0", "--data", str(self.folder / "data"), "--max-client-connections", "7")
-        candidate = self.elect("/e")
+        candidate = self.elect("/e", "--", "sleep", "1000", verb="lock")
         wait_until(lambda: self.command("dump")["session_id_to_ephemeral_paths"], "its node")
         (one,) = self.command("cons")["connections"]
         self.assertRegex(one["remote_socket_address"], r"^127\.0\.0\.1:\d+$")
@@ -155,7 +155,7 @@ class commands(admin_test):
         self.assertTrue(path.startswith("/e/"))
         self.assertEqual([*self.command("dump")["expiry_time_to_session_ids"].values()], [[session]])
         # The next in line watches the one before.
-        follower = self.elect("/e")
+        follower = self.elect("/e", "--", "sleep", "1000", verb="lock")
         wait_until(lambda: self.command("wchs")["num_total_watches"] == 1, "a watch")
         (watcher,) = (one["session_id"] for one in self.command("cons")["connections"] if one["session_id"] != session)
         self.assertEqual(self.command("wchs")["num_connections"], 1)

@@ -25,6 +25,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "zkrecipes/client.hpp"
@@ -175,7 +176,7 @@ void lock_queue(const settings& asked) {
       std::unique_lock mine(guard);
       changed.wait(mine, [&] { return next.valid(); });
       if (turn >= warm_turns) took.push_back(us_since(at));
-      held = std::move(next);
+      held = std::exchange(next, {});
     }
     join();
     count->await(asked.count);

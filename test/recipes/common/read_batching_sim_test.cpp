@@ -95,7 +95,7 @@ TEST_F(read_batching, reads_that_set_watches_are_limited_too) {
 }
 
 TEST_F(read_batching, a_run_of_large_znodes_among_small_ones_is_noticed_before_it_is_batched) {
-  fill("/t", 1000, [](std::size_t i) { return i >= 500 && i < 564 ? large : 10; });
+  fill("/t", 1000, [](std::size_t i) { return i >= 520 && i < 584 ? large : 10; });
   load();
   EXPECT_EQ(view->shown.root->children.size(), 1000U);
   EXPECT_LE(peak(), 8 * mebibyte);

@@ -2,6 +2,7 @@
 //
 // It connects, and then executes one command for each line of standard input. It prints one line for each step.
 
+#include <poll.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -45,7 +46,8 @@ std::string fork_child(zkr::client& client, bool stays) {
   const pid_t child = fork();
   if (child == 0) {
     if (!stays) client = {};
-    for (char byte = 0; stays && read(STDIN_FILENO, &byte, 1) > 0;) {
+    // It waits for the hang-up without reading, because the bytes are the parent's commands.
+    for (pollfd input{STDIN_FILENO, 0, 0}; stays && poll(&input, 1, -1) < 0;) {
     }
     _exit(0);
   }

@@ -91,6 +91,15 @@ TEST(Exploration, seeds_that_were_reported_without_a_cause) {
   EXPECT_EQ(played, seeds.size());
 }
 
+/// The client left a slow server in each new session, which Keeper cannot resume, and never got its second lock.
+TEST(Exploration, a_slow_keeper_is_not_left_for_another_server) {
+  const auto recipe = multi_lock_subject();
+  for (const std::uint64_t seed : {2002449U, 2004300U}) {
+    const auto run = play(recipe, draw_schedule(seed, {.compatibility = server_compatibility::keeper}));
+    EXPECT_FALSE(run.violated) << timeline(run);
+  }
+}
+
 /// `ready` was written when some of those who had been counted were gone (recipes/double_barrier/PROTOCOL.md).
 TEST(Exploration, double_barriers_that_once_let_somebody_in_alone) {
   for (const auto& recipe : work_subjects()) {

@@ -72,7 +72,8 @@ void client_core::take_session_event(section& held, const transport::session_eve
         keeper_.session_began(event);
       }
       const auto can = link_->wire().what_it_can();
-      keeper_.can_leave_server(can.can_leave_server);
+      // ClickHouse Keeper cannot resume a session, so leaving a slow server would lose all grants at once.
+      keeper_.can_leave_server(can.can_leave_server && !event.clickhouse_keeper);
       support_.connected(event.clickhouse_keeper, can.exact_zxid);
       // A transport sends again what it was told, and on its first connection it was told nothing: the session may be another
       // process's.

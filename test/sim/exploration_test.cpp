@@ -100,6 +100,22 @@ TEST(Exploration, a_slow_keeper_is_not_left_for_another_server) {
   }
 }
 
+/// The checks must accept a broker that replaces its own znode as it closes, and an observer behind a server's backlog.
+TEST(Exploration, correct_runs_on_keeper_are_not_reported) {
+  const std::map<std::string, std::uint64_t> seeds = {{"broker_registry", 2016073}, {"claim_election", 2016027}};
+  std::size_t played = 0;
+  for (const auto& subjects : {grant_subjects(), work_subjects()}) {
+    for (const auto& recipe : subjects) {
+      const auto seed = seeds.find(recipe.name);
+      if (seed == seeds.end()) continue;
+      const auto run = play(recipe, draw_schedule(seed->second, {.compatibility = server_compatibility::keeper}));
+      EXPECT_FALSE(run.violated) << recipe.name << ": " << timeline(run);
+      ++played;
+    }
+  }
+  EXPECT_EQ(played, seeds.size());
+}
+
 /// `ready` was written when some of those who had been counted were gone (recipes/double_barrier/PROTOCOL.md).
 TEST(Exploration, double_barriers_that_once_let_somebody_in_alone) {
   for (const auto& recipe : work_subjects()) {

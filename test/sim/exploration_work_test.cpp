@@ -3,10 +3,6 @@
 
 #include <set>
 
-#ifdef __SANITIZE_ADDRESS__
-#include <sanitizer/lsan_interface.h>
-#endif
-
 #include "testing/exploration/subjects.hpp"
 #include "testing/exploration/works/write_book.hpp"
 
@@ -16,13 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class WorkWith : public ::testing::TestWithParam<exploration_subject> {
-#ifdef __SANITIZE_ADDRESS__
-  // A process that is killed in the middle of a call of several steps leaves them to each other: elsewhere its memory goes
-  // with it. (Without the step `crash` nothing leaks.)
-  const __lsan::ScopedDisabler killed_processes_leave_memory_;
-#endif
-};
+class WorkWith : public ::testing::TestWithParam<exploration_subject> {};
 
 TEST_P(WorkWith, keeps_every_promise) {
   std::size_t done = 0;

@@ -9,8 +9,34 @@
 #include "testing/exploration/stage.hpp"
 #include "testing/exploration/work_player.hpp"
 
+// These functions exist only in a program that is linked with LeakSanitizer.
+// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming)
+extern "C" [[gnu::weak]] void __lsan_disable();
+extern "C" [[gnu::weak]] void __lsan_enable();
+// NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming)
+
 namespace zkr::testing {
 namespace {
+
+/// Keeps LeakSanitizer from reporting the memory of a run that kills a process. A killed process never completes its calls,
+/// so their steps still own each other. The operating system would free that memory, but the simulation cannot.
+class leak_exemption {
+ public:
+  explicit leak_exemption(const exploration_schedule& schedule)
+      : active_(&__lsan_disable != nullptr &&
+                std::any_of(schedule.steps.begin(), schedule.steps.end(),
+                            [](const step& one) { return one.kind == step_kind::crash; })) {
+    if (active_) __lsan_disable();
+  }
+  leak_exemption(const leak_exemption&) = delete;
+  leak_exemption& operator=(const leak_exemption&) = delete;
+  ~leak_exemption() {
+    if (active_) __lsan_enable();
+  }
+
+ private:
+  const bool active_;
+};
 
 using kind = history_entry::kind;
 
@@ -168,7 +194,7 @@ class player final : public stage {
       }
       // Servers that have lost everything refuse it until its session counts as lost here, by its own clock.
       if (here_[0]->session() != session_state::connected) since = world_.now();
-      if (token != 0 && world_.now() > since + bounds_.convergence) {
+      if (token != 0 && world_.now() > std::max(since, caught_up_) + bounds_.convergence) {
         judge_.broken("convergence", "an observer does not see the current holder");
       }
       return token != 0 && here_[0]->observed() == token;
@@ -226,6 +252,7 @@ class player final : public stage {
 
 exploration_run play(const exploration_subject& recipe, const exploration_schedule& schedule,
                      const exploration_bounds& bounds) {
+  const leak_exemption killed_processes(schedule);
   if (recipe.work) return play_work(recipe, schedule, bounds);
   return player(recipe, schedule, bounds).play();
 }

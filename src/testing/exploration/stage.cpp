@@ -187,6 +187,10 @@ void stage::calm_down() {
     world_.lose_next_request(one->process(), never);
     world_.lose_next_reply(one->process(), never);
   }
+  for (const auto& one : schedule_.steps) {
+    if (one.kind != step_kind::lag_server) continue;
+    caught_up_ = std::max(caught_up_, world_.now() + std::chrono::milliseconds(one.count));
+  }
   record_.note(kind::calm, history_entry::nobody);
 }
 

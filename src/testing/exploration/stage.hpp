@@ -65,6 +65,8 @@ class stage {
   simulation world_;
   recorder record_{world_, judge_};
   exploration_run run_;
+  /// A server whose lag has ended still applies what it had queued until this time. calm_down() sets it.
+  time_point caught_up_;
 
  private:
   /// Something that goes on: the step's place, and the participant that it was about.

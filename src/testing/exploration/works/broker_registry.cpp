@@ -98,8 +98,11 @@ class broker_registry_work final : public exploration_work {
     const auto owner = now->stat.ephemeral_owner;
     const auto by = sessions_.find(owner);
     const auto* const holder = by == sessions_.end() ? nullptr : by->second;
-    // It may replace its own of an earlier session.
-    if (holder_ != nullptr && holder_ != holder && holder_->here.valid() && world_.has_session(owner_)) {
+    // A broker may replace its own znode of an earlier session. If it closes its client at that moment, the new znode can
+    // come and go between two looks, while the earlier session still exists.
+    const bool alive =
+        holder_ != nullptr && holder_->here.valid() && holder_->at.client.session().state != session_state::closed;
+    if (alive && holder_ != holder && world_.has_session(owner_)) {
       broken("one broker of an id", "a live broker's znode was taken over by another broker");
     }
     owner_ = owner;

@@ -34,3 +34,8 @@ endif()
 if(TARGET zkrecipes_companion)
   add_dependencies(bench_candidate zkrecipes_companion)
 endif()
+
+# Everything that bench/all runs.
+get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
+add_custom_target(benchmarks)
+add_dependencies(benchmarks zkr ${programs})

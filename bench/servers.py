@@ -11,9 +11,11 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
+from typing import Any
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-BUILD = ROOT / "build/release"
+from report import BUILD
+
 JARS = [f"/usr/share/java/{name}.jar" for name in ("zookeeper", "slf4j-api")]
 PATIENCE_S = 60
 # What both read; the bundled server keeps its nodes in memory unless it is told a folder. Forced syncs are what makes
@@ -28,7 +30,7 @@ admin.enableServer=false
 """
 
 
-def session(port, timeout=PATIENCE_S):
+def session(port: int, timeout: float = PATIENCE_S) -> socket.socket | None:
     """A socket with a session of ten minutes, or None where nobody gives one."""
     try:
         to = socket.create_connection(("127.0.0.1", port), timeout=timeout)
@@ -44,7 +46,7 @@ def session(port, timeout=PATIENCE_S):
         return None
 
 
-def is_alive(session_socket):
+def is_alive(session_socket: socket.socket) -> bool:
     """Whether a ping is answered."""
     try:
         session_socket.sendall(struct.pack(">iii", 8, -2, 11))
@@ -56,7 +58,7 @@ def is_alive(session_socket):
 class server:
     """A server that was started, until its first session; how long that took is `start_s`."""
 
-    def __init__(self, name, command, port):
+    def __init__(self, name: str, command: list[Any], port: int) -> None:
         self.name = name
         self.port = port
         began = time.monotonic()
@@ -69,7 +71,7 @@ class server:
         self.start_s = time.monotonic() - began
         first.close()
 
-    def resident(self, collected=True):
+    def resident(self, collected: bool = True) -> int:
         """Resident memory in bytes; of Java, what is left of it after a collection."""
         if collected and self.name == "Apache":
             subprocess.run(["jcmd", str(self.pid), "GC.run"], check=True, stdout=subprocess.DEVNULL)
@@ -78,29 +80,29 @@ class server:
                 return int(line.split()[1]) * 1024
         return 0
 
-    def load(self, *words):
+    def load(self, *words: object) -> Any:
         """Runs the load program against this server; gives what it measured."""
         return load(words[0], "--port", str(self.port), "--pid", str(self.pid), *words[1:])
 
-    def end(self):
+    def end(self) -> None:
         self.process.kill()
         self.process.wait()
 
 
-def load(*words):
+def load(*words: object) -> Any:
     done = subprocess.run([BUILD / "bench/bench_load", *map(str, words)], check=False, capture_output=True, text=True)
     if done.returncode != 0:
         sys.exit(f"bench_load {' '.join(map(str, words))}: {done.stderr}")
     return json.loads(done.stdout) if done.stdout else None
 
 
-def free_port():
+def free_port() -> int:
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         return probe.getsockname()[1]
 
 
-def check_installed(apache=True):
+def check_installed(apache: bool = True) -> None:
     if not (BUILD / "zkr").exists() or not (BUILD / "bench/bench_load").exists():
         sys.exit("build it first: cmake --preset release && cmake --build --preset release --target zkr bench_load")
     # Thousands of connections: as many descriptors as the system allows, for the servers too.
@@ -111,7 +113,7 @@ def check_installed(apache=True):
 
 
 @contextlib.contextmanager
-def bundled(data=None, more=""):
+def bundled(data: str | None = None, more: str = "") -> Iterator[server]:
     """The bundled server; with a folder for its data it is durable. `more`: further lines of zoo.cfg."""
     port = free_port()
     with tempfile.NamedTemporaryFile("w", suffix=".cfg") as config:
@@ -125,7 +127,7 @@ def bundled(data=None, more=""):
 
 
 @contextlib.contextmanager
-def apache(data=None):
+def apache(data: str | None = None) -> Iterator[server]:
     """Apache ZooKeeper, with the heap that its own scripts give it (1000 MB)."""
     port = free_port()
     with tempfile.TemporaryDirectory(prefix="zkr-bench-") as folder:

@@ -19,6 +19,18 @@ namespace zkr::detail {
 [[nodiscard]] bool is_yielding(const grant& held) noexcept;
 /// Returns a function that releases the grant. The function may outlive the grant.
 [[nodiscard]] unique_function<void()> releaser_of(const grant& held);
+
+/// The znodes of a grant that make_part() derives.
+struct part_origin {
+  std::string path;                ///< The value for grant::path().
+  std::string check_path;          ///< The znode that transaction::only_while() checks.
+  std::int32_t check_version = 0;  ///< The expected version of `check_path`.
+};
+/// Derives one of several grants that are held at the same time, with the lease and the fencing token of `whole`. Lease
+/// renewals check only the znode of `whole`. The part ends with `whole`, or when `ends` fires. `given_back` is called once,
+/// on the thread that releases the part, with a handler that may be empty. `whole` is released after its last part.
+[[nodiscard]] grant make_part(std::shared_ptr<const grant> whole, part_origin from, const std::stop_token& ends,
+                              unique_function<void(handler<void>)> given_back);
 }  // namespace zkr::detail
 
 namespace zkr::recipes {

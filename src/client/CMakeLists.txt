@@ -53,6 +53,7 @@ target_sources(
     watch/watch_budget.cpp
     watch/watch_table.cpp
     grant_limit.cpp
+    grant_part.cpp
     watchdog.cpp)
 
 # Where the library looks for zkr-companion. The file is compiled by itself, so that only its object depends on these paths.

@@ -32,6 +32,7 @@ target_sources(
     exploration/works/counter.cpp
     exploration/works/double_barrier.cpp
     exploration/works/freshness_referee.cpp
+    exploration/works/partition_group.cpp
     exploration/works/registrations.cpp
     exploration/works/service_discovery.cpp
     exploration/works/several_locks.cpp

@@ -26,6 +26,7 @@ namespace zkr::testing {
 [[nodiscard]] exploration_subject mutex_cohort_subject();
 [[nodiscard]] exploration_subject persistent_node_subject();
 [[nodiscard]] exploration_subject membership_subject();
+[[nodiscard]] exploration_subject partition_group_subject();
 [[nodiscard]] exploration_subject broker_registry_subject();
 [[nodiscard]] exploration_subject service_discovery_subject();
 [[nodiscard]] exploration_subject change_notifications_subject();

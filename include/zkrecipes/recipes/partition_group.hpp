@@ -1,0 +1,193 @@
+#pragma once
+
+/// @file
+/// Spreads numbered partitions over the members of a group, with at most one owner each.
+///
+/// See docs/partition_group.md. partition_map.hpp has the classes for processes that are not members.
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "zkrecipes/client.hpp"
+
+namespace zkr {
+
+namespace recipes::partitions {
+class member_hub;
+struct claim;
+}  // namespace recipes::partitions
+
+/// The limits of a partition group. A call that would exceed one of them fails immediately.
+struct partition_limits {
+  static constexpr int partitions = 20'000;               ///< The number of partitions.
+  static constexpr int members = 2'000;                   ///< The number of members.
+  static constexpr int standbys = 3;                      ///< The number of standbys per partition.
+  static constexpr int weight = 10'000;                   ///< A member's weight.
+  static constexpr std::size_t path_bytes = 256;          ///< The size of the group's path.
+  static constexpr std::size_t name_bytes = 128;          ///< The size of a member's ID, and of its zone.
+  static constexpr std::size_t address_bytes = 1'024;     ///< The size of a member's address.
+  static constexpr std::size_t checkpoint_bytes = 4'096;  ///< The size of a checkpoint.
+  static constexpr std::chrono::hours grace{24};          ///< The grace period of a restart.
+};
+
+/// A partition that this process owns. It inherits held(), at_risk(), lost(), fencing_token() and release() from
+/// zkr::grant, and works with transaction::only_while().
+///
+/// at_risk() also fires when the partition is to move to another member. Finish your work then, call set_checkpoint(),
+/// and release or destroy this object. The next owner waits for that (see
+/// partition_group_options::drain_timeout). If you release a partition that is still assigned to this member, the member
+/// acquires it again after 100 ms, with a higher fencing token.
+///
+/// @par Thread safety
+/// All member functions are thread-safe. Do not move or destroy the object while another thread uses it.
+class [[nodiscard]] partition : public grant {
+ public:
+  /// Creates an empty object, which owns no partition.
+  partition() noexcept = default;
+  /// Takes over a grant. The library calls this constructor; applications do not need it.
+  partition(grant&& given, std::shared_ptr<recipes::partitions::claim> claim) noexcept;
+
+  /// Returns the partition's number, from 0 to the group's count minus 1, or -1 if the object is empty.
+  [[nodiscard]] int number() const noexcept;
+  /// Returns the last checkpoint that an earlier owner stored. It is empty if there is none.
+  [[nodiscard]] std::string checkpoint() const;
+  /// Returns true if the member has to give the partition up, because it moves or the member leaves.
+  [[nodiscard]] bool revoked() const noexcept;
+
+  /// Sets the checkpoint that is stored when the partition is released, in the same transaction. The function sends no
+  /// request, so the value is lost if the process crashes or its session expires first.
+  ///
+  /// @par Errors
+  /// `too_large` (see partition_limits), or `ownership_lost` if held() is false.
+  result<void> set_checkpoint(std::string data);
+  /// Stores a checkpoint now, and discards an earlier value of set_checkpoint(). After a success, the next owner
+  /// receives this checkpoint or a later one. The client retries the write after a lost reply.
+  ///
+  /// @param data The checkpoint.
+  /// @param wait Timeout (default: 15 s) and stop token.
+  /// @par Errors
+  /// - `too_large`: see partition_limits.
+  /// - `ownership_lost`, `timed_out`, `cancelled`: the checkpoint may have been stored if the outcome is unknown.
+  /// - `would_deadlock`: the function was called from a callback.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` plus 100 ms.
+  result<void> save_checkpoint(std::string data, call_options wait = {});
+  /// Asynchronous form of save_checkpoint(). `done` runs on the client's executor, or inside this call if the object is
+  /// empty.
+  void async_save_checkpoint(std::string data, handler<void> done, call_options wait = {});
+
+ private:
+  std::shared_ptr<recipes::partitions::claim> claim_;
+};
+
+/// The callbacks of a member. They run on the client's executor, one at a time, and must not block.
+struct partition_handlers {
+  /// Receives each partition that the member has acquired. Keep the object for as long as you work on the partition.
+  /// This callback is required.
+  unique_function<void(partition)> on_assigned;
+  /// Receives the number of a partition whose at_risk() has fired or that was released. It is called exactly once after
+  /// each `on_assigned`, and before the next `on_assigned` for the same number. Stop working, and release the partition.
+  unique_function<void(int)> on_revoked = {};
+  /// Receives a partition's number and true when the member becomes its standby, and false when it stops being one. A
+  /// standby that is promoted receives false after `on_assigned`.
+  unique_function<void(int, bool)> on_standby = {};
+};
+
+/// Options for a partition_group.
+struct partition_group_options {
+  std::string path;  ///< The group's znode. It and its missing parents are created as persistent znodes.
+  std::string id;    ///< This member's name, which must be a valid znode name and unique in the group.
+  /// The number of partitions. The first member stores it, and a member with another number cannot join. With 0, the
+  /// member accepts the count and the standbys of an existing group. See also partition_admin::grow().
+  int count = 0;
+  int standbys = 0;  ///< The number of standbys per partition. It is stored and compared together with `count`.
+  int weight = 1;    ///< The member's share of the partitions is its weight divided by the sum of all weights.
+  /// The member's rack or availability zone. Standbys are placed in other zones than the owner if possible. A member
+  /// with an empty zone shares it with no other member.
+  std::string zone = {};
+  std::string address = {};  ///< One line of text that a partition_observer shows, such as `host:port`.
+  /// How long the application may keep a partition that has to move. After that time, the partition is lost, and it
+  /// moves when the application releases it or the lease that it had then has run out. With `std::nullopt`, the move
+  /// waits until the application releases the partition.
+  time_limit drain_timeout = std::chrono::seconds(10);
+  /// How long this member's partitions stay reserved for its ID, without an owner, after it has crashed or lost its
+  /// session. With zero, other members take over immediately. For a planned restart, use
+  /// partition_group::leave_for_restart() instead.
+  duration crash_grace = {};
+  /// How long join() waits for another member with the same ID to disappear. To restart after a crash without
+  /// client_options::close_on_crash or client_options::session_file, set it to more than the session timeout.
+  duration id_wait = {};
+  acl_list acl = {};  ///< ACL for all znodes that the member creates. If it is empty, the open ACL is used.
+};
+
+/// One member of a group that shares numbered partitions.
+///
+/// The partitions are balanced by weight. When members join or leave, as few partitions as possible move, and the others
+/// are not interrupted. A member that loses its session loses its partitions, and joins again automatically. See
+/// docs/partition_group.md.
+///
+/// @par Thread safety
+/// All member functions are thread-safe.
+class partition_group {
+ public:
+  /// Creates a handle. It does not contact the server until you call join().
+  partition_group(operations client, partition_group_options options);
+  /// Takes over the state of another object.
+  partition_group(partition_group&&) noexcept;
+  /// Leaves the group like the destructor, then takes over the state of the other object.
+  partition_group& operator=(partition_group&&) noexcept;
+  /// Leaves the group without waiting. No callback starts afterwards. Partitions that the application still has are
+  /// revoked, and stay held until it releases them or `drain_timeout` has passed.
+  ~partition_group();
+
+  /// Joins the group, and creates it if necessary. Partitions arrive through `handlers`, possibly before the call
+  /// returns. An object can join only once, but you can call the function again after it has failed.
+  ///
+  /// @param handlers The callbacks.
+  /// @param wait Timeout (default: 15 s plus `id_wait`) and stop token.
+  /// @par Errors
+  /// - `invalid_argument`: an option is invalid, or `count` or `standbys` differs from the group's.
+  /// - `node_exists`: another member has this ID.
+  /// - `no_node`: `count` is 0 and the group does not exist.
+  /// - `too_large`: the group has partition_limits::members members.
+  /// - `data_inconsistency`: the path holds something other than a partition group.
+  /// - `invalid_state`: this object has already joined.
+  /// - `invalid_path`, `no_auth`, `timed_out`, `cancelled`, `closed`, `would_deadlock`.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` plus 100 ms.
+  result<void> join(partition_handlers handlers, call_options wait = {});
+  /// Asynchronous form of join(). `done` runs on the client's executor.
+  void async_join(partition_handlers handlers, handler<void> done, call_options wait = {});
+
+  /// Hands all partitions over to the other members, and then leaves the group. Each next owner is already waiting when
+  /// the application releases a partition. The last member of a group leaves its partitions without an owner.
+  ///
+  /// @param wait Timeout (default: none) and stop token. The member goes on leaving after the wait has ended.
+  /// @par Errors
+  /// `invalid_state` if the member has not joined, `timed_out`, `cancelled`, `closed`, `would_deadlock`.
+  /// @par Blocking
+  /// The call blocks until the application has released all partitions or `drain_timeout` has ended them.
+  result<void> drain(call_options wait = {});
+  /// Asynchronous form of drain(). `done` runs on the client's executor.
+  void async_drain(handler<void> done, call_options wait = {});
+
+  /// Revokes all partitions and leaves the group, but keeps the partitions reserved for this ID. A member that joins
+  /// with the same ID within `grace` gets them back, and no other partition moves. They have no owner in the meantime.
+  ///
+  /// @param grace How long the partitions stay reserved after the member has left.
+  /// @param wait Timeout (default: none) and stop token. The member goes on leaving after the wait has ended.
+  /// @par Errors
+  /// The errors of drain(), and `invalid_argument` if `grace` is negative or above partition_limits::grace.
+  /// @par Blocking
+  /// The call blocks like drain().
+  result<void> leave_for_restart(duration grace, call_options wait = {});
+  /// Asynchronous form of leave_for_restart(). `done` runs on the client's executor.
+  void async_leave_for_restart(duration grace, handler<void> done, call_options wait = {});
+
+ private:
+  class state;
+  std::unique_ptr<state> state_;
+};
+
+}  // namespace zkr

@@ -1,0 +1,276 @@
+#include <algorithm>
+#include <utility>
+
+#include "recipes/partition_group/member_machine.hpp"
+
+// How a member claims and releases partitions. After any failure it probes: it reads the znodes, and continues from them.
+namespace zkr::recipes::partitions {
+
+// ---- what the plan asks for -----------------------------------------------------------------------------------------
+
+void member_machine::assign(member_plan plan) {
+  events_->on_plan(plan);
+  wanted_ = std::move(plan.owns);
+  std::erase_if(to_claim_, [this](const auto& entry) { return !is_wanted(entry.first); });
+  std::erase_if(to_probe_, [this](int number) { return !is_wanted(number) && !slots_.contains(number); });
+  for (const auto& [number, one] : slots_) {
+    if (one.held && !is_wanted(number)) one.held->revoked.request_stop();
+  }
+  for (const auto number : wanted_) pursue(number);
+}
+
+bool member_machine::is_wanted(int number) const { return std::binary_search(wanted_.begin(), wanted_.end(), number); }
+
+void member_machine::pursue(int number) {
+  const bool in_hand = slots_.contains(number) || waiting_.contains(number) || to_claim_.contains(number);
+  if (is_wanted(number) && !in_hand) to_probe_.insert(number);
+}
+
+// ---- probing --------------------------------------------------------------------------------------------------------
+
+void member_machine::probe() {
+  number_list numbers;
+  std::vector<std::string> reads;
+  for (auto next = to_probe_.begin(); next != to_probe_.end() && numbers.size() < most_per_job; ++next) {
+    numbers.push_back(*next);
+    reads.push_back(paths().of("owners", *next));
+    reads.push_back(paths().of("epochs", *next));
+    if (slots_.contains(*next)) reads.push_back(paths().of("checkpoints", *next));
+  }
+  auto on_read = [this, numbers](std::vector<std::optional<node>>& found) {
+    auto next = found.begin();
+    for (const auto number : numbers) {
+      const auto& owner = *next++;
+      const auto& epoch = *next++;
+      if (const auto one = slots_.find(number); one != slots_.end()) one->second.has_checkpoint = next++->has_value();
+      to_probe_.erase(number);
+      take_probe(number, owner, epoch);
+    }
+    job_done();
+  };
+  read_all(reads, std::move(on_read), [] {});
+}
+
+void member_machine::take_probe(int number, const std::optional<node>& owner, const std::optional<node>& epoch) {
+  const auto known = slots_.find(number);
+  if (owner && is_ours(*owner)) {
+    auto& one = slots_[number];
+    const auto version = epoch ? std::optional(epoch->stat.version) : std::nullopt;
+    one.release_in_doubt = false;
+    // Without a grant, this is a claim whose reply was lost. With another version, somebody has changed the epoch by hand.
+    if (std::exchange(one.epoch, version) != version || !one.held) start_release(number, one);
+    if (one.releasing || one.unsaved) to_write_.insert(number);
+    return;
+  }
+  if (known != slots_.end()) drop_slot(number, known->second.release_in_doubt);
+  if (!is_wanted(number) || waiting_.contains(number)) return;
+  if (owner) return await_release(number);
+  to_claim_[number] = epoch.has_value();
+}
+
+void member_machine::await_release(int number) {
+  waiting_.insert(number);
+  const auto try_claim = [this, number] {
+    if (waiting_.erase(number) == 0 || !is_wanted(number) || slots_.contains(number)) return;
+    to_claim_[number] = true;
+    proceed();
+  };
+  // Unlike an existence check, a read leaves no watch behind if the owner is already gone.
+  auto on_read = [try_claim](settled<node> found) {
+    if (!found) try_claim();
+  };
+  ask(read_node{paths().of("owners", number), true}, on_read, try_claim);
+}
+
+// ---- claiming -------------------------------------------------------------------------------------------------------
+
+void member_machine::claim_free() {
+  std::map<int, bool> batch;
+  while (!to_claim_.empty() && batch.size() < most_per_job) batch.insert(to_claim_.extract(to_claim_.begin()));
+  const auto mark = "id=" + options_.id + "\ninstance=" + instance_ + "\n";
+  transaction writes;
+  writes.check(paths().of("plan", options_.id), plan_version_);
+  for (const auto& [number, has_epoch] : batch) {
+    slots_[number] = {};
+    writes.create(paths().of("owners", number), mark, {.mode = create_mode::ephemeral, .acl = options_.acl});
+    if (!has_epoch) writes.create(paths().of("epochs", number), {}, {.acl = options_.acl});
+    writes.set(paths().of("epochs", number), {});
+  }
+  auto on_claimed = [this, batch](settled<committed> done) {
+    if (!done) return on_claim_refused(batch, done.error());
+    number_list numbers;
+    std::size_t at = 0;
+    for (const auto& [number, has_epoch] : batch) {
+      at += has_epoch ? 2 : 3;
+      slots_[number].epoch = done->at(at).stat.version;
+      numbers.push_back(number);
+    }
+    load_checkpoints(numbers, done->back().stat.mzxid);
+  };
+  transact(std::move(writes), std::move(on_claimed), [this, batch] {
+    for (const auto& entry : batch) to_probe_.insert(entry.first);
+  });
+}
+
+void member_machine::on_claim_refused(const std::map<int, bool>& batch, const error& why) {
+  const auto code = why.code();
+  const bool new_plan = why.failed_operation() == 0U && (code == errc::bad_version || code == errc::no_node);
+  plan_node_.stale = plan_node_.stale || new_plan;
+  for (const auto& entry : batch) {
+    slots_.erase(entry.first);
+    if (new_plan && is_wanted(entry.first)) to_claim_.insert(entry);
+    pursue(entry.first);
+  }
+  new_plan || code == errc::node_exists ? job_done() : retry_later(why);
+}
+
+/// Reads the checkpoints after the claim, when no earlier owner can change them any more.
+void member_machine::load_checkpoints(const number_list& numbers, std::int64_t token) {
+  std::vector<std::string> reads;
+  for (const auto number : numbers) reads.push_back(paths().of("checkpoints", number));
+  auto on_read = [this, numbers, token](std::vector<std::optional<node>>& found) {
+    std::vector<std::shared_ptr<claim>> claims;
+    auto next = found.begin();
+    for (const auto number : numbers) {
+      auto& one = slots_[number];
+      auto& stored = *next++;
+      one.has_checkpoint = stored.has_value();
+      if (!is_wanted(number)) {
+        start_release(number, one);
+        continue;
+      }
+      one.held = claims.emplace_back(std::make_shared<claim>());
+      one.held->number = number;
+      one.held->token = token;
+      one.held->epoch = one.epoch.value_or(0);
+      if (stored) one.held->checkpoint = std::move(stored->data);
+    }
+    routes_stale_ = true;
+    if (!claims.empty()) events_->on_claimed(std::move(claims), session_id());
+    job_done();
+  };
+  read_all(reads, std::move(on_read), [this, numbers] {
+    for (const auto number : numbers) start_release(number, slots_[number]);
+  });
+}
+
+// ---- checkpoints and releases ---------------------------------------------------------------------------------------
+
+void member_machine::take_request(const claim_request& request) {
+  const auto found = slots_.find(request.number);
+  if (found == slots_.end()) return;
+  auto& one = found->second;
+  if (!one.held || one.held->token != request.token || one.releasing) return;
+  if (!request.checkpoint) {
+    one.release = request.waiter;
+    return start_release(request.number, one);
+  }
+  one.checkpoint = *request.checkpoint;
+  one.unsaved = true;
+  one.saves.push_back(request.waiter);
+  to_write_.insert(request.number);
+}
+
+void member_machine::start_release(int number, slot& one) {
+  to_write_.insert(number);
+  if (std::exchange(one.releasing, true) || !one.held) return;
+  one.held->over.request_stop();
+  events_->on_claim_over(one.held);
+  routes_stale_ = true;
+  if (auto last = one.held->stage(std::nullopt)) {
+    one.checkpoint = *std::move(last);
+    one.unsaved = true;
+  }
+}
+
+void member_machine::write_slots() {
+  transaction writes;
+  std::vector<sent_write> sent;
+  for (std::size_t bytes = 0; !to_write_.empty() && sent.size() < most_per_job && bytes < most_checkpoint_bytes;) {
+    const auto number = to_write_.extract(to_write_.begin()).value();
+    if (to_probe_.contains(number)) continue;  // the probe decides what is left to write
+    auto& one = slots_[number];
+    auto& part = sent.emplace_back(sent_write{.number = number, .release = one.releasing, .saves = one.saves.size()});
+    if (one.epoch && one.releasing) writes.set(paths().of("epochs", number), {}, *one.epoch);
+    if (one.epoch && !one.releasing) writes.check(paths().of("epochs", number), *one.epoch);
+    if (std::exchange(one.unsaved, false)) {
+      part.checkpoint_at = writes.operations().size();
+      bytes += one.checkpoint.size();
+      if (one.has_checkpoint) {
+        writes.set(paths().of("checkpoints", number), one.checkpoint);
+      } else {
+        writes.create(paths().of("checkpoints", number), one.checkpoint, {.acl = options_.acl});
+      }
+    }
+    if (one.releasing) writes.remove(paths().of("owners", number));
+  }
+  if (sent.empty()) return job_done();
+  auto on_written = [this, sent](settled<committed> done) {
+    if (done) return on_slots_written(sent);
+    on_slots_failed(sent, &done.error());
+    retry_later(done.error());
+  };
+  transact(std::move(writes), std::move(on_written), [this, sent] { on_slots_failed(sent, nullptr); });
+}
+
+void member_machine::on_slots_written(const std::vector<sent_write>& sent) {
+  number_list again;
+  for (const auto& part : sent) {
+    auto& one = slots_[part.number];
+    one.has_checkpoint = one.has_checkpoint || part.checkpoint_at;
+    for (std::size_t i = 0; i < part.saves; ++i) one.saves[i]->answer({});
+    one.saves.erase(one.saves.begin(), one.saves.begin() + static_cast<std::ptrdiff_t>(part.saves));
+    if (!part.release) continue;
+    drop_slot(part.number, true);
+    if (is_wanted(part.number) && waiting_.insert(part.number).second) again.push_back(part.number);
+  }
+  // The pause keeps an application that releases every partition immediately from flooding the servers.
+  if (!again.empty()) {
+    after(std::chrono::milliseconds(100), [this, again] {
+      for (const auto number : again) {
+        waiting_.erase(number);
+        pursue(number);
+      }
+      proceed();
+    });
+  }
+  job_done();
+}
+
+/// @param refusal  Null if the reply was lost.
+void member_machine::on_slots_failed(const std::vector<sent_write>& sent, const error* refusal) {
+  for (const auto& part : sent) {
+    auto& one = slots_[part.number];
+    to_probe_.insert(part.number);
+    one.release_in_doubt = part.release && refusal == nullptr;
+    if (!part.checkpoint_at) continue;
+    const bool is_final = refusal != nullptr && refusal->failed_operation() == part.checkpoint_at &&
+                          refusal->code() != errc::no_node && refusal->code() != errc::node_exists;
+    one.unsaved = !is_final;
+    if (!is_final) continue;
+    // An ACL or a quota forbids the checkpoint. That must not keep the partition from moving.
+    for (const auto& waiter : std::exchange(one.saves, {})) waiter->answer(*refusal);
+    if (one.release) one.release->answer(*refusal);
+  }
+}
+
+void member_machine::drop_slot(int number, bool released) {
+  const auto one = std::move(slots_.extract(number).mapped());
+  to_write_.erase(number);
+  if (one.held && !one.releasing) {
+    one.held->over.request_stop();
+    events_->on_claim_over(one.held);
+    routes_stale_ = true;
+  }
+  if (!released) return;
+  for (const auto& waiter : one.saves) waiter->answer({});
+  if (one.release) one.release->answer({});
+}
+
+void member_machine::forget_partitions() {
+  while (!slots_.empty()) drop_slot(slots_.begin()->first, false);
+  waiting_.clear();
+  assign({});
+}
+
+}  // namespace zkr::recipes::partitions

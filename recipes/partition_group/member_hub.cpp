@@ -1,0 +1,183 @@
+#include "recipes/partition_group/member_hub.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "recipes/common/campaign.hpp"
+#include "recipes/partition_group/planner_machine.hpp"
+#include "zkrecipes/turn.hpp"
+
+namespace zkr::recipes::partitions {
+namespace {
+
+/// Holds the one grant that the partitions of a claim transaction share. It has no znode of its own.
+class claim_lease_machine final : public settled_machine {
+ public:
+  claim_lease_machine(take_grant what, std::int64_t session)
+      : settled_machine(group_recipe, what.path), what_(std::move(what)), session_(session) {}
+
+ private:
+  void begin() override { session_id() == session_ ? ask_for_grant(what_) : end(); }
+  void on_session_over() override { end(); }
+
+  const take_grant what_;
+  const std::int64_t session_;
+};
+
+}  // namespace
+
+class member_hub::lease_listener final : public driver::listener {
+ public:
+  lease_listener(std::shared_ptr<member_hub> hub, std::vector<std::shared_ptr<claim>> claims)
+      : hub_(std::move(hub)), claims_(std::move(claims)) {}
+
+  void on_granted(grant given) override {
+    const auto lease = std::make_shared<const grant>(std::move(given));
+    for (const auto& one : claims_) hub_->hand_out(lease, one);
+  }
+  void on_emit(const emit& /*what*/) override {}
+  void on_wait_ended(const error& /*why*/) override {}
+  /// The lease is over, whether or not the application has released its partitions.
+  void on_finish() override {
+    for (const auto& one : claims_) tell_member(*one, std::nullopt, {});
+  }
+
+ private:
+  const std::shared_ptr<member_hub> hub_;
+  const std::vector<std::shared_ptr<claim>> claims_;
+};
+
+member_hub::member_hub(operations client, partition_group_options options, partition_handlers handlers)
+    : client_(std::move(client)),
+      options_(std::move(options)),
+      handlers_(std::make_shared<partition_handlers>(std::move(handlers))),
+      gate_(client_, {}) {}
+
+// ---- joining and leaving --------------------------------------------------------------------------------------------
+
+void member_hub::join(handler<void> done, call_options wait) {
+  if (!wait.timeout) wait.timeout = default_timeout + options_.id_wait;
+  auto answered = [self = shared_from_this(), done = std::move(done)](result<void> how) mutable {
+    if (!how) {
+      self->failed_ = true;
+      self->stop();
+    }
+    done(std::move(how));
+  };
+  limit(client_, "join", std::move(answered), wait, [this](handler<void> answer) {
+    joining_ = std::move(answer);
+    driver::run(client_, std::make_unique<member_machine>(options_, shared_from_this()), shared_from_this());
+  });
+}
+
+void member_hub::leave(leave_request how, handler<void> done) {
+  std::unique_lock lock(mutex_);
+  if (!joined_ || failed_ || ended_) {
+    const error early(errc::invalid_state, group_recipe, options_.path, "the member has not joined; call join first");
+    auto verdict = joined_ && !failed_ ? ended_.value_or(early) : early;
+    lock.unlock();
+    return done(std::move(verdict));
+  }
+  leaving_.push_back(std::move(done));
+  const auto member = driver_.lock();
+  lock.unlock();
+  if (member) member->tell(how);
+}
+
+void member_hub::stop() noexcept {
+  if (client_.session().state == session_state::closed) return;  // already over, or a forked child's copy
+  planning_.request_stop();
+  std::unique_lock lock(mutex_);
+  stopped_ = true;
+  const auto member = driver_.lock();
+  lock.unlock();
+  if (member) member->post(cancel{errc::closed});
+}
+
+void member_hub::on_begin(const std::weak_ptr<driver>& runs) {
+  const std::scoped_lock lock(mutex_);
+  driver_ = runs;
+  if (stopped_) driver_.lock()->post(cancel{errc::closed});
+}
+
+void member_hub::on_joined() {
+  {
+    const std::scoped_lock lock(mutex_);
+    joined_ = true;
+  }
+  run_planner(client_, options_.path, options_.id, options_.acl, planning_.get_token());
+  std::exchange(joining_, nullptr)(result<void>());
+}
+
+void member_hub::on_emit(const emit& what) {
+  if (what.what == emit_failed && what.problem && verdict_) verdict_ = *what.problem;
+}
+
+void member_hub::on_finish() {
+  planning_.request_stop();
+  std::vector<handler<void>> waiting;
+  {
+    const std::scoped_lock lock(mutex_);
+    ended_ = verdict_;
+    waiting.swap(leaving_);
+  }
+  std::exchange(joining_, nullptr)(verdict_ ? error(errc::closed, "join", options_.path) : verdict_.error());
+  for (auto& done : waiting) done(verdict_);
+}
+
+// ---- partitions -----------------------------------------------------------------------------------------------------
+
+void member_hub::report_standby(int number, bool is_standby) {
+  gate_.run([handlers = handlers_, number, is_standby] { handlers->on_standby(number, is_standby); });
+}
+
+/// A standby that is promoted stays one until it has the partition, so that the application keeps its warm state.
+void member_hub::on_plan(const member_plan& plan) {
+  std::erase_if(standby_, [&](int number) {
+    const auto is_in = [number](const number_list& all) { return std::binary_search(all.begin(), all.end(), number); };
+    const bool ends = !is_in(plan.standby) && !is_in(plan.owns);
+    if (ends) report_standby(number, false);
+    return ends;
+  });
+  for (const auto number : plan.standby) {
+    if (standby_.insert(number).second) report_standby(number, true);
+  }
+}
+
+void member_hub::on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) {
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const auto& one : claims) one->member = driver_;
+  }
+  const group_paths paths{options_.path};
+  take_grant lease{paths.of("owners", claims.front()->number), claims.front()->token, paths / "owners"};
+  driver::run(client_, std::make_unique<claim_lease_machine>(std::move(lease), session),
+              std::make_shared<lease_listener>(shared_from_this(), std::move(claims)));
+}
+
+void member_hub::hand_out(const std::shared_ptr<const grant>& lease, const std::shared_ptr<claim>& one) {
+  if (one->revoked.stop_requested() || one->over.stop_requested()) return tell_member(*one, std::nullopt, {});
+  const group_paths paths{options_.path};
+  auto part = zkr::detail::make_part(
+      lease, {paths.of("owners", one->number), paths.of("epochs", one->number), one->epoch}, one->over.get_token(),
+      [one](handler<void> done) { tell_member(*one, std::nullopt, std::move(done)); });
+  partition owned(zkr::detail::make_yielding(std::move(part), one->revoked.get_token(), options_.drain_timeout), one);
+  const auto at_risk = owned.at_risk();
+  gate_.run([handlers = handlers_, one, owned = std::move(owned)]() mutable {
+    one->assigned = true;
+    handlers->on_assigned(std::move(owned));
+  });
+  if (standby_.erase(one->number) != 0) report_standby(one->number, false);
+  one->on_risk.emplace(at_risk, [self = weak_from_this(), weak = std::weak_ptr(one)] {
+    const auto hub = self.lock();
+    if (const auto risky = weak.lock(); hub && risky) hub->on_claim_over(risky);
+  });
+}
+
+void member_hub::on_claim_over(const std::shared_ptr<claim>& one) {
+  gate_.run([handlers = handlers_, one] {
+    if (std::exchange(one->assigned, false)) handlers->on_revoked(one->number);
+  });
+}
+
+}  // namespace zkr::recipes::partitions

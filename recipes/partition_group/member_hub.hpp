@@ -1,0 +1,66 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <vector>
+
+#include "recipes/partition_group/member_machine.hpp"
+
+namespace zkr::recipes::partitions {
+
+/// Connects one member's machine to the application: turns claims into grants, and runs the callbacks.
+class member_hub final : public driver::listener,
+                         public member_events,
+                         public std::enable_shared_from_this<member_hub> {
+ public:
+  member_hub(operations client, partition_group_options options, partition_handlers handlers);
+
+  /// The callbacks run for as long as the result exists.
+  [[nodiscard]] subscription callbacks() const { return gate_.handle(); }
+  // Both handlers run on the client's inner strand, or inside the call.
+  void join(handler<void> done, call_options wait);
+  void leave(leave_request how, handler<void> done);
+  /// Leaves without waiting.
+  void stop() noexcept;
+  [[nodiscard]] bool has_failed() const noexcept { return failed_.load(); }
+
+ private:
+  class lease_listener;
+
+  void on_begin(const std::weak_ptr<driver>& runs) override;
+  void on_emit(const emit& what) override;
+  void on_wait_ended(const error& why) override { verdict_ = why; }
+  void on_finish() override;
+
+  void on_joined() override;
+  void on_plan(const member_plan& plan) override;
+  void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) override;
+  void on_claim_over(const std::shared_ptr<claim>& one) override;
+
+  void hand_out(const std::shared_ptr<const grant>& lease, const std::shared_ptr<claim>& one);
+  void report_standby(int number, bool is_standby);
+
+  const operations client_;
+  const partition_group_options options_;
+  const std::shared_ptr<partition_handlers> handlers_;  // used on the client's executor
+  const report_gate gate_;
+  std::stop_source planning_;
+  std::atomic<bool> failed_ = false;
+
+  // Used on the client's inner strand:
+  handler<void> joining_;
+  result<void> verdict_;
+  std::set<int> standby_;
+
+  std::mutex mutex_;
+  // Guarded by mutex_:
+  std::weak_ptr<driver> driver_;
+  bool joined_ = false;
+  bool stopped_ = false;
+  std::optional<result<void>> ended_;
+  std::vector<handler<void>> leaving_;
+};
+
+}  // namespace zkr::recipes::partitions

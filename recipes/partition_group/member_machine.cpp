@@ -1,0 +1,275 @@
+#include "recipes/partition_group/member_machine.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace zkr::recipes::partitions {
+namespace {
+
+std::int64_t whole_milliseconds(duration span) { return std::chrono::ceil<std::chrono::milliseconds>(span).count(); }
+
+}  // namespace
+
+member_machine::member_machine(partition_group_options options, std::shared_ptr<member_events> events)
+    : group_machine(options.path),
+      options_(std::move(options)),
+      events_(std::move(events)),
+      terms_{options_.weight, options_.zone, whole_milliseconds(options_.crash_grace)} {}
+
+// ---- events ---------------------------------------------------------------------------------------------------------
+
+void member_machine::begin() {
+  if (instance_.empty()) instance_ = uuid();
+  in_session_ = true;
+  keep_warm(true);
+  begin_jobs();
+}
+
+void member_machine::on_session_over() {
+  in_session_ = opened_ = present_ = routes_stale_ = routes_exist_ = false;
+  record_ = plan_node_ = {};
+  rival_timer_ = 0;
+  forget_partitions();
+  if (phase_ > phase::member) succeed();
+}
+
+void member_machine::on_cancel() {
+  if (!in_session_) return end();
+  retire(phase::cancelled);
+  proceed();
+}
+
+void member_machine::on_told(const std::any& what) {
+  if (const auto* request = std::any_cast<claim_request>(&what)) take_request(*request);
+  if (const auto* leave = std::any_cast<leave_request>(&what); leave != nullptr && phase_ == phase::member) {
+    if (!in_session_) return succeed();
+    phase_ = phase::announcing;
+    terms_.draining = leave->drain;
+    terms_.grace_ms = whole_milliseconds(leave->grace);
+    record_.stale = plan_node_.stale = true;
+  }
+  if (in_session_) proceed();
+}
+
+void member_machine::on_trouble(const error& why) {
+  if (why.code() == errc::no_node) {
+    opened_ = false;
+    repair_ = true;
+  } else if (phase_ == phase::joining || (phase_ == phase::cancelled && !present_ && slots_.empty())) {
+    return fail(why);
+  }
+  group_machine::on_trouble(why);
+}
+
+bool member_machine::stays() const noexcept {
+  return phase_ < phase::retiring || (phase_ == phase::retiring && !slots_.empty());
+}
+
+bool member_machine::start_job() {
+  if (!stays() && !withdrawn_) {
+    withdraw();
+    return true;
+  }
+  if (withdrawn_ && slots_.empty()) {
+    succeed();
+    return true;
+  }
+  if (phase_ < phase::retiring && !opened_) {
+    open_group();
+    return true;
+  }
+  if (phase_ < phase::retiring && record_.stale) {
+    follow(paths().of("members", options_.id), record_, [this](const node* found) { keep_record(found); });
+    return true;
+  }
+  // These jobs take turns, so that a stream of one kind cannot delay the others.
+  constexpr unsigned kinds = 5;
+  for (unsigned tried = 0; tried < kinds; ++tried) {
+    const auto kind = std::exchange(turn_, (turn_ + 1) % kinds);
+    if (kind == 0 && present_ && plan_node_.stale && phase_ < phase::retiring) {
+      follow(paths().of("plan", options_.id), plan_node_, [this](const node* found) { take_plan(found); });
+    } else if (kind == 1 && !to_write_.empty()) {
+      write_slots();
+    } else if (kind == 2 && !to_probe_.empty()) {
+      probe();
+    } else if (kind == 3 && !to_claim_.empty()) {
+      claim_free();
+    } else if (kind == 4 && routes_stale_ && present_) {
+      publish_routes();
+    } else {
+      continue;
+    }
+    return true;
+  }
+  return false;
+}
+
+// ---- the group ------------------------------------------------------------------------------------------------------
+
+void member_machine::open_group() {
+  auto on_read = [this](std::vector<std::optional<node>>& found) {
+    const auto& stored = found[0];
+    const auto& members = found[1];
+    if (!stored && options_.count != 0) return create_group(true);
+    if (!stored) return phase_ == phase::joining ? fail(no_group(path())) : retry_later(no_group(path()));
+    const auto config = parse_config(stored->data, path());
+    if (!config) return retry_later(config.error());
+    if (repair_) return create_group(false);
+    admit(*config, members ? members->stat.num_children : 0);
+  };
+  read_all({paths() / "config", paths() / "members"}, on_read, [] {});
+}
+
+/// Creates the configuration last, so that a group that has one is complete.
+void member_machine::create_group(bool with_config) {
+  repair_ = false;
+  make_directory(path(), {.acl = options_.acl});
+  for (const auto* name : {"members", "drained", "planner", "plan", "owners", "epochs", "checkpoints", "routes"}) {
+    ask(create_node{paths() / name, {}, {.acl = options_.acl}}, {});
+  }
+  if (!with_config) return ask(fence{path()}, [this] { job_done(); });
+  const group_config config{options_.count, options_.standbys};
+  ask_behind(create_node{paths() / "config", to_text(config), {.acl = options_.acl}}, [this](settled<created> made) {
+    if (made || made.is(errc::node_exists)) return job_done();
+    const auto why = made.is(errc::no_node) ? why_missing(path()) : made.error();
+    if (!why) return job_done();
+    phase_ == phase::joining ? fail(*why) : retry_later(*why);
+  });
+}
+
+void member_machine::admit(const group_config& config, int members) {
+  const auto differs = [&](const std::string& name, int ours, int theirs, const std::string& advice) {
+    fail(own_error(errc::invalid_argument, name + " is " + std::to_string(ours) + ", but the group has " +
+                                               std::to_string(theirs) + "; use the group's value" + advice));
+  };
+  if (phase_ == phase::joining) {
+    if (options_.count != 0 && options_.count != config.count) {
+      return differs("count", options_.count, config.count,
+                     options_.count > config.count ? ", or grow the group first" : ", or 0 to accept any count");
+    }
+    if (options_.count != 0 && options_.standbys != config.standbys) {
+      return differs("standbys", options_.standbys, config.standbys, "");
+    }
+    if (members >= partition_limits::members) {
+      return fail(own_error(errc::too_large, "the group already has " + std::to_string(members) +
+                                                 " members, which is the limit; use a second group"));
+    }
+  }
+  opened_ = true;
+  job_done();
+}
+
+// ---- the member's znode ---------------------------------------------------------------------------------------------
+
+bool member_machine::is_ours(const node& found) const {
+  return found.stat.ephemeral_owner == session_id() && field_of(found.data, "instance") == instance_;
+}
+
+void member_machine::keep_record(const node* found) {
+  present_ = found != nullptr && is_ours(*found);
+  if (phase_ >= phase::retiring) return job_done();
+  if (found != nullptr && !present_) return meet_rival(*found);
+  stop(std::exchange(rival_timer_, 0));
+  auto at = paths().of("members", options_.id);
+  auto data = to_text(terms_) + "address=" + options_.address + "\ninstance=" + instance_ + "\n";
+  transaction writes;
+  if (found == nullptr) {
+    return write_record(
+        writes.create(std::move(at), std::move(data), {.mode = create_mode::ephemeral, .acl = options_.acl}));
+  }
+  if (found->data != data) return write_record(writes.set(std::move(at), std::move(data), found->stat.version));
+  if (phase_ == phase::joining) {
+    phase_ = phase::member;
+    events_->on_joined();
+  }
+  job_done();
+}
+
+void member_machine::write_record(transaction writes) {
+  auto on_written = [this](settled<committed> done) {
+    record_.stale = true;
+    if (done || done.is(errc::node_exists) || done.is(errc::bad_version)) return job_done();
+    retry_later(done.error());
+  };
+  transact(std::move(writes), on_written, [this] { record_.stale = true; });
+}
+
+/// Waits for the znode with our ID to disappear. It may be left over from our previous session.
+void member_machine::meet_rival(const node& rival) {
+  const bool was_ours = field_of(rival.data, "instance") == instance_;
+  const auto duplicate =
+      own_error(errc::node_exists, "another member has the ID \"" + options_.id +
+                                       "\"; give each member its own ID, or set id_wait if that member has crashed");
+  assign({});
+  plan_node_.stale = true;
+  if (phase_ == phase::announcing) retire(phase::retiring);
+  if (phase_ == phase::member && !was_ours) report(duplicate);
+  if (phase_ == phase::joining && !was_ours && rival_timer_ == 0) {
+    // A member of this client that has just been destroyed is still deleting its znode.
+    const duration least = std::chrono::seconds(rival.stat.ephemeral_owner == session_id() ? 1 : 0);
+    rival_timer_ = after(std::max(options_.id_wait, least), [this, duplicate] { fail(duplicate); });
+  }
+  job_done();
+}
+
+void member_machine::retire(phase next) {
+  phase_ = next;
+  stop(std::exchange(rival_timer_, 0));
+  assign({});
+}
+
+/// Deletes the routes while the ID is still ours, and then the member's znode.
+void member_machine::withdraw() {
+  if (routes_exist_ && present_) {
+    return ask(remove_node{paths().of("routes", options_.id)}, [this] {
+      routes_exist_ = false;
+      job_done();
+    });
+  }
+  const auto at = paths().of("members", options_.id);
+  auto on_read = [this, at](std::vector<std::optional<node>>& found) {
+    const auto& record = found[0];
+    present_ = record && is_ours(*record);
+    withdrawn_ = !present_;
+    if (!record || withdrawn_) return job_done();
+    transaction writes;
+    write_record(writes.remove(at, record->stat.version));
+  };
+  read_all({at}, on_read, [] {});
+}
+
+// ---- the plan and the routes ----------------------------------------------------------------------------------------
+
+void member_machine::take_plan(const node* found) {
+  auto plan = found != nullptr ? parse_plan(found->data) : member_plan();
+  plan_version_ = found != nullptr ? found->stat.version : 0;
+  const bool accepted = plan.terms.draining || (!terms_.draining && plan.terms.grace_ms == terms_.grace_ms);
+  if (phase_ == phase::announcing && found != nullptr && accepted) retire(phase::retiring);
+  if (phase_ < phase::retiring) assign(std::move(plan));
+  job_done();
+}
+
+void member_machine::publish_routes() {
+  routes_stale_ = false;
+  route_list routes;
+  for (const auto& [number, one] : slots_) {
+    if (one.held && !one.releasing) routes[one.held->token].push_back(number);
+  }
+  const auto at = paths().of("routes", options_.id);
+  const bool creates = !std::exchange(routes_exist_, true);
+  transaction writes;
+  if (creates) {
+    writes.create(at, to_text(routes), {.mode = create_mode::ephemeral, .acl = options_.acl});
+  } else {
+    writes.set(at, to_text(routes));
+  }
+  auto on_written = [this, creates](settled<committed> done) {
+    if (done) return job_done();
+    routes_stale_ = true;
+    routes_exist_ = !done.is(errc::no_node);
+    done.is(creates ? errc::node_exists : errc::no_node) ? job_done() : retry_later(done.error());
+  };
+  transact(std::move(writes), on_written, [this] { routes_stale_ = true; });
+}
+
+}  // namespace zkr::recipes::partitions

@@ -1,0 +1,133 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "recipes/partition_group/claim.hpp"
+#include "recipes/partition_group/group_machine.hpp"
+#include "zkrecipes/recipes/partition_group.hpp"
+
+namespace zkr::recipes::partitions {
+
+/// What a member's machine reports, on the machine's thread.
+class member_events {
+ public:
+  virtual ~member_events() = default;
+  virtual void on_joined() = 0;
+  virtual void on_plan(const member_plan& plan) = 0;
+  /// One transaction of this session has claimed these partitions. Each claim must be released with tell_member().
+  virtual void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) = 0;
+  virtual void on_claim_over(const std::shared_ptr<claim>& one) = 0;
+};
+
+/// A message to the machine: leave after the planner has accepted these terms.
+struct leave_request {
+  bool drain = false;
+  duration grace = {};
+};
+
+/// One member of a group. member_machine.cpp has its membership, and member_claims.cpp its partitions.
+class member_machine final : public group_machine {
+ public:
+  member_machine(partition_group_options options, std::shared_ptr<member_events> events);
+
+ private:
+  /// The most partitions in one transaction, and the size of checkpoints at which it is full.
+  static constexpr std::size_t most_per_job = 128;
+  static constexpr std::size_t most_checkpoint_bytes = std::size_t{64} * 1024;
+
+  enum class phase : std::uint8_t {
+    joining,
+    member,
+    announcing,  ///< It waits for the planner to accept the terms on which it leaves.
+    retiring,    ///< It releases its partitions, and then deletes its znodes.
+    cancelled,   ///< It deletes its znodes, and then releases its partitions.
+  };
+  /// A partition whose owner znode is ours, or may be.
+  struct slot {
+    std::shared_ptr<claim> held = nullptr;  ///< Null if the application never got the partition.
+    std::optional<std::int32_t> epoch = std::nullopt;
+    bool has_checkpoint = false;  ///< The checkpoint's znode exists.
+    bool releasing = false;
+    bool release_in_doubt = false;
+    std::string checkpoint = {};
+    bool unsaved = false;  ///< `checkpoint` is still to be sent.
+    std::vector<std::shared_ptr<claim_waiter>> saves = {};
+    std::shared_ptr<claim_waiter> release = nullptr;
+  };
+  /// The part of a transaction that concerns one slot.
+  struct sent_write {
+    int number = 0;
+    bool release = false;
+    std::optional<std::size_t> checkpoint_at = std::nullopt;  ///< The index of the operation.
+    std::size_t saves = 0;
+  };
+
+  void begin() override;
+  void on_session_over() override;
+  void on_cancel() override;
+  void on_told(const std::any& what) override;
+  void on_end() override { forget_partitions(); }
+  void on_trouble(const error& why) override;
+  bool start_job() override;
+
+  void open_group();
+  void create_group(bool with_config);
+  void admit(const group_config& config, int members);
+  void keep_record(const node* found);
+  void write_record(transaction writes);
+  void meet_rival(const node& rival);
+  void withdraw();
+  void take_plan(const node* found);
+  void retire(phase next);
+  void publish_routes();
+  [[nodiscard]] bool is_ours(const node& found) const;
+  [[nodiscard]] bool stays() const noexcept;
+
+  // member_claims.cpp
+  void assign(member_plan plan);
+  [[nodiscard]] bool is_wanted(int number) const;
+  void pursue(int number);
+  void probe();
+  void take_probe(int number, const std::optional<node>& owner, const std::optional<node>& epoch);
+  void await_release(int number);
+  void claim_free();
+  void on_claim_refused(const std::map<int, bool>& batch, const error& why);
+  void load_checkpoints(const number_list& numbers, std::int64_t token);
+  void take_request(const claim_request& request);
+  void start_release(int number, slot& one);
+  void write_slots();
+  void on_slots_written(const std::vector<sent_write>& sent);
+  void on_slots_failed(const std::vector<sent_write>& sent, const error* refusal);
+  void drop_slot(int number, bool released);
+  void forget_partitions();
+
+  const partition_group_options options_;
+  const std::shared_ptr<member_events> events_;
+  member_terms terms_;
+  std::string instance_;
+  phase phase_ = phase::joining;
+  bool in_session_ = false;
+  bool opened_ = false;
+  bool repair_ = false;  ///< A directory of the group is missing.
+  bool present_ = false;
+  bool withdrawn_ = false;
+  tag rival_timer_ = 0;
+  followed record_;
+  followed plan_node_;
+  std::int32_t plan_version_ = 0;
+  bool routes_stale_ = false;
+  bool routes_exist_ = false;  ///< Or may exist.
+  unsigned turn_ = 0;
+
+  number_list wanted_;
+  std::map<int, slot> slots_;
+  std::set<int> to_probe_;
+  std::map<int, bool> to_claim_;  ///< With true if the epoch znode exists.
+  std::set<int> to_write_;
+  std::set<int> waiting_;  ///< For another owner's release, or for the pause after our own.
+};
+
+}  // namespace zkr::recipes::partitions

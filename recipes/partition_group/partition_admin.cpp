@@ -1,0 +1,177 @@
+#include <functional>
+#include <utility>
+
+#include "recipes/common/campaign.hpp"
+#include "recipes/partition_group/group_records.hpp"
+#include "recipes/partition_group/group_view.hpp"
+#include "zkrecipes/recipes/partition_group.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
+
+namespace zkr {
+namespace recipes::partitions {
+namespace {
+
+/// One administrative change. Each is idempotent, so after a conflict or a lost reply it starts again.
+struct admin_change {
+  std::optional<bool> paused = std::nullopt;
+  std::optional<int> count = std::nullopt;
+  std::optional<bool> drained = std::nullopt;
+  std::string id = {};
+  acl_list acl = {};
+};
+
+class admin_machine final : public settled_machine {
+ public:
+  admin_machine(const std::string& root, admin_change change)
+      : settled_machine(group_recipe, root), paths_{root}, change_(std::move(change)) {}
+
+ private:
+  void begin() override {
+    fence_off();
+    ask_behind(read_node{paths_ / "config"}, &admin_machine::on_config);
+  }
+
+  void on_config(settled<node> found) {
+    if (!found) return fail(found.is(errc::no_node) ? no_group(path()) : found.error());
+    const auto config = parse_config(found->data, path());
+    if (!config) return fail(config.error());
+    if (change_.drained) return *change_.drained ? find_member("members") : undrain();
+    const group_config next{change_.count.value_or(config->count), config->standbys,
+                            change_.paused.value_or(config->paused)};
+    if (next.count < config->count) {
+      return fail(interruption(errc::invalid_argument, "count is " + std::to_string(next.count) +
+                                                           ", but the group has " + std::to_string(config->count) +
+                                                           " partitions and cannot shrink"));
+    }
+    if (next == *config) return succeed();
+    may_have_written();
+    auto on_set = [this](settled<stat_t> done) { done.is(errc::bad_version) ? begin() : finish_with(done, errc::ok); };
+    write(set_data{paths_ / "config", to_text(next), found->stat.version}, on_set, &admin_machine::begin);
+  }
+
+  /// A member within its grace period has only a plan.
+  void find_member(std::string_view directory) {
+    ask(check_exists{paths_.of(directory, change_.id)}, [this, directory](settled<stat_t> found) {
+      if (found) return drain();
+      if (!found.is(errc::no_node)) return fail(found.error());
+      if (directory != "drained") return find_member(directory == "members" ? "plan" : "drained");
+      fail(own_error(errc::no_node, "the group has no member \"" + change_.id + "\"; check the ID in its status"));
+    });
+  }
+
+  void drain() {
+    may_have_written();
+    write(
+        create_node{paths_.of("drained", change_.id), {}, {.acl = change_.acl}},
+        [this](settled<created> done) { finish_with(done, errc::node_exists); }, &admin_machine::begin);
+  }
+
+  void undrain() {
+    may_have_written();
+    write(
+        remove_node{paths_.of("drained", change_.id)},
+        [this](settled<no_data> done) { finish_with(done, errc::no_node); }, &admin_machine::begin);
+  }
+
+  template <typename T>
+  void finish_with(settled<T> done, errc as_good) {
+    done || done.is(as_good) ? succeed() : fail(done.error());
+  }
+
+  const group_paths paths_;
+  const admin_change change_;
+};
+
+void start_change(const operations& client, const std::string& path, admin_change change, handler<void> done,
+                  call_options wait) {
+  auto why = why_not_group_path(path);
+  if (!why && change.drained) why = why_not_member_id(path, change.id);
+  if (!why && change.count) why = why_out_of_range(path, "count", *change.count, 1, partition_limits::partitions);
+  if (why) return done(*std::move(why));
+  if (!wait.timeout) wait.timeout = default_timeout;
+  run_machine(client, std::make_unique<admin_machine>(path, std::move(change)), std::move(done), std::move(wait));
+}
+
+result<void> apply_change(const operations& client, const std::string& path, admin_change change, call_options wait) {
+  return block_on<void>(client, group_recipe, [&](handler<void> done) {
+    start_change(client, path, std::move(change), std::move(done), std::move(wait));
+  });
+}
+
+void async_apply_change(const operations& client, const std::string& path, admin_change change, handler<void> done,
+                        call_options wait) {
+  start_change(client, path, std::move(change), on_handlers(client, std::move(done)), std::move(wait));
+}
+
+void read_status(const operations& client, const std::string& path, handler<partition_map> done, call_options wait) {
+  auto once = std::make_shared<cache_hub>(client, group_cache(path, cache_watch::nothing));
+  auto read = [once, done = std::move(done)](const result<void>& how) mutable {
+    once->stop();
+    if (!how) return done(how.error());
+    auto map = map_of(*once->current());
+    if (map.problem) return done(*map.problem);
+    done(std::move(map));
+  };
+  once->start(std::move(read), std::move(wait));
+}
+
+}  // namespace
+}  // namespace recipes::partitions
+
+partition_admin::partition_admin(operations client, std::string path, acl_list acl)
+    : client_(std::move(client)), path_(std::move(path)), acl_(std::move(acl)) {}
+
+result<partition_map> partition_admin::status(call_options wait) {
+  return recipes::block_on<partition_map>(client_, "status", [&](handler<partition_map> done) {
+    recipes::partitions::read_status(client_, path_, std::move(done), std::move(wait));
+  });
+}
+
+void partition_admin::async_status(handler<partition_map> done, call_options wait) {
+  recipes::partitions::read_status(client_, path_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+}
+
+result<void> partition_admin::drain(std::string id, call_options wait) {
+  return recipes::partitions::apply_change(client_, path_, {.drained = true, .id = std::move(id), .acl = acl_},
+                                           std::move(wait));
+}
+
+void partition_admin::async_drain(std::string id, handler<void> done, call_options wait) {
+  recipes::partitions::async_apply_change(client_, path_, {.drained = true, .id = std::move(id), .acl = acl_},
+                                          std::move(done), std::move(wait));
+}
+
+result<void> partition_admin::undrain(std::string id, call_options wait) {
+  return recipes::partitions::apply_change(client_, path_, {.drained = false, .id = std::move(id)}, std::move(wait));
+}
+
+void partition_admin::async_undrain(std::string id, handler<void> done, call_options wait) {
+  recipes::partitions::async_apply_change(client_, path_, {.drained = false, .id = std::move(id)}, std::move(done),
+                                          std::move(wait));
+}
+
+result<void> partition_admin::pause(call_options wait) {
+  return recipes::partitions::apply_change(client_, path_, {.paused = true}, std::move(wait));
+}
+
+void partition_admin::async_pause(handler<void> done, call_options wait) {
+  recipes::partitions::async_apply_change(client_, path_, {.paused = true}, std::move(done), std::move(wait));
+}
+
+result<void> partition_admin::resume(call_options wait) {
+  return recipes::partitions::apply_change(client_, path_, {.paused = false}, std::move(wait));
+}
+
+void partition_admin::async_resume(handler<void> done, call_options wait) {
+  recipes::partitions::async_apply_change(client_, path_, {.paused = false}, std::move(done), std::move(wait));
+}
+
+result<void> partition_admin::grow(int count, call_options wait) {
+  return recipes::partitions::apply_change(client_, path_, {.count = count}, std::move(wait));
+}
+
+void partition_admin::async_grow(int count, handler<void> done, call_options wait) {
+  recipes::partitions::async_apply_change(client_, path_, {.count = count}, std::move(done), std::move(wait));
+}
+
+}  // namespace zkr

@@ -1,0 +1,182 @@
+#include "zkrecipes/recipes/partition_group.hpp"
+
+#include <utility>
+
+#include "recipes/common/campaign.hpp"
+#include "recipes/partition_group/member_hub.hpp"
+
+namespace zkr {
+namespace recipes::partitions {
+namespace {
+
+std::optional<error> why_not_span(const std::string& path, std::string_view name, duration span) {
+  if (span >= duration::zero() && span <= partition_limits::grace) return std::nullopt;
+  return error(errc::invalid_argument, group_recipe, path,
+               std::string(name) + " is " +
+                   std::to_string(std::chrono::floor<std::chrono::milliseconds>(span).count()) +
+                   " ms, but must be between 0 and 24 hours");
+}
+
+std::optional<error> why_not_join(const partition_group_options& options, const partition_handlers& handlers) {
+  using limits = partition_limits;
+  const auto& path = options.path;
+  const auto wrong = [&](const char* what) { return error(errc::invalid_argument, group_recipe, path, what); };
+  for (auto& why :
+       {why_not_group_path(path), why_not_member_id(path, options.id),
+        why_out_of_range(path, "count", options.count, 0, limits::partitions),
+        why_out_of_range(path, "standbys", options.standbys, 0, limits::standbys),
+        why_out_of_range(path, "weight", options.weight, 1, limits::weight),
+        why_out_of_range(path, "the size of zone", std::ssize(options.zone), 0, limits::name_bytes),
+        why_out_of_range(path, "the size of address", std::ssize(options.address), 0, limits::address_bytes),
+        why_not_span(path, "crash_grace", options.crash_grace), why_not_span(path, "id_wait", options.id_wait)}) {
+    if (why) return why;
+  }
+  if ((options.zone + options.address).find('\n') != std::string::npos) {
+    return wrong("zone and address must not contain a line break");
+  }
+  if (options.drain_timeout && *options.drain_timeout < duration::zero()) {
+    return wrong("drain_timeout must not be negative");
+  }
+  if (!handlers.on_assigned) return wrong("on_assigned must not be empty");
+  return std::nullopt;
+}
+
+std::optional<error> why_not_checkpoint(const grant& owned, const std::string& data) {
+  if (data.size() > partition_limits::checkpoint_bytes) {
+    return error(errc::too_large, "checkpoint", owned.path(),
+                 "the checkpoint has " + std::to_string(data.size()) + " bytes, but the limit is " +
+                     std::to_string(partition_limits::checkpoint_bytes) + "; store the data elsewhere and refer to it");
+  }
+  if (!owned.held()) return error(errc::ownership_lost, "checkpoint", owned.path());
+  return std::nullopt;
+}
+
+void start_save(const operations& client, claim& of, std::string data, handler<void> done, call_options wait) {
+  if (!wait.timeout) wait.timeout = default_timeout;
+  auto answered = [done = std::move(done)](const result<void>& how) mutable {
+    const bool gave_up = !how && (how.error().code() == errc::timed_out || how.error().code() == errc::cancelled);
+    done(gave_up ? result<void>(error(how.error()).set_sent(outcome::unknown)) : how);
+  };
+  (void)of.stage(std::nullopt);
+  limit(client, "checkpoint", std::move(answered), wait,
+        [&](handler<void> answer) { tell_member(of, std::move(data), std::move(answer)); });
+}
+
+}  // namespace
+}  // namespace recipes::partitions
+
+// ---- partition ------------------------------------------------------------------------------------------------------
+
+partition::partition(grant&& given, std::shared_ptr<recipes::partitions::claim> claim) noexcept
+    : grant(std::move(given)), claim_(std::move(claim)) {}
+
+int partition::number() const noexcept { return claim_ ? claim_->number : -1; }
+std::string partition::checkpoint() const { return claim_ ? claim_->checkpoint : std::string(); }
+bool partition::revoked() const noexcept { return claim_ && claim_->revoked.stop_requested(); }
+
+result<void> partition::set_checkpoint(std::string data) {
+  if (auto why = recipes::partitions::why_not_checkpoint(*this, data)) return *std::move(why);
+  (void)claim_->stage(std::move(data));
+  return {};
+}
+
+result<void> partition::save_checkpoint(std::string data, call_options wait) {
+  if (auto why = recipes::partitions::why_not_checkpoint(*this, data)) return *std::move(why);
+  return recipes::block_on<void>(client(), "checkpoint", [&](handler<void> done) {
+    recipes::partitions::start_save(client(), *claim_, std::move(data), std::move(done), std::move(wait));
+  });
+}
+
+void partition::async_save_checkpoint(std::string data, handler<void> done, call_options wait) {
+  auto answer = recipes::on_handlers(client(), std::move(done));
+  if (auto why = recipes::partitions::why_not_checkpoint(*this, data)) return answer(*std::move(why));
+  recipes::partitions::start_save(client(), *claim_, std::move(data), std::move(answer), std::move(wait));
+}
+
+// ---- partition_group ------------------------------------------------------------------------------------------------
+
+class partition_group::state {
+ public:
+  state(operations client, partition_group_options options)
+      : client_(std::move(client)), options_(std::move(options)) {}
+  state(const state&) = delete;
+  state& operator=(const state&) = delete;
+  ~state() {
+    callbacks_ = {};
+    if (hub_) hub_->stop();
+  }
+
+  [[nodiscard]] const operations& client() const noexcept { return client_; }
+
+  void join(partition_handlers handlers, handler<void> done, call_options wait) {
+    if (auto why = recipes::partitions::why_not_join(options_, handlers)) return done(*std::move(why));
+    if (client_.session().state == session_state::closed) return done(error(errc::closed, "join", options_.path));
+    const auto hub = std::make_shared<recipes::partitions::member_hub>(client_, options_, std::move(handlers));
+    auto callbacks = hub->callbacks();
+    std::unique_lock lock(mutex_);
+    if (hub_ && !hub_->has_failed()) {
+      lock.unlock();
+      return done(error(errc::invalid_state, "join", options_.path,
+                        "this object has already joined; create a new partition_group to join again"));
+    }
+    hub_ = hub;
+    std::swap(callbacks_, callbacks);
+    lock.unlock();
+    hub->join(std::move(done), std::move(wait));
+  }
+
+  void leave(recipes::partitions::leave_request how, handler<void> done, const call_options& wait) {
+    if (auto why = recipes::partitions::why_not_span(options_.path, "grace", how.grace)) return done(*std::move(why));
+    std::unique_lock lock(mutex_);
+    const auto hub = hub_;
+    lock.unlock();
+    if (!hub) {
+      return done(error(errc::invalid_state, "leave", options_.path, "the member has not joined; call join first"));
+    }
+    recipes::limit(client_, "leave", std::move(done), wait,
+                   [&](handler<void> answer) { hub->leave(how, std::move(answer)); });
+  }
+
+ private:
+  const operations client_;
+  const partition_group_options options_;
+  std::mutex mutex_;
+  std::shared_ptr<recipes::partitions::member_hub> hub_;  // guarded by mutex_, as the next
+  subscription callbacks_;
+};
+
+partition_group::partition_group(operations client, partition_group_options options)
+    : state_(std::make_unique<state>(std::move(client), std::move(options))) {}
+partition_group::partition_group(partition_group&&) noexcept = default;
+partition_group& partition_group::operator=(partition_group&&) noexcept = default;
+partition_group::~partition_group() = default;
+
+result<void> partition_group::join(partition_handlers handlers, call_options wait) {
+  return recipes::block_on<void>(state_->client(), "join", [&](handler<void> done) {
+    state_->join(std::move(handlers), std::move(done), std::move(wait));
+  });
+}
+
+void partition_group::async_join(partition_handlers handlers, handler<void> done, call_options wait) {
+  state_->join(std::move(handlers), recipes::on_handlers(state_->client(), std::move(done)), std::move(wait));
+}
+
+result<void> partition_group::drain(call_options wait) {
+  return recipes::block_on<void>(state_->client(), "drain",
+                                 [&](handler<void> done) { state_->leave({.drain = true}, std::move(done), wait); });
+}
+
+void partition_group::async_drain(handler<void> done, call_options wait) {
+  state_->leave({.drain = true}, recipes::on_handlers(state_->client(), std::move(done)), wait);
+}
+
+result<void> partition_group::leave_for_restart(duration grace, call_options wait) {
+  return recipes::block_on<void>(state_->client(), "leave_for_restart",
+                                 [&](handler<void> done) { state_->leave({.grace = grace}, std::move(done), wait); });
+}
+
+void partition_group::async_leave_for_restart(duration grace, handler<void> done, call_options wait) {
+  state_->leave({.grace = grace}, recipes::on_handlers(state_->client(), std::move(done)), wait);
+}
+
+}  // namespace zkr

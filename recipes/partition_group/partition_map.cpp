@@ -1,0 +1,140 @@
+#include "zkrecipes/recipes/partition_map.hpp"
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+#include "recipes/partition_group/group_records.hpp"
+#include "recipes/partition_group/group_view.hpp"
+
+namespace zkr {
+namespace recipes::partitions {
+
+cache_settings group_cache(const std::string& root, cache_watch watch) {
+  const group_paths paths{root};
+  std::vector exclude{paths / "owners", paths / "epochs", paths / "checkpoints", paths / "planner"};
+  if (watch != cache_watch::nothing) exclude.push_back(paths / "plan");
+  return {.recipe = group_recipe,
+          .path = root,
+          .max_depth = 2,
+          .exclude = std::move(exclude),
+          .max_nodes = 100'000,
+          .max_in_flight = 256,
+          .watch = watch};
+}
+
+partition_map map_of(const tree_snapshot& tree) {
+  const group_paths paths{tree.path};
+  partition_map map{.state = tree.state, .problem = tree.problem};
+  const auto* const stored = tree.find(paths / "config");
+  const auto config = stored != nullptr ? parse_config(stored->node->data, tree.path) : no_group(tree.path);
+  if (!config) {
+    if (!map.problem && (stored != nullptr || tree.state == freshness::fresh)) map.problem = config.error();
+    return map;
+  }
+  map.standbys = config->standbys;
+  map.paused = config->paused;
+  map.partitions.resize(static_cast<std::size_t>(config->count));
+  const auto each_in = [&](std::string_view directory, const auto& visit) {
+    const auto* const parent = tree.find(paths / directory);
+    if (parent == nullptr) return;
+    for (const auto& child : parent->children) visit(child->name, child->node->data);
+  };
+  const auto each_of = [&](const number_list& numbers, const auto& visit) {
+    for (const auto number : numbers) {
+      if (number < config->count) visit(map.partitions[static_cast<std::size_t>(number)]);
+    }
+  };
+  std::map<std::string, partition_member> members;
+  const auto add = [&](const std::string& id, const std::string& data, bool present) -> partition_member& {
+    auto terms = parse_terms(data);
+    partition_member one{id, terms.weight, terms.zone, std::string(field_of(data, "address")), terms.draining, present};
+    return members.emplace(id, std::move(one)).first->second;
+  };
+  each_in("members", [&](const std::string& id, const std::string& data) { add(id, data, true); });
+  each_in("routes", [&](const std::string& id, const std::string& data) {
+    if (!members.contains(id)) return;
+    for (const auto& batch : parse_routes(data)) {
+      each_of(batch.second, [&](partition_route& route) {
+        if (batch.first > route.fencing_token) route = {id, batch.first};
+      });
+    }
+  });
+  each_in("plan", [&](const std::string& id, const std::string& data) {
+    add(id, data, false);
+    const auto plan = parse_plan(data);
+    each_of(plan.owns, [&](partition_route& route) { route.target = id; });
+    each_of(plan.standby, [&](partition_route& route) { route.standbys.push_back(id); });
+  });
+  const bool lists_absent = tree.find(paths / "plan") != nullptr;
+  each_in("drained", [&](const std::string& id, const std::string& /*data*/) {
+    if (lists_absent || members.contains(id)) add(id, {}, false).draining = true;
+  });
+  for (auto& entry : members) map.members.push_back(std::move(entry.second));
+  return map;
+}
+
+}  // namespace recipes::partitions
+
+const partition_member* partition_map::find(std::string_view id) const noexcept {
+  const auto found = std::lower_bound(members.begin(), members.end(), id,
+                                      [](const partition_member& one, std::string_view name) { return one.id < name; });
+  return found != members.end() && found->id == id ? &*found : nullptr;
+}
+
+const partition_member* partition_map::owner_of(int number) const noexcept {
+  if (number < 0 || number >= std::ssize(partitions)) return nullptr;
+  return find(partitions[static_cast<std::size_t>(number)].owner);
+}
+
+bool partition_map::settled() const noexcept {
+  return !partitions.empty() && std::all_of(partitions.begin(), partitions.end(), [](const partition_route& one) {
+    return !one.owner.empty() && one.owner == one.target;
+  });
+}
+
+struct partition_observer::state {
+  state(operations client, const std::string& path)
+      : cache(std::make_shared<recipes::cache_hub>(
+            std::move(client), recipes::partitions::group_cache(path, recipes::cache_watch::one_shots))) {}
+  state(const state&) = delete;
+  state& operator=(const state&) = delete;
+  ~state() { cache->stop(); }
+
+  const std::shared_ptr<recipes::cache_hub> cache;
+  std::mutex mutex;
+  // The map is built only when it is read. Guarded by `mutex`:
+  std::shared_ptr<const tree_snapshot> tree;
+  std::shared_ptr<const partition_map> map;
+};
+
+partition_observer::partition_observer(operations client, const std::string& path)
+    : state_(std::make_unique<state>(std::move(client), path)) {}
+partition_observer::partition_observer(partition_observer&&) noexcept = default;
+partition_observer& partition_observer::operator=(partition_observer&&) noexcept = default;
+partition_observer::~partition_observer() = default;
+
+result<void> partition_observer::start(call_options wait) {
+  return recipes::start_cache(state_->cache, std::move(wait));
+}
+
+void partition_observer::async_start(handler<void> done, call_options wait) {
+  recipes::async_start_cache(state_->cache, std::move(done), std::move(wait));
+}
+
+std::shared_ptr<const partition_map> partition_observer::snapshot() const {
+  const std::scoped_lock lock(state_->mutex);
+  if (auto tree = state_->cache->snapshot(); tree != state_->tree) {
+    state_->map = std::make_shared<const partition_map>(recipes::partitions::map_of(*tree));
+    state_->tree = std::move(tree);
+  }
+  return state_->map;
+}
+
+subscription partition_observer::observe(unique_function<void(const partition_map&)> handler) {
+  return state_->cache->observe([handler = std::move(handler)](const tree_snapshot& tree) mutable {
+    handler(recipes::partitions::map_of(tree));
+  });
+}
+
+}  // namespace zkr

@@ -1,0 +1,65 @@
+#include <optional>
+#include <stop_token>
+#include <utility>
+
+#include "client/core/access.hpp"
+#include "zkrecipes/turn.hpp"
+
+namespace zkr::detail {
+namespace {
+
+/// Forwards the warning and the loss of a grant to one of its parts. The part's state keeps it alive.
+class part_guard {
+ public:
+  part_guard(std::shared_ptr<const grant> whole, unique_function<void(handler<void>)> given_back)
+      : whole_(std::move(whole)), given_back_(std::move(given_back)) {}
+
+  void watch(const std::shared_ptr<grant_state>& part, const std::stop_token& ends) {
+    on_risk_.emplace(whole_->at_risk(), forwarder{part, &warn});
+    on_loss_.emplace(whole_->lost(), forwarder{part, &lose});
+    on_end_.emplace(ends, forwarder{part, &end});
+  }
+
+  void release(handler<void> done) {
+    const auto whole = std::move(whole_);
+    std::exchange(given_back_, nullptr)(std::move(done));
+  }
+
+ private:
+  struct forwarder {
+    std::weak_ptr<grant_state> part;
+    void (*step)(const std::shared_ptr<grant_state>&);
+    void operator()() const {
+      if (const auto one = part.lock(); one && !one->released()) step(one);
+    }
+  };
+
+  static void warn(const std::shared_ptr<grant_state>& part) { part->warn(); }
+  static void lose(const std::shared_ptr<grant_state>& part) { part->lose(); }
+  static void end(const std::shared_ptr<grant_state>& part) {
+    part->end();
+    if (const auto& core = recipe_access::core(part->client()))
+      core->runtime().loss_clock().post([part] { lose(part); });
+  }
+
+  std::shared_ptr<const grant> whole_;
+  unique_function<void(handler<void>)> given_back_;
+  std::optional<std::stop_callback<forwarder>> on_risk_;
+  std::optional<std::stop_callback<forwarder>> on_loss_;
+  std::optional<std::stop_callback<forwarder>> on_end_;
+};
+
+}  // namespace
+
+grant make_part(std::shared_ptr<const grant> whole, part_origin from, const std::stop_token& ends,
+                unique_function<void(handler<void>)> given_back) {
+  auto base = grant_access::state(*whole);
+  const auto guard = std::make_shared<part_guard>(std::move(whole), std::move(given_back));
+  auto part = std::make_shared<grant_state>(
+      std::move(base), [guard](recipes::release_of, handler<void> done) { guard->release(std::move(done)); }, nullptr);
+  part->move(std::move(from.path), std::move(from.check_path), from.check_version);
+  guard->watch(part, ends);
+  return grant(std::move(part));
+}
+
+}  // namespace zkr::detail

@@ -25,6 +25,10 @@ target_link_libraries(zkr_peer_bench PRIVATE zkrecipes fmt::fmt)
 add_executable(bench_cache cache.cpp)
 target_link_libraries(bench_cache PRIVATE zkrecipes fmt::fmt)
 
+# What bench/queue compares with the queues of Curator and kazoo.
+add_executable(bench_queue queue.cpp)
+target_link_libraries(bench_queue PRIVATE zkrecipes fmt::fmt)
+
 # The candidate that bench/failover compares with those of Curator and kazoo.
 add_executable(bench_candidate peers/candidate.cpp)
 target_link_libraries(bench_candidate PRIVATE zkrecipes fmt::fmt)

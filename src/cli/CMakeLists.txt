@@ -60,6 +60,7 @@ target_sources(
     inspect/lock_status.cpp
     inspect/member_table.cpp
     inspect/operator_commands.cpp
+    inspect/queue_status.cpp
     inspect/server_activity.cpp
     inspect/server_identity.cpp
     inspect/session_survey.cpp
@@ -76,6 +77,8 @@ target_sources(
     nodes/read_commands.cpp
     nodes/tree_acl.cpp
     nodes/write_commands.cpp
+    queue/queue_command.cpp
+    queue/work_loop.cpp
     run/acquisition.cpp
     run/command_loop.cpp
     run/crash_options.cpp

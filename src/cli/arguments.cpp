@@ -35,6 +35,12 @@ std::size_t skip_options(const CLI::App& command, const std::vector<std::string>
   return std::min(at, arguments.size());
 }
 
+/// Whether the command `queue` at `index` is followed by `work`.
+bool names_queue_work(const CLI::App& app, const std::vector<std::string>& arguments, std::size_t index) {
+  const std::size_t next = skip_options(*find_command(app, "queue"), arguments, index + 1);
+  return next < arguments.size() && arguments[next] == "work";
+}
+
 }  // namespace
 
 const CLI::App* find_command(const CLI::App& app, const std::string& name) {
@@ -49,7 +55,8 @@ std::size_t command_index(const CLI::App& app, const std::vector<std::string>& a
 std::vector<std::string> take_wrapped_command(const CLI::App& app, std::vector<std::string>& arguments,
                                               std::size_t index) {
   const std::string name = arguments[index];
-  if (name != "elect" && name != "lock" && name != "register") return {};
+  const bool is_queue_worker = name == "queue" && names_queue_work(app, arguments, index);
+  if (name != "elect" && name != "lock" && name != "register" && !is_queue_worker) return {};
   const auto at = [&arguments](std::size_t i) { return arguments.begin() + static_cast<std::ptrdiff_t>(i); };
   std::vector<std::string> wrapped;
   if (const auto dashes = std::find(at(index), arguments.end(), "--"); dashes != arguments.end()) {

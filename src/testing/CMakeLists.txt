@@ -30,6 +30,7 @@ target_sources(
     exploration/works/config_store.cpp
     exploration/works/config_value.cpp
     exploration/works/counter.cpp
+    exploration/works/work_queue.cpp
     exploration/works/double_barrier.cpp
     exploration/works/freshness_referee.cpp
     exploration/works/partition_group.cpp

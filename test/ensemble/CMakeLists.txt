@@ -37,6 +37,13 @@ if(TARGET zkr)
                                                $<TARGET_FILE:zkr> $<TARGET_FILE:lock_holder>)
   set_tests_properties(ensemble.break_holders PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 RUN_SERIAL TRUE)
 
+  add_executable(queue_worker queue_worker.cpp)
+  zkr_for_apache(queue_worker)
+  target_link_libraries(queue_worker PRIVATE zkrecipes)
+  add_test(NAME ensemble.queue_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/queue_chaos.py"
+                                             $<TARGET_FILE:zkr> $<TARGET_FILE:queue_worker>)
+  set_tests_properties(ensemble.queue_chaos PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2)
+
   add_test(NAME ensemble.failover_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/failover_chaos.py"
                                                 $<TARGET_FILE:zkr>)
   set_tests_properties(

@@ -9,6 +9,7 @@
 #include "cli/inspect/certificate_expiry.hpp"
 #include "cli/inspect/diagnosis.hpp"
 #include "cli/inspect/operator_commands.hpp"
+#include "cli/inspect/queue_status.hpp"
 
 // `zkr doctor`: what is wrong with an ensemble, and what to do.
 namespace zkr::cli {
@@ -23,6 +24,7 @@ ensemble's own configuration, and checks that --session-timeout suits the server
 
 With PATH, it also checks that znode and its descendants. It reports lock and election contenders that are persistent,
 disconnected or being broken. It warns when a sequence counter has used 50% of its range, and reports a problem at 90%.
+It warns of work queues that are nearly full, have dead letters, or have tasks but no worker.
 
 The command opens a session with each server, and creates and deletes one znode. It lists the checks that it had to
 skip. To allow all checks on Apache ZooKeeper, add this line to zoo.cfg:
@@ -85,7 +87,7 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   options.hosts = slash == std::string::npos ? hosts : hosts + options.hosts.substr(slash);
   auto connection = client::connect(std::move(options), {.timeout = context.timeout});
   if (!connection) return found.skip(fmt::format("{}: {}", path, connection.error().message()));
-  const auto znodes =
+  auto znodes =
       read_tree(*connection, path, {.max_nodes = 1'000'000, .keep_going = true}, {.timeout = std::chrono::minutes(1)});
   if (!znodes) {
     if (znodes.error().code() == errc::no_node)
@@ -93,6 +95,7 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
     return found.skip(fmt::format("{}: {}", path, znodes.error().message()));
   }
   examine_contenders(context, *connection, *znodes, found);
+  examine_queues(*connection, *znodes, found);
   examine_counters(*znodes, found);
 }
 

@@ -4,6 +4,7 @@
 #include <future>
 #include <iterator>
 
+#include "cli/inspect/queue_status.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/service_instance.hpp"
 
@@ -192,6 +193,7 @@ result<lock_status> read_presence(client& with, const std::string& path, const c
   for (const auto& one : found->contenders) {
     if (!one.readable && !may_be_hidden_by_break(one.node.stat)) unreadable.push_back(one.path);
   }
+  if (found->recipe.empty() && is_work_queue(path, found->unknown)) return read_queue_workers(with, path, wait);
   if (found->recipe.empty() && !found->unknown.empty()) {
     auto group = read_group(with, path, wait, unreadable);
     if (!group && group.error().code() != errc::no_node) return group;

@@ -151,6 +151,7 @@ std::string_view to_string(mode wants) {
   switch (wants) {
     case mode::shared: return "shared";
     case mode::permit: return "permit";
+    case mode::task: return "task";
     case mode::member: return "member";
     case mode::instance: return "instance";
     case mode::broker: return "broker";

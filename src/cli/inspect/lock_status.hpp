@@ -16,6 +16,7 @@ struct contender_status {
     exclusive,
     shared,
     permit,
+    task,       ///< Of a work queue.
     member,     ///< Of a group, or of a double barrier.
     instance,   ///< Of a service.
     broker,     ///< Kafka's.

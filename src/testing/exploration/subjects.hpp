@@ -19,6 +19,7 @@ namespace zkr::testing {
 [[nodiscard]] exploration_subject shared_mutex_downgrade_subject();
 [[nodiscard]] exploration_subject semaphore_subject();
 [[nodiscard]] exploration_subject counter_subject();
+[[nodiscard]] exploration_subject work_queue_subject();
 [[nodiscard]] exploration_subject shared_value_subject();
 [[nodiscard]] exploration_subject barrier_subject();
 [[nodiscard]] exploration_subject double_barrier_subject();

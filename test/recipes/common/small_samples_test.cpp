@@ -9,6 +9,7 @@
 #include "zkrecipes/recipes/counter.hpp"
 #include "zkrecipes/recipes/double_barrier.hpp"
 #include "zkrecipes/recipes/shared_value.hpp"
+#include "zkrecipes/recipes/work_queue.hpp"
 #include "zkrecipes/server.hpp"
 
 // The samples of docs/server.md, shared_value.md, counter.md, barrier.md, double_barrier.md and change_notifications.md: what
@@ -53,6 +54,26 @@ TEST_F(SmallSamples, update) {
   // end
   ASSERT_TRUE(written);
   EXPECT_EQ(client.get("/app/hosts").value().data, "host-1\n");
+}
+
+TEST_F(SmallSamples, work_queue) {
+  const auto make_thumbnail = [](const std::string& /*photo*/, const std::stop_token& /*stop*/) { return true; };
+  // sample work_queue
+  zkr::work_queue queue(client, {.path = "/jobs/thumbnails"});
+  queue.put("photo-17").value();  // in a producer
+
+  auto task = queue.take().value();  // in a worker's loop
+  if (make_thumbnail(task.data(), task.lost())) {
+    zkr::transaction writes;
+    writes.create("/jobs/" + task.data() + "-done");
+    auto finished = task.finish(writes);  // deletes the task and applies the writes, or does neither
+    if (!finished) std::cerr << "the task may run again: " << finished.error().message() << '\n';
+  } else {
+    (void)task.fail("cannot decode the photo");  // it runs again after a delay
+  }
+  // end
+  EXPECT_TRUE(client.exists("/jobs/photo-17-done"));
+  EXPECT_EQ(queue.status().value().stored, 0U);
 }
 
 TEST_F(SmallSamples, try_set) {

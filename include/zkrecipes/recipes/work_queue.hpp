@@ -1,0 +1,254 @@
+#pragma once
+
+/// @file
+/// A bounded queue of tasks, each of which is finished at most once.
+///
+/// See docs/work_queue.md.
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "zkrecipes/client.hpp"
+#include "zkrecipes/grant.hpp"
+
+namespace zkr {
+
+namespace recipes::tasks {
+struct claim_link;
+class queue_service;
+}  // namespace recipes::tasks
+
+/// Options for a work_queue. Give all producers the same `capacity`, and all workers the same retry options.
+struct work_queue_options {
+  std::string path;     ///< The path of the queue. It is created on first use, together with missing parents.
+  std::string id = {};  ///< The name of this worker, which `zkr who` shows. It may have up to 1,024 bytes.
+  /// The number of tasks at which put() fails, from 1 to 20,000. Running and delayed tasks and dead letters count too.
+  std::size_t capacity = 10'000;
+  std::size_t max_task_bytes = 4096;  ///< The largest data that put() accepts, from 1 to 200,000 bytes.
+  std::int32_t max_attempts = 5;      ///< After this many failed attempts, a task becomes a dead letter. At least 1.
+  /// The delay after a task's first failed attempt, from 0 to `max_retry_delay`. It doubles with each further attempt.
+  duration retry_delay = std::chrono::seconds(1);
+  duration max_retry_delay = std::chrono::minutes(10);  ///< The longest delay between two attempts, at most 7 days.
+  /// How long a worker may hold a task. After that, the claim is lost and the attempt has failed. If it is unset, a
+  /// worker that hangs keeps its task for as long as its session lives.
+  time_limit task_time_limit = std::nullopt;
+  /// ACL for the queue's znodes. Producers and workers need the permissions to create, delete, read and write. If it is
+  /// empty, the open ACL is used.
+  acl_list acl = {};
+  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  acl_list parent_acl = {};
+};
+
+/// What happens to a task that its worker does not finish.
+enum class after_failure : std::uint8_t {
+  retry,  ///< The attempt counts. The task runs again after a delay, or becomes a dead letter after its last attempt.
+  dead_letter,  ///< The task becomes a dead letter at once.
+  put_back,     ///< The attempt does not count, and the task is ready again without a delay.
+};
+
+/// A task that this process has claimed. At most one worker sees grant::held() return true for a task, and
+/// grant::fencing_token() increases with each attempt.
+///
+/// Releasing or destroying the object before finish() counts as a failed attempt.
+///
+/// @par Thread safety
+/// As for zkr::grant. finish() and fail() are thread-safe too.
+class [[nodiscard]] claimed_task : public grant {
+ public:
+  /// Creates an empty object, which holds no task.
+  claimed_task() noexcept = default;
+  /// Wraps a claim. The library calls this constructor; applications do not need it.
+  claimed_task(grant&& given, std::shared_ptr<recipes::tasks::claim_link> link) noexcept;
+
+  /// Returns the number that work_queue::put() returned for this task, or 0 for an empty object.
+  [[nodiscard]] std::int64_t id() const noexcept;
+  /// Returns the task's data. The reference stays valid as long as this object.
+  [[nodiscard]] const std::string& data() const noexcept ZKRECIPES_LIFETIME_BOUND;
+  /// Returns the number of this attempt, starting at 1.
+  [[nodiscard]] std::int32_t attempt() const noexcept;
+
+  /// Deletes the task and applies `writes`, in one transaction. On success, held() is false.
+  ///
+  /// For each task, at most one such transaction is ever applied. A lost reply is resolved while the session lives.
+  ///
+  /// @param writes Your own writes, which may be empty.
+  /// @param wait Timeout (default: 15 s) and stop token.
+  /// @par Errors
+  /// - `ownership_lost`: the claim has ended.
+  /// - An error of one of `writes`, such as `bad_version`: nothing was applied, and you still hold the task.
+  /// - `timed_out`, `cancelled`, `session_lost`, `closed`, with outcome::unknown: either the transaction is applied, or the
+  ///   task runs again.
+  /// - `invalid_state`: an earlier call has not completed.
+  /// - `would_deadlock`: the function was called from a callback.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` plus 100 ms.
+  [[nodiscard]] result<void> finish(transaction writes = {}, call_options wait = {});
+  /// Asynchronous form of finish(). `done` runs on the client's executor, and this object may be destroyed before that.
+  void async_finish(transaction writes, handler<void> done, call_options wait = {});
+
+  /// Gives the task up. held() becomes false immediately.
+  ///
+  /// @param reason The text for the dead letter, if the task becomes one. It is cut after 1,024 bytes.
+  /// @param next What happens to the task.
+  /// @param wait Timeout (default: 15 s) and stop token.
+  /// @par Errors
+  /// The errors of grant::release(). The task is not lost after any of them.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` plus 100 ms.
+  result<void> fail(std::string reason, after_failure next = after_failure::retry, call_options wait = {});
+  /// Asynchronous form of fail(). `done` runs on the client's executor, and this object may be destroyed before that.
+  void async_fail(std::string reason, after_failure next, handler<void> done, call_options wait = {});
+
+ private:
+  std::shared_ptr<recipes::tasks::claim_link> link_;
+};
+
+/// The numbers of tasks and workers of a work_queue. They are not one atomic snapshot.
+struct work_queue_status {
+  std::size_t ready = 0;         ///< Tasks that a worker can take now.
+  std::size_t running = 0;       ///< Tasks that are claimed, possibly by a worker that has died.
+  std::size_t delayed = 0;       ///< Tasks that wait for their next attempt.
+  std::size_t dead = 0;          ///< Dead letters.
+  std::size_t stored = 0;        ///< All tasks that count towards the capacity.
+  std::size_t capacity = 0;      ///< The work_queue_options::capacity of the latest producer.
+  std::int64_t total_put = 0;    ///< How many tasks were ever put.
+  std::size_t workers = 0;       ///< The work_queue objects that have asked for a task in their current session.
+  std::size_t idle_workers = 0;  ///< The workers that are waiting for a task.
+};
+
+/// A task that is no longer attempted.
+struct dead_letter {
+  std::int64_t id = 0;        ///< The number that work_queue::put() returned.
+  std::string data;           ///< The task's data.
+  std::int32_t attempts = 0;  ///< How often the task was attempted.
+  std::string reason;         ///< Why the last attempt failed.
+};
+
+/// A bounded queue of tasks. Each task is attempted until one worker finishes it, or until it becomes a dead letter.
+///
+/// The queue is not a message broker: all tasks are in the memory of every server. See docs/work_queue.md.
+///
+/// Copies refer to the same producer and the same worker. Pending calls and claimed tasks may outlive the object. Every
+/// function fails with `invalid_path` or `invalid_argument` if an option is invalid, with `data_inconsistency` if the
+/// queue's znodes are damaged, and with `would_deadlock` if it would block in a callback.
+///
+/// @par Thread safety
+/// All member functions are thread-safe. Concurrent calls share transactions.
+class work_queue {
+ public:
+  /// The most tasks that one call of put_many() accepts.
+  static constexpr std::size_t max_put_batch = 1000;
+  /// The most tasks that one call of take_many() returns.
+  static constexpr std::size_t max_take_batch = 256;
+
+  /// Creates a handle for the queue. The constructor does not contact the server.
+  work_queue(const operations& client, work_queue_options options);
+
+  /// Adds a task, and returns its ID. IDs start at 1 and have no gaps. A lost reply is resolved while the session lives.
+  ///
+  /// @param data The task's data.
+  /// @param wait Timeout (default: 15 s) and stop token.
+  /// @par Errors
+  /// - `overloaded`: the queue is full. The call does not wait for room.
+  /// - `too_large`: `data` exceeds work_queue_options::max_task_bytes.
+  /// - `timed_out`, `cancelled`, `session_lost`, `closed`: the outcome is unknown if the task may have been added.
+  /// - An error from the server, such as `no_auth`.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` plus 100 ms.
+  [[nodiscard]] result<std::int64_t> put(std::string data, call_options wait = {});
+  /// Asynchronous form of put(). `done` runs on the client's executor. Tasks are added in the order of the calls.
+  void async_put(std::string data, handler<std::int64_t> done, call_options wait = {});
+
+  /// Adds all of the tasks or none, with consecutive IDs. It returns the first ID.
+  ///
+  /// @par Errors
+  /// The errors of put(). `invalid_argument` if there are no tasks or more than max_put_batch, and `too_large` if they do
+  /// not fit into client_options::max_request_bytes.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` (default: 15 s) plus 100 ms.
+  [[nodiscard]] result<std::int64_t> put_many(std::vector<std::string> data, call_options wait = {});
+  /// Asynchronous form of put_many(). `done` runs on the client's executor.
+  void async_put_many(std::vector<std::string> data, handler<std::int64_t> done, call_options wait = {});
+
+  /// Waits for a task and claims it. The wait continues across reconnects and session expiry.
+  ///
+  /// @param wait Timeout (default: no limit) and stop token.
+  /// @par Errors
+  /// `timed_out`, `cancelled`, `closed`, or an error from the server such as `no_auth`.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` plus 100 ms.
+  [[nodiscard]] result<claimed_task> take(call_options wait = {});
+  /// Asynchronous form of take(). `done` runs on the client's executor.
+  void async_take(handler<claimed_task> done, call_options wait = {});
+
+  /// Waits for at least one task, and claims up to `most` in one transaction. Each task has its own claim.
+  ///
+  /// @par Errors
+  /// The errors of take(), and `invalid_argument` unless `most` is from 1 to max_take_batch.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` (default: no limit) plus 100 ms.
+  [[nodiscard]] result<std::vector<claimed_task>> take_many(std::size_t most, call_options wait = {});
+  /// Asynchronous form of take_many(). `done` runs on the client's executor.
+  void async_take_many(std::size_t most, handler<std::vector<claimed_task>> done, call_options wait = {});
+
+  /// Claims a task if the connected server shows one as ready. Otherwise the result is empty.
+  ///
+  /// @par Errors
+  /// The errors of take().
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` (default: 15 s) plus 100 ms.
+  [[nodiscard]] result<std::optional<claimed_task>> try_take(call_options wait = {});
+  /// Asynchronous form of try_take(). `done` runs on the client's executor.
+  void async_try_take(handler<std::optional<claimed_task>> done, call_options wait = {});
+
+  /// Counts the tasks and workers, without listing them. The result comes from the connected server and may be stale.
+  ///
+  /// @par Errors
+  /// `no_node` if the queue has never been used, `timed_out`, `cancelled`, `closed`, or an error from the server.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` (default: 15 s) plus 100 ms.
+  [[nodiscard]] result<work_queue_status> status(call_options wait = {}) const;
+  /// Asynchronous form of status(). `done` runs on the client's executor.
+  void async_status(handler<work_queue_status> done, call_options wait = {}) const;
+
+  /// Reads up to `most` dead letters, starting with the lowest ID.
+  ///
+  /// @par Errors
+  /// The errors of status().
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` (default: 15 s) plus 100 ms.
+  [[nodiscard]] result<std::vector<dead_letter>> dead_letters(std::size_t most, call_options wait = {}) const;
+  /// Asynchronous form of dead_letters(). `done` runs on the client's executor.
+  void async_dead_letters(std::size_t most, handler<std::vector<dead_letter>> done, call_options wait = {}) const;
+
+  /// Returns a dead letter to the queue, with its ID and a new set of attempts.
+  ///
+  /// @par Errors
+  /// - `no_node`: there is no such dead letter.
+  /// - `timed_out`, `cancelled`, `closed`: the outcome is unknown, and you can call the function again.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` (default: 15 s) plus 100 ms.
+  [[nodiscard]] result<void> retry(std::int64_t id, call_options wait = {});
+  /// Asynchronous form of retry(). `done` runs on the client's executor.
+  void async_retry(std::int64_t id, handler<void> done, call_options wait = {});
+
+  /// Deletes a dead letter, which makes room for another task.
+  ///
+  /// @par Errors
+  /// The errors of retry().
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` (default: 15 s) plus 100 ms.
+  [[nodiscard]] result<void> discard(std::int64_t id, call_options wait = {});
+  /// Asynchronous form of discard(). `done` runs on the client's executor.
+  void async_discard(std::int64_t id, handler<void> done, call_options wait = {});
+
+ private:
+  std::shared_ptr<recipes::tasks::queue_service> service_;
+};
+
+}  // namespace zkr

@@ -1,0 +1,268 @@
+#include <utility>
+
+#include "recipes/work_queue/claim.hpp"
+#include "zkrecipes/turn.hpp"
+#include "zkrecipes/watchdog.hpp"
+
+namespace zkr::recipes::tasks {
+namespace {
+
+constexpr int emit_task_finished = 1;
+
+/// One call of finish(). It answers by itself if the machine has ended, and therefore drops the message.
+struct finish_call {
+  finish_call(transaction what, handler<void> to, std::string of)
+      : writes(std::move(what)), done(std::move(to)), claim(std::move(of)) {}
+  finish_call(const finish_call&) = delete;
+  finish_call& operator=(const finish_call&) = delete;
+  ~finish_call() {
+    if (done) done(lost());
+  }
+
+  void answer(const result<void>& verdict) { std::exchange(done, nullptr)(verdict); }
+  [[nodiscard]] error lost() const {
+    return error(errc::ownership_lost, "finish", claim, "the task is no longer claimed; do not continue with it");
+  }
+
+  transaction writes;
+  handler<void> done;
+  std::string claim;
+};
+
+/// Holds one claim until the task is finished or given up.
+class claim_holder_machine final : public task_machine {
+ public:
+  claim_holder_machine(std::shared_ptr<queue_service> service, std::shared_ptr<claim_link> link)
+      : task_machine(service->setup()),
+        service_(std::move(service)),
+        link_(std::move(link)),
+        claim_path_(at().taken + '/' + link_->claim.name.text()) {}
+
+ private:
+  void begin() override {
+    if (session_id() != link_->claim.session_id) return end();
+    ask_for_grant({claim_path_, link_->claim.fencing_token, claim_path_});
+  }
+  void on_grant_given() override {
+    if (options().task_time_limit) deadline_ = deadline_after(now(), *options().task_time_limit);
+  }
+  void on_session_over() override {
+    answer_in_doubt(errc::session_lost);
+    end();
+  }
+  void on_cancel() override { stop_holding("the worker released the task without finishing it"); }
+  void on_grant_ended() override { stop_holding("the worker's lease ran out"); }
+  void on_end() override {
+    answer_in_doubt(errc::closed);
+    service_.reset();
+  }
+
+  // ---- finishing ----
+
+  void on_told(const std::any& what) override {
+    const auto& call = std::any_cast<const std::shared_ptr<finish_call>&>(what);
+    if (!holds_grant()) return;
+    if (finishing_) return call->answer(own_error(errc::invalid_state, "wait for the earlier call of finish()"));
+    finishing_ = call;
+    own_writes_ = call->writes.operations().size();
+    call->writes.remove(claim_path_).remove(at().task(link_->claim.name.task.id));
+    go_on("finishing");
+    act(suspend_check{});
+    send_finish();
+  }
+
+  void send_finish() {
+    write(commit{finishing_->writes}, &claim_holder_machine::on_finished, [this] { resolve(); });
+  }
+
+  /// While the worker's znode exists, only this machine deletes the claim.
+  void resolve() {
+    fence_off();
+    ask_behind(check_exists{claim_path_}, [this](settled<stat_t> claim) {
+      if (claim) return send_finish();
+      if (!claim.is(errc::no_node)) return cannot_resolve(claim.error());
+      ask(check_exists{link_->claim.worker_path},
+          [this](settled<stat_t> worker) { worker ? finished() : cannot_resolve(worker.error()); });
+    });
+  }
+  void cannot_resolve(const error& why) {
+    answer_in_doubt(why.code() == errc::no_node ? errc::ownership_lost : why.code());
+    drop_grant();
+    stop_holding("the worker could not find out whether it had finished the task");
+  }
+
+  void on_finished(settled<committed> results) {
+    if (results) return finished();
+    const auto call = std::exchange(finishing_, nullptr);
+    const bool is_lost = results.is(errc::no_node) && results.error().failed_operation().value_or(0) >= own_writes_;
+    if (is_lost) {
+      drop_grant();
+      stop_holding("another client deleted the task's znode");
+    } else if (unfinished_) {
+      give_task_up();
+    } else {
+      go_on("held");
+      act(move_grant{claim_path_, claim_path_});  // resumes the checks
+    }
+    answer_later(call, is_lost ? call->lost() : results.error());
+  }
+
+  void finished() {
+    conclude({.what = emit_task_finished});
+    answer_later(std::exchange(finishing_, nullptr), {});
+    end();
+  }
+
+  /// The caller must not see the result before the driver has ended the grant.
+  void answer_later(const std::shared_ptr<finish_call>& call, result<void> verdict) {
+    link_->answer = [call, verdict = std::move(verdict)] { call->answer(verdict); };
+    act(emit{.what = emit_notice});
+  }
+
+  void answer_in_doubt(errc code) {
+    if (finishing_) std::exchange(finishing_, nullptr)->answer(own_error(code).set_sent(outcome::unknown));
+  }
+
+  // ---- giving up ----
+
+  void stop_holding(std::string reason) {
+    if (!unfinished_) {
+      const std::scoped_lock lock(link_->mutex);
+      if (now() >= deadline_) reason = "the task exceeded its time limit";
+      unfinished_ =
+          link_->verdict.value_or(failure{was_granted() ? after_failure::retry : after_failure::put_back, reason});
+    }
+    if (!finishing_ && !std::exchange(giving_up_, true)) give_task_up();
+  }
+
+  void give_task_up() {
+    giving_up_ = true;
+    enter("giving_up");
+    transaction writes;
+    add_failure(writes, at(), options(), link_->claim.name, *unfinished_, link_->claim.clock.ms_at(now()));
+    ask(commit{std::move(writes)}, [this](settled<committed> results) {
+      if (results || (results.is(errc::no_node) && results.error().failed_operation() == 0U)) return end();
+      if (!std::exchange(reported_, true)) report(results.error());
+      after(pause_after_rejection, &claim_holder_machine::give_task_up);
+    });
+  }
+
+  std::shared_ptr<queue_service> service_;
+  const std::shared_ptr<claim_link> link_;
+  const std::string claim_path_;
+  time_point deadline_ = no_deadline;
+  std::shared_ptr<finish_call> finishing_;
+  std::size_t own_writes_ = 0;         // How many of the transaction's operations are the caller's.
+  std::optional<failure> unfinished_;  // Set once the grant has ended.
+  bool giving_up_ = false;
+  bool reported_ = false;
+};
+
+class claim_listener final : public driver::listener {
+ public:
+  claim_listener(std::shared_ptr<queue_call> call, std::shared_ptr<claim_link> link)
+      : call_(std::move(call)), link_(std::move(link)) {}
+
+  void on_begin(const std::weak_ptr<driver>& runs) override { link_->receiver = runs; }
+  void on_granted(grant given) override {
+    const auto& setup = *call_->service->setup();
+    if (const auto limit = setup.options.task_time_limit) {
+      given = zkr::detail::make_watched(std::move(given), watchdog(setup.client, *limit, watchdog_scope::always));
+    }
+    release_ = zkr::detail::releaser_of(given);
+    call_->tasks.emplace_back(std::move(given), link_);
+    leave_call();
+  }
+  void on_emit(const emit& what) override {
+    if (what.what == emit_task_finished) release_();  // so that lost() does not fire
+    if (what.what == emit_notice) std::exchange(link_->answer, nullptr)();
+  }
+  void on_wait_ended(const error& /*why*/) override {}
+  void on_finish() override { leave_call(); }
+
+ private:
+  void leave_call() {
+    const auto call = std::exchange(call_, nullptr);
+    if (!call) return;
+    --call->granting;
+    if (call->abandoned) return call->put_tasks_back();
+    if (call->granting != 0) return;
+    call->tasks.empty() ? call->service->submit(call) : call->done({});
+  }
+
+  std::shared_ptr<queue_call> call_;
+  const std::shared_ptr<claim_link> link_;
+  unique_function<void()> release_;
+};
+
+void note_failure(const std::shared_ptr<claim_link>& link, std::string reason, after_failure next) {
+  if (!link) return;
+  if (reason.size() > longest_text) reason.resize(longest_text);
+  const std::scoped_lock lock(link->mutex);
+  if (!link->verdict) link->verdict = failure{next, std::move(reason)};
+}
+
+/// `done` runs on a thread of the library, or inside this call.
+void begin_finish(const operations& client, const grant& held, const claim_link& link, transaction writes,
+                  handler<void> done, const call_options& wait) {
+  auto judged = [done = std::move(done)](result<void> verdict) mutable {
+    if (verdict || (verdict.error().code() != errc::timed_out && verdict.error().code() != errc::cancelled)) {
+      return done(std::move(verdict));
+    }
+    done(std::move(verdict).error().set_sent(outcome::unknown));
+  };
+  limit(client, "finish", std::move(judged), with_default_timeout(wait), [&](handler<void> limited) {
+    auto call = std::make_shared<finish_call>(std::move(writes), std::move(limited), held.path());
+    if (const auto receiver = link.receiver.lock(); receiver && held.held()) receiver->tell(std::move(call));
+  });
+}
+
+}  // namespace
+
+void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim) {
+  const auto link = std::make_shared<claim_link>(std::move(claim));
+  driver::run(call->service->setup()->client, std::make_unique<claim_holder_machine>(call->service, link),
+              std::make_shared<claim_listener>(call, link));
+}
+
+}  // namespace zkr::recipes::tasks
+
+namespace zkr {
+
+claimed_task::claimed_task(grant&& given, std::shared_ptr<recipes::tasks::claim_link> link) noexcept
+    : grant(std::move(given)), link_(std::move(link)) {}
+
+std::int64_t claimed_task::id() const noexcept { return link_ ? link_->claim.name.task.id : 0; }
+std::int32_t claimed_task::attempt() const noexcept { return link_ ? link_->claim.name.task.attempts : 0; }
+
+const std::string& claimed_task::data() const noexcept {
+  static const std::string none;
+  return link_ ? link_->claim.data : none;
+}
+
+result<void> claimed_task::finish(transaction writes, call_options wait) {
+  if (!valid()) return error(errc::ownership_lost, "finish");
+  return recipes::block_on<void>(client(), "finish", [&](handler<void> done) {
+    recipes::tasks::begin_finish(client(), *this, *link_, std::move(writes), std::move(done), wait);
+  });
+}
+
+void claimed_task::async_finish(transaction writes, handler<void> done,
+                                call_options wait) {  // NOLINT: as all async forms
+  auto on_executor = recipes::on_handlers(client(), std::move(done));
+  if (!valid()) return on_executor(error(errc::ownership_lost, "finish"));
+  recipes::tasks::begin_finish(client(), *this, *link_, std::move(writes), std::move(on_executor), wait);
+}
+
+result<void> claimed_task::fail(std::string reason, after_failure next, call_options wait) {
+  recipes::tasks::note_failure(link_, std::move(reason), next);
+  return release(recipes::tasks::with_default_timeout(std::move(wait)));
+}
+
+void claimed_task::async_fail(std::string reason, after_failure next, handler<void> done, call_options wait) {
+  recipes::tasks::note_failure(link_, std::move(reason), next);
+  if (!done) return (void)release();
+  detail::async_release(*this, std::move(done), recipes::tasks::with_default_timeout(std::move(wait)));
+}
+
+}  // namespace zkr

@@ -1,0 +1,179 @@
+#include "recipes/work_queue/inspection.hpp"
+
+#include <algorithm>
+
+#include "zkrecipes/recipes/run_machine.hpp"
+
+namespace zkr::recipes::tasks {
+namespace {
+
+/// A machine that only reads, and fills in a value.
+template <typename Value>
+class reading_machine : public task_machine {
+ public:
+  explicit reading_machine(std::shared_ptr<const queue_setup> setup) : task_machine(std::move(setup)) {}
+
+  static void run(std::unique_ptr<reading_machine> reads, handler<Value> done, call_options wait) {
+    const auto client = reads->setup_->client;
+    auto* const value = &reads->value_;  // the driver owns the machine for as long as it can call `make`
+    run_machine(client, std::move(reads), std::move(done), with_default_timeout(std::move(wait)),
+                [value](const verdict&) { return std::move(*value); });
+  }
+
+ protected:
+  void fail_read(const error& why) {
+    if (why.code() != errc::no_node) return fail(why);
+    fail(own_error(errc::no_node, "there is no work queue at this path; the first put or take creates it"));
+  }
+
+  Value value_;
+};
+
+class status_machine final : public reading_machine<work_queue_status> {
+ public:
+  using reading_machine::reading_machine;
+
+ private:
+  void begin() override {
+    enter("reading");
+    unread_ = 0;
+    count(at().taken, value_.running, &head_);  // before the tail, which therefore is not behind it
+    count(at().tasks, value_.stored, &tail_);
+    count(at().later, value_.delayed);
+    count(at().dead, value_.dead);
+    count(at().workers, value_.workers);
+    count(at().idle, value_.idle_workers);
+  }
+
+  void count(const std::string& directory, std::size_t& children, std::string* data = nullptr) {
+    ++unread_;
+    ask(read_node{directory}, [this, &children, data](settled<node> found) {
+      if (!found) return fail_read(found.error());
+      children = static_cast<std::size_t>(found->stat.num_children);
+      if (data != nullptr) *data = found->data;
+      if (--unread_ == 0) sum_up();
+    });
+  }
+
+  void sum_up() {
+    const auto first = head::parse(head_);
+    const auto last = tail::parse(tail_);
+    if (!first || !last) return fail(damaged(first ? at().tasks : at().taken));
+    if (first->next > last->next) return fail(damaged(at().tasks));
+    value_.ready = static_cast<std::size_t>(last->next - first->next) + first->retries.size();
+    value_.capacity = static_cast<std::size_t>(last->capacity);
+    value_.total_put = last->next - 1;
+    succeed();
+  }
+
+  std::string head_;
+  std::string tail_;
+  std::size_t unread_ = 0;
+};
+
+class dead_letters_machine final : public reading_machine<std::vector<dead_letter>> {
+ public:
+  dead_letters_machine(std::shared_ptr<const queue_setup> setup, std::size_t most)
+      : reading_machine(std::move(setup)), most_(most) {}
+
+ private:
+  static constexpr std::size_t most_at_once = 256;
+
+  void begin() override {
+    enter("reading");
+    ask(list_children{at().dead}, [this](settled<child_list> found) {
+      if (!found) return fail_read(found.error());
+      value_.clear();
+      for (const auto& name : found->names) {
+        if (const auto id = parse_number(name)) value_.emplace_back().id = *id;
+      }
+      std::sort(value_.begin(), value_.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+      value_.resize(std::min(value_.size(), most_));
+      read_from(0);
+    });
+  }
+
+  void read_from(std::size_t first) {
+    if (first == value_.size()) {
+      std::erase_if(value_, [](const dead_letter& one) { return one.id == 0; });
+      return succeed();
+    }
+    const auto end = std::min(first + most_at_once, value_.size());
+    unread_ = 2 * (end - first);
+    for (auto i = first; i < end; ++i) {
+      for (const bool is_task : {false, true}) {
+        const auto id = value_[i].id;
+        ask(read_node{is_task ? at().task(id) : at().dead_letter(id)}, [this, i, end, is_task](settled<node> found) {
+          if (!found && !found.is(errc::no_node)) return fail(found.error());
+          if (!found && !is_task) value_[i].id = 0;  // it was retried or discarded meanwhile
+          if (found && is_task) value_[i].data = found->data;
+          if (found && !is_task) parse_dead_letter(found->data, value_[i]);
+          if (--unread_ == 0) read_from(end);
+        });
+      }
+    }
+  }
+
+  const std::size_t most_;
+  std::size_t unread_ = 0;
+};
+
+class dead_letter_removal final : public task_machine {
+ public:
+  dead_letter_removal(std::shared_ptr<const queue_setup> setup, std::int64_t id, dead_letter_fate fate)
+      : task_machine(std::move(setup)), id_(id), fate_(fate) {}
+
+ private:
+  void begin() override {
+    enter("writing");
+    transaction writes;
+    writes.remove(at().dead_letter(id_));
+    if (fate_ == dead_letter_fate::retry) {
+      writes.create(at().later + '/' + delay_name{0, {id_, 0}}.text(), {}, mode(create_mode::persistent));
+    } else if (has_task_) {
+      writes.remove(at().task(id_));
+    }
+    may_have_written();
+    write(commit{std::move(writes)}, &dead_letter_removal::on_written, [this] {
+      in_doubt_ = true;
+      begin();
+    });
+  }
+  void on_session_over() override { in_doubt_ = true; }
+
+  void on_written(settled<committed> results) {
+    if (results) return succeed();
+    if (!results.is(errc::no_node)) return fail(results.error());
+    if (results.error().failed_operation() == 0U) {
+      if (in_doubt_) return succeed();
+      return fail(own_error(errc::no_node, "task " + std::to_string(id_) + " is not a dead letter of this queue"));
+    }
+    if (fate_ == dead_letter_fate::retry) return fail(damaged(at().later));
+    has_task_ = false;  // an operator has deleted it
+    begin();
+  }
+
+  const std::int64_t id_;
+  const dead_letter_fate fate_;
+  bool has_task_ = true;
+  bool in_doubt_ = false;
+};
+
+}  // namespace
+
+void start_status(const std::shared_ptr<const queue_setup>& setup, handler<work_queue_status> done, call_options wait) {
+  status_machine::run(std::make_unique<status_machine>(setup), std::move(done), std::move(wait));
+}
+
+void start_dead_letters(const std::shared_ptr<const queue_setup>& setup, std::size_t most,
+                        handler<std::vector<dead_letter>> done, call_options wait) {
+  dead_letters_machine::run(std::make_unique<dead_letters_machine>(setup, most), std::move(done), std::move(wait));
+}
+
+void start_removal(const std::shared_ptr<const queue_setup>& setup, std::int64_t id, dead_letter_fate fate,
+                   handler<void> done, call_options wait) {
+  run_machine(setup->client, std::make_unique<dead_letter_removal>(setup, id, fate), std::move(done),
+              with_default_timeout(std::move(wait)));
+}
+
+}  // namespace zkr::recipes::tasks

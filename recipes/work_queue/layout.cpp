@@ -1,0 +1,123 @@
+#include "recipes/work_queue/layout.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+
+namespace zkr::recipes::tasks {
+namespace {
+
+constexpr std::string_view decimal_digits = "0123456789";
+
+/// Returns the runs of digits. A caller verifies the rest by comparing the text with that of its result.
+std::vector<std::int64_t> numbers_in(std::string_view text) {
+  std::vector<std::int64_t> all;
+  for (auto at = text.find_first_of(decimal_digits); at != std::string_view::npos;) {
+    const auto end = text.find_first_not_of(decimal_digits, at);
+    all.push_back(parse_number(text.substr(at, end - at)).value_or(0));
+    at = text.find_first_of(decimal_digits, end);
+  }
+  return all;
+}
+
+entry entry_of(std::int64_t id, std::int64_t attempts) {
+  return {id,
+          static_cast<std::int32_t>(std::min<std::int64_t>(attempts, std::numeric_limits<std::int32_t>::max() - 1))};
+}
+
+template <typename Value>
+std::optional<Value> if_written_as(std::string_view text, Value value) {
+  return value.text() == text ? std::optional(std::move(value)) : std::nullopt;
+}
+
+duration delay_after(std::int32_t attempts, const work_queue_options& options) {
+  auto delay = options.retry_delay;
+  for (int i = 1; i < std::min(attempts, 64) && delay < options.max_retry_delay; ++i) delay *= 2;
+  return std::min(delay, options.max_retry_delay);
+}
+
+}  // namespace
+
+layout::layout(const std::string& root)
+    : tasks(root + "/tasks"),
+      taken(root + "/taken"),
+      later(root + "/later"),
+      dead(root + "/dead"),
+      workers(root + "/workers"),
+      idle(root + "/idle"),
+      producers(root + "/producers") {}
+
+std::optional<std::int64_t> parse_number(std::string_view text) {
+  std::int64_t number = 0;
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), number);
+  const bool leaves_room = number >= 0 && number < std::numeric_limits<std::int64_t>::max() / 2;  // for additions
+  if (problem != std::errc() || end != text.data() + text.size() || !leaves_room) return std::nullopt;
+  return number;
+}
+
+std::string tail::text() const { return "next=" + std::to_string(next) + " capacity=" + std::to_string(capacity); }
+
+std::optional<tail> tail::parse(std::string_view text) {
+  const auto numbers = numbers_in(text);
+  return numbers.size() == 2 ? if_written_as(text, tail{numbers[0], numbers[1]}) : std::nullopt;
+}
+
+std::string head::text() const {
+  auto all = "next=" + std::to_string(next);
+  for (const auto& one : retries) all += ' ' + std::to_string(one.id) + ':' + std::to_string(one.attempts);
+  return all;
+}
+
+std::optional<head> head::parse(std::string_view text) {
+  const auto numbers = numbers_in(text);
+  if (numbers.size() % 2 == 0) return std::nullopt;
+  head found{numbers[0]};
+  for (std::size_t i = 1; i < numbers.size(); i += 2) found.retries.push_back(entry_of(numbers[i], numbers[i + 1]));
+  return if_written_as(text, std::move(found));
+}
+
+std::string claim_name::text() const {
+  return std::to_string(task.id) + '-' + std::to_string(task.attempts) + '-' + std::to_string(serial) + '-' + worker;
+}
+
+std::optional<claim_name> claim_name::parse(std::string_view text) {
+  const auto last = text.rfind('-');
+  const auto numbers = numbers_in(text.substr(0, last));
+  if (numbers.size() != 3) return std::nullopt;
+  return if_written_as(text, claim_name{entry_of(numbers[0], numbers[1]), std::string(text.substr(last + 1)),
+                                        static_cast<std::uint64_t>(numbers[2])});
+}
+
+std::string delay_name::text() const {
+  return std::to_string(task.id) + '-' + std::to_string(task.attempts) + '-' + std::to_string(due_ms);
+}
+
+std::optional<delay_name> delay_name::parse(std::string_view text) {
+  const auto numbers = numbers_in(text);
+  if (numbers.size() != 3) return std::nullopt;
+  return if_written_as(text, delay_name{numbers[2], entry_of(numbers[0], numbers[1])});
+}
+
+void add_failure(transaction& writes, const layout& at, const work_queue_options& options, const claim_name& claim,
+                 const failure& why, std::int64_t now_ms) {
+  writes.remove(at.taken + '/' + claim.text());
+  delay_name delayed{0, claim.task};
+  if (why.next == after_failure::put_back) {
+    --delayed.task.attempts;
+  } else if (why.next == after_failure::dead_letter || claim.task.attempts >= options.max_attempts) {
+    writes.create(at.dead_letter(claim.task.id), std::to_string(claim.task.attempts) + ' ' + why.reason,
+                  create_options{.acl = options.acl});
+    return;
+  } else if (const auto delay = delay_after(claim.task.attempts, options); delay > duration::zero()) {
+    delayed.due_ms = std::max<std::int64_t>(now_ms, 0) + std::chrono::ceil<std::chrono::milliseconds>(delay).count();
+  }
+  writes.create(at.later + '/' + delayed.text(), {}, create_options{.acl = options.acl});
+}
+
+void parse_dead_letter(std::string_view text, zkr::dead_letter& into) {
+  const auto space = std::min(text.find(' '), text.size());
+  into.attempts = entry_of(0, parse_number(text.substr(0, space)).value_or(0)).attempts;
+  into.reason = text.substr(std::min(space + 1, text.size()));
+}
+
+}  // namespace zkr::recipes::tasks

@@ -1,0 +1,100 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "zkrecipes/recipes/work_queue.hpp"
+
+// The names and the data of a work queue's znodes. PROTOCOL.md describes them.
+namespace zkr::recipes::tasks {
+
+inline constexpr std::string_view recipe = "work_queue";
+inline constexpr duration longest_delay = std::chrono::hours(7 * 24);
+inline constexpr std::size_t longest_text = 1024;  ///< Of a worker's ID, and of the reason for a failure.
+
+/// The directories of one queue.
+struct layout {
+  explicit layout(const std::string& root);
+
+  [[nodiscard]] std::string task(std::int64_t id) const { return tasks + '/' + std::to_string(id); }
+  [[nodiscard]] std::string dead_letter(std::int64_t id) const { return dead + '/' + std::to_string(id); }
+
+  std::string tasks, taken, later, dead, workers, idle, producers;
+};
+
+/// The data of `tasks`.
+struct tail {
+  std::int64_t next = 1;  ///< The ID of the next task that is put.
+  std::int64_t capacity = 0;
+
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] static std::optional<tail> parse(std::string_view text);
+};
+
+/// A task, and how often it has been taken.
+struct entry {
+  std::int64_t id = 0;
+  std::int32_t attempts = 0;
+};
+
+/// The data of `taken`.
+struct head {
+  static constexpr std::size_t most_retries = 256;
+
+  std::int64_t next = 1;            ///< The lowest ID that has never been taken.
+  std::vector<entry> retries = {};  ///< Tasks whose delay has passed. They are taken first.
+
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] static std::optional<head> parse(std::string_view text);
+};
+
+/// The name of a child of `taken`. No name is used twice.
+struct claim_name {
+  entry task;
+  std::string worker;        ///< The worker's key.
+  std::uint64_t serial = 0;  ///< Counts the worker's transactions.
+
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] static std::optional<claim_name> parse(std::string_view text);
+};
+
+/// The name of a child of `later`.
+struct delay_name {
+  std::int64_t due_ms = 0;  ///< By the ZooKeeper leader's clock.
+  entry task;
+
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] static std::optional<delay_name> parse(std::string_view text);
+};
+
+/// The key with which the name of a child of `workers` or `idle` begins.
+[[nodiscard]] inline std::string_view worker_key(std::string_view name) { return name.substr(0, name.find('-')); }
+/// Parses a whole string as a number that is not negative.
+[[nodiscard]] std::optional<std::int64_t> parse_number(std::string_view text);
+
+/// Estimates the ZooKeeper leader's time from the `mtime` of a write, so that no client's wall clock matters.
+struct leader_clock {
+  std::int64_t sample_ms = 0;
+  time_point sampled_at = time_point::min();
+
+  [[nodiscard]] std::int64_t ms_at(time_point now) const {
+    return sample_ms + (now - sampled_at) / std::chrono::milliseconds(1);
+  }
+};
+
+/// Why an attempt ends without finishing its task.
+struct failure {
+  after_failure next = after_failure::retry;
+  std::string reason;
+};
+
+/// Adds the writes that replace a claim by a delayed task or a dead letter. The first one deletes the claim.
+void add_failure(transaction& writes, const layout& at, const work_queue_options& options, const claim_name& claim,
+                 const failure& why, std::int64_t now_ms);
+/// Fills in the attempts and the reason from the data of a child of `dead`.
+void parse_dead_letter(std::string_view text, zkr::dead_letter& into);
+
+}  // namespace zkr::recipes::tasks

@@ -1,0 +1,141 @@
+#include <utility>
+
+#include "recipes/work_queue/queue_service.hpp"
+
+namespace zkr::recipes::tasks {
+namespace {
+
+/// Appends tasks, with one transaction in flight at a time.
+class producer_machine final : public serving_machine {
+ public:
+  producer_machine(std::shared_ptr<const queue_setup> setup, std::shared_ptr<call_inbox> inbox)
+      : serving_machine(std::move(setup), std::move(inbox)) {}
+
+ private:
+  /// Calls share a transaction up to this size, which is half of the lowest max_request_bytes.
+  static constexpr std::size_t most_shared_bytes = std::size_t{128} * 1024;
+  static constexpr std::size_t bytes_beside_task = 100;
+
+  /// The znode `tasks`. While its version stays the same, the number of tasks can only fall.
+  struct known_tail {
+    std::int64_t next = 0;
+    std::int32_t version = 0;
+    std::size_t stored = 0;
+  };
+
+  void serve() override {
+    if (waiting_.empty()) return;
+    busy_ = true;
+    if (tail_ && has_room(tail_->stored, *waiting_.front())) return append(*tail_);
+    ask(read_node{at().tasks}, &producer_machine::on_tail);
+  }
+  void forget_session() override {
+    tail_.reset();
+    marker_.reset();
+  }
+  // A read waits for the connection, and the calls behind it then have a known outcome even if the session expires.
+  void on_suspended() override { tail_.reset(); }
+  void on_cancel() override {
+    if (marker_) discard(marker_path_);
+    end();
+  }
+
+  [[nodiscard]] bool has_room(std::size_t stored, const queue_call& call) const {
+    return stored + call.data.size() <= options().capacity;
+  }
+
+  void on_tail(settled<node> found) {
+    if (found.is(errc::no_node)) return repair(at().tasks);
+    if (!found) return fail_calls(found.error());
+    const auto read = tail::parse(found->data);
+    if (!read) return fail_calls(damaged(at().tasks));
+    const auto stored = static_cast<std::size_t>(found->stat.num_children);
+    while (!waiting_.empty() && (waiting_.front()->abandoned || !has_room(stored, *waiting_.front()))) {
+      const auto call = std::move(waiting_.front());
+      waiting_.pop_front();
+      call->done(own_error(errc::overloaded, "the queue has " + std::to_string(stored) + " tasks and a capacity of " +
+                                                 std::to_string(options().capacity) + ", so it has no room for " +
+                                                 std::to_string(call->data.size()) +
+                                                 " more; try again later, or discard dead letters"));
+    }
+    if (waiting_.empty()) return step_done();
+    append({read->next, found->stat.version, stored});
+  }
+
+  void append(known_tail end) {
+    std::size_t bytes = 0;
+    std::size_t count = 0;
+    while (!waiting_.empty() && !waiting_.front()->abandoned && has_room(end.stored + count, *waiting_.front())) {
+      auto& call = *waiting_.front();
+      for (const auto& data : call.data) bytes += data.size() + at().tasks.size() + bytes_beside_task;
+      if (bytes > most_shared_bytes && !batch_.empty()) break;
+      call.first_id = end.next + static_cast<std::int64_t>(count);
+      call.in_flight = true;
+      count += call.data.size();
+      batch_.push_back(std::move(waiting_.front()));
+      waiting_.pop_front();
+    }
+    const tail moved{end.next + static_cast<std::int64_t>(count), static_cast<std::int64_t>(options().capacity)};
+    transaction writes;
+    writes.set(at().tasks, moved.text(), end.version);
+    for (const auto& call : batch_) {
+      auto id = call->first_id;
+      for (const auto& data : call->data) writes.create(at().task(id++), data, mode(create_mode::persistent));
+    }
+    if (marker_) {
+      writes.set(marker_path_, {}, marker_->version);
+    } else {
+      marker_path_ = at().producers + '/' + uuid();
+      writes.create_with_stat(marker_path_, {}, mode(create_mode::ephemeral));
+    }
+    const known_tail next{moved.next, static_cast<std::int32_t>(static_cast<std::uint32_t>(end.version) + 1),
+                          end.stored + count};
+    tail_.reset();
+    commit_once(
+        std::move(writes), [this, next](settled<committed> results) { on_appended(results, next); },
+        marker_.value_or(stat_t{}));
+  }
+
+  void on_appended(settled<committed> results, const known_tail& next) {
+    if (results) {
+      marker_ = results->back().stat;
+      repaired_ = false;
+      if (std::exchange(conflicts_, 0) == 0) tail_ = next;  // with other producers, it would be stale too often
+      return answer_batch({});
+    }
+    const auto& why = results.error();
+    if (why.outcome() == outcome::unknown) {
+      if (std::exchange(marker_, std::nullopt)) discard(marker_path_);
+      return answer_batch(why);
+    }
+    for (const auto& call : batch_) call->in_flight = false;
+    const bool of_marker = why.path() == marker_path_;
+    if (results.is(errc::node_exists)) return answer_batch(damaged(at().tasks));
+    if (!results.is(errc::bad_version) && !results.is(errc::no_node)) return answer_batch(why);
+    unbatch();
+    if (of_marker) {  // another client has written or deleted it, or its directory
+      if (!std::exchange(marker_, std::nullopt)) return repair(at().producers);
+      discard(marker_path_);
+    }
+    back_off(++conflicts_);
+  }
+
+  void answer_batch(const result<void>& verdict) {
+    for (const auto& call : std::exchange(batch_, {})) call->done(verdict);
+    step_done();
+  }
+
+  std::optional<known_tail> tail_;
+  std::string marker_path_;
+  std::optional<stat_t> marker_;  // The version of this ephemeral znode shows whether a transaction was applied.
+  int conflicts_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<settled_machine> make_producer(std::shared_ptr<const queue_setup> setup,
+                                               std::shared_ptr<call_inbox> inbox) {
+  return std::make_unique<producer_machine>(std::move(setup), std::move(inbox));
+}
+
+}  // namespace zkr::recipes::tasks

@@ -1,0 +1,129 @@
+#include "recipes/work_queue/queue_service.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace zkr::recipes::tasks {
+namespace {
+
+/// Connects an inbox to its machine, and fails the calls that the machine has not collected when it ends.
+class inbox_listener final : public driver::listener {
+ public:
+  inbox_listener(std::shared_ptr<call_inbox> inbox, const std::string& path)
+      : inbox_(std::move(inbox)), why_(errc::closed, recipe, path) {}
+
+  void on_begin(const std::weak_ptr<driver>& runs) override {
+    const std::scoped_lock lock(inbox_->mutex);
+    inbox_->receiver = runs;
+  }
+  void on_emit(const emit& /*what*/) override {}
+  void on_wait_ended(const error& why) override { why_ = why; }
+  void on_finish() override {
+    queue_calls left;
+    {
+      const std::scoped_lock lock(inbox_->mutex);
+      left.swap(inbox_->calls);
+      inbox_->receiver.reset();
+      inbox_->running = false;
+    }
+    for (const auto& call : left) call->done(why_);
+  }
+
+ private:
+  const std::shared_ptr<call_inbox> inbox_;
+  error why_;
+};
+
+}  // namespace
+
+void queue_call::put_tasks_back() {
+  for (auto& task : std::exchange(tasks, {})) task.async_fail({}, after_failure::put_back, {});
+}
+
+// ---- the service ----
+
+void queue_service::submit(const std::shared_ptr<queue_call>& call) {
+  const auto& path = setup_->options.path;
+  if (setup_->client.session().state == session_state::closed) return call->done(error(errc::closed, recipe, path));
+  const auto& inbox = call->takes() ? takes_ : puts_;
+  bool was_running = false;
+  {
+    const std::scoped_lock lock(inbox->mutex);
+    inbox->calls.push_back(call);
+    was_running = std::exchange(inbox->running, true);
+  }
+  if (was_running) return wake(*call);
+  driver::run(setup_->client, call->takes() ? make_worker(setup_, inbox) : make_producer(setup_, inbox),
+              std::make_shared<inbox_listener>(inbox, path), {.stop = stop_.get_token()});
+}
+
+void queue_service::wake(const queue_call& call) {
+  auto& inbox = call.takes() ? *takes_ : *puts_;
+  std::unique_lock lock(inbox.mutex);
+  const auto receiver = inbox.receiver.lock();
+  lock.unlock();
+  if (receiver) receiver->tell({});  // otherwise the machine has yet to start, and collects the calls then
+}
+
+// ---- its machines ----
+
+void serving_machine::begin() {
+  enter("serving");
+  in_session_ = true;
+  step_done();
+}
+
+void serving_machine::on_session_over() {
+  in_session_ = repaired_ = false;
+  forget_session();
+}
+
+void serving_machine::resume() {
+  {
+    const std::scoped_lock lock(inbox_->mutex);
+    std::move(inbox_->calls.begin(), inbox_->calls.end(), std::back_inserter(waiting_));
+    inbox_->calls.clear();
+  }
+  const auto is_abandoned = [](const auto& call) { return call->abandoned; };
+  while (!waiting_.empty() && is_abandoned(waiting_.front())) waiting_.pop_front();
+  if (!in_session_ || busy_) return;
+  std::erase_if(waiting_, is_abandoned);
+  serve();
+}
+
+void serving_machine::step_done() {
+  busy_ = false;
+  resume();
+}
+
+void serving_machine::unbatch() {
+  waiting_.insert(waiting_.begin(), batch_.begin(), batch_.end());
+  batch_.clear();
+}
+
+void serving_machine::fail_calls(const error& why) {
+  unbatch();
+  for (const auto& call : std::exchange(waiting_, {})) call->done(why);
+  repaired_ = false;
+  step_done();
+}
+
+void serving_machine::repair(const std::string& missing) {
+  if (std::exchange(repaired_, true)) return fail_calls(damaged(missing));
+  busy_ = true;
+  create_layout([this](const std::optional<error>& problem) { problem ? fail_calls(*problem) : step_done(); });
+}
+
+void serving_machine::back_off(int conflicts) {
+  if (conflicts < 2) return step_done();
+  const auto longest_us = std::uint64_t{250} << std::min(conflicts, 10);
+  after(std::chrono::microseconds(random_number(setup_->client) % longest_us), [this] { step_done(); });
+}
+
+void serving_machine::on_end() {
+  unbatch();
+  for (const auto& call : std::exchange(waiting_, {})) call->done(own_error(errc::closed));
+}
+
+}  // namespace zkr::recipes::tasks

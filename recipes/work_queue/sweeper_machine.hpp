@@ -1,0 +1,14 @@
+#pragma once
+
+#include <stop_token>
+
+#include "recipes/work_queue/task_machine.hpp"
+
+namespace zkr::recipes::tasks {
+
+/// Starts a worker's sweeper, which ends with `stop` or with the session. While `worker_path` is the oldest worker's znode, the
+/// sweeper takes the claims of dead workers back, and makes delayed tasks ready when they are due.
+void start_sweeper(const std::shared_ptr<const queue_setup>& setup, std::string worker_path, std::int64_t session_id,
+                   std::stop_token stop);
+
+}  // namespace zkr::recipes::tasks

@@ -1,0 +1,242 @@
+#include "zkrecipes/recipes/work_queue.hpp"
+
+#include <utility>
+
+#include "recipes/work_queue/inspection.hpp"
+#include "recipes/work_queue/queue_service.hpp"
+#include "zkrecipes/path.hpp"
+
+namespace zkr::recipes::tasks {
+namespace {
+
+constexpr std::size_t largest_capacity = 20'000;  // every directory can then be listed within 1 MiB
+constexpr std::size_t largest_task = 200'000;     // fits into the lowest max_request_bytes
+
+using service_ptr = std::shared_ptr<queue_service>;
+
+error out_of_range(const queue_setup& setup, std::string_view name, std::size_t value, std::size_t most) {
+  return error(errc::invalid_argument, recipe, setup.options.path,
+               std::string(name) + " is " + std::to_string(value) + ", but must be from 1 to " + std::to_string(most));
+}
+
+std::optional<error> why_unusable(const queue_setup& setup) {
+  const auto& options = setup.options;
+  const auto invalid = [&](const char* text) { return error(errc::invalid_argument, recipe, options.path, text); };
+  if (auto valid = check_path(options.path); !valid) return std::move(valid).error();
+  if (options.path == "/")
+    return error(errc::invalid_path, recipe, "/", "the root cannot be a queue; name a znode below it");
+  if (options.capacity < 1 || options.capacity > largest_capacity)
+    return out_of_range(setup, "capacity", options.capacity, largest_capacity);
+  if (options.max_task_bytes < 1 || options.max_task_bytes > largest_task)
+    return out_of_range(setup, "max_task_bytes", options.max_task_bytes, largest_task);
+  if (options.id.size() > longest_text) return invalid("id must not have more than 1024 bytes");
+  if (options.max_attempts < 1) return invalid("max_attempts must be at least 1");
+  if (options.max_retry_delay > longest_delay) return invalid("max_retry_delay must not exceed 7 days");
+  if (options.retry_delay < duration::zero() || options.retry_delay > options.max_retry_delay)
+    return invalid("retry_delay must be from 0 to max_retry_delay");
+  if (options.task_time_limit && *options.task_time_limit <= duration::zero())
+    return invalid("task_time_limit must be greater than 0; leave it unset for no limit");
+  if (setup.client.session().state == session_state::closed) return error(errc::closed, recipe, options.path);
+  return std::nullopt;
+}
+
+/// Submits a call. `done` runs once, on the client's inner strand or inside this call.
+void begin_call(const service_ptr& service, const std::shared_ptr<queue_call>& call, handler<void> done,
+                const call_options& wait) {
+  call->service = service;
+  auto ended = [call, done = std::move(done)](const result<void>& verdict) mutable {
+    if (verdict) return done(verdict);
+    auto why = verdict.error();
+    if (why.path().empty()) why = error(why.code(), recipe, call->service->setup()->options.path, why.detail());
+    if (verdict.error().outcome() == outcome::unknown || (call->in_flight && !call->takes()))
+      why.set_sent(outcome::unknown);
+    call->abandoned = true;
+    call->put_tasks_back();
+    call->service->wake(*call);
+    done(std::move(why));
+  };
+  limit(service->setup()->client, recipe, std::move(ended), wait, [&](handler<void> limited) {
+    call->done = std::move(limited);
+    service->submit(call);
+  });
+}
+
+void begin_put(const service_ptr& service, std::vector<std::string> data, handler<std::int64_t> done,
+               call_options wait) {
+  const auto& setup = *service->setup();
+  if (auto why = why_unusable(setup)) return done(*std::move(why));
+  if (data.empty() || data.size() > work_queue::max_put_batch)
+    return done(out_of_range(setup, "the number of tasks", data.size(), work_queue::max_put_batch));
+  for (const auto& one : data) {
+    if (one.size() <= setup.options.max_task_bytes) continue;
+    return done(error(errc::too_large, recipe, setup.options.path,
+                      "the task has " + std::to_string(one.size()) + " bytes, but the limit (max_task_bytes) is " +
+                          std::to_string(setup.options.max_task_bytes) +
+                          "; store the data elsewhere and put a reference to it, or raise the limit"));
+  }
+  const auto call = std::make_shared<queue_call>();
+  call->data = std::move(data);
+  auto answer = [call, done = std::move(done)](const result<void>& verdict) mutable {
+    verdict ? done(call->first_id) : done(verdict.error());
+  };
+  begin_call(service, call, std::move(answer), with_default_timeout(std::move(wait)));
+}
+
+using task_list = std::vector<claimed_task>;
+
+void begin_take(const service_ptr& service, std::size_t most, bool waits, handler<task_list> done, call_options wait) {
+  const auto& setup = *service->setup();
+  if (auto why = why_unusable(setup)) return done(*std::move(why));
+  if (most < 1 || most > work_queue::max_take_batch)
+    return done(out_of_range(setup, "the number of tasks", most, work_queue::max_take_batch));
+  const auto call = std::make_shared<queue_call>();
+  call->most = most;
+  call->waits = waits;
+  auto answer = [call, done = std::move(done)](const result<void>& verdict) mutable {
+    verdict ? done(std::exchange(call->tasks, {})) : done(verdict.error());
+  };
+  begin_call(service, call, std::move(answer), waits ? std::move(wait) : with_default_timeout(std::move(wait)));
+}
+
+/// Adapts a handler of one task. `One` is claimed_task, or an optional one.
+template <typename One>
+handler<task_list> first_task(handler<One> done) {
+  return [done = std::move(done)](result<task_list> taken) mutable {
+    if (!taken) return done(std::move(taken).error());
+    done(taken->empty() ? One() : One(std::move(taken->front())));
+  };
+}
+
+template <typename T, typename Start>
+result<T> blocking(const service_ptr& service, Start start) {
+  return block_on<T>(service->setup()->client, recipe, std::move(start));
+}
+
+template <typename T>
+handler<T> on_executor(const service_ptr& service, handler<T> done) {
+  return on_handlers(service->setup()->client, std::move(done));
+}
+
+void begin_status(const service_ptr& service, handler<work_queue_status> done, call_options wait) {
+  if (auto why = why_unusable(*service->setup())) return done(*std::move(why));
+  start_status(service->setup(), std::move(done), std::move(wait));
+}
+
+void begin_dead_letters(const service_ptr& service, std::size_t most, handler<std::vector<dead_letter>> done,
+                        call_options wait) {
+  if (auto why = why_unusable(*service->setup())) return done(*std::move(why));
+  start_dead_letters(service->setup(), most, std::move(done), std::move(wait));
+}
+
+void begin_removal(const service_ptr& service, std::int64_t id, dead_letter_fate fate, handler<void> done,
+                   call_options wait) {
+  if (auto why = why_unusable(*service->setup())) return done(*std::move(why));
+  start_removal(service->setup(), id, fate, std::move(done), std::move(wait));
+}
+
+std::vector<std::string> only(std::string data) {
+  std::vector<std::string> all;
+  all.push_back(std::move(data));
+  return all;
+}
+
+}  // namespace
+}  // namespace zkr::recipes::tasks
+
+namespace zkr {
+
+namespace tasks = recipes::tasks;
+
+work_queue::work_queue(const operations& client, work_queue_options options)
+    : service_(std::make_shared<tasks::queue_service>(
+          std::make_shared<const tasks::queue_setup>(tasks::queue_setup{client, std::move(options)}))) {}
+
+result<std::int64_t> work_queue::put(std::string data, call_options wait) {
+  return put_many(tasks::only(std::move(data)), std::move(wait));
+}
+
+void work_queue::async_put(std::string data, handler<std::int64_t> done, call_options wait) {
+  async_put_many(tasks::only(std::move(data)), std::move(done), std::move(wait));
+}
+
+result<std::int64_t> work_queue::put_many(std::vector<std::string> data, call_options wait) {
+  return tasks::blocking<std::int64_t>(
+      service_, [&](auto done) { tasks::begin_put(service_, std::move(data), std::move(done), std::move(wait)); });
+}
+
+void work_queue::async_put_many(std::vector<std::string> data, handler<std::int64_t> done, call_options wait) {
+  tasks::begin_put(service_, std::move(data), tasks::on_executor(service_, std::move(done)), std::move(wait));
+}
+
+result<claimed_task> work_queue::take(call_options wait) {
+  return tasks::blocking<claimed_task>(service_, [&](auto done) {
+    tasks::begin_take(service_, 1, true, tasks::first_task(std::move(done)), std::move(wait));
+  });
+}
+
+void work_queue::async_take(handler<claimed_task> done, call_options wait) {
+  tasks::begin_take(service_, 1, true, tasks::first_task(tasks::on_executor(service_, std::move(done))),
+                    std::move(wait));
+}
+
+result<std::vector<claimed_task>> work_queue::take_many(std::size_t most, call_options wait) {
+  return tasks::blocking<tasks::task_list>(
+      service_, [&](auto done) { tasks::begin_take(service_, most, true, std::move(done), std::move(wait)); });
+}
+
+void work_queue::async_take_many(std::size_t most, handler<std::vector<claimed_task>> done, call_options wait) {
+  tasks::begin_take(service_, most, true, tasks::on_executor(service_, std::move(done)), std::move(wait));
+}
+
+result<std::optional<claimed_task>> work_queue::try_take(call_options wait) {
+  return tasks::blocking<std::optional<claimed_task>>(service_, [&](auto done) {
+    tasks::begin_take(service_, 1, false, tasks::first_task(std::move(done)), std::move(wait));
+  });
+}
+
+void work_queue::async_try_take(handler<std::optional<claimed_task>> done, call_options wait) {
+  tasks::begin_take(service_, 1, false, tasks::first_task(tasks::on_executor(service_, std::move(done))),
+                    std::move(wait));
+}
+
+result<work_queue_status> work_queue::status(call_options wait) const {
+  return tasks::blocking<work_queue_status>(
+      service_, [&](auto done) { tasks::begin_status(service_, std::move(done), std::move(wait)); });
+}
+
+void work_queue::async_status(handler<work_queue_status> done, call_options wait) const {
+  tasks::begin_status(service_, tasks::on_executor(service_, std::move(done)), std::move(wait));
+}
+
+result<std::vector<dead_letter>> work_queue::dead_letters(std::size_t most, call_options wait) const {
+  return tasks::blocking<std::vector<dead_letter>>(
+      service_, [&](auto done) { tasks::begin_dead_letters(service_, most, std::move(done), std::move(wait)); });
+}
+
+void work_queue::async_dead_letters(std::size_t most, handler<std::vector<dead_letter>> done, call_options wait) const {
+  tasks::begin_dead_letters(service_, most, tasks::on_executor(service_, std::move(done)), std::move(wait));
+}
+
+result<void> work_queue::retry(std::int64_t id, call_options wait) {
+  return tasks::blocking<void>(service_, [&](auto done) {
+    tasks::begin_removal(service_, id, tasks::dead_letter_fate::retry, std::move(done), std::move(wait));
+  });
+}
+
+void work_queue::async_retry(std::int64_t id, handler<void> done, call_options wait) {
+  tasks::begin_removal(service_, id, tasks::dead_letter_fate::retry, tasks::on_executor(service_, std::move(done)),
+                       std::move(wait));
+}
+
+result<void> work_queue::discard(std::int64_t id, call_options wait) {
+  return tasks::blocking<void>(service_, [&](auto done) {
+    tasks::begin_removal(service_, id, tasks::dead_letter_fate::discard, std::move(done), std::move(wait));
+  });
+}
+
+void work_queue::async_discard(std::int64_t id, handler<void> done, call_options wait) {
+  tasks::begin_removal(service_, id, tasks::dead_letter_fate::discard, tasks::on_executor(service_, std::move(done)),
+                       std::move(wait));
+}
+
+}  // namespace zkr

@@ -1,0 +1,264 @@
+#include <fmt/format.h>
+
+#include <memory>
+
+#include "cli/common/acl_check.hpp"
+#include "cli/common/command_line.hpp"
+#include "cli/common/exit_status.hpp"
+#include "cli/common/read_file.hpp"
+#include "cli/common/stat_text.hpp"
+#include "cli/common/text.hpp"
+#include "cli/common/text_table.hpp"
+#include "cli/queue/work_loop.hpp"
+#include "cli/run/crash_options.hpp"
+#include "cli/run/holder.hpp"
+
+namespace zkr::cli {
+namespace {
+
+/// EX_TEMPFAIL of sysexits.h.
+constexpr int queue_is_full = 75;
+
+struct queue_arguments {
+  work_settings work;
+  std::vector<std::string> data;
+  std::string file;
+  bool lines = false;
+  bool json = false;
+  bool dead = false;
+  bool all = false;
+  std::vector<std::int64_t> ids;
+};
+
+constexpr const char* queue_footer =
+    R"(A work queue holds a bounded number of small tasks, and runs each until one attempt succeeds. It is
+not a message broker: every server keeps all tasks in memory.
+
+Examples:
+  zkr queue put /jobs/thumbnails photo-17.jpg
+  zkr queue work /jobs/thumbnails -- xargs make-thumbnail
+  zkr queue status /jobs/thumbnails --dead
+  zkr queue retry /jobs/thumbnails --all)";
+
+constexpr const char* queue_put_footer =
+    R"(Prints the ID of each task. The tasks of one call are added together or not at all, so a call
+takes at most 1000. The exit status is 75 if the queue has no room for them.
+
+Examples:
+  zkr queue put /jobs/thumbnails photo-17.jpg photo-18.jpg
+  ls *.jpg | zkr queue put /jobs/thumbnails --lines --file -)";
+
+constexpr const char* queue_work_footer =
+    R"(zkr queue work PATH [OPTIONS] -- COMMAND [ARGUMENTS...]
+
+zkr runs COMMAND for one task at a time, with the task's data on standard input. Status 0 finishes
+the task; any other status is a failed attempt. COMMAND's environment contains ZKR_TASK_ID,
+ZKR_TASK_ATTEMPT, ZKR_FENCING_TOKEN, ZKR_PATH, ZKR_NODE and ZKR_ID. zkr terminates COMMAND and its
+descendants before its lease runs out. If a worker dies after COMMAND has done its work, the task
+runs again, so COMMAND must be safe to repeat.
+
+SIGTERM and SIGINT are forwarded to COMMAND. Its task then returns to the queue, and zkr exits.
+
+The exit status is 0 after a signal, --max-tasks or --until-empty, even if tasks have failed. It is
+110 if no task arrived within --timeout.
+
+Examples:
+  zkr queue work /jobs/thumbnails -- xargs make-thumbnail
+  zkr queue work /jobs/reports --time-limit 10m --attempts 3 --until-empty -- ./report)";
+
+call_options queue_wait(const connection_settings& with) { return {.timeout = with.timeout.value_or(default_timeout)}; }
+
+std::optional<std::vector<std::string>> tasks_to_put(const queue_arguments& given) {
+  if (given.file.empty()) return given.data;
+  auto text = given.lines ? read_text_file(given.file) : read_file(given.file);
+  if (!text) return std::nullopt;
+  if (!given.lines) return std::vector{*std::move(text)};
+  std::vector<std::string> all;
+  for (std::size_t at = 0; at < text->size();) {
+    const auto end = std::min(text->find('\n', at), text->size());
+    if (end > at) all.push_back(text->substr(at, end - at));
+    at = end + 1;
+  }
+  return all;
+}
+
+int put_tasks(const connection_settings& with, const queue_arguments& given) {
+  if (given.data.empty() == given.file.empty()) {
+    fmt::print(stderr, "zkr: queue put: give either DATA or --file\n");
+    return exit_status::usage;
+  }
+  auto data = tasks_to_put(given);
+  if (!data) return exit_status::failure;
+  if (data->empty()) return exit_status::ok;
+  const auto client = connect_or_complain(with);
+  if (!client) return exit_status::failure;
+  const auto& options = given.work.queue;
+  const int access = check_acl(*client, options.acl, {.directory = options.path, .relied_on = {options.path}});
+  if (access != exit_status::ok) return access;
+  const auto count = static_cast<std::int64_t>(data->size());
+  const auto first = work_queue(*client, options).put_many(*std::move(data), queue_wait(with));
+  if (!first) {
+    const int status = complain(first.error());
+    return first.error().code() == errc::overloaded ? queue_is_full : status;
+  }
+  std::string ids;
+  for (auto id = *first; id < *first + count; ++id) ids += fmt::format("{}\n", id);
+  return print_raw(ids);
+}
+
+int show_queue(const connection_settings& with, const queue_arguments& given) {
+  const auto client = connect_or_complain(with);
+  if (!client) return exit_status::failure;
+  const work_queue queue(*client, given.work.queue);
+  const auto now = queue.status(queue_wait(with));
+  if (!now) return complain(now.error());
+  const auto dead = given.dead ? queue.dead_letters(SIZE_MAX, queue_wait(with)) : std::vector<dead_letter>();
+  if (!dead) return complain(dead.error());
+  nlohmann::ordered_json all{
+      {"ready", now->ready},         {"running", now->running}, {"delayed", now->delayed},
+      {"dead", now->dead},           {"stored", now->stored},   {"capacity", now->capacity},
+      {"total_put", now->total_put}, {"workers", now->workers}, {"idle_workers", now->idle_workers}};
+  std::string text;
+  for (const auto& one : all.items()) text += fmt::format("{:13} {}\n", one.key(), one.value().dump());
+  if (given.dead) all["dead_letters"] = nlohmann::ordered_json::array();
+  text_table table({">ID", ">ATTEMPTS", "REASON", "DATA"});
+  for (const auto& one : *dead) {
+    table.add({fmt::to_string(one.id), fmt::to_string(one.attempts), printable(one.reason), printable(one.data)});
+    all["dead_letters"].push_back({{"id", one.id}, {"attempts", one.attempts}, {"reason", one.reason}});
+    put_data(all["dead_letters"].back(), one.data);
+  }
+  if (given.json) return print_json(all);
+  if (!given.dead && now->dead > 0) text += "To list the dead letters, add --dead.\n";
+  return print_raw(table.empty() ? text : text + '\n' + table.text());
+}
+
+int remove_dead_letters(const connection_settings& with, const queue_arguments& given, bool retries) {
+  if (given.ids.empty() != given.all) {
+    fmt::print(stderr, "zkr: queue {}: give either the IDs of dead letters or --all\n", retries ? "retry" : "discard");
+    return exit_status::usage;
+  }
+  const auto client = connect_or_complain(with);
+  if (!client) return exit_status::failure;
+  work_queue queue(*client, given.work.queue);
+  auto ids = given.ids;
+  if (given.all) {
+    const auto dead = queue.dead_letters(SIZE_MAX, queue_wait(with));
+    if (!dead) return complain(dead.error());
+    for (const auto& one : *dead) ids.push_back(one.id);
+  }
+  int status = exit_status::ok;
+  std::size_t count = 0;
+  for (const auto id : ids) {
+    const auto done = retries ? queue.retry(id, queue_wait(with)) : queue.discard(id, queue_wait(with));
+    const bool is_gone = !done && done.error().code() == errc::no_node;
+    if (done) ++count;
+    if (done || (is_gone && given.all)) continue;
+    status = complain(done.error());
+    if (!is_gone) break;
+  }
+  fmt::print("{} {} dead letter{}\n", retries ? "retried" : "discarded", count, count == 1 ? "" : "s");
+  return status;
+}
+
+int work_on_queue(const command_line& line, work_settings settings) {
+  if (line.command.empty()) {
+    fmt::print(stderr, "zkr: queue work: no COMMAND was given; use zkr queue work PATH -- COMMAND\n");
+    return exit_status::usage;
+  }
+  settings.command = line.command;
+  auto& queue = settings.queue;
+  holder_settings named;
+  named.id = queue.id;
+  set_default_id(named);
+  queue.id = named.id;
+  queue.max_retry_delay = std::max(queue.max_retry_delay, queue.retry_delay);
+  return run_queue_worker(line.with, settings, line.signals);
+}
+
+void add_queue_put_options(CLI::App& put, queue_arguments& given) {
+  put.add_option("DATA", given.data, "Data of a task; each further argument is another task");
+  auto* file =
+      put.add_option("-f,--file", given.file, "Read the task's data from FILE, or from standard input if it is -")
+          ->type_name("FILE");
+  put.add_flag("--lines", given.lines, "Add one task for each line of --file that is not empty")->needs(file);
+  put.add_option(
+         "--capacity", given.work.queue.capacity,
+         "Fail if the queue would have more than N tasks, including dead\nletters (default: 10000, at most 20000)")
+      ->type_name("N")
+      ->check(CLI::Range(1, 20'000).description(""));
+  put.add_option("--max-task-bytes", given.work.queue.max_task_bytes,
+                 "Reject a task of more than N bytes (default: 4096, at most 200000)")
+      ->type_name("N")
+      ->check(CLI::Range(1, 200'000).description(""));
+  put.footer(queue_put_footer);
+}
+
+void add_queue_work_options(CLI::App& work, work_settings& given) {
+  const auto positive = CLI::Range(1, INT32_MAX).description("");
+  work.add_option("--id", given.queue.id, "Name of this worker, as `zkr who` shows it (default: HOST-PID)")
+      ->type_name("ID");
+  work.add_option("--attempts", given.queue.max_attempts,
+                  "Make a task a dead letter after N failed attempts (default: 5)")
+      ->type_name("N")
+      ->check(positive);
+  add_duration(
+      work, "--retry-delay", [&given](duration span) { given.queue.retry_delay = span; },
+      "Delay after a task's first failed attempt; it doubles with each\nfurther one (default: 1s)", zero::allowed);
+  add_duration(
+      work, "--max-retry-delay", [&given](duration span) { given.queue.max_retry_delay = span; },
+      "Stop doubling the retry delay here (default: 10m)");
+  add_duration(
+      work, "--time-limit", [&given](duration span) { given.queue.task_time_limit = span; },
+      "Terminate COMMAND within this time, and count the attempt as failed\n(default: no limit)");
+  work.add_option("--dead-letter-status", given.reject_status,
+                  "Make a task a dead letter at once if COMMAND exits with status N")
+      ->type_name("N")
+      ->check(CLI::Range(1, 255).description(""));
+  work.add_option("--max-tasks", given.most_tasks, "Exit after N runs of COMMAND")->type_name("N")->check(positive);
+  work.add_flag("--until-empty", given.until_empty, "Exit when the queue has no tasks except dead letters");
+  work.footer(queue_work_footer);
+}
+
+}  // namespace
+
+void add_queue_command(CLI::App& app, command_line& line) {
+  auto* queue = app.add_subcommand("queue", "Add tasks to a work queue, run a command for each, and inspect the queue");
+  queue->require_subcommand(1);
+  const auto given = std::make_shared<queue_arguments>();
+  auto& options = given->work.queue;
+  const auto add = [&](const char* name, const char* meaning, const std::function<int()>& run) {
+    auto* command = queue->add_subcommand(name, meaning);
+    add_path(*command, options.path)->description("Path of the queue");
+    command->callback([&line, given, run] {
+      given->work.queue.parent_acl = given->work.queue.acl;
+      line.run = run;
+    });
+    return command;
+  };
+
+  auto* put = add("put", "Add tasks to a queue", [&line, given] { return put_tasks(line.with, *given); });
+  add_queue_put_options(*put, *given);
+  add_acl(*put, options.acl);
+
+  auto* work = add("work", "Run a command for each task", [&line, given] { return work_on_queue(line, given->work); });
+  add_queue_work_options(*work, given->work);
+  add_acl(*work, options.acl);
+  add_crash_options(*work, line.with);
+
+  auto* status =
+      add("status", "Count a queue's tasks and workers", [&line, given] { return show_queue(line.with, *given); });
+  status->add_flag("--dead", given->dead, "Also list the dead letters, with their data and why they failed");
+  status->add_flag("--json", given->json, "Print JSON");
+
+  for (const bool retries : {true, false}) {
+    auto* command =
+        add(retries ? "retry" : "discard", retries ? "Return dead letters to the queue" : "Delete dead letters",
+            [&line, given, retries] { return remove_dead_letters(line.with, *given, retries); });
+    command->add_option("ID", given->ids, "ID of a dead letter, as `zkr queue status --dead` lists it");
+    command->add_flag("--all", given->all, retries ? "Retry all dead letters" : "Delete all dead letters");
+    if (retries) add_acl(*command, options.acl);
+  }
+  queue->footer(queue_footer);
+}
+
+}  // namespace zkr::cli

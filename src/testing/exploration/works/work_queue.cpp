@@ -1,0 +1,209 @@
+#include "zkrecipes/recipes/work_queue.hpp"
+
+#include <map>
+#include <set>
+
+#include "testing/exploration/dice.hpp"
+#include "testing/exploration/subjects.hpp"
+#include "testing/exploration/works/crew.hpp"
+
+namespace zkr::testing {
+namespace {
+
+constexpr std::size_t queue_capacity = 6;
+constexpr std::int32_t queue_attempts = 2;
+
+/// Puts tasks and works on them.
+struct queue_member {
+  queue_member(const work_place& place, const work_queue_options& options) : at(place), queue(at.client, options) {}
+
+  work_place at;
+  work_queue queue;
+  std::vector<claimed_task> tasks;
+  bool takes = false;
+  int calls = 0;  ///< The pending calls other than takes.
+};
+
+/// Each finish creates a znode /done-DATA-N, so the servers' tree shows how often a task was finished.
+class work_queue_work final : public exploration_work {
+ public:
+  work_queue_work(const simulation& world, const exploration_schedule& in)
+      : world_(world), random_(in.world.seed), where_(in.where), in_peace_(is_peaceful(in)) {
+    options_.retry_delay = std::chrono::milliseconds(100 * static_cast<int>(random_.below(3)));
+    if (random_.below(4) == 0) options_.task_time_limit = std::chrono::seconds(2);
+  }
+
+  void join(const work_place& at) override {
+    auto& one = all_.join(at, options_);
+    if (random_.below(2) == 0) put(one, {});
+    take(one, {});
+  }
+  void left(std::size_t who) override { all_[who].tasks.clear(); }
+
+  bool act(std::size_t who, const step& what, const call_options& wait) override {
+    auto& one = all_[who];
+    const bool ends_a_task = !one.tasks.empty() && what.kind != step_kind::write;
+    if (ends_a_task) end_task(one, random_.below(8), wait);
+    const bool puts = what.kind == step_kind::write || random_.below(2) == 0;
+    if (puts) put(one, wait);
+    const bool takes = what.kind == step_kind::acquire && !one.takes;
+    if (takes) take(one, wait);
+    return ends_a_task || puts || takes;
+  }
+
+  void look() override {
+    std::set<std::int64_t> held;
+    for (const auto* const one : all_) {
+      for (const auto& task : one->tasks) {
+        if (task.held() && !held.insert(task.id()).second && where_ == regime::inside)
+          broken("one holder", "two workers hold task " + std::to_string(task.id()));
+      }
+    }
+    // The first idle worker and the sweeper watch the head. Every take consumes those watches.
+    if (in_peace_ && world_.most_watchers("/q/taken") > 2) broken("no herd", "more than two clients watch the head");
+  }
+
+  void calm() override { in_peace_ = false; }
+
+  /// Works until the queue is empty, including its dead letters.
+  bool settled() override {
+    for (auto* const one : all_) {
+      while (!one->tasks.empty()) end_task(*one, finishes, {});
+      if (!one->takes) take(*one, {});
+    }
+    if (auto& first = all_[0]; first.calls == 0) {
+      for (const auto& path : world_.nodes("/q/dead/")) retry(first, std::stoll(path.substr(path.rfind('/') + 1)));
+    }
+    if (!all_.all([](const queue_member& one) { return one.calls == 0; })) return false;
+    for (const auto* directory : {"/q/tasks/", "/q/taken/", "/q/later/", "/q/dead/"}) {
+      if (!world_.nodes(directory).empty()) return false;
+    }
+    count_finishes();
+    return true;
+  }
+
+ private:
+  static constexpr std::uint64_t finishes = 7;
+
+  /// Without faults and cancellations, no client has a watch left over.
+  static bool is_peaceful(const exploration_schedule& in) {
+    return in.breaks.empty() && std::all_of(in.steps.begin(), in.steps.end(), [](const step& one) {
+             const bool acts =
+                 one.kind == step_kind::acquire || one.kind == step_kind::release || one.kind == step_kind::write;
+             return acts && one.span == duration::zero();
+           });
+  }
+
+  /// Like work_place::call(), and counts the call.
+  template <typename T, typename Then>
+  handler<T> counted(queue_member& one, std::string_view what, Then then) {
+    ++one.calls;
+    return one.at.call<T>(what, [&one, then = std::move(then)](const result<T>& got) {
+      --one.calls;
+      then(got);
+    });
+  }
+
+  void put(queue_member& one, const call_options& wait) {
+    std::vector<std::string> data(1 + random_.below(2));
+    for (auto& each : data) each = std::to_string(++names_);
+    const auto judge = [this, data](const result<std::int64_t>& first) {
+      if (!first) failed(first.error(), {errc::overloaded});
+      for (std::size_t i = 0; i < data.size(); ++i) {
+        if (first || first.error().outcome() == outcome::not_applied) expected_[data[i]] = first ? 1 : 0;
+        if (first) name_task(*first + static_cast<std::int64_t>(i), data[i]);
+      }
+      const auto stored = world_.find("/q/tasks");
+      if (stored && static_cast<std::size_t>(stored->stat.num_children) > queue_capacity)
+        broken("bounded", "the queue has " + std::to_string(stored->stat.num_children) + " tasks");
+    };
+    one.queue.async_put_many(data, counted<std::int64_t>(one, "put", judge), wait);
+  }
+
+  void name_task(std::int64_t id, const std::string& data) {
+    if (data_.emplace(id, data).first->second != data)
+      broken("one task per id", "two tasks have ID " + std::to_string(id));
+  }
+
+  void take(queue_member& one, const call_options& wait) {
+    one.takes = true;
+    auto keep = [this, &one](result<std::vector<claimed_task>> got) {
+      one.takes = false;
+      if (!got) return failed(got.error());
+      for (auto& task : *got) {
+        name_task(task.id(), task.data());
+        if (task.attempt() < 1 || task.attempt() > queue_attempts)
+          broken("limited attempts", "task " + task.data() + " is in attempt " + std::to_string(task.attempt()));
+        if (task.held() && where_ == regime::inside &&
+            std::exchange(tokens_[task.id()], task.fencing_token()) >= task.fencing_token())
+          broken("tokens grow", "the token of task " + task.data() + " did not increase");
+        one.tasks.push_back(std::move(task));
+      }
+    };
+    one.queue.async_take_many(1 + random_.below(3), one.at.call<std::vector<claimed_task>>("take", keep), wait);
+  }
+
+  void end_task(queue_member& one, std::uint64_t how, const call_options& wait) {
+    auto task = std::move(one.tasks.back());
+    one.tasks.pop_back();
+    if (how < 3) {
+      const auto judge = [this](const result<void>& given_up) {
+        if (!given_up) failed(given_up.error(), {errc::ownership_lost});
+      };
+      return task.async_fail("by choice", static_cast<after_failure>(how), counted<void>(one, "failure", judge), wait);
+    }
+    const auto mark = "/done-" + task.data() + '-' + std::to_string(++names_);
+    transaction writes;
+    writes.create(mark);
+    if (how == 3) writes.check("/missing");
+    const auto judge = [this, mark, how](const result<void>& finished) {
+      if (!finished) failed(finished.error(), {errc::ownership_lost, how == 3 ? errc::no_node : errc::ok});
+      if (finished || finished.error().outcome() == outcome::not_applied) marks_[mark] = finished.has_value();
+    };
+    task.async_finish(std::move(writes), counted<void>(one, "finish", judge), wait);
+  }
+
+  void retry(queue_member& one, std::int64_t id) {
+    one.queue.async_retry(id, counted<void>(one, "retry", [this](const result<void>& retried) {
+                            if (!retried) failed(retried.error(), {errc::no_node});
+                          }));
+  }
+
+  void count_finishes() {
+    std::map<std::string, int> counts;
+    for (const auto& path : world_.nodes("/done-")) {
+      const auto data = path.substr(6, path.rfind('-') - 6);
+      if (++counts[data] > 1) broken("finished once", "task " + data + " was finished twice");
+    }
+    for (const auto& [data, times] : expected_) {
+      if (counts[data] < times) broken("no task lost", "task " + data + " was put, but never finished");
+      if (counts[data] > times) broken("outcomes are true", "task " + data + " was finished although its put failed");
+    }
+    for (const auto& [mark, applied] : marks_) {
+      if (world_.find(mark).has_value() != applied)
+        broken("outcomes are true", "finish misreported the write of " + mark);
+    }
+  }
+
+  const simulation& world_;
+  dice random_;
+  const regime where_;
+  bool in_peace_;
+  work_queue_options options_{.path = "/q", .capacity = queue_capacity, .max_attempts = queue_attempts};
+  crew<queue_member> all_;
+  int names_ = 0;
+  std::map<std::string, int> expected_;  ///< How often each task must be finished, if its put has a known outcome.
+  std::map<std::string, bool> marks_;    ///< Whether each finish with a known outcome was applied.
+  std::map<std::int64_t, std::string> data_;
+  std::map<std::int64_t, std::int64_t> tokens_;
+};
+
+}  // namespace
+
+exploration_subject work_queue_subject() {
+  return {.name = "work_queue",
+          .own_nodes = {"/q/workers/", "/q/idle/", "/q/producers/"},
+          .work = begin_work<work_queue_work>};
+}
+
+}  // namespace zkr::testing

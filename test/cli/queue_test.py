@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""Tests of `zkr queue`, and of what `who` and `doctor` say about a work queue. Usage: queue_test.py ZKR"""
+
+import json
+import unittest
+
+from tool import alive, signal, tool_test, wait_until
+
+
+class queue(tool_test):
+    def status(self):
+        return json.loads(self.succeeds("queue", "status", "/q", "--dead", "--json"))
+
+    def drain(self, *words):
+        run = self.zkr("queue", "work", "/q", "--until-empty", "--retry-delay", "0s", *words)
+        self.assertEqual(run.returncode, 0, run.stderr)
+        return run
+
+    def hold_a_task(self, script="sleep 600"):
+        """Returns a worker, and the PID of its command."""
+        worker = self.elect("work", "/q", "--id", "ann", "--", "sh", "-c", f"echo $$; {script}", verb="queue")
+        return worker, int(wait_until(worker.out, "the command"))
+
+    def test_each_command_reads_its_task_from_standard_input(self):
+        self.assertEqual(self.succeeds("queue", "put", "/q", "a long task", "b"), "1\n2\n")
+        self.assertEqual(self.succeeds("queue", "put", "/q", "--file", "-", data=b"\0\xff\n"), "3\n")
+        self.assertEqual(self.succeeds("queue", "put", "/q", "--lines", "--file", "-", data=b"c\n\nd"), "4\n5\n")
+        self.assertEqual(self.succeeds("queue", "put", "/q", "--", "-e"), "6\n")
+        run = self.drain("--", "sh", "-c", 'printf "$ZKR_TASK_ID.$ZKR_TASK_ATTEMPT="; cat; printf ";"')
+        self.assertEqual(run.stdout, b"1.1=a long task;2.1=b;3.1=\0\xff\n;4.1=c;5.1=d;6.1=-e;")
+        self.assertEqual((self.status()["stored"], self.status()["total_put"]), (0, 6))
+
+    def test_failed_tasks_become_dead_letters_that_can_be_retried_or_discarded(self):
+        self.succeeds("queue", "put", "/q", "3", "65")
+        run = self.drain("--attempts", "2", "--dead-letter-status", "65", "--", "sh", "-c", "exit $(cat)")
+        self.assertIn(b"task 1, attempt 1: the command exited with status 3; it will be retried", run.stderr)
+        self.assertEqual([(one["id"], one["attempts"], one["data"]) for one in self.status()["dead_letters"]],
+                         [(1, 2, "3"), (2, 1, "65")])
+        self.assertIn("exited with status 65", self.succeeds("queue", "status", "/q", "--dead"))
+        self.assertIn(b"has 2 dead letters", self.zkr("doctor", "/").stdout)
+        self.assertEqual(self.succeeds("queue", "discard", "/q", "2"), "discarded 1 dead letter\n")
+        self.assertIn(b"task 2 is not a dead letter", self.zkr("queue", "retry", "/q", "2").stderr)
+        self.assertEqual(self.succeeds("queue", "retry", "/q", "--all"), "retried 1 dead letter\n")
+        self.assertIn(b"1 unfinished task and no worker", self.zkr("doctor", "/q").stdout)
+        self.assertEqual(self.drain("--", "cat").stdout, b"3")
+
+    def test_limits_and_mistakes_are_reported(self):
+        self.fails(1, "there is no work queue", "queue", "status", "/q")
+        self.succeeds("queue", "put", "/q", "--capacity", "2", "a", "b")
+        self.fails(75, "capacity of 2", "queue", "put", "/q", "--capacity", "2", "c")
+        self.assertIn(b"uses 2 of its 2 places", self.zkr("doctor", "/q").stdout)
+        self.fails(1, "4097 bytes", "queue", "put", "/q", "x" * 4097)
+        self.fails(2, "either DATA or --file", "queue", "put", "/q")
+        self.fails(2, "no COMMAND", "queue", "work", "/q")
+        self.fails(2, "or --all", "queue", "retry", "/q")
+        self.fails(110, "timed out", "--timeout", "300ms", "queue", "work", "/empty", "--", "true")
+        self.succeeds("set", "/q/taken", "nonsense")
+        self.fails(1, "does not belong to a work queue", "queue", "work", "/q", "--", "true")
+        self.assertIn(b"/q/taken: does not have the data", self.zkr("doctor", "/q").stdout)
+
+    def test_a_command_is_terminated_at_the_time_limit(self):
+        self.succeeds("queue", "put", "/q", "a")
+        self.drain("--attempts", "1", "--time-limit", "500ms", "--", "sh", "-c", "trap 'exit 0' TERM; sleep 600 & wait")
+        self.assertEqual(self.status()["dead_letters"][0]["reason"], "the task exceeded its time limit")
+
+    def test_the_task_of_a_stopped_worker_returns_without_a_failed_attempt(self):
+        self.succeeds("queue", "put", "/q", "a")
+        worker, _ = self.hold_a_task("exec sleep 600")
+        self.assertRegex(self.succeeds("who", "/q"), r"holds +task .* ann +1-1-(?s:.*)work_queue: 1 holds, 0 wait")
+        worker.send(signal.SIGTERM)
+        self.assertEqual(worker.wait(), 0, worker.err())
+        self.assertEqual(self.drain("--", "printenv", "ZKR_TASK_ATTEMPT").stdout, b"1\n")
+
+    def test_the_task_of_a_killed_worker_runs_again_after_its_command_is_gone(self):
+        self.succeeds("queue", "put", "/q", "a")
+        worker, command = self.hold_a_task()
+        worker.send(signal.SIGKILL)
+        self.assertEqual(self.drain("--", "printenv", "ZKR_TASK_ATTEMPT").stdout, b"2\n")
+        self.assertFalse(alive(command))
+
+    def test_an_idle_worker_is_listed_and_exits_after_its_tasks(self):
+        worker = self.elect("work", "/q", "--id", "bob", "--max-tasks", "1", "--", "cat", verb="queue")
+        wait_until(lambda: b"bob" in self.zkr("who", "/q").stdout, "the worker to wait")
+        self.succeeds("queue", "put", "/q", "a", "b")
+        self.assertEqual((worker.wait(), worker.out(), self.status()["ready"]), (0, "a", 1))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -57,8 +57,8 @@ member_hub::member_hub(operations client, partition_group_options options, parti
 
 void member_hub::join(handler<void> done, call_options wait) {
   if (!wait.timeout) wait.timeout = default_timeout + options_.id_wait;
-  auto answered = [self = shared_from_this(), done = std::move(done)](result<void> how) mutable {
-    if (!how) {
+  auto answered = [weak = weak_from_this(), done = std::move(done)](result<void> how) mutable {
+    if (const auto self = weak.lock(); self && !how) {
       self->failed_ = true;
       self->stop();
     }

@@ -35,8 +35,13 @@ read_queue::batch read_queue::take_all() noexcept { return std::exchange(waiting
 
 void read_queue::settle(const batch& sent, const result<std::vector<result<node>>>& answers) {
   for (std::size_t i = 0; i < sent.size(); ++i) {
-    const bool found = answers && (*answers)[i];
-    budget_.settle(sent[i].path, found ? std::optional((*answers)[i]->data.size()) : std::nullopt);
+    std::optional<std::size_t> bytes;
+    if (answers) {
+      const auto& one = (*answers)[i];
+      // A missing znode is a sample too. Otherwise, reads of missing znodes would go only four to a round trip.
+      if (one || one.error().code() == errc::no_node) bytes = one ? one->data.size() : 0;
+    }
+    budget_.settle(sent[i].path, bytes);
   }
 }
 

@@ -125,6 +125,7 @@ PLAYED = {
     "recipes/common/cache/cache_": ["tree_cache", "node_cache"],
     "include/zkrecipes/recipes/config_value": ["config_value"],
     "recipes/config_store/": ["config_store"],
+    "recipes/partition_group/": ["partition_group"],
     "recipes/": ["leader_election"],  # The queue, as seen in one that uses it.
     "src/": ["leader_election", "claim_election", "mutex", "shared_mutex", "shared_mutex_downgrade", "semaphore"],
 }

@@ -107,6 +107,8 @@ zkr_add_test(
   ONE_THREAD
   leader_election/failover_sim_test.cpp
   mutex/long_queue_sim_test.cpp
+  partition_group/partition_sim_test.cpp
+  partition_group/planner_test.cpp
   LIBS
   zkrecipes_testing)
 
@@ -152,6 +154,7 @@ zkr_add_test(
   leader_election/election_samples_test.cpp
   mutex/lock_samples_test.cpp
   multi_lock/multi_lock_samples_test.cpp
+  partition_group/partition_samples_test.cpp
   semaphore/semaphore_samples_test.cpp
   common/small_samples_test.cpp
   common/registration_samples_test.cpp

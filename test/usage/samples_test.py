@@ -28,6 +28,7 @@ sys.argv[1:] = [word for word in sys.argv[1:] if not word.startswith("/")]
 ELSEWHERE = {
     "examples/my_recipe/once.cpp": "competing clients run it in the simulation",
     "test/sim/exploration_test.cpp": "competing clients run it in the simulation",
+    "test/recipes/partition_group/partition_samples_test.cpp": "a client that rewrites the epochs takes all partitions away",
     "test/security/kerberos_test.cpp": "it only sets options, and needs a KDC and Apache ZooKeeper",
 }
 # The arguments that follow the server's address.

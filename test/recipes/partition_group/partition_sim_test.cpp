@@ -1,0 +1,317 @@
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <deque>
+#include <iostream>
+#include <map>
+#include <set>
+
+#include "sim/wait_for.hpp"
+#include "support/code_of.hpp"
+#include "zkrecipes/recipes/machine.hpp"
+#include "zkrecipes/recipes/partition_group.hpp"
+#include "zkrecipes/recipes/partition_map.hpp"
+
+namespace zkr::testing::partition_sim_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Counts each read of a multiRead as a request.
+struct traffic final : observer {
+  int requests = 0;
+  int renewals = 0;
+  void on_machine_step(const recipes::machine_step& step) override { requests += step.answered.empty() ? 0 : 1; }
+  void on_lease(duration /*left*/, duration /*timeout*/) override { ++renewals; }
+};
+
+struct broker {
+  simulation::process* process = nullptr;
+  std::optional<client> zk;
+  std::map<int, partition> owned;
+  std::set<int> standby;
+  std::optional<partition_group> group;
+  std::optional<result<void>> joined;
+  bool hangs = false;
+};
+
+struct partitions : ::testing::Test {
+  simulation world;
+  std::shared_ptr<traffic> seen = std::make_shared<traffic>();
+  client outsider = world.add_process().connect().value();
+  partition_admin admin{outsider, "/g"};
+  std::deque<broker> brokers;
+  int count = 12;
+  int assignments = 0;
+  std::map<int, time_point> released_at;
+  duration longest_gap{};
+
+  broker& start(partition_group_options options = {}) {
+    auto& one = brokers.emplace_back();
+    one.process = &world.add_process();
+    one.zk = one.process->connect({.session_timeout = 4s, .observer = seen}).value();
+    if (options.path.empty()) options.path = "/g";
+    if (options.id.empty()) options.id = "b" + std::to_string(brokers.size() - 1);
+    options.count = options.count == 0 ? count : options.count;
+    auto assigned = [this, &one](partition given) {
+      ++assignments;
+      const auto number = given.number();
+      if (released_at.contains(number)) longest_gap = std::max(longest_gap, world.now() - released_at[number]);
+      one.owned[number] = std::move(given);
+    };
+    auto revoked = [this, &one](int number) {
+      if (one.hangs) return;
+      released_at[number] = world.now();
+      (void)one.owned[number].set_checkpoint("by " + std::to_string(one.owned[number].fencing_token()));
+      one.owned.erase(number);
+    };
+    auto standby = [&one](int number, bool on) {
+      if (on) one.standby.insert(number);
+      if (!on) one.standby.erase(number);
+    };
+    one.group.emplace(*one.zk, std::move(options)).async_join({assigned, revoked, standby}, [&one](result<void> how) {
+      one.joined = std::move(how);
+    });
+    return one;
+  }
+  broker& add(partition_group_options options = {}) {
+    auto& one = start(std::move(options));
+    EXPECT_TRUE(world.run_until([&] { return one.joined.has_value(); }));
+    world.run_for(300ms);
+    return one;
+  }
+  std::string refusal(partition_group_options options, errc expected) {
+    const auto how = add(std::move(options)).joined.value_or(result<void>());
+    EXPECT_EQ(code_of(how), expected);
+    return how ? "" : how.error().detail();
+  }
+  template <typename Start>
+  errc call(Start begin) {
+    return code_of(wait_for<void>(world, begin));
+  }
+  void drain(broker& one) {
+    EXPECT_EQ(call([&](auto done) { one.group->async_drain(std::move(done)); }), errc::ok);
+  }
+  partition_map status() {
+    world.run_for(300ms);
+    return wait_for<partition_map>(world, [&](auto done) { admin.async_status(std::move(done)); }).value();
+  }
+  [[nodiscard]] std::vector<int> loads() const {
+    std::vector<int> all;
+    for (const auto& one : brokers) {
+      all.push_back(0);
+      for (const auto& entry : one.owned) all.back() += entry.second.held() ? 1 : 0;
+    }
+    return all;
+  }
+  /// Adds members, and one more when they are balanced. Returns the requests that the last one causes.
+  int requests_of_a_join(int members) {
+    while (std::ssize(brokers) < members - 1) start();
+    world.run_for(3s);
+    seen->requests = assignments = 0;
+    const auto began = world.now();
+    const auto& last = start();
+    EXPECT_TRUE(world.run_until([&] { return std::ssize(last.owned) == count / members; }, 2s));
+    const auto took = world.now() - began;
+    EXPECT_TRUE(status().settled());
+    EXPECT_EQ(loads(), std::vector(brokers.size(), count / members));
+    EXPECT_EQ(assignments, count / members);
+    std::cout << members << " members: " << assignments << " moves, " << seen->requests << " requests, " << took / 1ms
+              << " ms\n";
+    return seen->requests;
+  }
+};
+
+TEST_F(partitions, are_shared_by_weight_and_only_the_moving_ones_are_interrupted) {
+  auto& first = add({.weight = 2});
+  const auto token = first.owned[0].fencing_token();
+  auto& second = add();
+  EXPECT_EQ(loads(), (std::vector{8, 4}));
+  EXPECT_EQ(assignments, 12 + 4);
+  for (const auto& [number, one] : second.owned) {
+    EXPECT_EQ(one.checkpoint(), "by " + std::to_string(token));
+    EXPECT_GT(one.fencing_token(), token);
+    EXPECT_EQ(one.fencing_token(), world.find(one.path()).value_or(node()).stat.czxid);
+  }
+}
+
+TEST_F(partitions, a_join_costs_requests_for_its_moves_and_not_for_the_group) {
+  const char* const wanted = std::getenv("ZKR_TEST_PARTITION_MEMBERS");  // NOLINT(concurrency-mt-unsafe): one thread
+  const int members = wanted != nullptr ? std::stoi(wanted) : 60;
+  count = 20 * members;
+  EXPECT_LE(requests_of_a_join(members), 20 * 10);
+  std::size_t largest = 0;
+  for (const auto& path : world.nodes("/g")) largest = std::max(largest, world.find(path).value_or(node()).data.size());
+  EXPECT_LT(largest, 1000U);
+}
+
+TEST_F(partitions, lease_renewals_do_not_grow_with_the_partitions) {
+  count = 500;
+  add();
+  EXPECT_EQ(loads(), std::vector{500}) << "missing znodes are read in large batches too";
+  seen->renewals = seen->requests = 0;
+  world.run_for(4s);
+  EXPECT_EQ(loads(), std::vector{500});
+  EXPECT_LE(seen->renewals, 10);
+  EXPECT_EQ(seen->requests, 0);
+}
+
+TEST_F(partitions, a_rolling_restart_leaves_them_without_an_owner_for_milliseconds) {
+  count = 1000;
+  for (int i = 0; i < 10; ++i) start();
+  world.run_for(2s);
+  released_at.clear();
+  longest_gap = {};
+  for (std::size_t i = 0; i < 10; ++i) {
+    drain(brokers[i]);
+    add({.id = "b" + std::to_string(i)});
+  }
+  EXPECT_TRUE(status().settled());
+  std::cout << "longest gap: " << longest_gap / 1ms << " ms\n";
+  EXPECT_LT(longest_gap, 50ms);
+}
+
+TEST_F(partitions, of_a_crashed_planner_go_to_their_standbys_in_other_zones_at_once) {
+  auto& first = add({.standbys = 1, .zone = "a"});
+  const auto& neighbour = add({.standbys = 1, .zone = "a"});
+  const auto& other = add({.standbys = 1, .zone = "b"});
+  EXPECT_EQ(other.standby.size(), 8U);
+  EXPECT_EQ(call([&](auto done) { admin.async_pause(std::move(done)); }), errc::ok);
+  world.expire_sessions(*first.process);  // as close_on_crash does
+  first.process->crash();
+  EXPECT_TRUE(world.run_until([&] { return other.owned.size() == 8; }, 100ms));
+  EXPECT_EQ(status().partitions[0].standbys.size(), 1U);
+  EXPECT_EQ(neighbour.standby.size(), 8U);
+  EXPECT_EQ(other.standby.size(), 4U);
+}
+
+TEST_F(partitions, stay_reserved_through_an_announced_restart_until_its_grace_ends) {
+  const auto restart = [&](broker& one) {
+    EXPECT_EQ(call([&](auto done) { one.group->async_leave_for_restart(2s, std::move(done)); }), errc::ok);
+  };
+  auto& first = add();
+  add();
+  restart(first);
+  world.run_for(1s);
+  EXPECT_FALSE(status().find("b0")->present);
+  assignments = 0;
+  auto& again = add({.id = "b0"});
+  EXPECT_EQ(loads(), (std::vector{0, 6, 6}));
+  EXPECT_EQ(assignments, 6);
+  restart(again);
+  world.run_for(2200ms);
+  EXPECT_EQ(loads(), (std::vector{0, 12, 0}));
+  EXPECT_EQ(status().members.size(), 1U);
+}
+
+TEST_F(partitions, stay_reserved_for_a_crashed_member_that_has_a_grace) {
+  const auto& stays = add();
+  add({.crash_grace = 3s}).process->crash();
+  EXPECT_TRUE(*add({.id = "b1", .id_wait = 6s}).joined);
+  EXPECT_EQ(stays.owned.size(), 6U);
+  EXPECT_EQ(assignments, 12 + 6 + 6);
+}
+
+TEST_F(partitions, are_taken_from_an_owner_that_hangs) {
+  auto& first = add({.drain_timeout = 1s});
+  first.hangs = true;
+  add();
+  const auto& moving = first.owned[0];
+  EXPECT_TRUE(moving.revoked() && moving.at_risk().stop_requested() && moving.held());
+  EXPECT_FALSE(first.owned[11].at_risk().stop_requested());
+  EXPECT_EQ(status().partitions[0].target, "b1");
+  world.run_for(1s);
+  EXPECT_TRUE(moving.lost().stop_requested() && !moving.held());
+  world.run_for(4s);
+  EXPECT_EQ(loads(), (std::vector{6, 6}));
+  transaction late;
+  late.only_while(moving).set("/g", "late");
+  const auto written = wait_for<std::vector<transaction_result>>(
+      world, [&](auto done) { first.zk->async_commit(late, std::move(done)); });
+  EXPECT_EQ(code_of(written), errc::ownership_lost);
+}
+
+TEST_F(partitions, are_lost_before_another_member_gets_them) {
+  auto& first = add();
+  first.hangs = true;
+  auto& kept = first.owned[11];
+  world.lose_next_reply(*first.process);
+  EXPECT_EQ(call([&](auto done) { kept.async_save_checkpoint("saved", std::move(done)); }), errc::ok);
+  EXPECT_EQ(code_of(kept.set_checkpoint(std::string(4097, 'x'))), errc::too_large);
+  first.process->cut();
+  auto& second = add();
+  EXPECT_TRUE(world.run_until([&] { return kept.at_risk().stop_requested(); }) && kept.held());
+  EXPECT_TRUE(world.run_until([&] { return second.owned.contains(11); }));
+  EXPECT_TRUE(kept.lost().stop_requested() && !kept.held());
+  EXPECT_EQ(second.owned[11].checkpoint(), "saved");
+  first.process->heal();
+  world.run_for(5s);
+  EXPECT_EQ(loads(), (std::vector{6, 6}));
+}
+
+TEST_F(partitions, follow_the_administrator_and_are_shown_to_observers) {
+  partition_observer routes(outsider, "/g");
+  EXPECT_EQ(call([&](auto done) { routes.async_start(std::move(done)); }), errc::ok);
+  EXPECT_EQ(routes.snapshot()->problem.value_or(error(errc::ok)).code(), errc::no_node);
+  EXPECT_EQ(call([&](auto done) { admin.async_pause(std::move(done)); }), errc::no_node);
+  add({.address = "host:1"});
+  EXPECT_EQ(call([&](auto done) { admin.async_pause(std::move(done)); }), errc::ok);
+  add();
+  EXPECT_EQ(loads(), (std::vector{12, 0}));
+  EXPECT_EQ(routes.snapshot()->owner_of(3)->address, "host:1");
+  EXPECT_EQ(call([&](auto done) { admin.async_grow(14, std::move(done)); }), errc::ok);
+  EXPECT_EQ(call([&](auto done) { admin.async_grow(13, std::move(done)); }), errc::invalid_argument);
+  EXPECT_TRUE(status().paused);
+  EXPECT_EQ(loads(), (std::vector{12, 2}));
+  EXPECT_EQ(call([&](auto done) { admin.async_drain("nobody", std::move(done)); }), errc::no_node);
+  EXPECT_EQ(call([&](auto done) { admin.async_drain("b0", std::move(done)); }), errc::ok);
+  EXPECT_TRUE(status().find("b0")->draining);
+  EXPECT_EQ(routes.snapshot()->owner_of(3)->id, "b1");
+  EXPECT_EQ(call([&](auto done) { admin.async_undrain("b0", std::move(done)); }), errc::ok);
+  EXPECT_EQ(call([&](auto done) { admin.async_resume(std::move(done)); }), errc::ok);
+  EXPECT_TRUE(status().settled());
+  EXPECT_EQ(loads(), (std::vector{7, 7}));
+}
+
+TEST_F(partitions, are_claimed_again_after_a_release_and_freed_by_the_destructor) {
+  auto& one = add();
+  one.owned.erase(3);
+  EXPECT_TRUE(world.run_until([&] { return one.owned[3].held(); }, 200ms));
+  one.group.reset();
+  world.run_for(100ms);
+  EXPECT_TRUE(one.owned[3].revoked() && one.owned[3].held());
+  one.owned.clear();
+  world.run_for(100ms);
+  for (const auto* prefix : {"/g/owners/", "/g/members/", "/g/routes/", "/g/planner/"}) {
+    EXPECT_TRUE(world.nodes(prefix).empty()) << prefix;
+  }
+}
+
+TEST_F(partitions, bad_members_are_refused_with_a_reason) {
+  count = 0;
+  refusal({}, errc::no_node);
+  add({.id = "a", .count = 12});
+  EXPECT_EQ(refusal({.count = 13}, errc::invalid_argument),
+            "count is 13, but the group has 12; use the group's value, or grow the group first");
+  EXPECT_TRUE(refusal({.count = 12, .standbys = 1}, errc::invalid_argument).starts_with("standbys is 1"));
+  EXPECT_TRUE(refusal({.id = "a"}, errc::node_exists).starts_with("another member has the ID \"a\""));
+  EXPECT_EQ(refusal({.count = 20'001}, errc::invalid_argument), "count is 20001, but must be between 0 and 20000");
+  using options = partition_group_options;
+  for (const auto& bad :
+       {options{.id = "a/b"}, options{.id = std::string(129, 'x')}, options{.weight = 0}, options{.zone = "a\nb"},
+        options{.address = std::string(1025, 'x')}, options{.drain_timeout = -1s}, options{.crash_grace = 25h}}) {
+    refusal(bad, errc::invalid_argument);
+  }
+  refusal({.path = "g"}, errc::invalid_path);
+  EXPECT_EQ(call([&](auto done) { brokers.back().group->async_drain(std::move(done)); }), errc::invalid_state);
+  refusal({.path = "/secret", .count = 1, .acl = read_acl()}, errc::no_auth);
+  EXPECT_EQ(assignments, 12);
+  EXPECT_EQ(add().owned.size(), 6U);
+  for (int i = 2; i < partition_limits::members; ++i)
+    outsider.async_create("/g/members/" + std::to_string(i), "draining=1", {}, {});
+  world.run_for(100ms);
+  refusal({}, errc::too_large);
+}
+
+}  // namespace
+}  // namespace zkr::testing::partition_sim_test

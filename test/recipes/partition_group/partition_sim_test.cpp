@@ -249,6 +249,29 @@ TEST_F(partitions, are_lost_before_another_member_gets_them) {
   EXPECT_EQ(loads(), (std::vector{6, 6}));
 }
 
+TEST_F(partitions, move_whichever_request_of_the_planning_member_is_lost) {
+  const auto& first = add();
+  for (std::size_t skip = 0; skip < 16; ++skip) {
+    skip % 2 == 0 ? world.lose_next_request(*first.process, skip / 2) : world.lose_next_reply(*first.process, skip / 2);
+    auto& second = add();
+    ASSERT_TRUE(world.run_until([&] { return second.owned.size() == 6; }, 3s)) << skip;
+    drain(second);
+    world.run_for(2s);
+  }
+}
+
+TEST_F(partitions, survive_changes_by_hand) {
+  auto& one = add();
+  outsider.async_set("/g/epochs/0", "", any_version, {});
+  outsider.async_set("/g/plan/b0", "owns=damaged", any_version, {});
+  outsider.async_remove("/g/routes/b0", any_version, {});
+  world.run_for(100ms);
+  outsider.async_remove("/g/members/b0", any_version, {});
+  world.run_for(3s);
+  EXPECT_EQ(one.owned.size(), 12U);
+  EXPECT_TRUE(status().settled());
+}
+
 TEST_F(partitions, follow_the_administrator_and_are_shown_to_observers) {
   partition_observer routes(outsider, "/g");
   EXPECT_EQ(call([&](auto done) { routes.async_start(std::move(done)); }), errc::ok);

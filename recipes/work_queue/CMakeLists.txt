@@ -6,6 +6,7 @@ target_sources(
     layout.cpp
     producer_machine.cpp
     queue_service.cpp
+    shared_finish.cpp
     sweeper_machine.cpp
     task_machine.cpp
     work_queue.cpp

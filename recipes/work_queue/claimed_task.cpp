@@ -60,6 +60,7 @@ class claim_holder_machine final : public task_machine {
   // ---- finishing ----
 
   void on_told(const std::any& what) override {
+    if (const auto* shared = std::any_cast<shared_outcome>(&what)) return on_shared(*shared);
     const auto& call = std::any_cast<const std::shared_ptr<finish_call>&>(what);
     if (!holds_grant()) return;
     if (finishing_) return call->answer(own_error(errc::invalid_state, "wait for the earlier call of finish()"));
@@ -68,7 +69,15 @@ class claim_holder_machine final : public task_machine {
     call->writes.remove(claim_path_).remove(at().task(link_->claim.name.task.id));
     go_on("finishing");
     act(suspend_check{});
-    send_finish();
+    if (own_writes_ != 0) return send_finish();
+    service_->finishes().add({claim_path_, link_->claim.name.task.id, session_id(), link_->receiver});
+  }
+
+  /// A transaction of its own shows whether this task was the reason for a rejection.
+  void on_shared(shared_outcome what) {
+    if (!finishing_) return;
+    if (what == shared_outcome::applied) return finished();
+    what == shared_outcome::unknown ? resolve() : send_finish();
   }
 
   void send_finish() {

@@ -6,6 +6,7 @@
 #include <stop_token>
 #include <vector>
 
+#include "recipes/work_queue/shared_finish.hpp"
 #include "recipes/work_queue/task_machine.hpp"
 
 namespace zkr::recipes::tasks {
@@ -96,6 +97,7 @@ class queue_service {
   ~queue_service() { stop_.request_stop(); }
 
   [[nodiscard]] const std::shared_ptr<const queue_setup>& setup() const noexcept { return setup_; }
+  [[nodiscard]] shared_finish& finishes() const noexcept { return *finishes_; }
   void submit(const std::shared_ptr<queue_call>& call);
   /// Makes the machine that serves `call` look at its calls again.
   void wake(const queue_call& call);
@@ -104,6 +106,7 @@ class queue_service {
   const std::shared_ptr<const queue_setup> setup_;
   const std::shared_ptr<call_inbox> puts_ = std::make_shared<call_inbox>();
   const std::shared_ptr<call_inbox> takes_ = std::make_shared<call_inbox>();
+  const std::shared_ptr<shared_finish> finishes_ = std::make_shared<shared_finish>(setup_);
   std::stop_source stop_;
 };
 

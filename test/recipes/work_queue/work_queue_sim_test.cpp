@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <map>
 
 #include "sim/one_client.hpp"
 #include "zkrecipes/recipes/machine.hpp"
@@ -74,6 +75,35 @@ TEST(WorkQueue, a_task_is_put_and_finished_once_whatever_is_lost) {
     EXPECT_THAT(at.world.nodes("/app/q/tasks/"), IsEmpty());
     EXPECT_THAT(at.world.nodes("/app/q/taken/"), IsEmpty());
   });
+}
+
+TEST(WorkQueue, finishes_without_writes_share_a_transaction_whatever_is_lost) {
+  at_every_step<queue_world>([](queue_world& at, auto fault) {
+    for (int i = 0; i < 4; ++i) ASSERT_TRUE(at.put("a"));
+    auto tasks =
+        at.wait<std::vector<claimed_task>>([&](auto done) { at.queue.async_take_many(4, std::move(done)); }).value();
+    fault();
+    int finished = 0;
+    for (auto& task : tasks) task.async_finish({}, [&finished](const result<void>& done) { finished += done ? 1 : 0; });
+    tasks.clear();
+    ASSERT_TRUE(at.world.run_until([&] { return finished == 4; }));
+    EXPECT_THAT(at.world.nodes("/app/q/tasks/"), IsEmpty());
+  });
+}
+
+TEST(WorkQueue, a_lost_claim_does_not_fail_the_finishes_that_share_its_transaction) {
+  queue_world at;
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(at.put("a"));
+  auto tasks =
+      at.wait<std::vector<claimed_task>>([&](auto done) { at.queue.async_take_many(3, std::move(done)); }).value();
+  at.zk.async_remove(tasks[1].path(), any_version, {});
+  std::map<std::int64_t, errc> ends;
+  for (auto& task : tasks) {
+    task.async_finish(
+        {}, [&ends, id = task.id()](const result<void>& done) { ends[id] = done ? errc::ok : done.error().code(); });
+  }
+  ASSERT_TRUE(at.world.run_until([&] { return ends.size() == 3; }));
+  EXPECT_EQ(std::tie(ends[1], ends[2], ends[3]), std::tuple(errc::ok, errc::ownership_lost, errc::ok));
 }
 
 TEST(WorkQueue, a_rejected_write_leaves_the_task_with_its_worker) {

@@ -44,6 +44,7 @@ class work_queue_work final : public exploration_work {
     auto& one = all_[who];
     const bool ends_a_task = !one.tasks.empty() && what.kind != step_kind::write;
     if (ends_a_task) end_task(one, random_.below(8), wait);
+    while (ends_a_task && !one.tasks.empty() && random_.below(3) == 0) end_task(one, plain, wait);
     const bool puts = what.kind == step_kind::write || random_.below(2) == 0;
     if (puts) put(one, wait);
     const bool takes = what.kind == step_kind::acquire && !one.takes;
@@ -83,6 +84,9 @@ class work_queue_work final : public exploration_work {
   }
 
  private:
+  // Values for end_task(). Those below `rejected` are the values of after_failure.
+  static constexpr std::uint64_t rejected = 3;
+  static constexpr std::uint64_t plain = 4;
   static constexpr std::uint64_t finishes = 7;
 
   /// Without faults and cancellations, no client has a watch left over.
@@ -146,21 +150,33 @@ class work_queue_work final : public exploration_work {
   void end_task(queue_member& one, std::uint64_t how, const call_options& wait) {
     auto task = std::move(one.tasks.back());
     one.tasks.pop_back();
-    if (how < 3) {
+    if (how < rejected) {
       const auto judge = [this](const result<void>& given_up) {
         if (!given_up) failed(given_up.error(), {errc::ownership_lost});
       };
       return task.async_fail("by choice", static_cast<after_failure>(how), counted<void>(one, "failure", judge), wait);
     }
+    if (how == plain) return finish_without_writes(one, task, wait);
     const auto mark = "/done-" + task.data() + '-' + std::to_string(++names_);
     transaction writes;
     writes.create(mark);
-    if (how == 3) writes.check("/missing");
+    if (how == rejected) writes.check("/missing");
     const auto judge = [this, mark, how](const result<void>& finished) {
-      if (!finished) failed(finished.error(), {errc::ownership_lost, how == 3 ? errc::no_node : errc::ok});
+      if (!finished) failed(finished.error(), {errc::ownership_lost, how == rejected ? errc::no_node : errc::ok});
       if (finished || finished.error().outcome() == outcome::not_applied) marks_[mark] = finished.has_value();
     };
     task.async_finish(std::move(writes), counted<void>(one, "finish", judge), wait);
+  }
+
+  /// Such finishes share transactions. They leave no znode, so only their results count.
+  void finish_without_writes(queue_member& one, claimed_task& task, const call_options& wait) {
+    ++in_doubt_[task.data()];  // a killed process never gets the result
+    const auto judge = [this, data = task.data()](const result<void>& finished) {
+      if (finished || finished.error().outcome() == outcome::not_applied) --in_doubt_[data];
+      if (!finished) return failed(finished.error(), {errc::ownership_lost});
+      if (++plain_finishes_[data] > 1) broken("finished once", "task " + data + " was finished twice");
+    };
+    task.async_finish({}, counted<void>(one, "finish", judge), wait);
   }
 
   void retry(queue_member& one, std::int64_t id) {
@@ -170,13 +186,14 @@ class work_queue_work final : public exploration_work {
   }
 
   void count_finishes() {
-    std::map<std::string, int> counts;
+    auto counts = plain_finishes_;
     for (const auto& path : world_.nodes("/done-")) {
       const auto data = path.substr(6, path.rfind('-') - 6);
       if (++counts[data] > 1) broken("finished once", "task " + data + " was finished twice");
     }
     for (const auto& [data, times] : expected_) {
-      if (counts[data] < times) broken("no task lost", "task " + data + " was put, but never finished");
+      if (counts[data] + in_doubt_[data] < times)
+        broken("no task lost", "task " + data + " was put, but never finished");
       if (counts[data] > times) broken("outcomes are true", "task " + data + " was finished although its put failed");
     }
     for (const auto& [mark, applied] : marks_) {
@@ -194,6 +211,8 @@ class work_queue_work final : public exploration_work {
   int names_ = 0;
   std::map<std::string, int> expected_;  ///< How often each task must be finished, if its put has a known outcome.
   std::map<std::string, bool> marks_;    ///< Whether each finish with a known outcome was applied.
+  std::map<std::string, int> plain_finishes_;  ///< The successful finishes without writes.
+  std::map<std::string, int> in_doubt_;        ///< Those whose outcome is not known.
   std::map<std::int64_t, std::string> data_;
   std::map<std::int64_t, std::int64_t> tokens_;
 };

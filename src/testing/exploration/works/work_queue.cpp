@@ -64,8 +64,6 @@ class work_queue_work final : public exploration_work {
     if (in_peace_ && world_.most_watchers("/q/taken") > 2) broken("no herd", "more than two clients watch the head");
   }
 
-  void calm() override { in_peace_ = false; }
-
   /// Works until the queue is empty, including its dead letters.
   bool settled() override {
     for (auto* const one : all_) {
@@ -161,7 +159,8 @@ class work_queue_work final : public exploration_work {
     transaction writes;
     writes.create(mark);
     if (how == rejected) writes.check("/missing");
-    const auto judge = [this, mark, how](const result<void>& finished) {
+    const auto judge = [this, mark, how, data = task.data()](const result<void>& finished) {
+      if (finished) confirm_finish(data);
       if (!finished) failed(finished.error(), {errc::ownership_lost, how == rejected ? errc::no_node : errc::ok});
       if (finished || finished.error().outcome() == outcome::not_applied) marks_[mark] = finished.has_value();
     };
@@ -174,9 +173,14 @@ class work_queue_work final : public exploration_work {
     const auto judge = [this, data = task.data()](const result<void>& finished) {
       if (finished || finished.error().outcome() == outcome::not_applied) --in_doubt_[data];
       if (!finished) return failed(finished.error(), {errc::ownership_lost});
-      if (++plain_finishes_[data] > 1) broken("finished once", "task " + data + " was finished twice");
+      ++plain_finishes_[data];
+      confirm_finish(data);
     };
     task.async_finish({}, counted<void>(one, "finish", judge), wait);
+  }
+
+  void confirm_finish(const std::string& data) {
+    if (!finished_.insert(data).second) broken("finished once", "task " + data + " was finished twice");
   }
 
   void retry(queue_member& one, std::int64_t id) {
@@ -205,7 +209,7 @@ class work_queue_work final : public exploration_work {
   const simulation& world_;
   dice random_;
   const regime where_;
-  bool in_peace_;
+  const bool in_peace_;
   work_queue_options options_{.path = "/q", .capacity = queue_capacity, .max_attempts = queue_attempts};
   crew<queue_member> all_;
   int names_ = 0;
@@ -213,6 +217,7 @@ class work_queue_work final : public exploration_work {
   std::map<std::string, bool> marks_;    ///< Whether each finish with a known outcome was applied.
   std::map<std::string, int> plain_finishes_;  ///< The successful finishes without writes.
   std::map<std::string, int> in_doubt_;        ///< Those whose outcome is not known.
+  std::set<std::string> finished_;
   std::map<std::int64_t, std::string> data_;
   std::map<std::int64_t, std::int64_t> tokens_;
 };

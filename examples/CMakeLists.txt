@@ -25,6 +25,7 @@ foreach(
         shutdown
         primary
         brokers
+        cluster
         login)
   add_executable(example_${name} ${name}.cpp)
   set_target_properties(example_${name} PROPERTIES CXX_EXTENSIONS OFF)

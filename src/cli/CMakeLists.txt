@@ -79,6 +79,13 @@ target_sources(
     nodes/write_commands.cpp
     queue/queue_command.cpp
     queue/work_loop.cpp
+    partitions/group_findings.cpp
+    partitions/group_text.cpp
+    partitions/partition_job.cpp
+    partitions/partitions_command.cpp
+    partitions/shard_command.cpp
+    partitions/shard_loop.cpp
+    partitions/supervisor_factory.cpp
     run/acquisition.cpp
     run/command_loop.cpp
     run/crash_options.cpp

@@ -78,11 +78,12 @@ int run_tool(int argc, char** argv) {
   const bool has_command = index < arguments.size();
   // Commands are declared only until the chosen one is among them. Declaring all took a fifth of a server's start.
   const bool needs_all = !has_command || may_read_defaults(arguments);
-  constexpr std::array commands{add_server_command,   add_elect_command,     add_lock_command,    add_handoff_command,
-                                add_break_command,    add_register_command,  add_queue_command,   add_read_commands,
-                                add_write_commands,   add_config_command,    add_status_command,  add_ensemble_command,
-                                add_reconfig_command, add_data_command,      add_access_commands, add_copy_commands,
-                                add_tree_commands,    add_operator_commands, add_manual_commands};
+  constexpr std::array commands{
+      add_server_command,   add_elect_command,    add_lock_command,      add_handoff_command, add_break_command,
+      add_register_command, add_queue_command,    add_read_commands,     add_write_commands,  add_config_command,
+      add_status_command,   add_ensemble_command, add_reconfig_command,  add_data_command,    add_access_commands,
+      add_copy_commands,    add_tree_commands,    add_operator_commands, add_shard_command,   add_partitions_command,
+      add_manual_commands};
   for (auto* declare : commands) {
     declare(app, line);
     if (!needs_all && find_command(app, arguments[index]) != nullptr) break;

@@ -63,6 +63,7 @@ if(TARGET zkr)
   if(NOT ZKRECIPES_SANITIZE)  # its runtime has to be the first library
     add_python_test(periods periods_test.py $<TARGET_FILE:zkr>)
   endif()
+  add_python_test(shard shard_test.py $<TARGET_FILE:zkr>)
   add_python_test(handoff handoff_test.py $<TARGET_FILE:zkr>)
   add_python_test(queue queue_test.py $<TARGET_FILE:zkr>)
   add_python_test(terminal terminal_test.py $<TARGET_FILE:zkr>)

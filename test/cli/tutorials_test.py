@@ -2,8 +2,8 @@
 """Follows the tutorials as a reader would. Usage: tutorials_test.py ZKR DIRECTORY_OF_THE_EXAMPLES
 
 Each `sh` block of a tutorial is typed into one shell, and must succeed. If a `text` block follows, the test waits until each of
-its lines has been printed. Fencing tokens and epochs may differ from the page, and `...` stands for any text. The programs that a
-tutorial compiles with g++ are taken from the build instead.
+its lines has been printed. Fencing tokens, epochs and offsets may differ from the page, and `...` stands for any text. The programs
+that a tutorial compiles with g++ are taken from the build instead.
 """
 
 import contextlib
@@ -27,7 +27,7 @@ COMPILATION = re.compile(r"^g\+\+ -std=c\+\+20 examples/(\w+)\.cpp -o (\w+) .*$"
 
 def pattern_of(line):
     pattern = ".*".join(re.escape(part) for part in line.split("..."))
-    return re.compile("^" + re.sub(r"(token|epoch)\\ \d+", r"\1 [0-9]+", pattern) + "$", re.MULTILINE)
+    return re.compile("^" + re.sub(r"(token|epoch|offset)\\ \d+", r"\1 [0-9]+", pattern) + "$", re.MULTILINE)
 
 
 class tutorials(unittest.TestCase):
@@ -77,6 +77,9 @@ class tutorials(unittest.TestCase):
 
     def test_registering_brokers(self):
         self.follow("tutorial_brokers.md")
+
+    def test_building_a_cluster(self):
+        self.follow("tutorial_cluster.md")
 
     def test_protecting_a_batch_job(self):
         self.follow("tutorial_batch_job.md")

@@ -44,6 +44,11 @@ if(TARGET zkr)
                                              $<TARGET_FILE:zkr> $<TARGET_FILE:queue_worker>)
   set_tests_properties(ensemble.queue_chaos PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2)
 
+  add_test(NAME ensemble.partition_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/partition_chaos.py"
+                                                 $<TARGET_FILE:zkr> $<TARGET_FILE:partition_member>)
+  set_tests_properties(ensemble.partition_chaos PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 ENVIRONMENT
+                                                           "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
+
   add_test(NAME ensemble.failover_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/failover_chaos.py"
                                                 $<TARGET_FILE:zkr>)
   set_tests_properties(

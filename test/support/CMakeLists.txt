@@ -55,3 +55,10 @@ target_link_libraries(crash_holder PRIVATE zkrecipes $<TARGET_NAME_IF_EXISTS:zkr
 # A holder of each kind of lock, for the tests of zkr break.
 add_executable(lock_holder lock_holder.cpp)
 target_link_libraries(lock_holder PRIVATE zkrecipes)
+
+# Members of a partition group, for test/ensemble/partition_chaos.py and bench/partitions.
+add_executable(partition_member partition_member.cpp)
+target_link_libraries(partition_member PRIVATE zkrecipes)
+if(TARGET benchmarks)
+  add_dependencies(benchmarks partition_member)
+endif()

@@ -36,6 +36,9 @@ ARGUMENTS = {
     "examples/broker_registry.cpp": ["7"],
     "examples/brokers.cpp": ["register", "7", "9092"],
     "examples/brokers.cpp watch": ["watch"],
+    "examples/cluster.cpp": ["broker", "7", "9092"],
+    "examples/cluster.cpp logs": ["broker", "7", "9092"],
+    "examples/cluster.cpp route": ["route", "0"],
     "examples/double_barrier.cpp": ["1"],
     "examples/membership.cpp": ["a"],
     "examples/primary.cpp": ["a"],
@@ -51,6 +54,9 @@ ZNODES = {
 LAST_OUTPUT = {
     "examples/brokers.cpp": r"registered, epoch \d+\n",
     "examples/brokers.cpp watch": r"broker 7 joined, epoch \d+\n",
+    "examples/cluster.cpp": r"broker 7: joined\n",
+    "examples/cluster.cpp logs": r"starts at offset",
+    "examples/cluster.cpp route": r"router: partition 0",
     "examples/primary.cpp": r"fencing token \d+\n",
     "examples/shutdown.cpp": r"leading\n",
 }

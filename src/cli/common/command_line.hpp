@@ -29,6 +29,8 @@ void add_handoff_command(CLI::App& app, command_line& line);
 void add_break_command(CLI::App& app, command_line& line);
 void add_register_command(CLI::App& app, command_line& line);
 void add_queue_command(CLI::App& app, command_line& line);
+void add_shard_command(CLI::App& app, command_line& line);
+void add_partitions_command(CLI::App& app, command_line& line);
 void add_server_command(CLI::App& app, command_line& line);
 void add_status_command(CLI::App& app, command_line& line);
 void add_ensemble_command(CLI::App& app, command_line& line);

@@ -14,6 +14,7 @@
 #include "cli/common/signals.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/lock_status.hpp"
+#include "cli/partitions/group_text.hpp"
 #include "client/lease/break_marker.hpp"
 #include "client/session/host_list.hpp"
 #include "kit/lock_break.hpp"
@@ -172,6 +173,15 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   settings.session_timeout = std::chrono::hours(24);  // each server cuts this to the longest that it allows
   auto with = connect_or_complain(settings);
   if (!with) return exit_status::failure;
+  // The lease of a partition does not depend on its znode, so deleting that znode would allow two owners.
+  const auto parent = parent_path(given.path);
+  const std::string group(node_name(parent) == "owners" ? parent_path(parent) : given.path);
+  if (is_partition_group(*with, group)) {
+    return refuse_break(
+        "{} is a partition group, whose partitions cannot be broken; run zkr partitions with --drain, or stop the "
+        "owner's process",
+        printable(group));
+  }
   const auto found = read_lock_status(*with, given.path, {}, if_being_broken::include);
   if (!found) return complain(found.error());
   const auto holder = find_holder(*found, given);

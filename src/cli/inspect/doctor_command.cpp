@@ -10,6 +10,7 @@
 #include "cli/inspect/diagnosis.hpp"
 #include "cli/inspect/operator_commands.hpp"
 #include "cli/inspect/queue_status.hpp"
+#include "cli/partitions/group_findings.hpp"
 
 // `zkr doctor`: what is wrong with an ensemble, and what to do.
 namespace zkr::cli {
@@ -97,6 +98,13 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   examine_contenders(context, *connection, *znodes, found);
   examine_queues(*connection, *znodes, found);
   examine_counters(*znodes, found);
+  for (const auto& one : examine_partition_groups(*connection, *znodes)) {
+    switch (one.level) {
+      case group_finding::severity::problem: found.add(one.about, one.what, one.advice); break;
+      case group_finding::severity::warning: found.warn(one.about, one.what, one.advice); break;
+      case group_finding::severity::skipped: found.skip(one.what); break;
+    }
+  }
 }
 
 int examine(const connection_settings& with, const std::string& path, unsigned certificate_days, bool as_json) {

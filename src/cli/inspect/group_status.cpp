@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <future>
 #include <iterator>
+#include <set>
 
 #include "cli/inspect/queue_status.hpp"
+#include "cli/partitions/group_text.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/service_instance.hpp"
 
@@ -95,6 +97,40 @@ result<lock_status> of_services(client& with, const std::vector<std::string>& se
   return found;
 }
 
+/// The claims of a partition group hold, and show their owner's ID as their data. Members without a claim wait.
+result<lock_status> of_partition_group(client& with, const std::string& path, const call_options& wait,
+                                       std::vector<std::string>& unreadable) {
+  lock_status found;
+  found.recipe = "partition_group";
+  std::set<std::int64_t> owners;
+  for (const bool is_claim : {true, false}) {
+    const auto directory = join_path(path, is_claim ? "owners" : "members");
+    const auto children = with.children(directory, {}, wait);
+    if (!children) return children.error();
+    auto nodes = read_members(with, directory, children->names, wait, unreadable);
+    if (!nodes) return std::move(nodes).error();
+    if (is_claim) {  // in the order of the numbers
+      std::sort(nodes->begin(), nodes->end(), [](const auto& a, const auto& b) {
+        return a.path.size() != b.path.size() ? a.path.size() < b.path.size() : a.path < b.path;
+      });
+    }
+    for (auto& one : *nodes) {
+      auto& data = one.node.data;
+      if (!is_claim && owners.contains(one.node.stat.ephemeral_owner)) continue;
+      if (is_claim) owners.insert(one.node.stat.ephemeral_owner);
+      if (!is_claim) data.clear();
+      if (data.starts_with("id=")) data = data.substr(3, data.find('\n') - 3);
+      found.contenders.push_back({is_claim ? state::holds : state::waits,
+                                  is_claim ? mode::exclusive : mode::member,
+                                  std::move(one.path),
+                                  std::move(one.node),
+                                  {},
+                                  one.readable});
+    }
+  }
+  return found;
+}
+
 /// Who is below `path`, which is no queue. Without a recipe where nobody is.
 result<lock_status> read_group(client& with, const std::string& path, const call_options& wait,
                                std::vector<std::string>& unreadable) {
@@ -103,6 +139,9 @@ result<lock_status> read_group(client& with, const std::string& path, const call
   const auto children = with.children(path, {}, wait);
   if (!children) return children.error();
   const auto& names = children->names;
+  if (std::find(names.begin(), names.end(), "owners") != names.end() && is_partition_group(with, path, wait)) {
+    return of_partition_group(with, path, wait, unreadable);
+  }
   auto read = read_members(with, path, names, wait, unreadable);
   if (!read) return std::move(read).error();
   auto& nodes = *read;

@@ -19,8 +19,8 @@ namespace {
 
 constexpr const char* who_footer =
     R"(Recognizes the znodes of zkrecipes, Curator and kazoo: locks, semaphores, elections, groups, services, Kafka brokers,
-double barriers, work queues, writers of a shared value and publishers of a configuration. PATH is the path that the
-recipe uses.
+double barriers, work queues, partition groups, writers of a shared value and publishers of a configuration. PATH is
+the path that the recipe uses.
 A holder that `zkr break` is working on is also listed as "being broken".
 
 HOST is the address of the session's client. It is shown if the client's server is in --servers and allows the

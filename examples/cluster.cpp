@@ -1,0 +1,162 @@
+// cluster HOSTS broker ID PORT | cluster HOSTS route PARTITION: a small Kafka-style cluster. Its brokers register, share the
+// partitions of a topic, and follow a live configuration. See docs/tutorial_cluster.md.
+#include <charconv>
+#include <chrono>
+#include <csignal>
+#include <cstdint>
+#include <ctime>
+#include <iostream>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <zkrecipes/recipes/broker_registry.hpp>
+#include <zkrecipes/recipes/config_store.hpp>
+#include <zkrecipes/recipes/partition_group.hpp>
+#include <zkrecipes/recipes/partition_map.hpp>
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr const char* topic = "/topics/orders";
+
+std::int64_t number_in(std::string_view text, std::int64_t fallback) {
+  std::from_chars(text.data(), text.data() + text.size(), fallback);
+  return fallback;
+}
+
+/// Prints a line at once, because several threads and processes share the terminal.
+void say(const std::string& line) { std::cout << (line + '\n').c_str() << std::flush; }
+
+// sample logs
+/// The partitions that this broker owns. A real broker has a file for each; this one only counts records.
+class logs {
+ public:
+  explicit logs(std::string name) : name_(std::move(name)) {}
+
+  void open(zkr::partition owned) {
+    const int number = owned.number();
+    const auto offset = number_in(owned.checkpoint(), 0);  // continue where the previous owner stopped
+    report(number, "starts", offset, owned.fencing_token());
+    const std::scoped_lock lock(mutex_);
+    logs_[number] = {std::move(owned), offset};
+  }
+
+  void close(int number) {
+    const std::scoped_lock lock(mutex_);
+    auto& [owned, offset] = logs_.at(number);
+    const bool in_time = owned.set_checkpoint(std::to_string(offset)).has_value();
+    report(number, in_time ? "stops" : "was lost", offset, owned.fencing_token());
+    logs_.erase(number);  // releases the partition, and stores the checkpoint in the same transaction
+  }
+
+  void append(std::int64_t records) {
+    const std::scoped_lock lock(mutex_);
+    for (auto& [number, log] : logs_) {
+      if (!log.owned.held()) continue;
+      log.offset += records;
+      log.owned.async_save_checkpoint(std::to_string(log.offset), {});  // limits the loss in a crash
+    }
+  }
+
+ private:
+  struct open_log {
+    zkr::partition owned;
+    std::int64_t offset = 0;
+  };
+
+  void report(int number, const char* what, std::int64_t offset, std::int64_t token) const {
+    say(name_ + ": partition " + std::to_string(number) + ' ' + what + " at offset " + std::to_string(offset) +
+        ", token " + std::to_string(token));
+  }
+
+  const std::string name_;
+  std::mutex mutex_;
+  std::map<int, open_log> logs_;
+};
+// end
+
+// sample
+void run_broker(zkr::client& client, std::int32_t id, std::int32_t port, const sigset_t& signals) {
+  const std::string name = "broker " + std::to_string(id);
+  zkr::broker_registry registry(client);
+  const zkr::broker_info info{.endpoints = {{.listener = "PLAINTEXT", .host = "127.0.0.1", .port = port}}};
+  const auto registered = registry.register_broker(id, info).value();
+
+  zkr::config_store settings(client, {.path = "/config/orders"});
+  const auto loaded = settings.start();
+  if (!loaded && loaded.error().code() != zkr::errc::no_node) loaded.value();  // the configuration may come later
+
+  const auto owned = std::make_shared<logs>(name);  // shared with the callbacks, which run on another thread
+  zkr::partition_group group(client, {.path = topic,
+                                      .id = std::to_string(id),
+                                      .count = 6,
+                                      .address = "127.0.0.1:" + std::to_string(port),
+                                      .id_wait = 1s});
+  group
+      .join({.on_assigned = [owned](zkr::partition one) { owned->open(std::move(one)); },
+             .on_revoked = [owned](int number) { owned->close(number); }})
+      .value();
+  say(name + ": joined");
+
+  int signal = 0;
+  const timespec tick{.tv_sec = 0, .tv_nsec = 200'000'000};
+  for (std::int64_t batch = 1; (signal = sigtimedwait(&signals, nullptr, &tick)) < 0; owned->append(batch)) {
+    const auto now = settings.snapshot();  // reads memory, not the server
+    const auto value = now->content->find("batch");
+    const auto wanted = value == now->content->end() ? 1 : number_in(value->second, batch);
+    if (std::exchange(batch, wanted) != wanted) say(name + ": batch size " + std::to_string(batch));
+  }
+
+  // SIGHUP announces a quick restart, so the partitions wait for this broker. Otherwise the other brokers get them.
+  const zkr::call_options wait{.timeout = 10s};
+  (signal == SIGHUP ? group.leave_for_restart(30s, wait) : group.drain(wait)).value();
+  say(name + ": left");
+}
+// end
+
+// sample route
+void run_router(zkr::client& client, int number, const sigset_t& signals) {
+  zkr::partition_observer routes(client, topic);
+  routes.start().value();
+  const zkr::subscription watching =
+      routes.observe([number, last = std::string()](const zkr::partition_map& map) mutable {
+        const zkr::partition_member* owner = map.owner_of(number);
+        const std::string now = owner == nullptr ? " has no owner" : " is at " + owner->address;
+        if (std::exchange(last, now) != now) say("router: partition " + std::to_string(number) + now);
+      });
+  int signal = 0;
+  sigwait(&signals, &signal);
+}
+// end
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  const bool is_broker = argc == 5 && std::string_view(argv[2]) == "broker";
+  if (!is_broker && (argc != 4 || std::string_view(argv[2]) != "route")) {
+    std::cerr << "usage: cluster HOST:PORT[,HOST:PORT...] broker ID PORT\n"
+                 "       cluster HOST:PORT[,HOST:PORT...] route PARTITION\n";
+    return 2;
+  }
+
+  // Block the signals before any thread starts, so that only the main thread receives them.
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (const int one : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, one);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+
+  // If a broker crashes, a companion process closes its session, and its partitions move at once.
+  auto client = zkr::client::connect({.hosts = argv[1], .close_on_crash = is_broker}).value();
+  if (is_broker) {
+    run_broker(client, std::stoi(argv[3]), std::stoi(argv[4]), signals);
+  } else {
+    run_router(client, std::stoi(argv[3]), signals);
+  }
+} catch (const std::exception& problem) {
+  std::cerr << problem.what() << '\n';
+  return 1;
+}

@@ -1,0 +1,116 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <thread>
+
+#include "cli/common/command_line.hpp"
+#include "cli/common/exit_status.hpp"
+#include "cli/common/stat_text.hpp"
+#include "cli/common/text.hpp"
+#include "cli/partitions/group_text.hpp"
+
+namespace zkr::cli {
+namespace {
+
+struct partitions_arguments {
+  std::string path;
+  std::string drain;
+  std::string undrain;
+  bool pause = false;
+  bool resume = false;
+  int grow = 0;
+  bool wait = false;
+  bool each = false;
+  bool json = false;
+  acl_list acl;
+};
+
+constexpr const char* partitions_footer =
+    R"(Shows the members of a group of `zkr shard` or partition_group, the partitions that each member
+owns, and the partitions that are moving. With an option that changes the group, zkr prints nothing
+unless you add --wait or --json.
+
+A drained member keeps running without partitions, even after a restart, until --undrain. While
+rebalancing is paused, the partitions of members that leave or are drained still get new owners.
+
+--wait waits until every partition is owned by the member that it is assigned to, and a member named
+by --drain owns none. If that takes longer than --timeout (default: 15s), the exit status is 1.
+
+Examples:
+  zkr partitions /app/crawlers
+  zkr partitions /app/crawlers --drain host-2 --wait --timeout 5m
+  zkr partitions /app/crawlers --grow 32)";
+
+/// Returns nothing if no option asks for a change.
+std::optional<result<void>> change_group(partition_admin& admin, const partitions_arguments& given) {
+  if (!given.drain.empty()) return admin.drain(given.drain);
+  if (!given.undrain.empty()) return admin.undrain(given.undrain);
+  if (given.pause) return admin.pause();
+  if (given.resume) return admin.resume();
+  if (given.grow != 0) return admin.grow(given.grow);
+  return std::nullopt;
+}
+
+bool is_at_rest(const partition_map& map, const std::string& drained) {
+  return map.settled() && std::none_of(map.partitions.begin(), map.partitions.end(),
+                                       [&](const auto& one) { return one.owner.empty() || one.owner == drained; });
+}
+
+int show_partitions(const connection_settings& connection, const partitions_arguments& given) {
+  auto with = connect_or_complain(connection);
+  if (!with) return exit_status::failure;
+  partition_admin admin(*with, given.path, given.acl);
+  const auto changed = change_group(admin, given);
+  if (changed && !*changed) return complain(changed->error());
+  if (changed && !given.wait && !given.json) return exit_status::ok;
+
+  const auto timeout = connection.timeout.value_or(default_timeout);
+  const auto deadline = deadline_after(boot_clock::now(), timeout);
+  // The plan follows a change after a moment, so one reading of a settled group is not enough.
+  for (bool was_at_rest = false;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
+    const auto map = admin.status();
+    if (!map) return complain(map.error());
+    const bool at_rest = !given.wait || is_at_rest(*map, given.drain);
+    const bool confirmed = std::exchange(was_at_rest, at_rest) && at_rest;
+    if (given.wait && !confirmed && boot_clock::now() < deadline) continue;
+    const int printed =
+        given.json ? print_json(partition_json(given.path, *map)) : print_raw(partition_table(*map, given.each));
+    if (at_rest) return printed;
+    fmt::print(stderr,
+               "zkr: timed out after {} waiting for the partitions of {}; raise --timeout, or run zkr doctor {}\n",
+               format_duration(timeout), printable(given.path), printable(given.path));
+    return exit_status::failure;
+  }
+}
+
+}  // namespace
+
+void add_partitions_command(CLI::App& app, command_line& line) {
+  auto* command =
+      app.add_subcommand("partitions", "Show the owners in a partition group, drain a member, or pause moves");
+  const auto given = std::make_shared<partitions_arguments>();
+  add_path(*command, given->path)->description("Path of the partition group");
+  const std::array changes = {
+      command->add_option("--drain", given->drain, "Move all partitions away from this member")->type_name("ID"),
+      command->add_option("--undrain", given->undrain, "Let a drained member own partitions again")->type_name("ID"),
+      command->add_flag("--pause", given->pause, "Stop the moves that only improve the balance"),
+      command->add_flag("--resume", given->resume, "Resume rebalancing after --pause"),
+      command->add_option("--grow", given->grow, "Raise the number of partitions to N")
+          ->check(CLI::PositiveNumber.description(""))
+          ->type_name("N")};
+  for (auto* one : changes) {
+    for (auto* other : changes) {
+      if (one != other) one->excludes(other);
+    }
+  }
+  add_acl(*command, given->acl)->needs(changes.front());
+  command->add_flag("--wait", given->wait, "Wait until no partition is moving or without an owner");
+  command->add_flag("--each", given->each, "Print a line for each partition, with its fencing token and standbys");
+  command->add_flag("--json", given->json, "Print JSON");
+  command->footer(partitions_footer);
+  command->callback([&line, given] { line.run = [&line, given] { return show_partitions(line.with, *given); }; });
+}
+
+}  // namespace zkr::cli

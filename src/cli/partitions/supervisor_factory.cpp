@@ -1,0 +1,209 @@
+#include "cli/partitions/supervisor_factory.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "cli/run/reaper_process.hpp"
+#include "cli/run/supervisor_messages.hpp"
+
+namespace zkr::cli {
+namespace {
+
+/// A message of one byte that carries one descriptor.
+class descriptor_message {
+ public:
+  descriptor_message() {
+    header_.msg_iov = &part_;
+    header_.msg_iovlen = 1;
+    header_.msg_control = control_.data();
+    header_.msg_controllen = control_.size();
+  }
+  descriptor_message(const descriptor_message&) = delete;
+  descriptor_message& operator=(const descriptor_message&) = delete;
+  ~descriptor_message() = default;
+
+  bool send(int socket, int fd) {
+    cmsghdr* const rights = CMSG_FIRSTHDR(&header_);
+    rights->cmsg_level = SOL_SOCKET;
+    rights->cmsg_type = SCM_RIGHTS;
+    rights->cmsg_len = CMSG_LEN(sizeof fd);
+    std::memcpy(CMSG_DATA(rights), &fd, sizeof fd);
+    return sendmsg(socket, &header_, MSG_NOSIGNAL) == 1;
+  }
+
+  /// @return false if the peer has exited. `fd` stays empty if this process has too many open files.
+  bool receive(int socket, descriptor& fd) {
+    if (recvmsg(socket, &header_, MSG_CMSG_CLOEXEC) != 1) return false;
+    if (const cmsghdr* const rights = CMSG_FIRSTHDR(&header_); rights && rights->cmsg_len == CMSG_LEN(sizeof(int))) {
+      int received = -1;
+      std::memcpy(&received, CMSG_DATA(rights), sizeof received);
+      fd = descriptor(received);
+    }
+    return true;
+  }
+
+ private:
+  char byte_ = 0;
+  iovec part_{&byte_, 1};
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control_{};
+  msghdr header_{};
+};
+
+class factory_loop {
+ public:
+  factory_loop(descriptor requests, descriptor all_clear, const std::vector<std::string>& command,
+               const inherited_signals& for_command)
+      : requests_(std::move(requests)),
+        all_clear_(std::move(all_clear)),
+        command_(command),
+        for_command_(for_command) {}
+
+  void run() {
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, nullptr);
+    setpgid(0, 0);  // a SIGKILL for the tool's group must not reach us, and no command gets the terminal
+    prctl(PR_SET_NAME, "zkr-factory");
+    dup2(descriptor(open("/dev/null", O_RDONLY | O_CLOEXEC)).get(), STDIN_FILENO);  // the commands cannot share it
+    sigemptyset(&all);
+    sigaddset(&all, SIGCHLD);
+    child_signals_ = descriptor(signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK));
+    while (requests_.get() >= 0 || !reapers_.empty()) {
+      std::vector<pollfd> polled;
+      polled.reserve(reapers_.size() + 2);
+      for (const auto& one : reapers_) polled.push_back({one.all_clear.get(), POLLIN, 0});
+      polled.push_back({child_signals_.get(), POLLIN, 0});
+      polled.push_back({requests_.get(), POLLIN, 0});
+      if (poll(polled.data(), polled.size(), -1) < 0 && errno != EINTR) _exit(1);
+      resume_stopped_reapers();
+      for (auto i = reapers_.size(); i-- > 0;) {
+        if (polled[i].revents != 0) read_report(i);
+      }
+      if (polled.back().revents != 0) serve_request();
+    }
+    if (!unsupervised_) report_all_clear(all_clear_.get());
+  }
+
+ private:
+  struct reaper {
+    pid_t pid = 0;
+    descriptor all_clear;
+    bool is_clear = false;
+  };
+
+  /// A stopped reaper would not resume a stopped supervisor, whose command could then outlive its lease.
+  void resume_stopped_reapers() const {
+    for (signalfd_siginfo info{}; ::read(child_signals_.get(), &info, sizeof info) > 0;) {
+    }
+    for (siginfo_t child{}; waitid(P_ALL, 0, &child, WSTOPPED | WNOHANG) == 0 && child.si_pid != 0; child = {}) {
+      ::kill(child.si_pid, SIGCONT);
+    }
+  }
+
+  void read_report(std::size_t index) {
+    auto& one = reapers_[index];
+    if (char byte = 0; ::read(one.all_clear.get(), &byte, 1) == 1) {
+      one.is_clear = true;
+      return;
+    }
+    unsupervised_ |= !one.is_clear;  // the reaper and its supervisor were both killed
+    waitpid(one.pid, nullptr, 0);
+    reapers_.erase(reapers_.begin() + static_cast<std::ptrdiff_t>(index));
+  }
+
+  void serve_request() {
+    descriptor socket;
+    if (!descriptor_message().receive(requests_.get(), socket)) return requests_.reset();
+    int ends[2] = {-1, -1};
+    const bool has_pipe = socket.get() >= 0 && pipe2(ends, O_CLOEXEC) == 0;
+    descriptor reader(ends[0]);
+    const descriptor writer(ends[1]);
+    const pid_t pid = has_pipe ? fork() : -1;
+    if (pid == 0) {
+      requests_.reset();
+      all_clear_.reset();
+      child_signals_.reset();
+      reapers_.clear();
+      reader.reset();
+      run_reaper(std::move(socket), writer.get(), command_, for_command_);
+    }
+    if (pid > 0) return reapers_.push_back({.pid = pid, .all_clear = std::move(reader)});
+    fmt::print(stderr, "zkr: cannot start a supervisor process: {}\n",
+               std::strerror(socket.get() < 0 ? EMFILE : errno));
+    if (socket.get() >= 0) notify_tool(socket.get(), {.what = from_supervisor::kind::vanished});
+  }
+
+  descriptor requests_;
+  descriptor all_clear_;
+  descriptor child_signals_;
+  const std::vector<std::string>& command_;
+  const inherited_signals& for_command_;
+  std::vector<reaper> reapers_;
+  bool unsupervised_ = false;
+};
+
+result<std::pair<descriptor, descriptor>> packet_socket_pair() {
+  int ends[2] = {-1, -1};
+  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
+    return error(errc::io_error, "socketpair", {}, std::strerror(errno));
+  }
+  return std::pair(descriptor(ends[0]), descriptor(ends[1]));
+}
+
+}  // namespace
+
+result<supervisor_factory> supervisor_factory::start(const std::vector<std::string>& command,
+                                                     const inherited_signals& for_command,
+                                                     const std::function<void()>& clean_up) {
+  auto sockets = packet_socket_pair();
+  if (!sockets) return sockets.error();
+  int ends[2] = {-1, -1};
+  if (pipe2(ends, O_CLOEXEC) != 0) return error(errc::io_error, "pipe", {}, std::strerror(errno));
+  descriptor reader(ends[0]);
+  descriptor writer(ends[1]);
+  const pid_t pid = fork();
+  if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
+  if (pid == 0) {
+    sockets->first.reset();
+    reader.reset();
+    factory_loop(std::move(sockets->second), std::move(writer), command, for_command).run();
+    clean_up();
+    _exit(0);
+  }
+  return supervisor_factory(std::move(sockets->first), std::move(reader), pid);
+}
+
+supervisor_factory::supervisor_factory(supervisor_factory&& other) noexcept
+    : socket_(std::move(other.socket_)), all_clear_(std::move(other.all_clear_)), pid_(std::exchange(other.pid_, 0)) {}
+
+supervisor_factory::~supervisor_factory() {
+  if (pid_ == 0) return;
+  socket_.reset();
+  ::kill(pid_, SIGCONT);  // if it were stopped, we would wait for ever
+  while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
+  }
+}
+
+result<descriptor> supervisor_factory::new_supervisor() const {
+  auto sockets = packet_socket_pair();
+  if (!sockets) return sockets.error();
+  ::kill(pid_, SIGCONT);
+  if (!descriptor_message().send(socket_.get(), sockets->second.get())) {
+    return error(errc::io_error, "start a supervisor", {}, std::strerror(errno));
+  }
+  return std::move(sockets->first);
+}
+
+}  // namespace zkr::cli

@@ -25,7 +25,7 @@ target_link_libraries(zkr_peer_bench PRIVATE zkrecipes fmt::fmt)
 add_executable(bench_cache cache.cpp)
 target_link_libraries(bench_cache PRIVATE zkrecipes fmt::fmt)
 
-# What bench/queue compares with the queues of Curator and kazoo.
+# What bench/work-queue compares with the queues of Curator and kazoo.
 add_executable(bench_queue queue.cpp)
 target_link_libraries(bench_queue PRIVATE zkrecipes fmt::fmt)
 

@@ -1,4 +1,4 @@
-// The zkrecipes side of bench/queue. Usage: bench_queue HOST:PORT PATH drain|steady DEPTH SECONDS WORKERS BATCH
+// The zkrecipes side of bench/work-queue. Usage: bench_queue HOST:PORT PATH drain|steady DEPTH SECONDS WORKERS BATCH
 //
 // It fills a queue, prints READY, waits for a line, works, and prints the number of finished tasks and the time as JSON.
 // `drain` empties the queue. `steady` first puts as many tasks as it then takes, so that the depth stays the same.

@@ -1,4 +1,4 @@
-"""kazoo's side of bench/queue: a LockingQueue. Arguments: HOST:PORT PATH drain DEPTH SECONDS WORKERS 1.
+"""kazoo's side of bench/work-queue: a LockingQueue. Arguments: HOST:PORT PATH drain DEPTH SECONDS WORKERS 1.
 
 Each worker is a process of its own, so that the workers do not share Python's global lock.
 """
@@ -29,7 +29,8 @@ def work(start: Any, finished: Any) -> None:
 
 def main() -> None:
     depth, seconds, count = int(sys.argv[4]), float(sys.argv[5]), int(sys.argv[6])
-    start, finished = multiprocessing.Barrier(count + 1), multiprocessing.Value("i", 0)
+    start = multiprocessing.Barrier(count + 1)
+    finished: Any = multiprocessing.Value("i", 0)
     workers = [multiprocessing.Process(target=work, args=(start, finished), daemon=True) for _ in range(count)]
     for worker in workers:
         worker.start()

@@ -18,6 +18,10 @@ void group_machine::proceed() {
   if (!std::exchange(busy_, true)) job_done();
 }
 
+void group_machine::proceed_soon() {
+  if (!std::exchange(busy_, true)) after(std::chrono::milliseconds(1), &group_machine::job_done);
+}
+
 void group_machine::job_done() {
   busy_ = true;
   if (start_job()) return;

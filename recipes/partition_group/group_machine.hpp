@@ -29,6 +29,8 @@ class group_machine : public settled_machine {
   /// Starts the first job of a session, after a write barrier that brings the server up to date.
   void begin_jobs();
   void proceed();
+  /// Like proceed(), for an event that usually comes in a burst. It waits 1 ms, so that the burst shares one job.
+  void proceed_soon();
   void job_done();
   void retry_later(const error& why);
 

@@ -46,7 +46,7 @@ void member_machine::probe() {
       to_probe_.erase(number);
       take_probe(number, owner, epoch);
     }
-    job_done();
+    if (setting_watches_ == 0) job_done();
   };
   read_all(reads, std::move(on_read), [] {});
 }
@@ -73,12 +73,14 @@ void member_machine::await_release(int number) {
   const auto try_claim = [this, number] {
     if (waiting_.erase(number) == 0 || !is_wanted(number) || slots_.contains(number)) return;
     to_claim_[number] = true;
-    proceed();
+    proceed_soon();
   };
   // Unlike an existence check, a read leaves no watch behind if the owner is already gone.
-  auto on_read = [try_claim](settled<node> found) {
+  auto on_read = [this, try_claim](settled<node> found) {
     if (!found) try_claim();
+    if (--setting_watches_ == 0) job_done();
   };
+  ++setting_watches_;
   ask(read_node{paths().of("owners", number), true}, on_read, try_claim);
 }
 

@@ -29,6 +29,7 @@ void member_machine::on_session_over() {
   in_session_ = opened_ = present_ = routes_stale_ = routes_exist_ = false;
   record_ = plan_node_ = {};
   rival_timer_ = 0;
+  setting_watches_ = 0;
   forget_partitions();
   if (phase_ > phase::member) succeed();
 }
@@ -48,7 +49,7 @@ void member_machine::on_told(const std::any& what) {
     terms_.grace_ms = whole_milliseconds(leave->grace);
     record_.stale = plan_node_.stale = true;
   }
-  if (in_session_) proceed();
+  if (in_session_) proceed_soon();
 }
 
 void member_machine::on_trouble(const error& why) {
@@ -94,7 +95,7 @@ bool member_machine::start_job() {
       probe();
     } else if (kind == 3 && !to_claim_.empty()) {
       claim_free();
-    } else if (kind == 4 && routes_stale_ && present_) {
+    } else if (kind == 4 && routes_stale_ && present_ && may_publish()) {
       publish_routes();
     } else {
       continue;
@@ -249,7 +250,14 @@ void member_machine::take_plan(const node* found) {
   job_done();
 }
 
+/// The routes are advisory, so they wait for a few turns while partitions are changing hands.
+bool member_machine::may_publish() {
+  constexpr unsigned most_turns = 4;
+  return (to_write_.empty() && to_probe_.empty() && to_claim_.empty()) || ++routes_waited_ > most_turns;
+}
+
 void member_machine::publish_routes() {
+  routes_waited_ = 0;
   routes_stale_ = false;
   route_list routes;
   for (const auto& [number, one] : slots_) {

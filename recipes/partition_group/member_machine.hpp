@@ -82,6 +82,7 @@ class member_machine final : public group_machine {
   void withdraw();
   void take_plan(const node* found);
   void retire(phase next);
+  [[nodiscard]] bool may_publish();
   void publish_routes();
   [[nodiscard]] bool is_ours(const node& found) const;
   [[nodiscard]] bool stays() const noexcept;
@@ -120,7 +121,9 @@ class member_machine final : public group_machine {
   std::int32_t plan_version_ = 0;
   bool routes_stale_ = false;
   bool routes_exist_ = false;  ///< Or may exist.
+  unsigned routes_waited_ = 0;
   unsigned turn_ = 0;
+  std::size_t setting_watches_ = 0;  ///< The unanswered reads with which the current probe ends.
 
   number_list wanted_;
   std::map<int, slot> slots_;

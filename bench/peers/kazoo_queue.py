@@ -9,7 +9,7 @@ import sys
 import time
 from typing import Any
 
-from kazoo.client import KazooClient  # type: ignore
+from kazoo.client import KazooClient
 
 
 def open_queue() -> Any:

@@ -18,6 +18,7 @@ import os
 import pathlib
 import random
 import select
+import shutil
 import signal
 import socket
 import subprocess
@@ -257,8 +258,8 @@ class chaos:
         number = self.random.choice((self.servers.leader() or 1, self.random.randint(1, 3)))
         self.servers.signal(number, signal.SIGKILL)
         yield
-        self.servers.stop(number)
-        self.servers.start(number)
+        self.servers.stop("--member", number)
+        self.servers.start("--member", number)
 
     def play_together(self, faults, at_planner, seconds):
         """Plays the faults on different members. With `at_planner`, the first one hits the planner."""
@@ -374,6 +375,8 @@ def main():
                 one.process.kill()
                 one.process.wait()
             servers.stop()
+        if problems and SECONDS:
+            print("the logs are in", shutil.copytree(folder, f"{name}-failed"))
     print(*problems[:50], f"seed {seed}: {len(problems)} problems", sep="\n")
     return 1 if problems else 0
 

@@ -119,9 +119,10 @@ class shard_loop {
     auto on_assigned = [this, post = poster()](partition owned) {
       post([this, owned = std::move(owned)]() mutable { start_job(std::move(owned)); });
     };
-    group_->async_join({.on_assigned = std::move(on_assigned), .on_revoked = [post = poster()](int) { post([] {}); }},
-                       [this, post = poster()](result<void> end) { post([this, end] { on_joined(end); }); },
-                       {.timeout = timeout, .stop = stop_.get_token()});
+    group_->async_join(
+        {.on_assigned = std::move(on_assigned), .on_revoked = [post = poster()](int) { post([] {}); }},
+        [this, post = poster()](result<void> end) { post([this, end = std::move(end)] { on_joined(end); }); },
+        {.timeout = timeout, .stop = stop_.get_token()});
   }
 
   void on_joined(const result<void>& end) {

@@ -38,6 +38,7 @@ find_package(ZLIB REQUIRED GLOBAL)
 include(libzookeeper)
 find_package(OpenSSL 3 QUIET GLOBAL)
 find_package(GSSAPI QUIET GLOBAL)
+find_package(cctz QUIET GLOBAL)
 find_package(prometheus-cpp CONFIG QUIET GLOBAL COMPONENTS core)
 # Headers only, and for us alone: such a project may have its own.
 find_package(fmt REQUIRED)

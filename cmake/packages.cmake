@@ -39,7 +39,7 @@ set(companion_package "zkrecipes-companion (>= ${PROJECT_VERSION})")
 debian_package(
   libraries libzkrecipes${soversion} libs "C++ client and recipes for Apache ZooKeeper"
   "Locks, leader election, membership, configuration and more, for programs\nthat coordinate through ZooKeeper."
-  PACKAGE_DEPENDS "${companion_package}")
+  PACKAGE_DEPENDS "${companion_package}, tzdata")
 # The shlibs file lets dpkg-shlibdeps compute the dependency of other packages on these libraries. CPack can generate it only for all
 # packages at once, and then warns about the tool's modules.
 set(shlibs "")
@@ -60,12 +60,12 @@ debian_package(
   "Headers, static libraries, and files for CMake and pkg-config."
   # The pkg-config modules and the CMake package refer to these libraries.
   PACKAGE_DEPENDS "libzkrecipes${soversion} (= ${PROJECT_VERSION}), ${c_client_package}nettle-dev, zlib1g-dev, libssl-dev, \
-libkrb5-dev, prometheus-cpp-dev"
+libkrb5-dev, libcctz-dev, prometheus-cpp-dev"
   PACKAGE_SUGGESTS "libasio-dev"
   PACKAGE_SHLIBDEPS OFF)
 debian_package(tool zkr utils "Command-line tool for Apache ZooKeeper"
                "Reads and writes znodes, runs commands under a lock or an election, and\ninspects ensembles. Includes a server for development and tests."
-               PACKAGE_DEPENDS "${companion_package}")
+               PACKAGE_DEPENDS "${companion_package}, tzdata")
 debian_package(
   server zkr-server net "Standalone ZooKeeper server for tests and small deployments"
   "Runs the server of zkr as a systemd service. It does not need Java, and it\nuses the protocol and file formats of Apache ZooKeeper."

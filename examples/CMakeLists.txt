@@ -10,6 +10,7 @@ foreach(
         multi_lock
         mutex
         semaphore
+        scheduled_job
         counter
         double_barrier
         membership

@@ -19,7 +19,7 @@ from conan.tools.system.package_manager import Apt
 
 OLDEST_COMPILERS = {"gcc": "12", "clang": "14"}
 # The Debian package that each option needs.
-OPTIONAL_PACKAGES = {"with_tls": "libssl-dev", "with_libzookeeper": "libzookeeper-mt-dev"}
+OPTIONAL_PACKAGES = {"with_tls": "libssl-dev", "with_libzookeeper": "libzookeeper-mt-dev", "with_time_zones": "libcctz-dev"}
 
 
 class Zkrecipes(ConanFile):
@@ -29,8 +29,9 @@ class Zkrecipes(ConanFile):
     package_type = "library"
     test_package_folder = "../../test/package/conan_consumer"
     settings: Any = "os", "arch", "compiler", "build_type"
-    options: Any = {"shared": [True, False], "with_tls": [True, False], "with_libzookeeper": [True, False]}
-    default_options = {"shared": False, "with_tls": True, "with_libzookeeper": True}
+    options: Any = {"shared": [True, False], "with_tls": [True, False], "with_libzookeeper": [True, False],
+                    "with_time_zones": [True, False]}
+    default_options = {"shared": False, "with_tls": True, "with_libzookeeper": True, "with_time_zones": True}
 
     def set_version(self) -> None:
         header = Path(self.recipe_folder, "../../include/zkrecipes/version.hpp").read_text("utf-8")
@@ -63,6 +64,7 @@ class Zkrecipes(ConanFile):
         variables["CMAKE_UNITY_BUILD_BATCH_SIZE"] = "64"
         variables["ZKRECIPES_WITH_LIBZOOKEEPER"] = bool(self.options.with_libzookeeper)
         variables[f"CMAKE_{'REQUIRE' if self.options.with_tls else 'DISABLE'}_FIND_PACKAGE_OpenSSL"] = True
+        variables[f"CMAKE_{'REQUIRE' if self.options.with_time_zones else 'DISABLE'}_FIND_PACKAGE_cctz"] = True
         for part in ("TESTS", "EXAMPLES", "TOOL", "BENCH"):
             variables[f"ZKRECIPES_BUILD_{part}"] = False
         for optional in ("GSSAPI", "prometheus-cpp"):
@@ -84,7 +86,8 @@ class Zkrecipes(ConanFile):
         self.cpp_info.set_property("pkg_config_name", "zkrecipes-all")
 
         self._add_component("core", [], ["nettle", "pthread"])
-        self._add_component("zkrecipes", ["core"], ["zookeeper_mt"] if self.options.with_libzookeeper else [])
+        optional = {"zookeeper_mt": self.options.with_libzookeeper, "cctz": self.options.with_time_zones}
+        self._add_component("zkrecipes", ["core"], [library for library, wanted in optional.items() if wanted])
         self._add_component("server", ["core"], ["nettle", "z"])
         self._add_component("testing", ["zkrecipes", "server"], [])
         if self.options.with_tls:

@@ -17,6 +17,7 @@ vcpkg_cmake_configure(
     -DZKRECIPES_WITH_LIBZOOKEEPER=OFF
     -DCMAKE_DISABLE_FIND_PACKAGE_OpenSSL=ON
     -DCMAKE_DISABLE_FIND_PACKAGE_GSSAPI=ON
+    -DCMAKE_DISABLE_FIND_PACKAGE_cctz=ON
     -DCMAKE_DISABLE_FIND_PACKAGE_prometheus-cpp=ON)
 vcpkg_cmake_install()
 vcpkg_cmake_config_fixup(CONFIG_PATH lib/cmake/zkrecipes)

@@ -8,6 +8,7 @@ namespace zkr::recipes {
 namespace {
 
 constexpr std::string_view recipe_name = "semaphore";
+constexpr std::string_view limit_prefix = "permits=";
 
 queue_settings lock_queue(const semaphore_options& of, queue_patience patience) {
   return {.recipe = recipe_name,
@@ -27,7 +28,20 @@ semaphore_machine::semaphore_machine(const semaphore_options& options, std::int3
     : queue_machine(lock_queue(options, patience), options.path),
       permits_(options.permits),
       count_(static_cast<std::size_t>(count)),
-      directory_(leases_of(options.path)) {}
+      directory_(leases_of(options.path)),
+      limit_(options.check_permits ? std::string(limit_prefix) + std::to_string(options.permits) + "-" : "") {}
+
+/// A try-lock does not wait for the internal lock, whose holder may be just another try-lock. It goes ahead if the
+/// contenders before it could all have a permit too, and the listing of the leases then decides.
+void semaphore_machine::take_turn(const std::vector<contender>& turns) {
+  if (own_ && settings().patience == queue_patience::once) {
+    const auto is_own = [name = node_name(own_->path)](const contender& one) { return one.name == name; };
+    const auto own = std::find_if(turns.begin(), turns.end(), is_own);
+    const bool fits = (own - turns.begin()) + static_cast<std::ptrdiff_t>(count_) <= permits_;
+    if (own != turns.end() && fits && !is_exhausted(own->sequence)) return on_turn();
+  }
+  queue_machine::take_turn(turns);
+}
 
 /// The lock guards nothing but the line, so its node is enough. A list behind our leases shows all that are older.
 void semaphore_machine::on_turn() {
@@ -37,7 +51,7 @@ void semaphore_machine::on_turn() {
   stems_.clear();
   listed_too_early_ = false;
   for (std::size_t i = 0; i < count_; ++i) {
-    const auto& stem = *stems_.insert(protected_name(uuid(), lease_marker)).first;
+    const auto& stem = *stems_.insert(protected_name(uuid(), limit_ + std::string(lease_marker))).first;
     create_sequential(join_path(directory_, stem), &semaphore_machine::on_lease);
   }
   ask_behind(list_children{directory_}, [this](settled<child_list> children) {
@@ -82,6 +96,8 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
                      "the server did not give the znode a sequence number"));
   } else if (!place) {
     on_turn();
+  } else if (auto mismatch = find_other_limit(*children)) {
+    leave_with(*std::move(mismatch));
   } else if (*place <= permits_) {
     const auto& [last, czxid] = *std::max_element(leases_.begin(), leases_.end(),
                                                   [](const auto& a, const auto& b) { return a.second < b.second; });
@@ -114,6 +130,22 @@ std::optional<std::int32_t> semaphore_machine::place_among(const child_list& chi
     if (known && ++found == count_) place = before_or_ours;
   }
   return place;
+}
+
+/// Only older leases count, so that one of two contenders that disagree goes ahead.
+std::optional<error> semaphore_machine::find_other_limit(const child_list& children) const {
+  if (limit_.empty()) return std::nullopt;
+  for (const auto& one : sort_contenders(children.names, {std::string(lease_marker)}).ordered) {
+    if (leases_.contains(join_path(directory_, one.name))) break;
+    const auto at = one.name.find(limit_prefix);
+    if (at == std::string::npos || one.name.compare(at, limit_.size(), limit_) == 0) continue;
+    const auto number = at + limit_prefix.size();
+    return own_error(errc::invalid_argument, "permits: this process uses " + std::to_string(permits_) +
+                                                 ", but another one uses " +
+                                                 one.name.substr(number, one.name.find('-', number) - number) +
+                                                 "; use the same number everywhere");
+  }
+  return std::nullopt;
 }
 
 /// The lock goes to the next in line.

@@ -25,6 +25,7 @@ class semaphore_machine final : public queue_machine {
   [[nodiscard]] static std::string leases_of(const std::string& path);
 
  private:
+  void take_turn(const std::vector<contender>& turns) override;
   void on_turn() override;
   void on_grant_given() override;
   void on_grant_ended() override;
@@ -35,11 +36,13 @@ class semaphore_machine final : public queue_machine {
   void watch_leases();
   [[nodiscard]] bool has_to_wait(settled<child_list> children);
   [[nodiscard]] std::optional<std::int32_t> place_among(const child_list& children);
+  [[nodiscard]] std::optional<error> find_other_limit(const child_list& children) const;
   void give_leases_back();
 
   const std::int32_t permits_;
   const std::size_t count_;
   const std::string directory_;  // of the leases
+  const std::string limit_;      // stands before the marker in the names of our leases; empty without check_permits
   name_reports no_leases_;
   std::set<std::string, std::less<>> stems_;    // of our leases' names
   std::map<std::string, std::int64_t> leases_;  // path and czxid of those that are there

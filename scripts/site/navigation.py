@@ -15,6 +15,7 @@ PAGE_GROUPS = [
     ("Getting started", 1.0, docs("install tutorial_primary tutorial_* coming_from glossary")),
     ("Using the client", 1.3, docs("client sessions errors security asio transports")),
     ("Recipes", 1.0, docs("recipes mutex shared_mutex semaphore multi_lock leader_election claim_election config_value "
+                          "scheduled_job "
                           "config_store caches persistent_node membership partition_group service_discovery broker_registry "
                           "change_notifications counter shared_value work_queue barrier double_barrier own_recipe")),
     ("Guarantees and performance", 1.0, docs("promises leases benchmarks")),

@@ -50,6 +50,7 @@ target_sources(
     inspect/doctor_command.cpp
     inspect/doctor_contenders.cpp
     inspect/doctor_counters.cpp
+    inspect/doctor_jobs.cpp
     inspect/doctor_servers.cpp
     inspect/doctor_sessions.cpp
     inspect/ensemble_survey.cpp
@@ -89,6 +90,7 @@ target_sources(
     run/acquisition.cpp
     run/command_loop.cpp
     run/crash_options.cpp
+    run/cron_command.cpp
     run/descendants.cpp
     run/elect_command.cpp
     run/handoff_command.cpp
@@ -96,6 +98,7 @@ target_sources(
     run/event_printer.cpp
     run/holder.cpp
     run/holder_loop.cpp
+    run/job_arguments.cpp
     run/kill_policy.cpp
     run/lent_terminal.cpp
     run/lock_command.cpp
@@ -210,4 +213,18 @@ if(TARGET zkrecipes_kerberos)
   target_link_libraries(zkr_kerberos PRIVATE zkrecipes_kerberos)
   target_sources(zkr_kerberos PRIVATE common/kerberos_module.cpp)
   add_dependencies(zkr zkr_kerberos)
+endif()
+
+# Time zones are loaded on demand too. A shared zkrecipes library depends on cctz in any case.
+if(TARGET cctz::cctz AND NOT BUILD_SHARED_LIBS)
+  add_library(zkr_zones MODULE zones_module.cpp "${PROJECT_SOURCE_DIR}/recipes/scheduled_job/time_zone.cpp")
+  set_target_properties(zkr_zones PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
+  target_compile_features(zkr_zones PRIVATE cxx_std_20)
+  target_compile_definitions(zkr_zones PRIVATE ZKRECIPES_HAS_CCTZ)
+  zkr_private_includes(zkr_zones)
+  target_link_libraries(zkr_zones PRIVATE cctz::cctz)
+  target_link_options(zkr_zones PRIVATE LINKER:-Bsymbolic-functions)  # the tool has a function of the same name
+  target_sources(zkr PRIVATE zones_loader.cpp)
+  target_link_options(zkr PRIVATE LINKER:--as-needed)
+  add_dependencies(zkr zkr_zones)
 endif()

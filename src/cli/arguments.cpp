@@ -56,7 +56,8 @@ std::vector<std::string> take_wrapped_command(const CLI::App& app, std::vector<s
                                               std::size_t index) {
   const std::string name = arguments[index];
   const bool is_queue_worker = name == "queue" && names_queue_work(app, arguments, index);
-  if (name != "elect" && name != "lock" && name != "register" && name != "shard" && !is_queue_worker) return {};
+  if (name != "elect" && name != "lock" && name != "register" && name != "cron" && name != "shard" && !is_queue_worker)
+    return {};
   const auto at = [&arguments](std::size_t i) { return arguments.begin() + static_cast<std::ptrdiff_t>(i); };
   std::vector<std::string> wrapped;
   if (const auto dashes = std::find(at(index), arguments.end(), "--"); dashes != arguments.end()) {

@@ -14,6 +14,8 @@ struct unit {
 // Largest first.
 constexpr std::array units{unit{"h", 3'600'000'000'000}, unit{"m", 60'000'000'000}, unit{"s", 1'000'000'000},
                            unit{"ms", 1'000'000},        unit{"us", 1'000},         unit{"ns", 1}};
+// It is only parsed, because earlier releases must be able to read the durations that this one writes.
+constexpr unit day_unit{"d", 86'400'000'000'000};
 
 }  // namespace
 
@@ -24,13 +26,13 @@ std::optional<duration> parse_duration(std::string_view text) {
   const auto [rest, problem] = std::from_chars(text.data(), end, number);
   if (problem != std::errc()) return std::nullopt;
   const std::string_view name(rest, static_cast<std::size_t>(end - rest));
+  std::int64_t length = name == day_unit.name ? day_unit.nanoseconds : 0;
   for (const auto& candidate : units) {
-    if (candidate.name != name) continue;
-    std::int64_t product = 0;
-    if (__builtin_mul_overflow(number, candidate.nanoseconds, &product)) return std::nullopt;
-    return duration(product);
+    if (candidate.name == name) length = candidate.nanoseconds;
   }
-  return std::nullopt;
+  std::int64_t product = 0;
+  if (length == 0 || __builtin_mul_overflow(number, length, &product)) return std::nullopt;
+  return duration(product);
 }
 
 std::string format_duration(duration span) {

@@ -8,7 +8,7 @@
 
 namespace zkr::detail {
 
-/// A whole number with its unit, without spaces: "500ms", "10s", "2m", "1h" (also ns, us). Unset: it is none, or is too
+/// A whole number with its unit, without spaces: "500ms", "10s", "2m", "1h", "7d" (also ns, us). Unset: it is none, or is too
 /// large for a `duration`.
 [[nodiscard]] std::optional<duration> parse_duration(std::string_view text);
 

@@ -36,6 +36,7 @@ target_sources(
     exploration/works/partition_group.cpp
     exploration/works/registrations.cpp
     exploration/works/service_discovery.cpp
+    exploration/works/scheduled_job.cpp
     exploration/works/several_locks.cpp
     exploration/works/shared_value.cpp
     sim_ensemble.cpp

@@ -1,4 +1,4 @@
-zkr_add_test(cli_unit job_runs_test.cpp member_table_test.cpp text_test.cpp warden_test.cpp LIBS zkr_cli)
+zkr_add_test(cli_unit job_health_test.cpp member_table_test.cpp text_test.cpp warden_test.cpp LIBS zkr_cli)
 zkr_add_test(cli_files line_reader_test.cpp LIBS zkr_cli)
 zkr_add_test(cli_guardian descendants_test.cpp guardian_test.cpp LIBS zkr_cli)
 
@@ -57,7 +57,7 @@ if(TARGET zkr)
     add_python_test(config_scale config_scale_test.py $<TARGET_FILE:zkr>)
   endif()
   add_python_test(configurations configurations_test.py $<TARGET_FILE:zkr>)
-  foreach(class IN ITEMS jobs outages servers_named streams)
+  foreach(class IN ITEMS jobs schedules waiting outages servers_named streams)
     add_python_test(${class} jobs_test.py $<TARGET_FILE:zkr> ${class})
   endforeach()
   if(NOT ZKRECIPES_SANITIZE)  # its runtime has to be the first library

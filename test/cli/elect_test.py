@@ -428,7 +428,7 @@ class locks(elect_test):
         self.assertEqual(self.succeeds("lock", "/f", "-c", "echo one | tr o O"), "One\n")
         self.assertEqual(self.succeeds("lock", "/f", "--id", "me", "sh", "-c", "echo $ZKR_ID -n"), "me -n\n")
         self.leads(self.candidate("a"))
-        for options, status in [(("-n", "-E", "7"), 7), (("-w", "0.1s",), 2), (("-w", "300ms", "-E", "0"), 0), (("-s", "-n"), 110)]:
+        for options, status in [(("-n", "-E", "7"), 7), (("-w", "0.1x",), 2), (("-w", "300ms", "-E", "0"), 0), (("-s", "-n"), 110)]:
             self.assertEqual(self.zkr("lock", "/e/x", *options, "true").returncode, status, options)
         self.fails(2, "one COMMAND", "lock", "/f", "-c", "true", "--", "true")
 

@@ -81,6 +81,9 @@ class examples(tool_test):
             self.assertEqual(self.run_example("semaphore", self.servers), (0, "step 1\nstep 2\nstep 3\n", ""))
         self.assertEqual(self.succeeds("ls", "/example-licences/leases"), "")
 
+    def test_scheduled_job(self):
+        self.assertEqual(self.run_example("scheduled_job", self.servers), (0, "working, attempt 1\n" * 2, ""))
+
     def test_multi_lock(self):
         for _ in range(2):
             self.assertEqual(self.run_example("multi_lock", self.servers), (0, "both are locked\n", ""))

@@ -44,7 +44,40 @@ class jobs(tool_test):
         second = self.job("b", "exit 0")
         first.send(signal.SIGKILL)
         self.assertEqual(second.wait(60), 0)
-        self.assertEqual(self.history(), [("b", 0)])
+        self.assertEqual(self.history(), [("b", 0), ("a", -1)])
+
+    def test_terminated_run_is_not_done_even_if_it_exits_with_0(self):
+        started = self.folder / "started"
+        script = f"trap 'exit 0' TERM; touch {started}; sleep 600 & wait"
+        first = self.job("a", script)
+        wait_until(started.exists, "the first run")
+        first.send(signal.SIGTERM)
+        first.wait()
+        limited = self.job("b", script, "--time-limit", "500ms")
+        self.assertEqual(limited.wait(), 124)
+        self.assertIn("exceeded its time limit of 500ms", limited.err())
+        self.assertEqual(self.job("c", "exit 0").wait(), 0)
+        self.assertEqual(self.history(), [("c", 0), ("b", 124), ("a", 143)])
+
+    def test_run_that_lost_its_lease_is_not_done(self):
+        script = f"trap 'kill -CONT {self.server.pid}; exit 0' TERM; kill -STOP {self.server.pid}; sleep 600 & wait"
+        first = self.elect("/jobs/nightly", "--id", "a", "--once-per", "1h", "-c", script, verb="lock")
+        self.assertEqual(first.wait(), 111)
+        self.assertEqual(self.job("b", "exit 0").wait(), 0)
+        self.assertIn(self.history(), [[("b", 0), ("a", 111)], [("b", 0), ("a", -1)]])
+
+    def test_empty_history_is_written_again(self):
+        self.succeeds("create", "-p", "/jobs/nightly-runs", "[]")
+        self.assertEqual(self.job("a", "exit 0").wait(), 0)
+        self.assertEqual(self.history(), [("a", 0)])
+
+    def test_run_in_the_future_is_reported_and_ignored(self):
+        future = {"id": "z", "scheduled_ms": 7 * 10**12, "started_ms": 7 * 10**12, "took_ms": 1, "status": 0}
+        self.succeeds("create", "-p", "/jobs/nightly-runs", json.dumps([future]))
+        job = self.job("a", "exit 0")
+        self.assertEqual(job.wait(), 0)
+        self.assertRegex(job.err(), r"^zkr: warning: /jobs/nightly: the run by z is dated 2191-.*in the future")
+        self.assertEqual(self.history(), [("a", 0), ("z", 0)])
 
     def test_try_does_not_wait(self):
         for options in [(), ("--shared",), ("--permits", "1")]:
@@ -76,6 +109,80 @@ class jobs(tool_test):
 
     def test_server_that_is_down_is_no_lock_that_is_held(self):
         self.fails(1, "no server answered", "--servers", "127.0.0.1:1", "--timeout", "300ms", "lock", "/x", "--", "true")
+
+
+class schedules(tool_test):
+    """`zkr lock --schedule`, `zkr cron`, and the commands that report on a job."""
+
+    def check(self, *options):
+        run = self.zkr("check", "--job", "/job", *options)
+        return run.returncode, run.stdout.decode()
+
+    def test_crontab_line_runs_each_firing_once(self):
+        self.assertEqual(self.check()[0], 3)
+        line = ("lock", "/job", "--schedule", "0 0 29 feb *", "-c")
+        zone = {"TZ": "Asia/Tokyo"}
+        self.assertEqual(self.zkr(*line, "exit 3", env=zone).returncode, 3)
+        self.assertRegex(self.check("--grace", "5000d")[1], "^ZOOKEEPER WARNING - job /job: .* failed with status 3")
+        self.assertEqual(self.check()[0], 2)
+        self.assertRegex(self.zkr("doctor", "/job").stdout.decode(), "/job: .*overdue since .* -> see zkr history /job")
+        self.assertRegex(self.succeeds(*line, "echo $ZKR_SCHEDULED $ZKR_ATTEMPT", env=zone), r"^20\d\d-02-28T15:00:00Z 2\n$")
+        self.assertEqual(self.succeeds(*line, "echo again", "--time-zone", "Asia/Tokyo"), "")
+        self.assertEqual(self.check()[0], 0)
+        self.assertIn("scheduled job (CRON_TZ=Asia/Tokyo 0 0 29 feb *): the run that", self.succeeds("who", "/job"))
+        self.assertNotIn("/job", self.zkr("doctor", "/").stdout.decode())
+
+    def test_cron_shares_the_firings_and_retries(self):
+        file = self.folder / "runs"
+        file.touch()
+        script = f"echo $ZKR_SCHEDULED_MS $ZKR_ATTEMPT >>{file}; test $ZKR_ATTEMPT = 2"
+        hosts = [self.elect("/job", "@every 1s", "--missed", "all", "--retry-delay", "0s", "--", "sh", "-c", script,
+                            verb="cron", session_ms=20000) for _ in range(2)]
+        wait_until(lambda: file.read_text("ascii").count("\n") >= 4, "two firings")
+        for host in hosts:
+            host.send(signal.SIGTERM)
+        self.assertEqual([host.wait() for host in hosts], [0, 0])
+        runs = [tuple(map(int, line.split())) for line in file.read_text("ascii").splitlines()[:4]]
+        self.assertEqual(runs, [(runs[0][0] + later, attempt) for later in (0, 1000) for attempt in (1, 2)])
+        self.assertRegex(self.succeeds("history", "/job"), "^SCHEDULED +STARTED")
+
+    def test_wrong_schedules(self):
+        self.fails(2, "invalid hour '25'", "cron", "/job", "0 25 * * *", "--", "true")
+        self.fails(2, "unknown time zone 'Mars/Base'", "cron", "/job", "@daily", "--time-zone", "Mars/Base", "--", "true")
+        self.fails(2, "no COMMAND", "cron", "/job", "@daily")
+        self.fails(2, "--time-limit needs --schedule", "lock", "/job", "--time-limit", "1s", "true")
+        self.fails(2, "--schedule needs an exclusive lock", "lock", "/job", "--schedule", "@daily", "-s", "true")
+
+
+class waiting(tool_test):
+    """--try and --wait, as in flock(1)."""
+
+    def hold(self, path, *options):
+        started = self.folder / f"started{len(list(self.folder.glob('started*')))}"
+        self.elect(path, *options, "-c", f"touch {started}; sleep 600", verb="lock", session_ms=20000)
+        wait_until(started.exists, "the holder")
+
+    def test_short_wait_takes_a_free_lock_only(self):
+        self.hold("/taken")
+        for wait in ["0", "0.000001", ".1", "1ms"]:
+            self.succeeds("lock", "-xw", wait, "/free", "true")
+            self.assertEqual(self.zkr("lock", "-w", wait, "/taken", "true").returncode, 110, wait)
+        self.succeeds("lock", "-w", "2d", "/free", "true")
+        for wait in [".", "1.2.3", "-1", "99999999999"]:
+            self.fails(2, "must be a duration", "lock", f"--wait={wait}", "/free", "true")
+
+    def test_try_ends_without_a_server(self):
+        self.fails(1, "no server answered", "--servers", "127.0.0.1:1", "--timeout", "300ms", "lock", "/x", "--try", "true")
+
+    def test_simultaneous_tries_get_all_permits(self):
+        for path in ["/a", "/b", "/c"]:
+            tries = [self.elect(path, "--permits", "3", "--try", "true", verb="lock", session_ms=20000) for _ in range(3)]
+            self.assertEqual([one.wait() for one in tries], [0, 0, 0])
+
+    def test_other_number_of_permits_is_an_error(self):
+        self.hold("/s", "--permits", "2")
+        self.fails(1, "this process uses 20, but another one uses 2;", "lock", "/s", "--permits", "20", "true")
+        self.succeeds("lock", "/s", "--permits", "2", "true")
 
 
 class servers_named(tool_test):

@@ -8,6 +8,7 @@ killed with its run. Days pass by a clock of their own. ZKR_TEST_PERIODS: how ma
 import os
 import random
 import subprocess
+import time
 import unittest
 
 from tool import FACTOR, TOOL, signal, tool_test, wait_until
@@ -47,6 +48,7 @@ class periods(tool_test):
         skew = [chance.uniform(-1.5, 1.5) for _ in range(MACHINES)]
         runs = self.folder / "runs"
         runs.touch()
+        first_s = DAY_S - time.time() % DAY_S + 3 * 3600  # the job runs at 03:00 UTC
         for period in range(int(os.environ.get("ZKR_TEST_PERIODS", "8"))):
             late = chance.choice([None, None, None, chance.randrange(MACHINES)])
             broken = chance.choice([None, None, chance.randrange(MACHINES)])
@@ -60,7 +62,7 @@ class periods(tool_test):
                 if one == late:  # if it overtook the others in the first period, it would set the schedule
                     for _, _, earlier in machines:
                         earlier.wait(60)
-                at = period * DAY_S + chance.uniform(0, 10) + skew[one] + (DAY_S / 2 - 20 if one == late else 0)
+                at = first_s + period * DAY_S + chance.uniform(0, 10) + skew[one] + (DAY_S / 2 - 600 if one == late else 0)
                 done = f"echo {period} >>{runs}"
                 mark = self.folder / f"killed-{period}"
                 script = "exit 3" if one == broken else f"touch {mark}; exec sleep 600" if one == killed else done

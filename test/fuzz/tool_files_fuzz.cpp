@@ -23,6 +23,7 @@
 #include "cli/trees/node_line.hpp"
 #include "core/descriptor.hpp"
 #include "core/saved_text.hpp"
+#include "recipes/scheduled_job/job_plan.hpp"
 
 namespace tool_files_fuzz {
 namespace {
@@ -110,13 +111,18 @@ void fuzz_export_line(std::string_view text) {
 }
 
 void fuzz_job_history(std::string_view text) {
-  const auto runs = cli::parse_runs(text);
-  if (!runs) return;
-  const auto back = cli::parse_runs(cli::runs_json(*runs).dump());
-  require(back && cli::runs_table(*back) == cli::runs_table(*runs), "a job history is read back unchanged");
-  constexpr std::int64_t now_ms = 1'800'000'000'000;
-  for (const std::int64_t period_ms : {1, 3'600'000}) {
-    require(cli::next_run(*runs, now_ms, period_ms).value_or(now_ms) <= now_ms, "no run is scheduled in the future");
+  const auto history = recipes::parse_job_history(text);
+  if (!history) return;
+  const auto back = recipes::parse_job_history(recipes::job_history_text(*history));
+  require(back && *back == *history, "a job history is read back unchanged");
+  require(cli::runs_json(history->records).size() == history->records.size(), "every entry is shown");
+  (void)cli::runs_table(history->records);
+  constexpr job_time now{std::chrono::milliseconds(1'800'000'000'000)};
+  (void)cli::judge_job(history->records, true, now, cli::default_job_grace);
+  for (const char* schedule : {"@once-per 1h", "@every 1s", "0 3 * * 1-5"}) {
+    const auto plan = recipes::plan_job(*history, {.path = "/job", .schedule = job_schedule::parse(schedule).value()},
+                                        {.now = now, .server_now = now, .called = now});
+    require(plan.attempt == 0 || plan.history.records.front().started == now, "a run is recorded when it starts");
   }
 }
 

@@ -92,6 +92,16 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(
+  recipes_jobs
+  ONE_THREAD
+  scheduled_job/job_plan_test.cpp
+  scheduled_job/job_property_test.cpp
+  scheduled_job/job_schedule_test.cpp
+  scheduled_job/job_sim_test.cpp
+  LIBS
+  zkrecipes_testing)
+
+zkr_add_test(
   recipes_election_sim
   ONE_THREAD
   mutex/cohort_sim_test.cpp

@@ -31,6 +31,9 @@ struct semaphore_options {
   acl_list acl = {};
   /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
   acl_list parent_acl = {};
+  /// If true, the names of this contender's znodes show `permits`, and an acquisition fails with `invalid_argument` if
+  /// an earlier contender's show another number. Contenders without this option, and those of Curator, are not checked.
+  bool check_permits = false;
 };
 
 /// One or more permits of a semaphore, which are held and released together. Destroying the object releases them.
@@ -88,13 +91,13 @@ class semaphore {
   /// Asynchronous form of acquire(). `done` runs on the client's executor.
   void async_acquire(handler<permit> done, call_options wait = {}, std::int32_t count = 1);
 
-  /// Acquires permits if they are free and no other contender is queued. It waits for the server, but not for other
+  /// Acquires permits if they are free. It waits for the server, but not for other
   /// contenders. Errors and blocking are the same as for acquire().
   ///
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @param count The number of permits.
-  /// @return The permits, or `std::nullopt` if too few are free or another contender is queued, even one that is about
-  ///   to succeed. If several clients try at once, only one is certain to succeed. The znodes of a failed attempt are
+  /// @return The permits, or `std::nullopt` if too few are free, or too few would be left if each queued contender
+  ///   took one. If several clients try at once and there are permits for all, they all succeed. The znodes of a failed attempt are
   ///   deleted in the background.
   [[nodiscard]] result<std::optional<permit>> try_acquire(call_options wait = {}, std::int32_t count = 1);
   /// Asynchronous form of try_acquire(). `done` runs on the client's executor.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cli/common/exit_status.hpp"
+#include "cli/common/job_runs.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/certificate_expiry.hpp"
@@ -35,7 +36,11 @@ The exit status follows the conventions of monitoring plugins:
   3  UNKNOWN: a server or the ensemble's configuration could not be examined
 With --prometheus, this status is the metric zkr_check_status, and the exit status is 0 if the metrics were printed.
 
+With --job, the command checks a scheduled job instead of the servers. The status is WARNING if the last run failed or
+is dated in the future, CRITICAL if the job is overdue or its last firing was missed, and UNKNOWN if it has no history.
+
 Examples:
+  zkr --servers zk1,zk2,zk3 check --job /jobs/nightly
   zkr --servers zk1,zk2,zk3 check
   zkr --servers zk1,zk2,zk3 check --lag 100:10000 --outstanding 100:900 --latency 50ms:1s
   zkr --servers zk1,zk2,zk3 check --prometheus
@@ -146,7 +151,23 @@ struct check_request {
   limits connections;
   unsigned certificate_days = default_certificate_days;
   bool prometheus = false;
+  std::string job;
+  duration grace = default_job_grace;
 };
+
+int check_job(const connection_settings& with, const check_request& asked) {
+  const auto connected =
+      client::connect(make_client_options(with), {.timeout = with.timeout.value_or(default_timeout)});
+  const auto health = connected ? read_job_health(*connected, asked.job, asked.grace) : connected.error();
+  outcome result;
+  if (health) {
+    constexpr level levels[] = {level::ok, level::unknown, level::warning, level::critical};
+    result.say(levels[static_cast<std::size_t>(health->state)], fmt::format("job {}: {}", asked.job, health->text));
+  } else {
+    result.say(level::unknown, health.error().message());
+  }
+  return result.print();
+}
 
 /// Whether one server serves clients.
 void judge_one(const surveyed_server& one, outcome& result) {
@@ -302,8 +323,20 @@ void add_check_command(CLI::App& app, command_line& line) {
              count_in);
   add_certificate_days(*command, asked->certificate_days);
   command->add_flag("--prometheus", asked->prometheus, "Print metrics in the Prometheus text format");
+  const auto for_servers = command->get_options([command](const auto* one) { return one != command->get_help_ptr(); });
+  auto* job =
+      command->add_option("--job", asked->job, "Check that the scheduled job at PATH is neither overdue nor failing")
+          ->check(path_validator())
+          ->type_name("PATH");
+  for (auto* other : for_servers) job->excludes(other);
+  add_duration(
+      *command, "--grace", [asked](duration span) { asked->grace = span; },
+      "With --job: how late a run may start before the job is overdue (default: 10m)", zero::allowed)
+      ->needs(job);
   command->footer(check_footer);
-  command->callback([&line, asked] { line.run = [&line, asked] { return check(line.with, *asked); }; });
+  command->callback([&line, asked] {
+    line.run = [&line, asked] { return asked->job.empty() ? check(line.with, *asked) : check_job(line.with, *asked); };
+  });
 }
 
 }  // namespace zkr::cli

@@ -85,6 +85,8 @@ void examine_sessions(const check_context& context, diagnosis& found);
 /// Checks the contenders of the locks and elections among `znodes`.
 void examine_contenders(const check_context& context, client& connection, const std::vector<tree_node>& znodes,
                         diagnosis& found);
+/// Checks the scheduled jobs whose histories are among `znodes`, and the job at `root`.
+void examine_jobs(client& connection, const std::string& root, const std::vector<tree_node>& znodes, diagnosis& found);
 /// Checks how much of its sequence counter each of `znodes` has used.
 void examine_counters(const std::vector<tree_node>& znodes, diagnosis& found);
 

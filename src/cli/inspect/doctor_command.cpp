@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "cli/common/exit_status.hpp"
+#include "cli/common/job_runs.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/certificate_expiry.hpp"
@@ -26,6 +27,7 @@ ensemble's own configuration, and checks that --session-timeout suits the server
 With PATH, it also checks that znode and its descendants. It reports lock and election contenders that are persistent,
 disconnected or being broken. It warns when a sequence counter has used 50% of its range, and reports a problem at 90%.
 It warns of work queues that are nearly full, have dead letters, or have tasks but no worker.
+It also reports scheduled jobs that are overdue or failing.
 
 The command opens a session with each server, and creates and deletes one znode. It lists the checks that it had to
 skip. To allow all checks on Apache ZooKeeper, add this line to zoo.cfg:
@@ -91,8 +93,11 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   auto znodes =
       read_tree(*connection, path, {.max_nodes = 1'000'000, .keep_going = true}, {.timeout = std::chrono::minutes(1)});
   if (!znodes) {
-    if (znodes.error().code() == errc::no_node)
+    if (znodes.error().code() == errc::no_node) {
+      // The lock of a job may be gone between runs.
+      if (connection->exists(recipes::job_history_path(path))) return examine_jobs(*connection, path, {}, found);
       return found.add(path, "does not exist", "check the path and the chroot");
+    }
     return found.skip(fmt::format("{}: {}", path, znodes.error().message()));
   }
   examine_contenders(context, *connection, *znodes, found);
@@ -105,6 +110,7 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
       case group_finding::severity::skipped: found.skip(one.what); break;
     }
   }
+  examine_jobs(*connection, path, *znodes, found);
 }
 
 int examine(const connection_settings& with, const std::string& path, unsigned certificate_days, bool as_json) {

@@ -7,6 +7,7 @@
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
+#include "cli/common/job_runs.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/ensemble_survey.hpp"
@@ -22,6 +23,7 @@ constexpr const char* who_footer =
 double barriers, work queues, partition groups, writers of a shared value and publishers of a configuration. PATH is
 the path that the recipe uses.
 A holder that `zkr break` is working on is also listed as "being broken".
+For a scheduled job, a last line shows its schedule, its last run and when the next one is due.
 
 HOST is the address of the session's client. It is shown if the client's server is in --servers and allows the
 four-letter command cons (4lw.commands.whitelist=srvr,cons in zoo.cfg). --watchers also needs wchp, which is slow on a
@@ -97,6 +99,8 @@ int who(const connection_settings& settings, const std::string& path, bool watch
   auto with = connect_or_complain(settings);
   if (!with) return exit_status::failure;
   auto found = read_presence(*with, path, {});
+  const auto job = read_job_health(*with, path, default_job_grace);
+  if (job && !found && found.error().code() == errc::no_node) found = lock_status();  // no run holds the lock
   if (!found) return complain(found.error());
   const auto details = querying.get();
   const auto host_of = [&details](std::int64_t session) {
@@ -117,10 +121,15 @@ int who(const connection_settings& settings, const std::string& path, bool watch
     auto object = lock_status_json(path, *found);
     for (const auto session : details.watchers)
       object["watchers"].push_back({{"session", session}, {"host", host_of(session)}});
+    if (job) object["job"] = {{"schedule", job->schedule}, {"state", job->text}};
     object["problems"] = missing;
     return status(print_json(object));
   }
   std::string lines;
+  if (job)
+    lines = printable(fmt::format("scheduled job ({}): {}", job->schedule.empty() ? "--once-per" : job->schedule,
+                                  job->text)) +
+            '\n';
   for (const auto session : details.watchers)
     lines += fmt::format("watched by {}  {}\n", hex(session), printable(host_of(session)));
   return status(print_raw(lock_status_table(*found) + lines));

@@ -105,8 +105,8 @@ void add_read_commands(CLI::App& app, command_line& line) {
   add(app, line, "stat", "Print the metadata (stat) of a znode", stat);
   add(app, line, "tree", "List a znode and all its descendants as a tree", tree);
   add_who_command(app, line);
-  add(app, line, "history", "List the past runs of a `zkr lock --once-per` job: start, duration, exit status and ID",
-      history, "Path of the job's lock, as given to zkr lock");
+  add(app, line, "history", "List the past runs of a scheduled job: start, duration, exit status and ID", history,
+      "Path of the job's lock, as given to zkr lock or zkr cron");
 }
 
 }  // namespace zkr::cli

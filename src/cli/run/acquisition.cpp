@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "recipes/scheduled_job/job_history.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -100,7 +101,8 @@ acquisition permit_acquisition(std::int32_t permits, const contender_options& co
                                .permits = permits,
                                .id = contender.id,
                                .acl = contender.acl,
-                               .parent_acl = contender.acl});
+                               .parent_acl = contender.acl,
+                               .check_permits = true});
             if (mode == wait_mode::try_once) {
               return all.async_try_acquire(as_grant_if_free<permit>(std::move(done)), std::move(wait));
             }
@@ -110,6 +112,39 @@ acquisition permit_acquisition(std::int32_t permits, const contender_options& co
       .resource_name = "a permit of",
       .waiting = "is waiting for a permit of",
       .holding = "holds a permit"};
+}
+
+acquisition job_acquisition(const scheduled_job_options& options, recipes::job_wait how,
+                            const std::shared_ptr<job_run>& run) {
+  auto job = lock_acquisition(lock_kind::exclusive, {.path = options.path}, wait_mode::wait);
+  job.start = [=](const operations& on, const watchdog& /*health*/, handler<grant> done, call_options wait) {
+    if (how == recipes::job_wait::for_firing) wait.timeout.reset();  // --timeout limits only the first connection
+    auto started = [run, done = std::move(done)](result<std::optional<job_run>> outcome) mutable {
+      if (!outcome.has_value()) return done(std::move(outcome).error());
+      *run = (*std::move(outcome)).value_or(job_run());
+      grant& lock = *run;
+      done(grant(std::move(lock)));
+    };
+    recipes::start_job(on, options, how, std::move(started), wait, others_than(contender_names::mutex));
+  };
+  // The history is a sibling of the lock, and is updated in place.
+  job.access.needed |= perms::write;
+  job.access.relied_on.emplace_back(parent_path(options.path));
+  job.access.relied_on.push_back(recipes::job_history_path(options.path));
+  if (how == recipes::job_wait::for_firing) job.waiting = "is waiting for the next firing of";
+  return job;
+}
+
+acquisition try_then_wait(const acquisition& trying, const acquisition& waiting, duration limit) {
+  auto both = waiting;
+  both.start = [=](const operations& on, const watchdog& health, handler<grant> done, const call_options& wait) {
+    auto tried = [=, until = boot_clock::now() + limit, done = std::move(done)](result<grant> outcome) mutable {
+      if (outcome.has_value() || outcome.error().code() != errc::cancelled) return done(std::move(outcome));
+      waiting.start(on, health, std::move(done), {.timeout = until - boot_clock::now(), .stop = wait.stop});
+    };
+    trying.start(on, health, std::move(tried), wait);
+  };
+  return both;
 }
 
 }  // namespace zkr::cli

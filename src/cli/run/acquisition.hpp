@@ -6,6 +6,7 @@
 
 #include "cli/common/acl_check.hpp"
 #include "cli/run/any_election.hpp"
+#include "recipes/scheduled_job/job_start.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/semaphore.hpp"
 #include "zkrecipes/recipes/shared_mutex.hpp"
@@ -30,5 +31,10 @@ enum class wait_mode { wait, try_once };
                                                  const candidate_options& candidate);
 [[nodiscard]] acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode);
 [[nodiscard]] acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode);
+/// Acquires the lock of a job for one run, which it stores in `run`. The grant is empty if no firing is due.
+[[nodiscard]] acquisition job_acquisition(const scheduled_job_options& options, recipes::job_wait how,
+                                          const std::shared_ptr<job_run>& run);
+/// Tries once, and then waits for what is left of `limit`. As in flock(1), a short limit does not fail on a free lock.
+[[nodiscard]] acquisition try_then_wait(const acquisition& trying, const acquisition& waiting, duration limit);
 
 }  // namespace zkr::cli

@@ -14,11 +14,15 @@
 namespace zkr::cli {
 namespace {
 
-/// A failback has no caller, and the user would otherwise never learn why it does not happen.
+/// A failback has no caller, and the user would otherwise never learn why it does not happen. The same goes for a
+/// job's wrong clock.
 class handoff_warnings final : public observer {
  public:
   void on_background_error(const error& problem) override {
     if (problem.operation() == "hand_off") fmt::print(stderr, "zkr: warning: {}\n", printable(problem.message()));
+    if (problem.operation() == "scheduled_job") {
+      fmt::print(stderr, "zkr: warning: {}: {}\n", printable(problem.path()), printable(problem.detail()));
+    }
   }
 };
 

@@ -117,16 +117,20 @@ void set_default_id(holder_settings& settings) {
   settings.id = fmt::format("{}-{}", host, getpid());
 }
 
-void add_contender_options(CLI::App& command, holder_settings& settings, bool& restart) {
+void add_holder_options(CLI::App& command, holder_settings& settings) {
   command.add_option("--id", settings.id, "Name under which other clients see this process (default: HOST-PID)")
       ->type_name("ID");
   add_acl(command, settings.acl);
   command.add_flag("--events", settings.events,
                    "Print events (granted, renewed, ended) as JSON lines, with times on CLOCK_BOOTTIME");
-  command.add_flag("--restart", restart, "If the lock or leadership is lost, acquire it again and rerun COMMAND");
   add_duration(
       command, "--warn-before", [&settings](duration span) { settings.warn_before = span; },
       "Send SIGTERM to COMMAND this long before the lease runs out\n(default: a tenth of the session timeout)");
+}
+
+void add_contender_options(CLI::App& command, holder_settings& settings, bool& restart) {
+  add_holder_options(command, settings);
+  command.add_flag("--restart", restart, "If the lock or leadership is lost, acquire it again and rerun COMMAND");
 }
 
 void add_elect_command(CLI::App& app, command_line& line) {

@@ -26,7 +26,12 @@ struct holder_settings : contender_options {
   after_loss_action when_lost = after_loss_action::campaign_again;
   std::optional<duration> warn_before;
   health_check_settings check = {};
-  std::optional<duration> once_per;  ///< Run the command only if it has not been run in this period (job_runs.hpp).
+  /// For a scheduled job, where `acquisition` puts each run (job_arguments.hpp). Otherwise null.
+  std::shared_ptr<job_run> job;
+  bool repeats = false;  ///< After a run of the job, wait for the next one.
+  time_limit run_limit;  ///< The job's time limit, for messages.
+  /// The value of --wait, or zero for --try. `connection_settings::timeout` then limits the wait for the server.
+  std::optional<duration> lock_wait;
   int not_acquired_status = exit_status::not_elected;  ///< The exit status after a timeout, a signal or a failed --try.
   std::vector<std::string> command;  ///< If it is empty, the tool holds the leadership until a signal arrives.
 };
@@ -38,6 +43,8 @@ int run_holder(const connection_settings& connection, const holder_settings& set
 /// Prints the leader, at the start and after every change, until a signal arrives. @return the tool's exit status.
 int run_observe(const connection_settings& connection, const holder_settings& settings, election_kind kind);
 
+/// Adds the options that `elect`, `lock` and `cron` have in common.
+void add_holder_options(CLI::App& command, holder_settings& settings);
 /// Adds the options that `elect` and `lock` have in common. `restart` receives the value of --restart.
 void add_contender_options(CLI::App& command, holder_settings& settings, bool& restart);
 /// Sets the ID to HOST-PID if the user gave none.

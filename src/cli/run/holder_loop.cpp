@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "cli/common/exit_status.hpp"
+#include "cli/common/job_runs.hpp"
 #include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
-#include "zkrecipes/path.hpp"
 #include "zkrecipes/turn.hpp"
 
 namespace zkr::cli {
@@ -38,15 +38,7 @@ holder_loop::holder_loop(const connection_settings& connection, const holder_set
                settings.command.empty() ? event_printer::output::standard : event_printer::output::error,
                settings.acquisition, settings.path, settings.id) {}
 
-int holder_loop::check_access() {
-  auto use = settings_.acquisition.access;
-  if (settings_.once_per) {  // the history znode is a sibling of the lock, and is updated in place
-    use.needed |= perms::write;
-    use.relied_on.emplace_back(parent_path(settings_.path));
-    use.relied_on.push_back(runs_path(settings_.path));
-  }
-  return check_acl(client_, settings_.acl, use);
-}
+int holder_loop::check_access() { return check_acl(client_, settings_.acl, settings_.acquisition.access); }
 
 void holder_loop::begin() {
   if (!settings_.check.command.empty() && !check_) {
@@ -65,6 +57,8 @@ void holder_loop::begin() {
 void holder_loop::on_acquired(result<grant> end, time_point at) {
   if (!end) {
     status_ = report_not_acquired(end.error());
+  } else if (!end->valid()) {
+    report_not_due();
   } else if (stopping_) {
     (void)end->release({.timeout = resign_timeout});
     status_ = settings_.not_acquired_status;
@@ -104,13 +98,18 @@ void holder_loop::begin_term(grant granted, time_point at) {
   }
   printer_.granted(grant.fencing_token(), at, term_->announced);
   if (check_) check_->set_fencing_token(grant.fencing_token());
-  if (supervisor_ == nullptr || !is_due()) return;
+  if (supervisor_ == nullptr) return;
   command_runs_ = true;
-  supervisor_->run(term_->announced, kill_settings(),
-                   {{"ZKR_FENCING_TOKEN", fmt::to_string(grant.fencing_token())},
-                    {"ZKR_PATH", settings_.path},
-                    {"ZKR_NODE", grant.path()},
-                    {"ZKR_ID", settings_.id}});
+  supervisor::environment added{{"ZKR_FENCING_TOKEN", fmt::to_string(grant.fencing_token())},
+                                {"ZKR_PATH", settings_.path},
+                                {"ZKR_NODE", grant.path()},
+                                {"ZKR_ID", settings_.id}};
+  if (const auto& run = settings_.job) {
+    added.emplace_back("ZKR_SCHEDULED", recipes::job_time_text(run->scheduled()));
+    added.emplace_back("ZKR_SCHEDULED_MS", fmt::to_string(run->scheduled().time_since_epoch().count()));
+    added.emplace_back("ZKR_ATTEMPT", fmt::to_string(run->attempt()));
+  }
+  supervisor_->run(term_->announced, kill_settings(), added);
 }
 
 void holder_loop::check_term() {
@@ -195,48 +194,56 @@ void holder_loop::campaign_again_or_exit(std::string_view why) {
   begin();
 }
 
-// ---- --once-per ----
+// ---- scheduled jobs ----
 
-bool holder_loop::is_due() {
-  if (!settings_.once_per) return true;
-  const auto runs = read_runs(client_, settings_.path, {.timeout = runs_timeout});
-  const auto scheduled = runs ? next_run(*runs, came_ms_, *settings_.once_per / 1ms) : std::nullopt;
-  if (scheduled) {
-    run_ = {.id = settings_.id, .scheduled_ms = *scheduled, .started_ms = wall_clock_ms()};
-    return true;
-  }
-  close_term();
-  status_ = runs ? exit_status::ok : complain(runs.error());
-  if (runs && connection_.verbose)
-    fmt::print(stderr, "zkr: the job has already been run in this period, by {}\n", printable(last_done(*runs)->id));
-  return false;
+void holder_loop::report_not_due() {
+  status_ = exit_status::ok;
+  if (!connection_.verbose) return;
+  const auto health = read_job_health(client_, settings_.path, default_job_grace);
+  fmt::print(stderr, "zkr: the job is not due{}\n", health ? ": " + printable(health->text) : "");
 }
 
-void holder_loop::record_run(const supervisor::report& end) {
-  if (!settings_.once_per || !end.wait_status || !holding()) return;
-  run_.took_ms = wall_clock_ms() - run_.started_ms;
-  run_.status = exit_status_of(*end.wait_status);
-  const auto written =
-      remember_run(client_, settings_.path, term_->grant, run_, settings_.acl, {.timeout = runs_timeout});
-  if (written && end.cut_off && run_.status == 0) {
-    fmt::print(
-        stderr,
-        "zkr: warning: this run is recorded as done because the command exited with status 0, but the terminated "
-        "processes may not have finished their work; no host will repeat it in this period\n");
+bool holder_loop::record_run(const supervisor::report& end) {
+  if (!settings_.job || !holding()) return false;
+  int status = end.wait_status ? exit_status_of(*end.wait_status) : exit_status::cannot_run;
+  // A command that was told to exit has not done its work, even if its signal handler exits with status 0.
+  if (status == 0 && end.ended_by_us) status = exit_status::leadership_lost;
+  if (status == 0 && stopping_) status = exit_status::signalled + SIGTERM;
+  const auto recorded = settings_.job->finish(status, {.timeout = runs_timeout});
+  if (!recorded.has_value()) {
+    complain(recorded.error());
+    fmt::print(stderr, "zkr: this run could not be recorded, so another host may repeat it\n");
+    return false;
   }
-  if (written) return;
-  complain(written.error());
-  fmt::print(stderr, "zkr: this run could not be recorded, so another host may repeat it\n");
+  if (*recorded == job_outcome::succeeded && end.cut_off) {
+    fmt::print(stderr,
+               "zkr: warning: this run is recorded as done because the command exited with status 0, but the "
+               "terminated processes may not have finished their work; no host will repeat it\n");
+  } else if (*recorded == job_outcome::failed && settings_.repeats) {
+    fmt::print(stderr, "zkr: attempt {} at the firing of {} failed with status {}\n", settings_.job->attempt(),
+               recipes::job_time_text(settings_.job->scheduled()), status);
+  } else if (*recorded == job_outcome::timed_out) {
+    fmt::print(stderr, "zkr: the run exceeded its time limit of {}, and is recorded as failed\n",
+               format_duration(settings_.run_limit.value_or(0s)));
+  }
+  return *recorded == job_outcome::timed_out;
 }
 
 // ---- the command ----
 
 void holder_loop::on_command_end(const supervisor::report& end) {
-  record_run(end);
+  const bool timed_out = record_run(end);
   const auto early = term_->ended_early;
   const auto why = early.empty() ? "was lost or was about to be lost" : early;
   close_term();
-  if (!end.ended_by_us && early.empty()) {
+  if (settings_.repeats) {
+    if (end.ended_by_us && !timed_out)
+      fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource(), why);
+    if (!stopping_) return begin();
+    status_ = exit_status::ok;
+  } else if (timed_out) {
+    status_ = recipes::job_status::timed_out;
+  } else if (!end.ended_by_us && early.empty()) {
     status_ = end.wait_status ? exit_status_of(*end.wait_status) : exit_status::cannot_run;
   } else if (settings_.when_lost == after_loss_action::exit || stopping_) {
     fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource(), why);
@@ -262,9 +269,13 @@ int holder_loop::report_not_acquired(const error& why) const {
   switch (why.code()) {
     case errc::cancelled: return settings_.not_acquired_status;
     case errc::timed_out:
-      fmt::print(stderr, "zkr: timed out after {} waiting for {}\n", format_duration(connection_.timeout.value_or(0s)),
-                 resource());
+      if (settings_.lock_wait == 0s) return complain_about_connecting(why, connection_);
+      fmt::print(stderr, "zkr: timed out after {} waiting for {}\n",
+                 format_duration(settings_.lock_wait.value_or(connection_.timeout.value_or(0s))), resource());
       return settings_.not_acquired_status;
+    case errc::invalid_argument:  // once there is a connection, the recipe has rejected something
+      if (client_.session().id != 0) return complain(why);
+      [[fallthrough]];
     default: return complain_about_connecting(why, connection_);
   }
 }

@@ -4,14 +4,13 @@
 #include <optional>
 #include <stop_token>
 
-#include "cli/common/job_runs.hpp"
 #include "cli/run/command_loop.hpp"
 #include "cli/run/event_printer.hpp"
 #include "cli/run/holder.hpp"
 
 namespace zkr::cli {
 
-/// `zkr elect` and `zkr lock`: acquires the leadership or lock, and holds it while the command runs.
+/// `zkr elect`, `zkr lock` and `zkr cron`: acquires the leadership or lock, and holds it while the command runs.
 class holder_loop final : public command_loop {
  public:
   holder_loop(const connection_settings& connection, const holder_settings& settings, supervisor* runner);
@@ -53,9 +52,9 @@ class holder_loop final : public command_loop {
   /// Passes the verdict of --check to the election, or first to the command if that is running.
   void apply_health();
   void campaign_again_or_exit(std::string_view why);
-  /// Whether the command has to run now. If not, it closes the term and sets the status.
-  bool is_due();
-  void record_run(const supervisor::report& end);
+  void report_not_due();
+  /// Records the result of a job's run. @return whether the run exceeded its time limit.
+  bool record_run(const supervisor::report& end);
   [[nodiscard]] bool holding() const { return term_ && !term_->over; }
   [[nodiscard]] kill_policy::settings kill_settings() const;
 
@@ -64,8 +63,6 @@ class holder_loop final : public command_loop {
   std::optional<term> term_;
   watchdog health_;
   std::optional<health_check> check_;
-  const std::int64_t came_ms_ = wall_clock_ms();
-  job_run run_;  ///< The current run, for `once_per`.
 };
 
 }  // namespace zkr::cli

@@ -1,12 +1,13 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
-#include "cli/run/holder.hpp"
+#include "cli/run/job_arguments.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -19,6 +20,10 @@ struct lock_arguments {
   bool only_try = false;
   bool exclusive = false;
   std::string script;
+  // Each call makes one attempt, and cron has started it by this host's clock.
+  job_arguments job = {.options = {.path = {}, .max_attempts = 0, .retry_delay = {}, .max_clock_skew = std::nullopt}};
+
+  [[nodiscard]] bool is_job() const { return job.once_per || !job.expression.empty(); }
 };
 
 constexpr const char* lock_footer =
@@ -34,39 +39,78 @@ can omit the `--`.
 
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:
-  0    With --once-per: the job has already been run in this period.
+  0    With --schedule or --once-per: no run of the job is due.
   110  The lock was not acquired, because --timeout passed, a signal arrived, or --try found the
        lock taken. -E selects another status.
   111  The lock was lost or was about to be lost, so COMMAND was terminated.
+  124  The run exceeded --time-limit.
 
 Examples:
   zkr lock /jobs/convert -- convert --all
-  zkr lock /jobs/nightly --once-per 24h -- backup    from cron, on several hosts
+  zkr lock /jobs/nightly --schedule '0 3 * * *' -- backup    in that crontab line, on several hosts
+  zkr lock /jobs/nightly --once-per 24h -- backup
   zkr lock /jobs/convert --try -- convert --all
   zkr --timeout 10s lock /index --shared -- search word
   zkr lock /licences --permits 3 -- simulate model
   zkr lock /private/job --acl auth::cdrwa -- backup  with credentials in ZKR_AUTH)";
 
-/// Returns nullptr if the options fit together.
-const char* find_lock_usage_error(const lock_arguments& given) {
+/// However short --wait is, the server has this long to respond.
+constexpr duration least_server_timeout = std::chrono::seconds(5);
+
+/// Returns an empty string if the options fit together.
+std::string find_lock_usage_error(const lock_arguments& given) {
   const auto& settings = given.settings;
   if (settings.path == "/") return "PATH: the root cannot be a lock; name a znode below it";
   if (!given.script.empty() && !settings.command.empty())
     return "give only one COMMAND, either after -- or with --command";
   if (given.script.empty() && settings.command.empty()) return "no COMMAND was given; use zkr lock PATH -- COMMAND";
-  if (!settings.once_per) return nullptr;
+  if (!given.is_job()) return given.job.given.empty() ? "" : given.job.given + " needs --schedule or --once-per";
+  const std::string name = given.job.once_per ? "--once-per" : "--schedule";
   if (given.shared || given.permits > 0)
-    return "--once-per needs an exclusive lock, so it cannot be used with --shared or --permits";
-  if (*settings.once_per < std::chrono::seconds(1)) return "--once-per: the period must be a second or longer";
-  if (given.restart) return "--once-per cannot be used with --restart; the next host repeats an interrupted run";
-  return nullptr;
+    return name + " needs an exclusive lock, so it cannot be used with --shared or --permits";
+  if (given.restart) return name + " cannot be used with --restart; the next host repeats an interrupted run";
+  if (given.job.once_per && (!given.job.zone.empty() || given.job.options.missed != missed_firings::run_latest))
+    return "--time-zone and --missed need --schedule, because --once-per has no fixed times";
+  return {};
 }
 
-/// Parses a duration. A number without a unit means seconds, as in flock(1).
+/// Parses a duration. A number without a unit means seconds and may have a fraction, as in flock(1).
 std::optional<duration> span_or_seconds(const std::string& text) {
-  const bool bare = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
-  const auto parsed = parse_duration(bare ? text + "s" : text);
-  return parsed ? std::optional(*parsed) : std::nullopt;
+  if (text.find_first_not_of("0123456789.") != std::string::npos) return parse_duration(text);
+  const auto point = std::min(text.find('.'), text.size());
+  auto fraction = text.substr(std::min(point + 1, text.size()));
+  if (text.empty() || text == "." || fraction.find('.') != std::string::npos) return std::nullopt;
+  fraction.resize(9, '0');
+  return parse_duration(text.substr(0, point) + fraction + "ns");
+}
+
+result<void> set_acquisition(lock_arguments& given, wait_mode mode) {
+  auto& settings = given.settings;
+  if (given.is_job()) {
+    return set_job(settings, given.job,
+                   mode == wait_mode::try_once ? recipes::job_wait::for_nothing : recipes::job_wait::for_lock);
+  }
+  const auto kind = given.shared ? lock_kind::shared : lock_kind::exclusive;
+  settings.acquisition =
+      given.permits > 0 ? permit_acquisition(given.permits, settings, mode) : lock_acquisition(kind, settings, mode);
+  return {};
+}
+
+/// Applies --try and --wait. They limit the wait for other holders, which is not the same as the wait for the server.
+result<void> set_waiting(lock_arguments& given, connection_settings& connection) {
+  auto& settings = given.settings;
+  if (given.only_try) settings.lock_wait = duration::zero();
+  if (settings.lock_wait == duration::zero()) {
+    if (!connection.timeout) connection.timeout = default_timeout;
+    return set_acquisition(given, wait_mode::try_once);
+  }
+  if (settings.lock_wait) connection.timeout = std::max(*settings.lock_wait, least_server_timeout);
+  auto set = set_acquisition(given, wait_mode::wait);
+  if (!set || !settings.lock_wait || *settings.lock_wait >= least_server_timeout) return set;
+  const auto waiting = settings.acquisition;
+  set = set_acquisition(given, wait_mode::try_once);
+  settings.acquisition = try_then_wait(settings.acquisition, waiting, *settings.lock_wait);
+  return set;
 }
 
 }  // namespace
@@ -88,8 +132,9 @@ void add_lock_command(CLI::App& app, command_line& line) {
   command->add_flag("--try,-n,--nonblock", given->only_try, "Do not wait; exit with status 110 if the lock is taken");
   command
       ->add_option_function<std::string>(
-          "-w,--wait", [&line](const std::string& text) { line.with.timeout = span_or_seconds(text); },
-          "Wait at most this long for the lock, like --timeout.\nA number without a unit means seconds")
+          "-w,--wait", [given](const std::string& text) { given->settings.lock_wait = span_or_seconds(text); },
+          "Wait at most this long for the lock; 0 is the same as --try.\nA number without a unit means seconds, as in "
+          "0.5")
       ->check(CLI::Validator(
           [](const std::string& text) { return span_or_seconds(text) ? "" : "must be a duration, such as 10s"; }, ""))
       ->type_name("DURATION");
@@ -99,12 +144,20 @@ void add_lock_command(CLI::App& app, command_line& line) {
       ->check(CLI::Range(0, 255).description(""))
       ->type_name("N");
   command->add_option("-c,--command", given->script, "Run LINE with /bin/sh as the COMMAND")->type_name("LINE");
+  auto* schedule = command
+                       ->add_option("--schedule", given->job.expression,
+                                    "Run COMMAND once per firing of the cron expression EXPR, on the first host that "
+                                    "gets\nthe lock. If it fails, the next host runs it again. zkr does not wait for "
+                                    "the firing:\nstart it from a crontab line with the same EXPR, or use zkr cron")
+                       ->type_name("EXPR");
   add_duration(
-      *command, "--once-per", [given](duration span) { given->settings.once_per = span; },
+      *command, "--once-per", [given](duration span) { given->job.once_per = span; },
       "Run COMMAND once per PERIOD, on the first host that gets the lock.\nIf it fails, the next host runs it again. "
       "zkr does not schedule the\n"
-      "job: start zkr once per PERIOD on each host, for example from cron")
-      ->type_name("PERIOD");
+      "job: start zkr at least once per PERIOD, for example from cron")
+      ->type_name("PERIOD")
+      ->excludes(schedule);
+  add_job_options(*command, given->job);
   add_contender_options(*command, given->settings, given->restart);
   add_crash_options(*command, line.with);
   command->footer(lock_footer);
@@ -112,16 +165,17 @@ void add_lock_command(CLI::App& app, command_line& line) {
     line.run = [&line, given] {
       auto& settings = given->settings;
       settings.command = line.command;
-      if (const char* problem = find_lock_usage_error(*given)) {
+      if (const auto problem = find_lock_usage_error(*given); !problem.empty()) {
         fmt::print(stderr, "zkr: lock: {}\n", problem);
         return exit_status::usage;
       }
       if (!given->script.empty()) settings.command = {"/bin/sh", "-c", given->script};
       set_default_id(settings);
-      const auto kind = given->shared ? lock_kind::shared : lock_kind::exclusive;
-      const auto mode = given->only_try ? wait_mode::try_once : wait_mode::wait;
-      settings.acquisition = given->permits > 0 ? permit_acquisition(given->permits, settings, mode)
-                                                : lock_acquisition(kind, settings, mode);
+      if (const auto set = set_waiting(*given, line.with); !set) {
+        fmt::print(stderr, "zkr: lock: {}: {}\n", given->job.once_per ? "--once-per" : "--schedule",
+                   printable(set.error().detail()));
+        return exit_status::usage;
+      }
       if (!given->restart) settings.when_lost = after_loss_action::exit;
       return run_holder(line.with, settings, line.signals);
     };

@@ -14,7 +14,7 @@ std::vector<exploration_subject> work_subjects() {
           persistent_node_subject(), membership_subject(),        partition_group_subject(),
           broker_registry_subject(), service_discovery_subject(), change_notifications_subject(),
           work_queue_subject(),      node_cache_subject(),        tree_cache_subject(),
-          config_value_subject(),    config_store_subject()};
+          config_value_subject(),    config_store_subject(),      scheduled_job_subject()};
 }
 
 std::vector<exploration_subject> own_subjects() {

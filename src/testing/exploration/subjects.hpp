@@ -24,6 +24,7 @@ namespace zkr::testing {
 [[nodiscard]] exploration_subject barrier_subject();
 [[nodiscard]] exploration_subject double_barrier_subject();
 [[nodiscard]] exploration_subject multi_lock_subject();
+[[nodiscard]] exploration_subject scheduled_job_subject();
 [[nodiscard]] exploration_subject mutex_cohort_subject();
 [[nodiscard]] exploration_subject persistent_node_subject();
 [[nodiscard]] exploration_subject membership_subject();

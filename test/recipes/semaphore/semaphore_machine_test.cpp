@@ -119,8 +119,16 @@ TEST_F(SemaphoreMachine, queueing_failure_of_the_lock_ends_with_its_error) {
   expect_silence_for_ever();
 }
 
-TEST_F(SemaphoreMachine, queueing_once_and_in_line_behind_another_says_so) {
+TEST_F(SemaphoreMachine, queueing_once_with_permits_for_all_before_us_takes) {
   m.restart(make(2, 1, queue_patience::once));
+  queueing();
+  m.answer("create", made(lock, 60));
+  EXPECT_THAT(m.answer("list", names({"_c_u1-lock-0000000007", "_c_x-lock-0000000003"})),
+              ::testing::Contains("list /s/leases"));
+}
+
+TEST_F(SemaphoreMachine, queueing_once_and_in_line_behind_another_says_so) {
+  m.restart(make(1, 1, queue_patience::once));
   queueing();
   m.answer("create", made(lock, 60));
   EXPECT_EQ(m.answer("list", names({"_c_u1-lock-0000000007", "_c_x-lock-0000000003"})),

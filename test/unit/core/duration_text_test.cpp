@@ -12,6 +12,7 @@ TEST(duration_text, needs_a_unit_and_nothing_else) {
   EXPECT_EQ(parse_duration("500ms"), 500ms);
   EXPECT_EQ(parse_duration("2m"), 2min);
   EXPECT_EQ(parse_duration("1h"), 1h);
+  EXPECT_EQ(parse_duration("7d"), 168h);
   EXPECT_EQ(parse_duration("7us"), 7us);
   EXPECT_EQ(parse_duration("7ns"), 7ns);
   EXPECT_EQ(parse_duration("0s"), 0s);

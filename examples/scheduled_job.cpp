@@ -1,0 +1,27 @@
+// scheduled_job HOSTS: runs a job once per second on one of the hosts that run this program, and exits after two runs.
+#include <chrono>
+#include <iostream>
+#include <zkrecipes/recipes/scheduled_job.hpp>
+
+using namespace std::chrono_literals;
+
+int main(int argc, char** argv) try {
+  if (argc != 2) {
+    std::cerr << "usage: scheduled_job HOST:PORT[,HOST:PORT...]\n";
+    return 2;
+  }
+
+  auto client = zkr::client::connect({.hosts = argv[1]}).value();
+  // sample
+  auto schedule = zkr::job_schedule::every(1s).value();  // or cron("30 2 * * *", "Europe/Berlin")
+  zkr::scheduled_job job(client, {.path = "/example-job", .schedule = schedule, .id = "host1"});
+  for (int runs = 0; runs < 2; ++runs) {
+    zkr::job_run run = job.start_next().value();  // waits until a firing is due and this host has it
+    if (run.held()) std::cout << "working, attempt " << run.attempt() << '\n';
+    if (auto recorded = run.finish(0); !recorded) std::cerr << recorded.error().message() << '\n';
+  }
+  // end
+} catch (const std::exception& problem) {
+  std::cerr << problem.what() << '\n';
+  return 1;
+}

@@ -1,0 +1,181 @@
+#pragma once
+
+/// @file
+/// A job that runs once per firing of a schedule, on one of several hosts.
+///
+/// See docs/scheduled_job.md.
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "zkrecipes/client.hpp"
+#include "zkrecipes/recipes/job_schedule.hpp"
+
+namespace zkr {
+
+namespace recipes {
+struct started_run;
+}
+
+/// What a job does about firings that passed while no host could run it. Those that it does not run are recorded as missed.
+enum class missed_firings {
+  skip,        ///< Run a firing only if its first attempt starts within scheduled_job_options::start_within.
+  run_latest,  ///< Run the latest firing, however late it is.
+  run_all,     ///< Run each of the latest 100 firings, the oldest first.
+};
+
+/// Options for a scheduled job. All hosts should use the same options, except for `id`.
+struct scheduled_job_options {
+  /// The path of the job's lock. The history is stored in the persistent znode `<path>-runs`.
+  std::string path;
+  /// When the job is due.
+  job_schedule schedule = {};
+  /// Any string of at most 1024 bytes that identifies this host in the history and in `zkr who`.
+  std::string id = {};
+  /// What to do about firings that passed while no host could run the job.
+  missed_firings missed = missed_firings::run_latest;
+  /// How long after its instant a firing still counts as on time. It applies to missed_firings::skip, and to the firing
+  /// that precedes the very first scheduled_job::start_next().
+  duration start_within = std::chrono::minutes(1);
+  /// How many runs of one firing may be started on all hosts together, from 1 to 50. With 0 there is no limit.
+  std::int32_t max_attempts = 3;
+  /// The time between the end of a failed run and the next attempt.
+  duration retry_delay = std::chrono::seconds(10);
+  /// The longest time that a run may take. Then its `at_risk()` fires, and it counts as failed. By default there is no limit.
+  time_limit run_limit = std::nullopt;
+  /// If this host's clock differs from the server's by more than this, the job follows the server's clock and reports
+  /// that to observer::on_background_error(). With `std::nullopt`, the job always follows this host's clock.
+  time_limit max_clock_skew = std::chrono::minutes(5);
+  /// This host's wall clock, for tests. It must be thread-safe. If it is empty, `std::chrono::system_clock` is used.
+  std::function<job_time()> clock = {};
+  /// ACL for the lock's znodes and the history. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
+  acl_list acl = {};
+  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  acl_list parent_acl = {};
+};
+
+/// What an entry of a job's history records.
+enum class job_outcome {
+  running,      ///< The run has started and has not reported a result. Its host may have crashed since.
+  succeeded,    ///< The run finished with status 0.
+  failed,       ///< The run finished with another status.
+  timed_out,    ///< The run exceeded scheduled_job_options::run_limit.
+  interrupted,  ///< The run lost or released the lock without a result.
+  missed,       ///< One or more firings were given up without a successful run.
+  registered,   ///< The job was set up. Firings up to job_record::scheduled are neither run nor missed.
+};
+
+/// Returns the name of the enumerator.
+[[nodiscard]] std::string_view to_string(job_outcome outcome) noexcept;
+
+/// An entry of a job's history.
+struct job_record {
+  std::string id = {};                         ///< The scheduled_job_options::id of the host that wrote the entry.
+  job_outcome outcome = job_outcome::running;  ///< What happened.
+  job_time scheduled = {};                     ///< The firing. For job_outcome::missed, the last of the missed firings.
+  job_time first_missed = {};                  ///< For job_outcome::missed, the first of the missed firings.
+  job_time started = {};                       ///< When the run started, or the entry was written.
+  std::chrono::milliseconds took = {};         ///< How long the run took, if it has finished.
+  /// The status given to job_run::finish(). It is 124 after a timeout, and negative if the entry has no result.
+  int status = 0;
+  std::int64_t fencing_token = 0;  ///< The run's fencing token, or 0 if it is unknown.
+  std::string schedule = {};       ///< The job_schedule::text() of the host. It is empty if zkr 0.1 wrote the entry.
+  /// True if another host found that the entry was dated in the future. Such an entry has no effect on the schedule.
+  bool misdated = false;
+
+  /// Compares all members.
+  friend bool operator==(const job_record&, const job_record&) = default;
+};
+
+/// One attempt to run a firing. It holds the job's lock; zkr::grant has `held()`, `at_risk()` and `fencing_token()`.
+///
+/// Call finish() when the work has ended. If you destroy the run without that, it counts as interrupted.
+class [[nodiscard]] job_run : public grant {
+ public:
+  /// Creates an empty object, which is not a run.
+  job_run() noexcept = default;
+  /// Combines a lock and a run. The library calls this constructor; applications do not need it.
+  job_run(grant&& lock, std::shared_ptr<recipes::started_run> run) noexcept
+      : grant(std::move(lock)), run_(std::move(run)) {}
+
+  /// Returns the instant of the firing. It is the same for all attempts, so it can serve as an idempotency key.
+  [[nodiscard]] job_time scheduled() const noexcept;
+  /// Returns the number of this attempt, starting at 1.
+  [[nodiscard]] std::int32_t attempt() const noexcept;
+
+  /// Records the result in the history, and releases the lock in any case.
+  ///
+  /// @param status 0 for success, or a positive number for a failure.
+  /// @param wait Timeout (default: 15 s) and stop token.
+  /// @return The outcome that was recorded: job_outcome::succeeded, `failed` or `timed_out`.
+  /// @par Errors
+  /// - `ownership_lost`: the lock was lost or released, so another host may repeat the firing.
+  /// - `timed_out`, `cancelled`, `closed`, or any error with outcome::unknown: the result may or may not be recorded.
+  /// - `invalid_argument`: the status is negative, or the run is empty or already finished. Nothing is changed.
+  /// - `would_deadlock`: the function was called from a callback.
+  result<job_outcome> finish(int status, call_options wait = {});
+  /// Asynchronous form of finish(). `done` runs on the client's executor, or inside this call if the run is empty.
+  /// You may destroy the run as soon as this call returns.
+  void async_finish(int status, handler<job_outcome> done, call_options wait = {});
+
+ private:
+  void start_finish(int status, handler<job_outcome> done, call_options wait);
+
+  std::shared_ptr<recipes::started_run> run_;
+};
+
+/// A job that several hosts share, so that each firing of its schedule has one successful run or is recorded as missed.
+///
+/// Runs never overlap. A run that fails or loses its host is repeated, so the work must be safe to repeat. You may destroy
+/// this object while calls are pending. See docs/scheduled_job.md.
+///
+/// @par Thread safety
+/// All member functions are thread-safe.
+/// @par Errors
+/// - `timed_out`, `cancelled`, `closed`: the call has ended. An attempt that it had just recorded counts as interrupted.
+/// - `invalid_path`, `invalid_argument`: an option is invalid.
+/// - `data_inconsistency`: the znode `<path>-runs` holds something other than a job history.
+/// - `no_auth` or another error from the server: the server rejected a request.
+/// - `would_deadlock`: a blocking function was called from a callback.
+class scheduled_job {
+ public:
+  /// Creates a handle for the job. It does not contact the server.
+  scheduled_job(operations client, scheduled_job_options options);
+
+  /// Waits until a firing is due and this host is the one to run it. It continues across reconnects and expired sessions.
+  ///
+  /// Call it in a loop on every host.
+  ///
+  /// @param wait Timeout (default: no limit) and stop token.
+  [[nodiscard]] result<job_run> start_next(call_options wait = {});
+  /// Asynchronous form of start_next(). `done` runs on the client's executor.
+  void async_start_next(handler<job_run> done, call_options wait = {});
+
+  /// Waits for a run on another host to end, and then starts a run if a firing is due. Use it if another scheduler, such
+  /// as cron, starts your program.
+  ///
+  /// @param wait Timeout (default: no limit) and stop token.
+  /// @return The run, or `std::nullopt` if no firing is due.
+  [[nodiscard]] result<std::optional<job_run>> start_due(call_options wait = {});
+  /// Asynchronous form of start_due(). `done` runs on the client's executor.
+  void async_start_due(handler<std::optional<job_run>> done, call_options wait = {});
+
+  /// Reads the last 100 entries of the history, the newest first. The result comes from the connected server and may be
+  /// stale. This function needs no option except `path`.
+  ///
+  /// @param wait Timeout (default: 15 s) and stop token.
+  [[nodiscard]] result<std::vector<job_record>> history(call_options wait = {});
+  /// Asynchronous form of history(). `done` runs on the client's executor.
+  void async_history(handler<std::vector<job_record>> done, call_options wait = {});
+
+ private:
+  operations client_;
+  scheduled_job_options options_;
+  std::shared_ptr<void> reading_;  // Holds the result of recipes::keep_reading().
+};
+
+}  // namespace zkr

@@ -1,0 +1,144 @@
+#include "recipes/scheduled_job/job_history.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <limits>
+#include <nlohmann/json.hpp>
+
+namespace zkr {
+namespace {
+
+constexpr std::array<std::string_view, 7> job_outcome_names{"running",     "succeeded", "failed",    "timed_out",
+                                                            "interrupted", "missed",    "registered"};
+
+}  // namespace
+
+std::string_view to_string(job_outcome outcome) noexcept {
+  const auto index = static_cast<std::size_t>(outcome);
+  return index < job_outcome_names.size() ? job_outcome_names[index] : "unknown";
+}
+
+namespace recipes {
+namespace {
+
+/// The default bound keeps sums and differences of times from overflowing.
+std::optional<std::int64_t> job_number(const nlohmann::json& entry, const char* name, double bound = 1e18) {
+  const auto found = entry.find(name);
+  const bool is_valid = found != entry.end() && found->is_number_integer() && std::abs(found->get<double>()) <= bound;
+  return is_valid ? std::optional(found->get<std::int64_t>()) : std::nullopt;
+}
+
+std::optional<job_time> job_instant(const nlohmann::json& entry, const char* name) {
+  const auto number = job_number(entry, name);
+  return number ? std::optional(job_time(std::chrono::milliseconds(*number))) : std::nullopt;
+}
+
+std::optional<std::string> job_string(const nlohmann::json& entry, const char* name) {
+  const auto found = entry.find(name);
+  return found != entry.end() && found->is_string() ? std::optional(found->get<std::string>()) : std::nullopt;
+}
+
+/// The status decides. The name only tells apart the outcomes that share a status.
+job_outcome job_outcome_of(int status, const std::string& name) {
+  switch (status) {
+    case 0: return job_outcome::succeeded;
+    case job_status::missed: return job_outcome::missed;
+    case job_status::registered: return job_outcome::registered;
+    case job_status::unfinished: return name == "running" ? job_outcome::running : job_outcome::interrupted;
+    default: return name == "timed_out" ? job_outcome::timed_out : job_outcome::failed;
+  }
+}
+
+std::optional<job_record> parse_job_record(const nlohmann::json& entry) {
+  const auto id = job_string(entry, "id");
+  const auto scheduled = job_instant(entry, "scheduled_ms");
+  const auto started = job_instant(entry, "started_ms");
+  const auto took = job_number(entry, "took_ms");
+  const auto status = job_number(entry, "status", std::numeric_limits<int>::max());
+  if (!id || !scheduled || !started || !took || !status) return std::nullopt;
+  const auto outcome = job_outcome_of(static_cast<int>(*status), job_string(entry, "outcome").value_or(""));
+  const auto misdated = entry.find("misdated");
+  return job_record{.id = *id,
+                    .outcome = outcome,
+                    .scheduled = *scheduled,
+                    .first_missed = outcome == job_outcome::missed
+                                        ? job_instant(entry, "first_missed_ms").value_or(*scheduled)
+                                        : job_time(),
+                    .started = *started,
+                    .took = std::chrono::milliseconds(*took),
+                    .status = static_cast<int>(*status),
+                    .fencing_token = job_number(entry, "fencing_token", 9.2e18).value_or(0),
+                    .schedule = job_string(entry, "schedule").value_or(""),
+                    .misdated = misdated != entry.end() && misdated->is_boolean() && misdated->get<bool>()};
+}
+
+}  // namespace
+
+bool closes_firing(const job_record& record) noexcept { return !record.misdated && !is_unsuccessful_run(record); }
+
+bool is_unsuccessful_run(const job_record& record) noexcept {
+  return record.status != 0 && record.status != job_status::missed && record.status != job_status::registered;
+}
+
+void add_record(job_history& history, job_record record) {
+  auto& all = history.records;
+  all.insert(all.begin(), std::move(record));
+  if (all.size() <= job_records_kept) return;
+  const auto last_kept = all.begin() + job_records_kept - 1;
+  const auto closing = std::find_if(all.begin(), all.end(), closes_firing);
+  if (closing != all.end() && closing > last_kept) std::iter_swap(closing, last_kept);
+  all.resize(job_records_kept);
+}
+
+std::string job_history_path(const std::string& job) { return job + std::string(job_history_suffix); }
+
+result<job_history> parse_job_history(std::string_view text, const std::string& path) {
+  const error foreign(errc::data_inconsistency, "scheduled_job", path,
+                      "the znode's data is not a job history; give the job another path, or delete the znode");
+  const auto all = nlohmann::json::parse(text, nullptr, false);
+  if (!all.is_array() || text.find('\0') != std::string_view::npos) return foreign;
+  job_history history;
+  for (const auto& entry : all) {
+    auto record = parse_job_record(entry);
+    if (!record) return foreign;
+    history.records.push_back(*std::move(record));
+  }
+  if (!all.empty()) history.polled = job_instant(all.front(), "polled_ms");
+  return history;
+}
+
+std::string job_history_text(const job_history& history) {
+  auto all = nlohmann::json::array();
+  for (const auto& one : history.records) {
+    auto& entry = all.emplace_back();
+    entry["id"] = one.id;
+    entry["scheduled_ms"] = one.scheduled.time_since_epoch().count();
+    entry["started_ms"] = one.started.time_since_epoch().count();
+    entry["took_ms"] = one.took.count();
+    entry["status"] = one.status;
+    entry["outcome"] = std::string(to_string(one.outcome));
+    if (one.outcome == job_outcome::missed) entry["first_missed_ms"] = one.first_missed.time_since_epoch().count();
+    if (one.fencing_token != 0) entry["fencing_token"] = one.fencing_token;
+    if (!one.schedule.empty()) entry["schedule"] = one.schedule;
+    if (one.misdated) entry["misdated"] = true;
+    if (all.size() == 1 && history.polled) entry["polled_ms"] = history.polled->time_since_epoch().count();
+  }
+  // JSON cannot hold an ID that is not UTF-8, so its invalid bytes are replaced.
+  return all.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+std::string job_time_text(job_time time) {
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  if (std::chrono::abs(day.time_since_epoch()) > std::chrono::years(10'000)) return "an invalid date";
+  const std::chrono::year_month_day date(day);
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(time - day).count();
+  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}Z", static_cast<int>(date.year()),
+                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), seconds / 3'600,
+                     seconds / 60 % 60, seconds % 60);
+}
+
+}  // namespace recipes
+}  // namespace zkr

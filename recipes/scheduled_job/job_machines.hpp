@@ -1,0 +1,49 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "recipes/scheduled_job/job_history.hpp"
+#include "zkrecipes/recipes/settled_machine.hpp"
+
+// The steps that the holder of a job's lock takes. PROTOCOL.md describes them.
+namespace zkr::recipes {
+
+/// Reads the history, changes it and writes it back, provided that the lock is still held. It succeeds if the changed
+/// history is stored.
+class job_update_machine final : public settled_machine {
+ public:
+  struct settings {
+    std::string path;   ///< The job's path.
+    transaction fence;  ///< Contains only the `only_while` of the lock.
+    acl_list acl = {};  ///< For the history, if it has to be created.
+    /// If it is set, the machine first reads the server's clock. It calls this function before it asks, and the
+    /// function that this returns with the answer.
+    std::function<std::function<void(job_time)>()> read_clock = {};
+    std::function<job_history(job_history)> change = {};  ///< Called once.
+  };
+
+  explicit job_update_machine(settings with);
+
+ private:
+  void begin() override;
+  void on_session_over() override;
+  void read_history();
+  void on_history(settled<node> found);
+  void on_written(settled<committed> written);
+
+  const settings with_;
+  std::string written_;  // the data of our write, once it has been sent
+};
+
+/// Reads the history. Its verdict has the data, or "[]" if there is no history.
+class job_read_machine final : public settled_machine {
+ public:
+  explicit job_read_machine(const std::string& job) : settled_machine("scheduled_job", job_history_path(job)) {}
+
+ private:
+  void begin() override;
+};
+
+}  // namespace zkr::recipes

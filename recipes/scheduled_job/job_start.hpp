@@ -1,0 +1,37 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "zkrecipes/recipes/scheduled_job.hpp"
+
+namespace zkr::recipes {
+
+/// What a job_run knows besides its lock.
+struct started_run {
+  operations client;
+  std::string path;
+  transaction fence;  ///< Contains only the `only_while` of the lock.
+  acl_list acl;
+  job_record record;
+  std::int32_t attempt = 0;
+  time_point began = {};
+  time_point limit = no_deadline;
+  bool finished = false;
+};
+
+enum class job_wait {
+  for_firing,   ///< See scheduled_job::start_next().
+  for_lock,     ///< See scheduled_job::start_due().
+  for_nothing,  ///< Like `for_lock`, but fail with `cancelled` if the lock is taken.
+};
+
+/// Starts a run. `done` is called on a thread of the library or inside this call, and must not block.
+///
+/// @param extra_lock_patterns  see mutex_options.
+void start_job(const operations& client, scheduled_job_options options, job_wait how,
+               handler<std::optional<job_run>> done, const call_options& wait,
+               std::vector<std::string> extra_lock_patterns = {});
+
+}  // namespace zkr::recipes

@@ -1,0 +1,128 @@
+#include "zkrecipes/recipes/scheduled_job.hpp"
+
+#include <algorithm>
+
+#include "recipes/common/campaign.hpp"
+#include "recipes/common/queue/locking.hpp"
+#include "recipes/scheduled_job/job_machines.hpp"
+#include "recipes/scheduled_job/job_start.hpp"
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
+
+namespace zkr {
+namespace {
+
+constexpr std::string_view job_recipe_name = "scheduled_job";
+
+void read_job_records(const operations& client, const std::string& path, handler<std::vector<job_record>> done,
+                      call_options wait) {
+  if (auto valid = check_path(path); !valid) return done(std::move(valid).error());
+  if (!wait.timeout) wait.timeout = recipes::default_timeout;
+  recipes::run_machine(client, std::make_unique<recipes::job_read_machine>(path), std::move(done), std::move(wait),
+                       [path](const recipes::verdict& end) -> result<std::vector<job_record>> {
+                         auto history = recipes::parse_job_history(end.said.text, recipes::job_history_path(path));
+                         if (!history) return std::move(history).error();
+                         return std::move(history->records);
+                       });
+}
+
+/// Replaces the entry that the run started with. If an operator has removed that entry, the result is added.
+recipes::job_history with_job_result(recipes::job_history history, const job_record& result) {
+  const auto own = std::find_if(history.records.begin(), history.records.end(), [&](const job_record& one) {
+    return one.fencing_token == result.fencing_token && one.started == result.started;
+  });
+  if (own == history.records.end()) {
+    recipes::add_record(history, result);
+  } else {
+    *own = result;
+  }
+  return history;
+}
+
+}  // namespace
+
+job_time job_run::scheduled() const noexcept { return run_ ? run_->record.scheduled : job_time(); }
+
+std::int32_t job_run::attempt() const noexcept { return run_ ? run_->attempt : 0; }
+
+void job_run::start_finish(int status, handler<job_outcome> done, call_options wait) {
+  if (!run_ || run_->finished || status < 0) {
+    return done(error(errc::invalid_argument, job_recipe_name, run_ ? run_->path : std::string(),
+                      status < 0 ? "status: must not be negative, but is " + std::to_string(status)
+                                 : "the run is empty or has already been finished; call finish() once"));
+  }
+  run_->finished = true;
+  const auto now = recipes::clock_now(run_->client);
+  auto record = run_->record;
+  record.took = std::chrono::floor<std::chrono::milliseconds>(now - run_->began);
+  record.status = now >= run_->limit ? recipes::job_status::timed_out : status;
+  record.outcome = now >= run_->limit ? job_outcome::timed_out
+                   : status == 0      ? job_outcome::succeeded
+                                      : job_outcome::failed;
+  if (!wait.timeout) wait.timeout = recipes::default_timeout;
+  // The tool moves the lock out beforehand, to release it itself.
+  grant lock = std::move(static_cast<grant&>(*this));
+  if (lock.valid() && !lock.held()) return done(error(errc::ownership_lost, job_recipe_name, run_->path));
+  recipes::job_update_machine::settings update{
+      .path = run_->path, .fence = run_->fence, .acl = run_->acl, .change = [record](recipes::job_history history) {
+        return with_job_result(std::move(history), record);
+      }};
+  handler<void> then = [lock = std::move(lock), outcome = record.outcome,
+                        done = std::move(done)](const result<void>& stored) mutable {
+    (void)lock.release();
+    if (!stored) return done(stored.error());
+    done(outcome);
+  };
+  recipes::run_machine(run_->client, std::make_unique<recipes::job_update_machine>(std::move(update)), std::move(then),
+                       std::move(wait));
+}
+
+result<job_outcome> job_run::finish(int status, call_options wait) {
+  if (!run_) return error(errc::invalid_argument, job_recipe_name, {}, "the run is empty; start one first");
+  return recipes::block_on<job_outcome>(run_->client, job_recipe_name, [&](handler<job_outcome> done) {
+    start_finish(status, std::move(done), std::move(wait));
+  });
+}
+
+void job_run::async_finish(int status, handler<job_outcome> done, call_options wait) {
+  if (run_) done = recipes::on_handlers(run_->client, std::move(done));
+  start_finish(status, std::move(done), std::move(wait));
+}
+
+scheduled_job::scheduled_job(operations client, scheduled_job_options options)
+    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {}
+
+result<job_run> scheduled_job::start_next(call_options wait) {
+  return recipes::block_on<job_run>(client_, job_recipe_name, [&](handler<job_run> done) {
+    recipes::start_job(client_, options_, recipes::job_wait::for_firing, recipes::certainly(std::move(done)), wait);
+  });
+}
+
+void scheduled_job::async_start_next(handler<job_run> done, call_options wait) {
+  recipes::start_job(client_, options_, recipes::job_wait::for_firing,
+                     recipes::certainly<job_run>(recipes::on_handlers(client_, std::move(done))), wait);
+}
+
+result<std::optional<job_run>> scheduled_job::start_due(call_options wait) {
+  return recipes::block_on<std::optional<job_run>>(client_, job_recipe_name, [&](handler<std::optional<job_run>> done) {
+    recipes::start_job(client_, options_, recipes::job_wait::for_lock, std::move(done), wait);
+  });
+}
+
+void scheduled_job::async_start_due(handler<std::optional<job_run>> done, call_options wait) {
+  recipes::start_job(client_, options_, recipes::job_wait::for_lock, recipes::on_handlers(client_, std::move(done)),
+                     wait);
+}
+
+result<std::vector<job_record>> scheduled_job::history(call_options wait) {
+  return recipes::block_on<std::vector<job_record>>(
+      client_, job_recipe_name, [&](handler<std::vector<job_record>> done) {
+        read_job_records(client_, options_.path, std::move(done), std::move(wait));
+      });
+}
+
+void scheduled_job::async_history(handler<std::vector<job_record>> done, call_options wait) {
+  read_job_records(client_, options_.path, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+}
+
+}  // namespace zkr

@@ -1,0 +1,95 @@
+#include "cli/run/job_arguments.hpp"
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
+#include "cli/common/command_line.hpp"
+#include "cli/common/text.hpp"
+
+namespace zkr::cli {
+namespace {
+
+/// The zone that cron uses on this host. The schedule needs its name, because other hosts read the schedule too.
+std::string host_time_zone() {
+  std::string name;
+  if (const char* const set = std::getenv("TZ")) name = set + (*set == ':' ? 1 : 0);
+  if (std::getenv("TZ") != nullptr && name.empty()) return "UTC";
+  if (name.empty() || name == "/etc/localtime") {
+    std::error_code none;
+    name = std::filesystem::read_symlink("/etc/localtime", none).string();
+    if (name.empty()) std::ifstream("/etc/timezone") >> name;
+    if (name.empty()) return std::filesystem::exists("/etc/localtime", none) ? "/etc/localtime" : "UTC";
+  }
+  constexpr std::string_view database = "zoneinfo/";
+  const auto at = name.rfind(database);
+  return at == std::string::npos ? name : name.substr(at + database.size());
+}
+
+}  // namespace
+
+void add_job_options(CLI::App& command, job_arguments& into) {
+  auto& options = into.options;
+  const auto noted = [&into](CLI::Option* option) {
+    return option->each([&into, option](const std::string&) { into.given = option->get_name(); });
+  };
+  noted(command.add_option("--time-zone", into.zone,
+                           "Time zone of the cron expression, such as Europe/Berlin (default: this host's)"))
+      ->type_name("ZONE");
+  const auto set_policy = [&options](const std::string& name) {
+    options.missed = name == "skip"  ? missed_firings::skip
+                     : name == "all" ? missed_firings::run_all
+                                     : missed_firings::run_latest;
+  };
+  noted(
+      command.add_option_function<std::string>(
+          "--missed", set_policy,
+          "Which of the firings that no host ran on time are run late:\nskip (none), latest or all (default: latest)"))
+      ->check(CLI::IsMember({"skip", "latest", "all"}).description(""))
+      ->type_name("POLICY");
+  noted(add_duration(
+      command, "--start-within", [&options](duration span) { options.start_within = span; },
+      "A firing is on time if it starts within DURATION (default: 1m)"));
+  noted(command.add_option("--attempts", options.max_attempts,
+                           fmt::format("Start at most N runs of a firing on all hosts together; 0 means no limit\n"
+                                       "(default: {})",
+                                       options.max_attempts)))
+      ->check(CLI::Range(0, 50).description(""))
+      ->type_name("N");
+  noted(add_duration(
+      command, "--retry-delay", [&options](duration span) { options.retry_delay = span; },
+      fmt::format("Do not repeat a failed run until DURATION has passed (default: {})",
+                  format_duration(options.retry_delay)),
+      zero::allowed));
+  noted(add_duration(
+      command, "--time-limit", [&options](duration span) { options.run_limit = span; },
+      "Terminate a run that takes longer than DURATION, and record it as failed"));
+  noted(add_duration(
+      command, "--max-clock-skew", [&options](duration span) { options.max_clock_skew = span; },
+      fmt::format("Follow the server's clock if this host's differs from it by more than DURATION\n(default: {})",
+                  options.max_clock_skew ? format_duration(*options.max_clock_skew) : "never")));
+}
+
+result<void> set_job(holder_settings& settings, const job_arguments& given, recipes::job_wait how) {
+  auto schedule = given.once_per
+                      ? job_schedule::once_per(*given.once_per)
+                      : job_schedule::parse(given.expression, given.zone.empty() ? host_time_zone() : given.zone);
+  if (!schedule) return std::move(schedule).error();
+  if (schedule->approximate_period() && !given.once_per) {
+    return error::with_detail(errc::invalid_argument, "@once-per has no instants; use @every, or zkr lock --once-per");
+  }
+  auto options = given.options;
+  options.path = settings.path;
+  options.schedule = *std::move(schedule);
+  options.id = settings.id;
+  options.acl = options.parent_acl = settings.acl;
+  if (!settings.job) settings.job = std::make_shared<job_run>();
+  settings.repeats = how == recipes::job_wait::for_firing;
+  settings.run_limit = options.run_limit;
+  settings.acquisition = job_acquisition(options, how, settings.job);
+  return {};
+}
+
+}  // namespace zkr::cli

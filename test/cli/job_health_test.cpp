@@ -1,0 +1,49 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "cli/common/job_runs.hpp"
+
+namespace zkr::cli::job_health_test {
+namespace {
+
+using namespace std::chrono_literals;
+using level = job_health::level;
+
+constexpr job_time midnight{20'000 * 24h};
+
+job_record entry(job_outcome outcome, int status, int day = 0, const char* schedule = "@every 24h") {
+  const job_time firing = midnight + day * 24h;
+  return {.outcome = outcome, .scheduled = firing, .started = firing + 1s, .status = status, .schedule = schedule};
+}
+
+level judged(const job_runs& runs, std::chrono::milliseconds after, bool is_locked = false) {
+  return judge_job(runs, is_locked, midnight + after, 10min).state;
+}
+
+TEST(judge_job, is_overdue_after_the_grace) {
+  const job_runs done{entry(job_outcome::succeeded, 0)};
+  EXPECT_EQ(judged(done, 24h + 9min), level::ok);
+  EXPECT_EQ(judged(done, 24h + 11min), level::critical);
+  EXPECT_EQ(judged({entry(job_outcome::registered, -3)}, 24h + 11min), level::critical);
+  const job_runs loosely{entry(job_outcome::succeeded, 0, 0, "@once-per 24h")};
+  EXPECT_EQ(judged(loosely, 26h), level::ok);
+  EXPECT_EQ(judged(loosely, 28h), level::critical);
+}
+
+TEST(judge_job, a_run_may_take_until_the_next_firing_if_its_host_is_alive) {
+  const job_runs running{entry(job_outcome::running, -1), entry(job_outcome::succeeded, 0, -1)};
+  EXPECT_EQ(judged(running, 20h, true), level::ok);
+  EXPECT_EQ(judged(running, 25h, true), level::critical);
+  EXPECT_EQ(judged(running, 5min), level::warning);
+  EXPECT_EQ(judged(running, 20h), level::critical);
+}
+
+TEST(judge_job, reports_failures_and_wrong_dates) {
+  EXPECT_EQ(judged({entry(job_outcome::failed, 3)}, 5min), level::warning);
+  EXPECT_EQ(judged({entry(job_outcome::missed, -2)}, 5min), level::critical);
+  EXPECT_EQ(judged({entry(job_outcome::succeeded, 0, 365), entry(job_outcome::succeeded, 0)}, 5min), level::warning);
+  EXPECT_EQ(judged({entry(job_outcome::succeeded, 0, 0, "")}, 5min), level::unknown);
+}
+
+}  // namespace
+}  // namespace zkr::cli::job_health_test

@@ -1,0 +1,208 @@
+#include "recipes/scheduled_job/job_plan.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cmath>
+
+#include "recipes/scheduled_job/debian_cron.hpp"
+
+namespace zkr::testing::job_plans {
+namespace {
+
+using namespace std::chrono_literals;
+using namespace recipes;
+using ::testing::HasSubstr;
+
+const job_time day_one = utc_time(2027, 3, 1);
+
+class job_planning : public ::testing::Test {
+ protected:
+  void use(const char* schedule) {
+    options.schedule = job_schedule::parse(schedule).value();
+    history = {};
+  }
+
+  /// A host calls at `now` by its own clock. @return whether it ran the job.
+  bool call(job_time now, int status = 0, std::chrono::milliseconds clock_ahead = {}) {
+    plan = plan_job(history, options, {.now = now, .server_now = now - clock_ahead, .called = now});
+    history = plan.history;
+    if (plan.attempt > 0) {
+      history.records.front().status = status;
+      history.records.front().outcome = status == 0 ? job_outcome::succeeded : job_outcome::failed;
+    }
+    if (history.records.size() <= 2) history = parse_job_history(job_history_text(history)).value();  // it is slow
+    return plan.attempt > 0;
+  }
+
+  /// What `zkr lock --once-per 24h` of version 0.1 does. It writes back only the fields that it knows.
+  bool old_call(job_time now) {
+    auto& all = history.records;
+    const auto last = std::find_if(all.begin(), all.end(), [](const auto& one) { return one.status == 0; });
+    auto scheduled = now;
+    if (last != all.end()) {
+      const auto periods = static_cast<int>(std::floor((now - last->scheduled) / 24.0h + 0.25));
+      if (periods < 1) return false;
+      scheduled = std::min(now, last->scheduled + periods * 24h);
+    }
+    all.insert(all.begin(), {.outcome = job_outcome::succeeded, .scheduled = scheduled, .started = now});
+    for (auto& one : all) {
+      one = {.outcome = one.outcome, .scheduled = one.scheduled, .started = one.started, .status = one.status};
+    }
+    return true;
+  }
+
+  /// The entries from the oldest on, each as its outcome and the days of its firings.
+  [[nodiscard]] std::string entries() const {
+    std::string text;
+    const auto day = [](job_time time) { return std::to_string((time - day_one) / 24h); };
+    for (const auto& one : history.records) {
+      const auto first = one.outcome == job_outcome::missed ? day(one.first_missed) + "-" : "";
+      text.insert(0, std::string(to_string(one.outcome)) + " " + first + day(one.scheduled) + "; ");
+    }
+    return text;
+  }
+
+  scheduled_job_options options{.path = "/job", .max_attempts = 0, .retry_delay = {}};
+  job_history history;
+  job_plan plan;
+};
+
+TEST_F(job_planning, runs_once_per_firing_whenever_the_first_run_was) {
+  for (const char* schedule : {"@once-per 24h", "@once-per 23h", "@once-per 1439m", "0 3 * * *"}) {
+    for (auto by_hand = 4h + 20min; by_hand < 24h; by_hand += 3h) {
+      use(schedule);
+      ASSERT_TRUE(call(day_one + by_hand));
+      // A shorter period has its boundaries elsewhere, so the run by hand may count for the first night.
+      const bool is_exact = options.schedule.approximate_period().value_or(24h) == 24h;
+      EXPECT_TRUE(call(day_one + 27h) || !is_exact) << schedule << by_hand.count();
+      for (int day = 2; day < 26; ++day) {
+        ASSERT_TRUE(call(day_one + day * 24h + 3h)) << schedule << ' ' << by_hand.count() << ' ' << day;
+        ASSERT_FALSE(call(day_one + day * 24h + 3h + 30min)) << schedule << ' ' << by_hand.count() << ' ' << day;
+      }
+    }
+  }
+}
+
+TEST_F(job_planning, once_per_runs_once_a_day_from_an_hourly_line) {
+  for (int first = 0; first < 24; ++first) {
+    use("@once-per 24h");
+    std::vector<int> days;
+    for (int hour = first; hour < 5 * 24; ++hour) {
+      if (call(day_one + hour * 1h)) days.push_back(hour / 24);
+    }
+    EXPECT_EQ(days, (std::vector{0, 1, 2, 3, 4})) << first;
+  }
+}
+
+TEST_F(job_planning, once_per_does_not_care_where_the_periods_begin) {
+  for (int hour = 0; hour < 24; ++hour) {
+    use("@once-per 24h");
+    for (int day = 0; day < 12; ++day) {
+      const auto firing = day_one + day * 24h + hour * 1h + (day % 2 == 0 ? 1min : -1min) - (day > 5 ? 1h : 0h);
+      const bool fails = day % 4 == 3;
+      ASSERT_TRUE(call(firing, fails ? 1 : 0)) << hour << ' ' << day;
+      ASSERT_EQ(call(firing + (day < 2 ? 2h : 11h)), fails) << hour << ' ' << day;
+    }
+  }
+  use("@once-per 30d");
+  for (unsigned month = 0; month < 60; ++month) {
+    EXPECT_TRUE(call(utc_time(2027 + static_cast<int>(month / 12), month % 12 + 1, 1))) << month;
+  }
+}
+
+TEST_F(job_planning, an_upgrade_neither_repeats_nor_skips_a_run) {
+  for (const int hour : {0, 3, 23}) {
+    for (const auto& schedule : {std::string("@once-per 24h"), "50 " + std::to_string(hour) + " * * *"}) {
+      for (unsigned old_is_first = 1; old_is_first < 64; old_is_first += 2) {
+        use(schedule.c_str());
+        for (int day = 0; day < 6; ++day) {
+          const auto firing = day_one + day * 24h + hour * 1h + 50min + 1s;
+          const bool old = (old_is_first >> day & 1U) != 0;
+          ASSERT_TRUE(old ? old_call(firing) : call(firing)) << schedule << ' ' << old_is_first << ' ' << day;
+          ASSERT_FALSE(call(firing + 30min) || old_call(firing + 30min)) << schedule << ' ' << old_is_first;
+        }
+        EXPECT_THAT(entries(), ::testing::Not(HasSubstr("missed")));
+      }
+    }
+  }
+}
+
+TEST_F(job_planning, an_old_run_counts_from_its_start_and_not_from_its_estimate) {
+  for (const char* schedule : {"@once-per 24h", "0 3 * * *"}) {
+    use(schedule);
+    ASSERT_TRUE(old_call(day_one + 9h + 20min) && old_call(day_one + 51h + 1s));
+    EXPECT_FALSE(call(day_one + 51h + 30min)) << schedule;
+    EXPECT_TRUE(call(day_one + 75h)) << schedule;
+  }
+}
+
+TEST_F(job_planning, a_clock_that_is_ahead_does_not_stop_the_others) {
+  for (const char* schedule : {"@once-per 24h", "0 3 * * *"}) {
+    use(schedule);
+    ASSERT_TRUE(call(day_one + 3h) && call(day_one + 3h + 5 * 24h, 0, 5 * 24h));
+    for (int day = 1; day < 8; ++day) {
+      EXPECT_TRUE(call(day_one + 3h + day * 24h)) << schedule << day;
+      EXPECT_EQ(plan.warnings.size(), day == 1 ? 1U : 0U);
+    }
+  }
+}
+
+TEST_F(job_planning, a_clock_that_is_behind_does_not_repeat_a_run) {
+  use("0 3 * * *");
+  ASSERT_TRUE(call(day_one + 3h));
+  const auto before = history;
+  EXPECT_FALSE(call(day_one + 3h - 365 * 24h, 0, -365 * 24h));
+  EXPECT_THAT(plan.warnings, ::testing::ElementsAre(HasSubstr("this host's clock shows 2026-03-01")));
+  EXPECT_EQ(history, before);
+}
+
+TEST_F(job_planning, missed_firings_follow_the_policy) {
+  const auto after_an_outage = [this](missed_firings policy, duration start_within = 1min) {
+    use("@daily");
+    options.missed = policy;
+    options.start_within = start_within;
+    call(day_one);
+    while (call(day_one + 73h)) {
+    }
+    return entries();
+  };
+  EXPECT_EQ(after_an_outage(missed_firings::skip), "succeeded 0; missed 1-3; ");
+  EXPECT_EQ(after_an_outage(missed_firings::skip, 1h), "succeeded 0; missed 1-2; succeeded 3; ");
+  EXPECT_EQ(after_an_outage(missed_firings::run_latest), "succeeded 0; missed 1-2; succeeded 3; ");
+  EXPECT_EQ(after_an_outage(missed_firings::run_all), "succeeded 0; succeeded 1; succeeded 2; succeeded 3; ");
+  call(day_one + 200 * 24h);
+  EXPECT_THAT(entries(), ::testing::EndsWith("missed 4-100; succeeded 101; "));
+}
+
+TEST_F(job_planning, retries_are_delayed_and_counted) {
+  use("@daily");
+  options.max_attempts = 2;
+  options.retry_delay = 1min;
+  ASSERT_TRUE(call(day_one, 1));
+  EXPECT_FALSE(call(day_one + 59s));
+  EXPECT_EQ(plan.retry_at, day_one + 1min);
+  EXPECT_TRUE(call(day_one + 1min, 1));
+  EXPECT_EQ(plan.attempt, 2);
+  EXPECT_FALSE(call(day_one + 1h));
+  EXPECT_EQ(entries(), "failed 0; failed 0; missed 0-0; ");
+}
+
+TEST_F(job_planning, many_failures_do_not_push_out_the_last_success) {
+  use("@daily");
+  call(day_one);
+  for (int i = 0; i < 101; ++i) call(day_one + 24h + i * 1s, 1);
+  EXPECT_EQ(history.records.size(), 100U);
+  EXPECT_EQ(history.records.back().outcome, job_outcome::succeeded);
+}
+
+TEST_F(job_planning, a_different_schedule_is_reported) {
+  use("@daily");
+  call(day_one);
+  options.schedule = job_schedule::cron("@hourly").value();
+  call(day_one + 1h);
+  EXPECT_THAT(plan.warnings, ::testing::ElementsAre(HasSubstr("last used 'CRON_TZ=UTC @daily'")));
+}
+
+}  // namespace
+}  // namespace zkr::testing::job_plans

@@ -1,0 +1,132 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "recipes/scheduled_job/debian_cron.hpp"
+#include "sim/wait_for.hpp"
+#include "zkrecipes/recipes/scheduled_job.hpp"
+
+namespace zkr::testing::job_runs {
+namespace {
+
+using namespace std::chrono_literals;
+
+class simulated_job : public ::testing::Test {
+ protected:
+  /// The clock of these hosts is decades off, so they follow the server's.
+  scheduled_job_options options{
+      .path = "/jobs/a", .schedule = job_schedule::every(1min).value(), .id = "me", .clock = [this] {
+        return job_time((world.now().time_since_epoch() / 1ms) * 1ms);
+      }};
+  simulation world;
+  simulation::process& process = world.add_process();
+  client zk = process.connect().value();
+
+  result<std::optional<job_run>> start_due() {
+    return wait_for<std::optional<job_run>>(
+        world, [&](auto done) { scheduled_job(zk, options).async_start_due(std::move(done)); });
+  }
+  job_run started() { return start_due().value().value_or(job_run()); }
+  result<job_outcome> finish(job_run& run, int status) {
+    return wait_for<job_outcome>(world, [&](auto done) { run.async_finish(status, std::move(done)); });
+  }
+  std::vector<job_record> history() {
+    const auto read = [&](auto done) { scheduled_job(zk, {.path = options.path}).async_history(std::move(done)); };
+    return wait_for<std::vector<job_record>>(world, read).value();
+  }
+};
+
+TEST_F(simulated_job, records_a_run_with_its_token) {
+  EXPECT_TRUE(history().empty());
+  auto run = started();
+  const auto token = run.fencing_token();
+  EXPECT_EQ(history().at(0).outcome, job_outcome::running);
+  world.run_for(2s);
+  EXPECT_EQ(finish(run, -1).error().code(), errc::invalid_argument);
+  EXPECT_EQ(finish(run, 0).value(), job_outcome::succeeded);
+  EXPECT_EQ(finish(run, 0).error().code(), errc::invalid_argument);
+  const auto record = history().at(0);
+  EXPECT_EQ(std::tuple(record.id, record.fencing_token, record.scheduled), std::tuple("me", token, run.scheduled()));
+  EXPECT_GE(record.took, 2s);
+  EXPECT_FALSE(started().valid());
+  EXPECT_TRUE(world.find("/jobs/a-runs"));
+}
+
+TEST_F(simulated_job, follows_the_servers_clock_if_its_own_is_wrong) {
+  EXPECT_GT(started().scheduled(), utc_time(2023, 1, 1));
+  options.path = "/jobs/b";
+  options.max_clock_skew = std::nullopt;
+  EXPECT_LT(started().scheduled(), utc_time(2000, 1, 1));
+}
+
+TEST_F(simulated_job, a_run_past_its_limit_has_failed_but_keeps_the_lock) {
+  options.run_limit = 5s;
+  auto run = started();
+  world.run_for(4s);
+  EXPECT_FALSE(run.at_risk().stop_requested());
+  world.run_for(2s);
+  EXPECT_TRUE(run.at_risk().stop_requested() && run.held());
+  EXPECT_EQ(finish(run, 0).value(), job_outcome::timed_out);
+  EXPECT_EQ(history().at(0).status, 124);
+}
+
+TEST_F(simulated_job, a_run_whose_lock_was_deleted_cannot_report_success) {
+  options.retry_delay = {};
+  auto run = started();
+  ASSERT_TRUE(wait_for<void>(world, [&](auto done) { zk.async_remove(run.path(), any_version, std::move(done)); }));
+  ASSERT_TRUE(run.held()) << "it does not know yet";
+  EXPECT_EQ(finish(run, 0).error().code(), errc::ownership_lost);
+  EXPECT_EQ(started().attempt(), 2);
+  EXPECT_EQ(history().at(1).outcome, job_outcome::interrupted);
+}
+
+TEST_F(simulated_job, a_lost_reply_costs_no_attempt) {
+  for (std::size_t skip = 0; skip < 14; ++skip) {
+    options.path = "/jobs/" + std::to_string(skip);
+    world.lose_next_reply(process, skip);
+    auto run = started();
+    EXPECT_EQ(finish(run, 0).value(), job_outcome::succeeded) << skip;
+    EXPECT_EQ(history().size(), 1U) << skip;
+  }
+}
+
+TEST_F(simulated_job, a_new_job_waits_for_its_first_firing) {
+  options.start_within = 1s;
+  world.run_for(2s);
+  const auto run = wait_for<job_run>(world, [&](auto done) {
+                     scheduled_job(zk, options).async_start_next(std::move(done));
+                   }).value();
+  const auto records = history();
+  EXPECT_EQ(records.at(1).outcome, job_outcome::registered);
+  EXPECT_EQ(run.scheduled(), records.at(1).scheduled + 1min);
+  EXPECT_LT(records.at(0).started - run.scheduled(), 1s);
+}
+
+TEST_F(simulated_job, gives_its_znodes_the_acls) {
+  options.acl = {{perms::all & ~perms::admin, "world", "anyone"}};
+  options.parent_acl = {{perms::all & ~perms::write, "world", "anyone"}};
+  const auto run = started();
+  const auto acl_of = [&](const std::string& path) {
+    return wait_for<acl_list>(world, [&](auto done) { zk.async_get_acl(path, std::move(done)); }).value();
+  };
+  EXPECT_EQ(acl_of("/jobs/a-runs"), options.acl);
+  EXPECT_EQ(acl_of(run.path()), options.acl);
+  EXPECT_EQ(acl_of("/jobs"), options.parent_acl);
+}
+
+TEST_F(simulated_job, rejects_invalid_options_at_once) {
+  const auto valid = options;
+  for (int which = 0; which < 6; ++which) {
+    options = valid;
+    if (which == 0) options.schedule = {};
+    if (which == 1) options.path = "/";
+    if (which == 2) options.id.resize(1025);
+    if (which == 3) options.max_attempts = 51;
+    if (which == 4) options.retry_delay = -1s;
+    if (which == 5) options.run_limit = 0s;
+    EXPECT_EQ(start_due().error().code(), errc::invalid_argument) << which;
+  }
+  EXPECT_TRUE(world.nodes("/jobs").empty());
+}
+
+}  // namespace
+}  // namespace zkr::testing::job_runs

@@ -87,8 +87,8 @@ class chaos:
     def restart_server(self):
         member = self.random.randrange(3) + 1
         self.servers.signal(member, signal.SIGKILL)
-        self.servers.stop(member)
-        self.servers.start(member)
+        self.servers.stop("--member", member)
+        self.servers.start("--member", member)
 
     def inject_faults(self, seconds):
         faults = [lambda: self.kill(self.random.randrange(1, WORKERS)), lambda: self.kill(0),

@@ -12,14 +12,15 @@ namespace zkr::detail {
   std::uint64_t high = (from.random() & ~std::uint64_t{0xF000}) | 0x4000;
   std::uint64_t low = (from.random() & ~(std::uint64_t{3} << 62U)) | std::uint64_t{1} << 63U;
   constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  text.reserve(36);
-  for (int i = 0; i < 32; ++i) {
-    if (i == 8 || i == 12 || i == 16 || i == 20) text += '-';
-    auto& half = i < 16 ? high : low;
-    text += digits[half >> 60U];
-    half <<= 4U;
-  }
+  std::string text(36, '-');
+  const auto write = [&](std::uint64_t& half, std::size_t at, std::size_t count) {
+    for (char *to = text.data() + at, *const end = to + count; to != end; ++to, half <<= 4U) *to = digits[half >> 60U];
+  };
+  write(high, 0, 8);
+  write(high, 9, 4);
+  write(high, 14, 4);
+  write(low, 19, 4);
+  write(low, 24, 12);
   return text;
 }
 

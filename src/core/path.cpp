@@ -1,6 +1,8 @@
 #include "zkrecipes/path.hpp"
 
+#include <array>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 
 namespace zkr {
@@ -32,6 +34,19 @@ bool refused_by_apache(std::uint32_t point) noexcept {
   return point < 0x20 || (point >= 0x7F && point <= 0x9F) || (point >= 0xD800 && point <= 0xF8FF) || point >= 0xFFF0;
 }
 
+/// Whether a byte is printable ASCII other than the separator, and so needs no decoding.
+constexpr auto plain_bytes = [] {
+  std::array<bool, 256> plain{};
+  for (std::size_t byte = ' '; byte < 0x7F; ++byte) plain[byte] = byte != '/';
+  return plain;
+}();
+
+/// As rfind('/'), which compares one byte at a time.
+std::size_t last_separator(std::string_view path) noexcept {
+  const auto* const found = path.empty() ? nullptr : static_cast<const char*>(memrchr(path.data(), '/', path.size()));
+  return found == nullptr ? std::string_view::npos : static_cast<std::size_t>(found - path.data());
+}
+
 error bad(std::string_view path, std::string_view why, std::size_t at) {
   return error(errc::invalid_path, {}, std::string(path), std::string(why) + " at byte " + std::to_string(at));
 }
@@ -44,7 +59,7 @@ result<void> check_path(std::string_view path, path_kind kind) {
   if (path == "/") return {};
   std::size_t start = 1;  // of the current element
   for (std::size_t at = 1; at <= path.size();) {
-    while (at < path.size() && path[at] > '/' && path[at] < '\x7F') ++at;  // letters and digits need no decoding
+    while (at < path.size() && plain_bytes[static_cast<unsigned char>(path[at])]) ++at;
     if (at == path.size() || path[at] == '/') {
       const auto element = path.substr(start, at - start);
       const bool open_end = at == path.size() && kind == path_kind::sequential_stem;
@@ -64,13 +79,13 @@ result<void> check_path(std::string_view path, path_kind kind) {
 }
 
 std::string_view parent_path(std::string_view path) noexcept {
-  const auto slash = path.rfind('/');
+  const auto slash = last_separator(path);
   if (slash == std::string_view::npos || path.size() == 1) return {};
   return path.substr(0, slash == 0 ? 1 : slash);
 }
 
 std::string_view node_name(std::string_view path) noexcept {
-  const auto slash = path.rfind('/');
+  const auto slash = last_separator(path);
   return slash == std::string_view::npos ? path : path.substr(slash + 1);
 }
 

@@ -99,7 +99,11 @@ protocol::arrival protocol::take(std::string_view frame, time_point now) {
   }
   if (asked == asked_.end()) return {};
   what.of = *asked;
-  asked_.erase(asked);
+  if (asked == asked_.begin()) {
+    asked_.pop_front();  // much cheaper than the general erase()
+  } else {
+    asked_.erase(asked);
+  }
   what.what = what.of.type == wire::opcode::ping            ? arrival::kind::nothing
               : what.of.type == wire::opcode::close_session ? arrival::kind::farewell
                                                             : arrival::kind::reply;

@@ -31,18 +31,27 @@ std::string_view reader::string() noexcept {
 std::int32_t reader::count() noexcept { return std::max(int32(), 0); }
 
 stat_t reader::stat() noexcept {
+  constexpr std::size_t size = 68;
   stat_t stat;
-  stat.czxid = int64();
-  stat.mzxid = int64();
-  stat.ctime = int64();
-  stat.mtime = int64();
-  stat.version = int32();
-  stat.cversion = int32();
-  stat.aversion = int32();
-  stat.ephemeral_owner = int64();
-  stat.data_length = int32();
-  stat.num_children = int32();
-  stat.pzxid = int64();
+  if (remaining() < size) {
+    fail();
+    return stat;
+  }
+  const char* const bytes = next_;
+  next_ += size;
+  const auto wide = [bytes](int at) { return static_cast<std::int64_t>(load_big_endian<std::uint64_t>(bytes + at)); };
+  const auto narrow = [bytes](int at) { return static_cast<std::int32_t>(load_big_endian<std::uint32_t>(bytes + at)); };
+  stat.czxid = wide(0);
+  stat.mzxid = wide(8);
+  stat.ctime = wide(16);
+  stat.mtime = wide(24);
+  stat.version = narrow(32);
+  stat.cversion = narrow(36);
+  stat.aversion = narrow(40);
+  stat.ephemeral_owner = wide(44);
+  stat.data_length = narrow(52);
+  stat.num_children = narrow(56);
+  stat.pzxid = wide(60);
   return stat;
 }
 

@@ -248,8 +248,7 @@ void write(writer& to, const request& body) { std::visit(request_writer{to}, bod
 
 void append_request_frame(std::string& out, std::int32_t xid, const request& body) {
   writer to(out);
-  const std::size_t frame = to.begin_frame();
-  write(to, request_header{xid, type_of(body)});
+  const std::size_t frame = to.begin_frame(request_header{xid, type_of(body)});
   write(to, body);
   to.end_frame(frame);
 }

@@ -46,6 +46,15 @@ class writer {
     out_->append(4, '\0');
     return start;
   }
+  /// Starts a frame and writes a request's header, with a single append.
+  [[nodiscard]] std::size_t begin_frame(const request_header& header) {
+    const std::size_t start = out_->size();
+    char bytes[12] = {};
+    store_big_endian(bytes + 4, static_cast<std::uint32_t>(header.xid));
+    store_big_endian(bytes + 8, static_cast<std::uint32_t>(header.type));
+    out_->append(bytes, sizeof bytes);
+    return start;
+  }
   void end_frame(std::size_t start) noexcept;
   /// Overwrites the four bytes at `position` of the output, for counts that are known only later.
   void patch_int32(std::size_t position, std::int32_t value) noexcept;

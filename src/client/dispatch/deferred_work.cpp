@@ -31,6 +31,7 @@ void inner_executor::execute(unique_function<void()> work) {
   auto* const here = deferred_work::of_this_thread();
   // A simulated runtime decides itself what comes when.
   if (here == nullptr || !threads_->may_block()) return threads_->clock().post(std::move(work));
+  if (here->all_.empty()) here->all_.reserve(4);
   here->all_.push_back({threads_, std::move(work)});
 }
 

@@ -28,10 +28,17 @@ constexpr std::size_t universal = optional_requests.size();
 /// How many tests in a row must end with a closed connection.
 constexpr std::uint8_t conclusive_hang_ups = 2;
 
+/// The place in `optional_requests` by opcode, because every request looks it up.
+constexpr auto feature_indexes = [] {
+  std::array<std::uint8_t, 128> indexes{};
+  indexes.fill(universal);
+  for (std::uint8_t i = 0; i != universal; ++i) indexes.at(static_cast<std::size_t>(optional_requests[i].type)) = i;
+  return indexes;
+}();
+
 constexpr std::size_t feature_index(wire::opcode type) noexcept {
-  std::size_t index = 0;
-  while (index != universal && optional_requests[index].type != type) ++index;
-  return index;
+  const auto number = static_cast<std::size_t>(type);
+  return number < feature_indexes.size() ? feature_indexes[number] : universal;
 }
 
 /// After how many lost connections a type is tested. Types that every supported Apache server has get one more chance.

@@ -111,17 +111,18 @@ void fuzz_export_line(std::string_view text) {
 }
 
 void fuzz_job_history(std::string_view text) {
-  const auto history = recipes::parse_job_history(text);
+  const auto history = zkr::recipes::parse_job_history(text);
   if (!history) return;
-  const auto back = recipes::parse_job_history(recipes::job_history_text(*history));
+  const auto back = zkr::recipes::parse_job_history(zkr::recipes::job_history_text(*history));
   require(back && *back == *history, "a job history is read back unchanged");
   require(cli::runs_json(history->records).size() == history->records.size(), "every entry is shown");
   (void)cli::runs_table(history->records);
-  constexpr job_time now{std::chrono::milliseconds(1'800'000'000'000)};
+  constexpr zkr::job_time now{std::chrono::milliseconds(1'800'000'000'000)};
   (void)cli::judge_job(history->records, true, now, cli::default_job_grace);
   for (const char* schedule : {"@once-per 1h", "@every 1s", "0 3 * * 1-5"}) {
-    const auto plan = recipes::plan_job(*history, {.path = "/job", .schedule = job_schedule::parse(schedule).value()},
-                                        {.now = now, .server_now = now, .called = now});
+    const auto plan =
+        zkr::recipes::plan_job(*history, {.path = "/job", .schedule = zkr::job_schedule::parse(schedule).value()},
+                               {.now = now, .server_now = now, .called = now});
     require(plan.attempt == 0 || plan.history.records.front().started == now, "a run is recorded when it starts");
   }
 }

@@ -30,7 +30,7 @@ inline std::vector<job_time> debian_cron(const char* zone, const std::function<b
     std::tm fields{};
     localtime_r(&instant, &fields);
     const std::time_t local = instant + fields.tm_gmtoff;
-    if (now == from || std::abs(local - step - handled) >= 3 * 3600) handled = local - step;
+    if (now == from || std::abs(local - step - handled) >= std::time_t{3} * 3600) handled = local - step;
     bool due = wildcard && matches(fields);
     while (handled < local) {
       handled += step;

@@ -116,6 +116,12 @@ TEST(Exploration, correct_runs_on_keeper_are_not_reported) {
   EXPECT_EQ(played, seeds.size());
 }
 
+/// The reply to a job's result is lost, and the next holder writes the history before the first one has read it again.
+TEST(Exploration, a_job_result_is_found_in_a_history_that_has_changed_since) {
+  const auto run = play(scheduled_job_subject(), draw_schedule(945));
+  EXPECT_FALSE(run.violated) << timeline(run);
+}
+
 /// `ready` was written when some of those who had been counted were gone (recipes/double_barrier/PROTOCOL.md).
 TEST(Exploration, double_barriers_that_once_let_somebody_in_alone) {
   for (const auto& recipe : work_subjects()) {

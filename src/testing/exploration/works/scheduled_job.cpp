@@ -20,6 +20,7 @@ struct job_host {
   scheduled_job job;
   job_run run = {};
   bool busy = false;
+  bool finishing = false;
   bool has_run = false;  ///< It has succeeded since the faults ended.
 };
 
@@ -75,7 +76,8 @@ class job_work final : public exploration_work {
         start(*one, {});
       }
     }
-    if (!all_done() || !all_.all([](const job_host& one) { return !one.busy; })) return false;
+    // Hosts that wait for a firing keep waiting, because each firing would end only one of their calls.
+    if (!all_done() || !all_.all([](const job_host& one) { return !one.finishing; })) return false;
     check_history();
     return true;
   }
@@ -101,11 +103,11 @@ class job_work final : public exploration_work {
   }
 
   void finish(job_host& one, int status, const call_options& wait) {
-    one.busy = true;
+    one.busy = one.finishing = true;
     if (status == 0) completed_.insert(one.run.fencing_token());
     const auto finished = [this, &one, firing = one.run.scheduled(),
                            token = one.run.fencing_token()](const result<job_outcome>& got) {
-      one.busy = false;
+      one.busy = one.finishing = false;
       if (!got.has_value()) return failed(got.error(), {errc::ownership_lost});
       if (*got != job_outcome::succeeded) return;
       if (!confirmed_.emplace(firing, token).second) broken("once per firing", "a firing has succeeded twice");

@@ -78,6 +78,8 @@ result<std::uint64_t> cron_range(std::string_view text, const cron_field_kind& k
     return invalid(fmt::format("use numbers from {} to {}{}", kind.least, kind.most,
                                kind.names.empty() ? "" : ", or the first three letters of a name"));
   }
+  if (*first > *last && *last == 0 && kind.most == 7)
+    return invalid("a range must not run backwards; write Sunday as 7");
   if (*first > *last) return invalid("a range must not run backwards, so split it in two");
   const int step = stepped.size() == 1 ? 1 : cron_number(stepped.back()).value_or(0);
   if (step < 1 || stepped.size() > 2) return invalid("the step must be a positive number");

@@ -67,7 +67,7 @@ class job_planner {
     auto closed = closed_until(plan_.history, schedule_);
     if (!closed && at_.stays && is_late(*latest)) return add(job_outcome::registered, job_status::registered, *latest);
     if (!closed) closed = *latest - job_tick;
-    if (*latest <= *closed) return;
+    if (*latest <= *closed) return record_new_schedule(*closed);
 
     auto firing = *latest;
     for (int count = 1; options_.missed == missed_firings::run_all && count < most_firings_caught_up; ++count) {
@@ -106,7 +106,7 @@ class job_planner {
     }
     if (!successes.empty() && !is_period_over(successes, period)) {
       if (at_.called - instant_of(*successes.front(), schedule_) >= period / 2) plan_.history.polled = at_.called;
-      return;
+      return record_new_schedule(successes.front()->scheduled);
     }
     // A call that soon follows a failed run repeats its firing.
     const auto last = std::find_if(records().begin(), records().end(), [](const auto& one) { return !one.misdated; });
@@ -133,6 +133,15 @@ class job_planner {
   }
 
   // ---- Both ----
+
+  /// Monitoring takes the schedule from the newest entry, so a change is recorded even if nothing is due.
+  void record_new_schedule(job_time closed) {
+    if (records().empty() || records().front().schedule.empty() || records().front().schedule == schedule_.text())
+      return;
+    add(job_outcome::registered, job_status::registered, closed);
+    // Hosts that disagree must not push the runs out of the history.
+    if (records().size() > 2 && records()[1].outcome == job_outcome::registered) records().erase(records().begin() + 1);
+  }
 
   /// The unsuccessful runs of a firing, the newest first.
   std::vector<const job_record*> attempts_of(job_time firing) {

@@ -35,10 +35,36 @@ std::size_t skip_options(const CLI::App& command, const std::vector<std::string>
   return std::min(at, arguments.size());
 }
 
-/// Whether the command `queue` at `index` is followed by `work`.
-bool names_queue_work(const CLI::App& app, const std::vector<std::string>& arguments, std::size_t index) {
+/// Whether the command `queue` at `index` is followed by `action`.
+bool names_queue_action(const CLI::App& app, const std::vector<std::string>& arguments, std::size_t index,
+                        std::string_view action) {
+  if (index >= arguments.size() || arguments[index] != "queue") return false;
   const std::size_t next = skip_options(*find_command(app, "queue"), arguments, index + 1);
-  return next < arguments.size() && arguments[next] == "work";
+  return next < arguments.size() && arguments[next] == action;
+}
+
+/// Hides an argument's special form from the parser. No argument can contain this character.
+constexpr char literal_mark = '\0';
+
+bool takes_integer(const CLI::Option& option) {
+  constexpr std::array<std::string_view, 6> names{"N", "K", "INT", "UINT", "PORT", "GENERATION"};
+  const auto type = option.get_type_name();
+  const auto name = type.empty() ? option.get_name() : type.substr(0, type.find(':'));
+  return std::find(names.begin(), names.end(), name) != names.end();
+}
+
+void restore_literal_values(CLI::App& app) {
+  for (CLI::Option* option : app.get_options()) {
+    if (option->get_items_expected_max() == 0) continue;
+    option->transform([is_integer = takes_integer(*option)](std::string value) {
+      std::erase(value, literal_mark);
+      if (is_integer && !value.empty() && value.find_first_not_of("0123456789") == std::string::npos) {
+        value.erase(0, std::min(value.find_first_not_of('0'), value.size() - 1));
+      }
+      return value;
+    });
+  }
+  for (CLI::App* command : app.get_subcommands({})) restore_literal_values(*command);
 }
 
 }  // namespace
@@ -55,7 +81,7 @@ std::size_t command_index(const CLI::App& app, const std::vector<std::string>& a
 std::vector<std::string> take_wrapped_command(const CLI::App& app, std::vector<std::string>& arguments,
                                               std::size_t index) {
   const std::string name = arguments[index];
-  const bool is_queue_worker = name == "queue" && names_queue_work(app, arguments, index);
+  const bool is_queue_worker = names_queue_action(app, arguments, index, "work");
   if (name != "elect" && name != "lock" && name != "register" && name != "cron" && name != "shard" && !is_queue_worker)
     return {};
   const auto at = [&arguments](std::size_t i) { return arguments.begin() + static_cast<std::ptrdiff_t>(i); };
@@ -87,6 +113,18 @@ void separate_empty_values(const CLI::App& app, std::vector<std::string>& argume
       ++at;
     }
   }
+}
+
+void keep_values_literal(CLI::App& app, std::vector<std::string>& arguments, std::size_t index) {
+  // The parser ignores a `--` that follows the first DATA.
+  const auto dashes = std::find(arguments.begin(), arguments.end(), "--");
+  if (dashes != arguments.end() && names_queue_action(app, arguments, index, "put")) {
+    for (auto word = arguments.erase(dashes); word != arguments.end(); ++word) word->insert(0, 1, literal_mark);
+  }
+  for (auto& word : arguments) {
+    if (word == "++" || word.ends_with(']')) word += literal_mark;
+  }
+  restore_literal_values(app);
 }
 
 void reject_empty_values(CLI::App& app) {

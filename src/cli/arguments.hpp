@@ -28,4 +28,8 @@ void reject_empty_values(CLI::App& app);
 /// Returns the command of `app` with this name, or null.
 [[nodiscard]] const CLI::App* find_command(const CLI::App& app, const std::string& name);
 
+/// Stops the parser from splitting `[a,b]`, from taking `++` as the end of a command, and from reading `010` as octal.
+/// Call it last, so that all checks see the values as they were typed. `index` is that of the command.
+void keep_values_literal(CLI::App& app, std::vector<std::string>& arguments, std::size_t index);
+
 }  // namespace zkr::cli

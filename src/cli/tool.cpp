@@ -106,6 +106,7 @@ int run_tool(int argc, char** argv) {
   }
   separate_empty_values(app, arguments);
   reject_empty_values(app);
+  keep_values_literal(app, arguments, index);
   std::reverse(arguments.begin(), arguments.end());  // as the parser wants them
   try {
     app.parse(arguments);

@@ -52,7 +52,8 @@ class jobs(tool_test):
         first = self.job("a", script)
         wait_until(started.exists, "the first run")
         first.send(signal.SIGTERM)
-        first.wait()
+        self.assertEqual(first.wait(), 143)
+        self.assertIn("is recorded as failed", first.err())
         limited = self.job("b", script, "--time-limit", "500ms")
         self.assertEqual(limited.wait(), 124)
         self.assertIn("exceeded its time limit of 500ms", limited.err())
@@ -146,7 +147,32 @@ class schedules(tool_test):
         self.assertEqual(runs, [(runs[0][0] + later, attempt) for later in (0, 1000) for attempt in (1, 2)])
         self.assertRegex(self.succeeds("history", "/job"), "^SCHEDULED +STARTED")
 
+    def test_crontab_line_catches_up(self):
+        done = {"id": "z", "scheduled_ms": 946684800000, "started_ms": 946684800000, "took_ms": 1, "status": 0}
+        self.succeeds("create", "/job-runs", json.dumps([done]))
+        line = ("lock", "/job", "--schedule", "CRON_TZ=UTC 0 0 29 feb *", "--missed", "all", "-c")
+        run = self.zkr(*line, "echo ${ZKR_SCHEDULED%%-*}; test ${ZKR_SCHEDULED%%-*} != 2004")
+        self.assertEqual((run.returncode, run.stdout), (1, b"2000\n2004\n"))
+        self.assertRegex(self.succeeds(*line, "echo ${ZKR_SCHEDULED%%-*}"), "^2004\n2008\n2012\n2016\n2020\n2024\n")
+        self.assertEqual(self.succeeds(*line, "echo again"), "")
+
+    def test_job_without_attempts_left_is_not_done(self):
+        line = ("lock", "/job", "--once-per", "24h", "--attempts", "1", "-c", "exit 3")
+        self.assertEqual(self.zkr(*line).returncode, 3)
+        self.fails(1, "the job is not done", *line)
+        self.assertIn("a successful run has been due since", self.check()[1])
+
+    def test_changed_schedule_is_recorded_at_once(self):
+        self.succeeds("lock", "/job", "--schedule", "@every 1s", "true")
+        for schedule in ["0 0 29 feb *", "0 1 29 feb *"]:
+            self.assertIn(b"last used", self.zkr("lock", "/job", "--schedule", schedule, "false").stderr)
+        self.assertRegex(self.check()[1], r"OK .* succeeded; the next run is due by 20\d\d-0[23]-")
+        self.assertEqual([one["status"] for one in json.loads(self.succeeds("history", "/job", "--json"))], [-3, 0])
+
     def test_wrong_schedules(self):
+        self.fails(2, "write Sunday as 7", "cron", "/job", "0 0 * * sat-sun", "--", "true")
+        self.fails(2, "from TZ", "cron", "/job", "@daily", "--", "true", env={"TZ": "JST-9"})
+        self.fails(2, "different zones", "cron", "/job", "CRON_TZ=Asia/Tokyo @daily", "--time-zone", "UTC", "--", "true")
         self.fails(2, "invalid hour '25'", "cron", "/job", "0 25 * * *", "--", "true")
         self.fails(2, "unknown time zone 'Mars/Base'", "cron", "/job", "@daily", "--time-zone", "Mars/Base", "--", "true")
         self.fails(2, "no COMMAND", "cron", "/job", "@daily")
@@ -168,6 +194,7 @@ class waiting(tool_test):
             self.succeeds("lock", "-xw", wait, "/free", "true")
             self.assertEqual(self.zkr("lock", "-w", wait, "/taken", "true").returncode, 110, wait)
         self.succeeds("lock", "-w", "2d", "/free", "true")
+        self.assertEqual(self.zkr("lock", "-e", "--nb", "-E", "010", "/taken", "true").returncode, 10)
         for wait in [".", "1.2.3", "-1", "99999999999"]:
             self.fails(2, "must be a duration", "lock", f"--wait={wait}", "/free", "true")
 

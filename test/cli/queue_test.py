@@ -2,6 +2,7 @@
 """Tests of `zkr queue`, and of what `who` and `doctor` say about a work queue. Usage: queue_test.py ZKR"""
 
 import json
+import os
 import unittest
 
 from tool import alive, signal, tool_test, wait_until
@@ -44,6 +45,35 @@ class queue(tool_test):
         self.assertIn(b"1 unfinished task and no worker", self.zkr("doctor", "/q").stdout)
         self.assertEqual(self.drain("--", "cat").stdout, b"3")
 
+    def test_arguments_are_taken_literally(self):
+        data = ["[a,b]", "[]", "++", '[{"id":1,"n":2}]', "010", "", "status"]
+        self.succeeds("queue", "put", "/q", *data, "--", "-v", "[x]", "--", "")
+        self.assertEqual(self.drain("--", "sh", "-c", "cat; echo").stdout.decode().splitlines(), [*data, "-v", "[x]", "--", ""])
+        self.assertIn(b"task 10 is not a dead letter", self.zkr("queue", "discard", "/q", "010").stderr)
+        self.succeeds("queue", "put", "/q", "--max-task-bytes", "010", "x" * 10)
+
+    def test_a_broken_worker_costs_no_attempts(self):
+        self.succeeds("queue", "put", "/q", "a", "b")
+        script = self.folder / "script"
+        script.write_text("#!/nope -x\n", "ascii")
+        script.chmod(0o755)
+        work = ("work", "/q", "--until-empty", "--attempts", "1", "--")
+        self.fails(127, "its interpreter /nope: No such file", "queue", *work, str(script))
+        script.write_text('#!/bin/sh\nrm "$0"\n', "ascii")  # it finishes the first task
+        self.assertEqual(self.zkr("queue", *work, str(script)).returncode, 127)
+        reader, writer = os.pipe()
+        os.close(reader)
+        self.assertEqual(self.elect(*work, "cat", verb="queue", stdout=writer).wait(), 1)
+        os.close(writer)
+        self.assertEqual(self.drain("--", "printenv", "ZKR_TASK_ID", "ZKR_TASK_ATTEMPT").stdout, b"2\n1\n")
+
+    def test_wrong_paths_are_reported(self):
+        self.fails(1, "there is no work queue", "queue", "work", "/q", "--until-empty", "--", "true")
+        self.assertIn(b"has no job history", self.zkr("history", "/job").stderr)
+        self.succeeds("lock", "/job", "--once-per", "1h", "true")
+        self.fails(1, "belongs to a scheduled job", "queue", "put", "/job-runs", "a")
+        self.fails(1, "belongs to a scheduled job", "queue", "work", "/job", "--", "true")
+
     def test_limits_and_mistakes_are_reported(self):
         self.fails(1, "there is no work queue", "queue", "status", "/q")
         self.succeeds("queue", "put", "/q", "--capacity", "2", "a", "b")
@@ -60,7 +90,9 @@ class queue(tool_test):
 
     def test_a_command_is_terminated_at_the_time_limit(self):
         self.succeeds("queue", "put", "/q", "a")
-        self.drain("--attempts", "1", "--time-limit", "500ms", "--", "sh", "-c", "trap 'exit 0' TERM; sleep 600 & wait")
+        run = self.drain("--attempts", "1", "--time-limit", "500ms", "--", "sh", "-c",
+                         "trap 'sleep 0.1; echo tidy; exit 0' TERM; sleep 600 & wait")
+        self.assertEqual(run.stdout, b"tidy\n")  # the time to exit follows the limit
         self.assertEqual(self.status()["dead_letters"][0]["reason"], "the task exceeded its time limit")
 
     def test_the_task_of_a_stopped_worker_returns_without_a_failed_attempt(self):

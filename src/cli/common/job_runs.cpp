@@ -62,6 +62,20 @@ result<job_runs> read_runs(const operations& on, const std::string& lock, const 
   return std::move(history->records);
 }
 
+std::optional<std::string> last_failure(const job_runs& runs) {
+  const auto last = std::find_if(runs.begin(), runs.end(), [](const job_record& one) {
+    return !one.misdated && one.outcome != job_outcome::registered && one.outcome != job_outcome::running;
+  });
+  if (last == runs.end() || last->outcome == job_outcome::succeeded) return std::nullopt;
+  return describe_record(*last);
+}
+
+bool belongs_to_job(const operations& on, std::string path, const call_options& wait) {
+  if (path.ends_with(recipes::job_history_suffix)) path.resize(path.size() - recipes::job_history_suffix.size());
+  const auto runs = read_runs(on, path, wait);
+  return runs && !runs->empty();
+}
+
 job_health judge_job(const job_runs& runs, bool is_locked, job_time now, duration grace) {
   using level = job_health::level;
   job_health health;
@@ -83,6 +97,9 @@ job_health judge_job(const job_runs& runs, bool is_locked, job_time now, duratio
     say(level::unknown, "no run is recorded");
     return health;
   }
+  // Except for the oldest, such an entry only records a new schedule.
+  const auto is_registration = [](const job_record& one) { return one.outcome == job_outcome::registered; };
+  counted.erase(std::remove_if(counted.begin(), counted.end() - 1, is_registration), counted.end() - 1);
   auto& last = counted.front();
   if (last.outcome == job_outcome::running && !is_locked) last.outcome = job_outcome::interrupted;
   const bool failed = recipes::is_unsuccessful_run(last) && last.outcome != job_outcome::running;
@@ -97,8 +114,10 @@ job_health judge_job(const job_runs& runs, bool is_locked, job_time now, duratio
                                                 : schedule.error().detail());
   } else if (const auto due = next_due(counted, *schedule)) {
     const bool overdue = now - *due > std::chrono::ceil<std::chrono::milliseconds>(grace);
-    say(overdue ? level::critical : level::ok,
-        (overdue ? "overdue since " : "the next run is due by ") + job_time_text(*due));
+    const char* const when = overdue      ? "overdue since "
+                             : *due < now ? "a successful run has been due since "
+                                          : "the next run is due by ";
+    say(overdue ? level::critical : level::ok, when + job_time_text(*due));
   }
   return health;
 }

@@ -41,4 +41,9 @@ struct job_health {
 /// This machine's clock.
 [[nodiscard]] std::int64_t wall_clock_ms();
 
+/// Describes the job's last result, unless that is a success.
+[[nodiscard]] std::optional<std::string> last_failure(const job_runs& runs);
+/// Whether `path` is known to be the lock or the history of a job.
+[[nodiscard]] bool belongs_to_job(const operations& on, std::string path, const call_options& wait);
+
 }  // namespace zkr::cli

@@ -1,26 +1,53 @@
 #include "cli/common/runnable.hpp"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <string_view>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 
 namespace zkr::cli {
+namespace {
+
+/// Returns 0 if `file` is an executable file, and otherwise the error of exec.
+int exec_error(const std::string& file) {
+  struct stat found {};
+  if (access(file.c_str(), X_OK) != 0 || stat(file.c_str(), &found) != 0) return errno;
+  return S_ISREG(found.st_mode) ? 0 : EACCES;
+}
+
+/// Returns the program in a script's `#!` line, or an empty string.
+std::string interpreter_of(const std::string& file) {
+  std::string head(256, '\0');  // Linux reads no more
+  std::ifstream(file, std::ios::binary).read(head.data(), std::ssize(head));
+  if (!head.starts_with("#!")) return {};
+  const auto start = std::min(head.find_first_not_of(" \t", 2), head.size());
+  return head.substr(start, head.find_first_of(std::string_view(" \t\n\0", 4), start) - start);
+}
+
+}  // namespace
 
 int check_runnable(const std::string& program) {
   int problem = ENOENT;
-  const auto runs = [&problem](const std::string& file) {
-    if (access(file.c_str(), X_OK) == 0) return true;
-    if (errno != ENOENT && errno != ENOTDIR) problem = errno;
-    return false;
+  std::string culprit = program;
+  const auto runs = [&](const std::string& file) {
+    int found = exec_error(file);
+    if (const auto interpreter = found == 0 ? interpreter_of(file) : ""; !interpreter.empty()) {
+      found = exec_error(interpreter);
+      if (found != 0) culprit = fmt::format("{}: its interpreter {}", program, interpreter);
+    }
+    if (found != 0 && found != ENOENT && found != ENOTDIR) problem = found;
+    return found == 0;
   };
   if (program.find('/') != std::string::npos) {
     if (runs(program)) return exit_status::ok;
@@ -35,7 +62,7 @@ int check_runnable(const std::string& program) {
       rest.remove_prefix(colon + 1);
     }
   }
-  fmt::print(stderr, "zkr: cannot run the command: {}: {}\n", printable(program), strerrordesc_np(problem));
+  fmt::print(stderr, "zkr: cannot run the command: {}: {}\n", printable(culprit), strerrordesc_np(problem));
   return problem == ENOENT ? exit_status::no_such_command : exit_status::cannot_run;
 }
 

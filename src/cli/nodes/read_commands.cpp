@@ -72,6 +72,9 @@ int tree(client& with, const std::string& path, form how) {
 int history(client& with, const std::string& path, form how) {
   const auto runs = read_runs(with, path, {});
   if (!runs) return complain(runs.error());
+  if (runs->empty() && how != form::json_text) {
+    fmt::print(stderr, "zkr: warning: {} has no job history; check the path\n", printable(path));
+  }
   return how == form::json_text ? print_json(runs_json(*runs)) : print_raw(runs_table(*runs));
 }
 

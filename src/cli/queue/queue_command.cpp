@@ -2,7 +2,6 @@
 
 #include <memory>
 
-#include "cli/common/acl_check.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/read_file.hpp"
@@ -60,7 +59,8 @@ runs again, so COMMAND must be safe to repeat.
 SIGTERM and SIGINT are forwarded to COMMAND. Its task then returns to the queue, and zkr exits.
 
 The exit status is 0 after a signal, --max-tasks or --until-empty, even if tasks have failed. It is
-110 if no task arrived within --timeout.
+110 if no task arrived within --timeout, 126 or 127 if COMMAND cannot be started, and 1 if COMMAND
+fails after standard output was closed. If Ctrl-C kills COMMAND, zkr ends by SIGINT too (status 130).
 
 Examples:
   zkr queue work /jobs/thumbnails -- xargs make-thumbnail
@@ -93,7 +93,7 @@ int put_tasks(const connection_settings& with, const queue_arguments& given) {
   const auto client = connect_or_complain(with);
   if (!client) return exit_status::failure;
   const auto& options = given.work.queue;
-  const int access = check_acl(*client, options.acl, {.directory = options.path, .relied_on = {options.path}});
+  const int access = check_queue_path(*client, options, queue_wait(with));
   if (access != exit_status::ok) return access;
   const auto count = static_cast<std::int64_t>(data->size());
   const auto first = work_queue(*client, options).put_many(*std::move(data), queue_wait(with));
@@ -209,13 +209,14 @@ void add_queue_work_options(CLI::App& work, work_settings& given) {
       "Stop doubling the retry delay here (default: 10m)");
   add_duration(
       work, "--time-limit", [&given](duration span) { given.queue.task_time_limit = span; },
-      "Terminate COMMAND within this time, and count the attempt as failed\n(default: no limit)");
+      "Terminate COMMAND after this time, and count the attempt as failed\n(default: no limit)");
   work.add_option("--dead-letter-status", given.reject_status,
                   "Make a task a dead letter at once if COMMAND exits with status N")
       ->type_name("N")
       ->check(CLI::Range(1, 255).description(""));
   work.add_option("--max-tasks", given.most_tasks, "Exit after N runs of COMMAND")->type_name("N")->check(positive);
-  work.add_flag("--until-empty", given.until_empty, "Exit when the queue has no tasks except dead letters");
+  work.add_flag("--until-empty", given.until_empty,
+                "Exit when the queue has no tasks except dead letters;\nfail if the queue does not exist");
   work.footer(queue_work_footer);
 }
 

@@ -10,6 +10,8 @@
 
 #include "cli/common/acl_check.hpp"
 #include "cli/common/exit_status.hpp"
+#include "cli/common/job_runs.hpp"
+#include "cli/common/output_end.hpp"
 #include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/command_loop.hpp"
@@ -40,6 +42,11 @@ bool fill_standard_input(const std::string& data) {
          lseek(STDIN_FILENO, 0, SEEK_SET) == 0;
 }
 
+bool output_has_no_reader() {
+  pollfd output = when_nobody_reads;
+  return poll(&output, 1, 0) == 1 && (output.revents & (POLLERR | POLLHUP)) != 0;
+}
+
 class work_loop final : public command_loop {
  public:
   work_loop(const connection_settings& connection, const work_settings& settings, supervisor* runner)
@@ -63,12 +70,25 @@ class work_loop final : public command_loop {
   };
 
   int check_access() override {
-    const auto& path = settings_.queue.path;
-    return check_acl(client_, settings_.queue.acl, {.directory = path, .relied_on = {path}});
+    if (settings_.until_empty) {  // a mistyped path would look like a queue whose work is done
+      const auto found = work_queue(client_, settings_.queue).status();
+      if (!found) return complain(found.error());
+    }
+    return check_queue_path(client_, settings_.queue, {});
+  }
+
+  /// The time from SIGTERM to the end of the claim. The command has three quarters of it, and SIGKILL the rest.
+  [[nodiscard]] duration time_to_exit() const { return client_.session().timeout / 10; }
+
+  /// The claim outlasts --time-limit, because the command gets SIGTERM only then.
+  [[nodiscard]] work_queue_options claim_options() const {
+    auto options = settings_.queue;
+    if (auto& limit = options.task_time_limit) *limit += std::min(time_to_exit(), duration::max() - *limit);
+    return options;
   }
 
   void begin() override {
-    if (!queue_) queue_.emplace(client_, settings_.queue);
+    if (!queue_) queue_.emplace(client_, claim_options());
     if (stopping_ || runs_ == settings_.most_tasks) {
       status_ = exit_status::ok;
       return;
@@ -111,12 +131,9 @@ class work_loop final : public command_loop {
       if (is_ready) begin();
       return;
     }
-    // SIGTERM comes `warn` before the end of the claim. The command has three quarters of that time, and SIGKILL the rest.
-    auto warn = client_.session().timeout / 10;
-    if (const auto limit = settings_.queue.task_time_limit) {
-      warn = std::min(warn, *limit / 10);
-      attempt_->warn_at = deadline_after(boot_clock::now(), *limit - warn);
-    }
+    const auto warn = time_to_exit();
+    if (const auto limit = settings_.queue.task_time_limit)
+      attempt_->warn_at = deadline_after(boot_clock::now(), *limit);
     command_runs_ = true;
     supervisor_->run(attempt_->announced,
                      {.reserve = std::min(std::clamp<duration>(warn / 4, 50ms, 1s), warn / 2),
@@ -159,6 +176,14 @@ class work_loop final : public command_loop {
               after_failure::retry);
     } else if (stopping_) {  // a command that traps the signal may exit with 0 although it has not finished
       give_up("the worker was stopped", after_failure::put_back);
+    } else if (status != 0 && output_has_no_reader()) {
+      give_up("the command failed after standard output was closed", after_failure::put_back);
+      output_works_ = false;
+      status_ = exit_status::failure;
+    } else if ((status == exit_status::cannot_run || status == exit_status::no_such_command) &&
+               check_runnable(settings_.command.front()) != exit_status::ok) {
+      give_up("the command could not be started", after_failure::put_back);
+      status_ = status;
     } else if (status != 0) {
       give_up(fmt::format("the command exited with status {}", status),
               status == settings_.reject_status ? after_failure::dead_letter : after_failure::retry);
@@ -170,7 +195,7 @@ class work_loop final : public command_loop {
     attempt_.reset();
     ++runs_;
     new_deadline();
-    begin();
+    if (!status_) begin();
   }
 
   void finish() {
@@ -220,6 +245,14 @@ class work_loop final : public command_loop {
 };
 
 }  // namespace
+
+int check_queue_path(const client& with, const work_queue_options& queue, const call_options& wait) {
+  if (belongs_to_job(with, queue.path, wait)) {
+    fmt::print(stderr, "zkr: {} belongs to a scheduled job; give the queue another path\n", printable(queue.path));
+    return exit_status::failure;
+  }
+  return check_acl(with, queue.acl, {.directory = queue.path, .relied_on = {queue.path}});
+}
 
 int run_queue_worker(const connection_settings& connection, const work_settings& settings,
                      const inherited_signals& signals) {

@@ -20,6 +20,9 @@ struct work_settings {
   std::vector<std::string> command;
 };
 
+/// Checks the ACLs, and that the path is not a job's, before a queue is created there. @return an exit status.
+int check_queue_path(const client& with, const work_queue_options& queue, const call_options& wait);
+
 /// Runs the command once for each task, one at a time. @return the tool's exit status.
 int run_queue_worker(const connection_settings& connection, const work_settings& settings,
                      const inherited_signals& signals);

@@ -109,6 +109,7 @@ void command_loop::on_signal(int number) {
 
 void command_loop::stop(int signal) {
   stopping_ = true;
+  stop_signal_ = signal;
   give_up_.request_stop();  // cancels a pending wait, whose handler then sets the status
   if (command_runs_) {
     supervisor_->forward(signal, signals_.typed());

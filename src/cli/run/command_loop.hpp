@@ -65,6 +65,7 @@ class command_loop {
   client client_;
   bool command_runs_ = false;  ///< True until the command and all of its descendants have exited.
   bool stopping_ = false;
+  int stop_signal_ = 0;  ///< The signal that set `stopping_`.
   bool output_works_ = true;
   std::optional<int> status_;  ///< Setting it ends the loop.
 

@@ -23,7 +23,7 @@ SCHEDULE is one argument: the five time fields of a crontab line, a shorthand su
 instant of the firing as ZKR_SCHEDULED (in UTC) and ZKR_SCHEDULED_MS (since 1970).
 
 zkr keeps running until it gets SIGTERM or SIGINT. It then forwards the signal to COMMAND, if that
-is running, and exits with status 0.
+is running, and exits with status 0. If Ctrl-C kills COMMAND, zkr ends by SIGINT too (status 130).
 
 Examples:
   zkr cron /jobs/backup '30 2 * * *' --time-zone Europe/Berlin -- backup --all

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -29,7 +30,10 @@ struct holder_settings : contender_options {
   /// For a scheduled job, where `acquisition` puts each run (job_arguments.hpp). Otherwise null.
   std::shared_ptr<job_run> job;
   bool repeats = false;  ///< After a run of the job, wait for the next one.
-  time_limit run_limit;  ///< The job's time limit, for messages.
+  /// For `lock --missed all`: whether a firing after the given one was already due when the tool started.
+  std::function<bool(job_time)> is_behind;
+  bool may_give_up = false;  ///< The job's options can prevent a run although the firing has not succeeded.
+  time_limit run_limit;      ///< The job's time limit, for messages.
   /// The value of --wait, or zero for --try. `connection_settings::timeout` then limits the wait for the server.
   std::optional<duration> lock_wait;
   int not_acquired_status = exit_status::not_elected;  ///< The exit status after a timeout, a signal or a failed --try.

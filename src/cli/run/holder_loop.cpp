@@ -198,41 +198,62 @@ void holder_loop::campaign_again_or_exit(std::string_view why) {
 
 void holder_loop::report_not_due() {
   status_ = exit_status::ok;
+  if (settings_.may_give_up) {
+    const auto runs = read_runs(client_, settings_.path, {.timeout = runs_timeout});
+    if (!runs) {
+      status_ = complain(runs.error());
+      return;
+    }
+    if (const auto failure = last_failure(*runs)) {
+      fmt::print(stderr, "zkr: the job is not done: {}; --attempts, --retry-delay or --missed allows no run now\n",
+                 printable(*failure));
+      status_ = exit_status::failure;
+      return;
+    }
+  }
   if (!connection_.verbose) return;
   const auto health = read_job_health(client_, settings_.path, default_job_grace);
   fmt::print(stderr, "zkr: the job is not due{}\n", health ? ": " + printable(health->text) : "");
 }
 
-bool holder_loop::record_run(const supervisor::report& end) {
-  if (!settings_.job || !holding()) return false;
-  int status = end.wait_status ? exit_status_of(*end.wait_status) : exit_status::cannot_run;
+int holder_loop::status_of(const supervisor::report& end) const {
+  const int status = end.wait_status ? exit_status_of(*end.wait_status) : exit_status::cannot_run;
+  if (status != 0 || !settings_.job) return status;
   // A command that was told to exit has not done its work, even if its signal handler exits with status 0.
-  if (status == 0 && end.ended_by_us) status = exit_status::leadership_lost;
-  if (status == 0 && stopping_) status = exit_status::signalled + SIGTERM;
+  if (end.ended_by_us) return exit_status::leadership_lost;
+  return stopping_ ? exit_status::signalled + stop_signal_ : 0;
+}
+
+std::optional<job_outcome> holder_loop::record_run(int status, bool cut_off) {
+  if (!settings_.job || !holding()) return std::nullopt;
   const auto recorded = settings_.job->finish(status, {.timeout = runs_timeout});
   if (!recorded.has_value()) {
     complain(recorded.error());
     fmt::print(stderr, "zkr: this run could not be recorded, so another host may repeat it\n");
-    return false;
+    return std::nullopt;
   }
-  if (*recorded == job_outcome::succeeded && end.cut_off) {
+  if (*recorded == job_outcome::succeeded && cut_off) {
     fmt::print(stderr,
                "zkr: warning: this run is recorded as done because the command exited with status 0, but the "
                "terminated processes may not have finished their work; no host will repeat it\n");
   } else if (*recorded == job_outcome::failed && settings_.repeats) {
     fmt::print(stderr, "zkr: attempt {} at the firing of {} failed with status {}\n", settings_.job->attempt(),
                recipes::job_time_text(settings_.job->scheduled()), status);
+  } else if (*recorded == job_outcome::failed && stopping_) {
+    fmt::print(stderr, "zkr: the run was stopped by a signal, and is recorded as failed with status {}\n", status);
   } else if (*recorded == job_outcome::timed_out) {
     fmt::print(stderr, "zkr: the run exceeded its time limit of {}, and is recorded as failed\n",
                format_duration(settings_.run_limit.value_or(0s)));
   }
-  return *recorded == job_outcome::timed_out;
+  return *recorded;
 }
 
 // ---- the command ----
 
 void holder_loop::on_command_end(const supervisor::report& end) {
-  const bool timed_out = record_run(end);
+  const int status = status_of(end);
+  const auto recorded = record_run(status, end.cut_off);
+  const bool timed_out = recorded == job_outcome::timed_out;
   const auto early = term_->ended_early;
   const auto why = early.empty() ? "was lost or was about to be lost" : early;
   close_term();
@@ -243,8 +264,15 @@ void holder_loop::on_command_end(const supervisor::report& end) {
     status_ = exit_status::ok;
   } else if (timed_out) {
     status_ = recipes::job_status::timed_out;
+  } else if (settings_.is_behind && status == 0 && settings_.is_behind(settings_.job->scheduled())) {
+    if (!recorded) {  // the same firing would run again at once
+      status_ = exit_status::failure;
+      return;
+    }
+    new_deadline();
+    begin();
   } else if (!end.ended_by_us && early.empty()) {
-    status_ = end.wait_status ? exit_status_of(*end.wait_status) : exit_status::cannot_run;
+    status_ = status;
   } else if (settings_.when_lost == after_loss_action::exit || stopping_) {
     fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource(), why);
     status_ = exit_status::leadership_lost;

@@ -53,8 +53,10 @@ class holder_loop final : public command_loop {
   void apply_health();
   void campaign_again_or_exit(std::string_view why);
   void report_not_due();
-  /// Records the result of a job's run. @return whether the run exceeded its time limit.
-  bool record_run(const supervisor::report& end);
+  /// Records the result of a job's run. @return the outcome, if it was recorded.
+  std::optional<job_outcome> record_run(int status, bool cut_off);
+  /// The command's exit status. For a job, it is 0 only if the command has done its work.
+  [[nodiscard]] int status_of(const supervisor::report& end) const;
   [[nodiscard]] bool holding() const { return term_ && !term_->over; }
   [[nodiscard]] kill_policy::settings kill_settings() const;
 

@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "cli/common/command_line.hpp"
+#include "cli/common/job_runs.hpp"
 #include "cli/common/text.hpp"
 
 namespace zkr::cli {
@@ -26,6 +27,23 @@ std::string host_time_zone() {
   constexpr std::string_view database = "zoneinfo/";
   const auto at = name.rfind(database);
   return at == std::string::npos ? name : name.substr(at + database.size());
+}
+
+result<job_schedule> parse_job_schedule(const job_arguments& given) {
+  if (given.once_per) return job_schedule::once_per(*given.once_per);
+  const auto zone = given.zone.empty() ? host_time_zone() : given.zone;
+  auto schedule = job_schedule::parse(given.expression, zone);
+  if (!schedule && given.zone.empty() && job_schedule::parse(given.expression, "UTC").has_value()) {
+    return error::with_detail(schedule.error().code(),
+                              fmt::format("this host's time zone, from TZ or /etc/localtime, cannot be used, so add "
+                                          "--time-zone: {}",
+                                          schedule.error().detail()));
+  }
+  if (schedule && !given.zone.empty() && given.expression.find("CRON_TZ=") != std::string::npos &&
+      given.expression.find("CRON_TZ=" + zone) == std::string::npos) {
+    return error::with_detail(errc::invalid_argument, "CRON_TZ and --time-zone name different zones; give only one");
+  }
+  return schedule;
 }
 
 }  // namespace
@@ -73,9 +91,7 @@ void add_job_options(CLI::App& command, job_arguments& into) {
 }
 
 result<void> set_job(holder_settings& settings, const job_arguments& given, recipes::job_wait how) {
-  auto schedule = given.once_per
-                      ? job_schedule::once_per(*given.once_per)
-                      : job_schedule::parse(given.expression, given.zone.empty() ? host_time_zone() : given.zone);
+  auto schedule = parse_job_schedule(given);
   if (!schedule) return std::move(schedule).error();
   if (schedule->approximate_period() && !given.once_per) {
     return error::with_detail(errc::invalid_argument, "@once-per has no instants; use @every, or zkr lock --once-per");
@@ -87,6 +103,14 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
   options.acl = options.parent_acl = settings.acl;
   if (!settings.job) settings.job = std::make_shared<job_run>();
   settings.repeats = how == recipes::job_wait::for_firing;
+  if (!settings.repeats && options.missed == missed_firings::run_all) {
+    const job_time started{std::chrono::milliseconds(wall_clock_ms())};
+    settings.is_behind = [firings = options.schedule, started](job_time done) {
+      return firings.next_after(done).value_or(job_time::max()) <= started;
+    };
+  }
+  settings.may_give_up =
+      options.max_attempts > 0 || options.retry_delay > duration::zero() || options.missed == missed_firings::skip;
   settings.run_limit = options.run_limit;
   settings.acquisition = job_acquisition(options, how, settings.job);
   return {};

@@ -39,7 +39,8 @@ can omit the `--`.
 
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:
-  0    With --schedule or --once-per: no run of the job is due.
+  0    With --schedule or --once-per: the job is already done.
+  1    The job is not done, but --attempts, --retry-delay or --missed skip allows no run now.
   110  The lock was not acquired, because --timeout passed, a signal arrived, or --try found the
        lock taken. -E selects another status.
   111  The lock was lost or was about to be lost, so COMMAND was terminated.
@@ -121,7 +122,7 @@ void add_lock_command(CLI::App& app, command_line& line) {
   add_path(*command, given->settings.path)->description("Path of the lock");
   auto* shared = command->add_flag("-s,--shared", given->shared,
                                    "Acquire a shared (read) lock, which several processes can hold together");
-  command->add_flag("-x,--exclusive", given->exclusive, "Acquire an exclusive (write) lock; this is the default")
+  command->add_flag("-x,-e,--exclusive", given->exclusive, "Acquire an exclusive (write) lock; this is the default")
       ->excludes(shared);
   command
       ->add_option("--permits", given->permits,
@@ -129,7 +130,8 @@ void add_lock_command(CLI::App& app, command_line& line) {
       ->type_name("N")
       ->check(CLI::Range(1, INT32_MAX).description(""))
       ->excludes(shared);
-  command->add_flag("--try,-n,--nonblock", given->only_try, "Do not wait; exit with status 110 if the lock is taken");
+  command->add_flag("--try,-n,--nonblock,--nb", given->only_try,
+                    "Do not wait; exit with status 110 if the lock is taken");
   command
       ->add_option_function<std::string>(
           "-w,--wait", [given](const std::string& text) { given->settings.lock_wait = span_or_seconds(text); },

@@ -25,6 +25,7 @@ struct claim {
   std::stop_source over;     ///< Ends the grant.
   bool assigned = false;     ///< Between `on_assigned` and `on_revoked`. Used only on the client's executor.
   std::optional<std::stop_callback<std::function<void()>>> on_risk;
+  std::optional<std::stop_callback<std::function<void()>>> on_loss;
 
   /// Replaces the checkpoint that the release will store, and returns the previous one.
   std::optional<std::string> stage(std::optional<std::string> data) {

@@ -127,8 +127,10 @@ std::optional<error> why_not_group_path(const std::string& path) {
 std::optional<error> why_not_member_id(const std::string& path, const std::string& id) {
   if (auto why = why_out_of_range(path, "the size of id", std::ssize(id), 1, partition_limits::name_bytes)) return why;
   if (id.find('/') == std::string::npos && check_path("/" + id)) return std::nullopt;
-  return error(errc::invalid_argument, group_recipe, path,
-               "id: \"" + id + "\" is not a valid znode name; use one without '/' and control characters");
+  return error(
+      errc::invalid_argument, group_recipe, path,
+      "id: \"" + id +
+          "\" is not a valid znode name; it must not be \".\" or \"..\", or contain '/' or control characters");
 }
 
 std::optional<error> why_out_of_range(const std::string& path, std::string_view name, std::int64_t value,

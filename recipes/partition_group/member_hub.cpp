@@ -163,6 +163,13 @@ void member_hub::hand_out(const std::shared_ptr<const grant>& lease, const std::
       [one](handler<void> done) { tell_member(*one, std::nullopt, std::move(done)); });
   partition owned(zkr::detail::make_yielding(std::move(part), one->revoked.get_token(), options_.drain_timeout), one);
   const auto at_risk = owned.at_risk();
+  one->on_loss.emplace(owned.lost(), [self = weak_from_this(), revoked = one->revoked.get_token(), at = owned.path()] {
+    const auto hub = self.lock();
+    if (!hub || !revoked.stop_requested()) return;
+    report_problem(hub->client_, error(errc::ownership_lost, group_recipe, at,
+                                       "the revoked partition was lost before it was released, so its next owner gets "
+                                       "the last stored checkpoint"));
+  });
   gate_.run([handlers = handlers_, one, owned = std::move(owned)]() mutable {
     one->assigned = true;
     handlers->on_assigned(std::move(owned));

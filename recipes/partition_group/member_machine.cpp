@@ -1,10 +1,14 @@
 #include "recipes/partition_group/member_machine.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace zkr::recipes::partitions {
 namespace {
+
+constexpr std::array group_directories = {"members", "drained", "planner",     "plan",
+                                          "owners",  "epochs",  "checkpoints", "routes"};
 
 std::int64_t whole_milliseconds(duration span) { return std::chrono::ceil<std::chrono::milliseconds>(span).count(); }
 
@@ -111,8 +115,13 @@ void member_machine::open_group() {
   auto on_read = [this](std::vector<std::optional<node>>& found) {
     const auto& stored = found[0];
     const auto& members = found[1];
-    if (!stored && options_.count != 0) return create_group(true);
-    if (!stored) return phase_ == phase::joining ? fail(no_group(path())) : retry_later(no_group(path()));
+    if (!stored && phase_ == phase::joining) return options_.count != 0 ? check_path_is_free() : fail(no_group(path()));
+    // A running member does not create the group again, because its count may be older than the deleted one.
+    if (!stored) {
+      return retry_later(
+          own_error(errc::data_inconsistency,
+                    "the partition group was deleted; restart a member with a count to create it again"));
+    }
     const auto config = parse_config(stored->data, path());
     if (!config) return retry_later(config.error());
     if (repair_) return create_group(false);
@@ -121,11 +130,24 @@ void member_machine::open_group() {
   read_all({paths() / "config", paths() / "members"}, on_read, [] {});
 }
 
+void member_machine::check_path_is_free() {
+  ask(list_children{path()}, [this](settled<child_list> found) {
+    if (found.is(errc::no_node)) return create_group(true);
+    if (!found) return fail(found.error());
+    for (const auto& name : found->names) {
+      if (name == "config" || std::count(group_directories.begin(), group_directories.end(), name) != 0) continue;
+      return fail(own_error(errc::invalid_argument, "the path is used for something else, as its child \"" + name +
+                                                        "\" shows; give the group a path of its own"));
+    }
+    create_group(true);
+  });
+}
+
 /// Creates the configuration last, so that a group that has one is complete.
 void member_machine::create_group(bool with_config) {
   repair_ = false;
   make_directory(path(), {.acl = options_.acl});
-  for (const auto* name : {"members", "drained", "planner", "plan", "owners", "epochs", "checkpoints", "routes"}) {
+  for (const auto* name : group_directories) {
     ask(create_node{paths() / name, {}, {.acl = options_.acl}}, {});
   }
   if (!with_config) return ask(fence{path()}, [this] { job_done(); });
@@ -146,7 +168,7 @@ void member_machine::admit(const group_config& config, int members) {
   if (phase_ == phase::joining) {
     if (options_.count != 0 && options_.count != config.count) {
       return differs("count", options_.count, config.count,
-                     options_.count > config.count ? ", or grow the group first" : ", or 0 to accept any count");
+                     options_.count > config.count ? ", or grow the group first" : ", or leave the count unset");
     }
     if (options_.count != 0 && options_.standbys != config.standbys) {
       return differs("standbys", options_.standbys, config.standbys, "");

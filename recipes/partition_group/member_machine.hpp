@@ -74,6 +74,7 @@ class member_machine final : public group_machine {
   bool start_job() override;
 
   void open_group();
+  void check_path_is_free();
   void create_group(bool with_config);
   void admit(const group_config& config, int members);
   void keep_record(const node* found);

@@ -45,13 +45,14 @@ partition_map map_of(const tree_snapshot& tree) {
       if (number < config->count) visit(map.partitions[static_cast<std::size_t>(number)]);
     }
   };
+  const bool has_plans = tree.find(paths / "plan") != nullptr;
   std::map<std::string, partition_member> members;
   const auto add = [&](const std::string& id, const std::string& data, bool present) -> partition_member& {
     auto terms = parse_terms(data);
     partition_member one{id, terms.weight, terms.zone, std::string(field_of(data, "address")), terms.draining, present};
     return members.emplace(id, std::move(one)).first->second;
   };
-  each_in("members", [&](const std::string& id, const std::string& data) { add(id, data, true); });
+  each_in("members", [&](const std::string& id, const std::string& data) { add(id, data, true).planned = !has_plans; });
   each_in("routes", [&](const std::string& id, const std::string& data) {
     if (!members.contains(id)) return;
     for (const auto& batch : parse_routes(data)) {
@@ -61,14 +62,15 @@ partition_map map_of(const tree_snapshot& tree) {
     }
   });
   each_in("plan", [&](const std::string& id, const std::string& data) {
-    add(id, data, false);
     const auto plan = parse_plan(data);
+    // The last member leaves its empty plan behind, because no planner remains to delete it.
+    if (plan.terms.draining && plan.owns.empty() && !members.contains(id)) return;
+    add(id, data, false).planned = true;
     each_of(plan.owns, [&](partition_route& route) { route.target = id; });
     each_of(plan.standby, [&](partition_route& route) { route.standbys.push_back(id); });
   });
-  const bool lists_absent = tree.find(paths / "plan") != nullptr;
   each_in("drained", [&](const std::string& id, const std::string& /*data*/) {
-    if (lists_absent || members.contains(id)) add(id, {}, false).draining = true;
+    if (has_plans || members.contains(id)) add(id, {}, false).draining = true;
   });
   for (auto& entry : members) map.members.push_back(std::move(entry.second));
   return map;
@@ -88,6 +90,8 @@ const partition_member* partition_map::owner_of(int number) const noexcept {
 }
 
 bool partition_map::settled() const noexcept {
+  if (!std::all_of(members.begin(), members.end(), [](const partition_member& one) { return one.planned; }))
+    return false;
   return !partitions.empty() && std::all_of(partitions.begin(), partitions.end(), [](const partition_route& one) {
     return !one.owner.empty() && one.owner == one.target;
   });

@@ -86,6 +86,22 @@ class shard(tool_test):
         self.member("b")
         self.runs(3)
 
+    def test_the_checkpoint_of_a_killed_command_is_not_stored(self):
+        tool = self.member("a", "--drain-timeout", "200ms", count=1, setup=STUBBORN + '; printf half >"$ZKR_CHECKPOINT_FILE"')
+        self.runs(1)
+        tool.send(signal.SIGTERM)
+        self.assertEqual(tool.wait(), 1)
+        self.assertIn("keeps its previous checkpoint: its command got SIGKILL", tool.err())
+        self.assertEqual(self.succeeds("ls", "/g/checkpoints"), "")
+
+    def test_a_checkpoint_that_is_lost_in_an_outage_is_reported(self):
+        tool = self.member("a", count=1, session_ms=1200 * FACTOR)
+        self.runs(1)
+        self.server.end()
+        tool.send(signal.SIGTERM)
+        self.assertEqual(tool.wait(), 1)
+        self.assertIn("its previous checkpoint", tool.err())
+
     def test_the_commands_of_a_stopped_tool_end_with_the_lease(self):
         stopped = self.member("a", setup=STUBBORN, session_ms=1200 * FACTOR)
         self.runs(2)

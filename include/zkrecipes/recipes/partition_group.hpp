@@ -162,6 +162,8 @@ class partition_group {
 
   /// Hands all partitions over to the other members, and then leaves the group. Each next owner is already waiting when
   /// the application releases a partition. The last member of a group leaves its partitions without an owner.
+  /// Success means that the member has left. If a partition was lost before the application released it, the client's
+  /// observer receives `ownership_lost`.
   ///
   /// @param wait Timeout (default: none) and stop token. The member goes on leaving after the wait has ended.
   /// @par Errors

@@ -27,6 +27,9 @@ struct partition_member {
   /// False if the member has left but is still in the plan, usually for a grace period, or is still marked by
   /// partition_admin::drain(). Only partition_admin::status() lists such members.
   bool present = true;
+  /// False if the member has joined, but the planner has not considered it yet. If that lasts, the planner is stalled or
+  /// may not read the member's znode. Only partition_admin::status() sets it to false.
+  bool planned = true;
 };
 
 /// The owner of one partition. Members publish it just after they acquire or release the partition, so it may be stale.
@@ -55,8 +58,8 @@ struct partition_map {
   [[nodiscard]] const partition_member* find(std::string_view id) const noexcept;
   /// Returns the owner of a partition, or null if it has none or the number is out of range.
   [[nodiscard]] const partition_member* owner_of(int number) const noexcept;
-  /// Returns true if every partition is owned by its target. Use it on a result of partition_admin::status(). The plan
-  /// follows a change of the group after a few milliseconds.
+  /// Returns true if the plan covers every member, and every partition is owned by its target. Use it on a result of
+  /// partition_admin::status(). The plan follows a change of the group after a few milliseconds.
   [[nodiscard]] bool settled() const noexcept;
 };
 

@@ -46,6 +46,13 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
                      fmt::format("{} has not yet released the moving partitions {}", owner, number_ranges(numbers)),
                      "wait for its drain timeout; if it is stuck, stop its process, and do not delete its znodes"});
   }
+  for (const auto& one : now.members) {
+    const auto* const earlier = before.find(one.id);
+    if (one.planned || earlier == nullptr || earlier->planned) continue;
+    found.push_back({finding_level::problem, path, fmt::format("the planner has not considered the member {}", one.id),
+                     "check that the leader of the election " + join_path(path, "planner") +
+                         " is running, and that the member's ACL lets it read the member's znode"});
+  }
   const bool has_members =
       std::any_of(now.members.begin(), now.members.end(), [](const auto& one) { return one.present; });
   if (!has_members) {

@@ -25,10 +25,10 @@ partition_job::partition_job(zkr::partition owned, const settings& options, cons
       on_loss_(partition_.lost(), wake) {}
 
 result<void> partition_job::start(descriptor supervisor) {
-  const auto checkpoint = partition_.checkpoint();
+  const auto stored = partition_.checkpoint();
   const descriptor file(::open(checkpoint_file_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   errno = ENOSPC;  // the reason for a short write
-  if (file.get() < 0 || ::write(file.get(), checkpoint.data(), checkpoint.size()) != std::ssize(checkpoint)) {
+  if (file.get() < 0 || ::write(file.get(), stored.data(), stored.size()) != std::ssize(stored)) {
     return error(errc::io_error, "write the checkpoint file", checkpoint_file_, std::strerror(errno));
   }
   socket_ = std::move(supervisor);
@@ -94,26 +94,30 @@ std::optional<partition_job::outcome> partition_job::poll() {
   return std::nullopt;
 }
 
-void partition_job::read_checkpoint() {
+partition_job::checkpoint partition_job::read_checkpoint() {
   // O_NONBLOCK: the command may have put anything there.
   const descriptor file(::open(checkpoint_file_.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   std::string data(partition_limits::checkpoint_bytes + 1, '\0');
   const auto size = file.get() < 0 ? -1 : ::read(file.get(), data.data(), data.size());
   const auto warn = [this](std::string_view why) {
     fmt::print(stderr, "zkr: warning: partition {} keeps its previous checkpoint: {}\n", partition_.number(), why);
+    return checkpoint::dropped;
   };
   if (size < 0) return warn(fmt::format("cannot read ZKR_CHECKPOINT_FILE: {}", std::strerror(errno)));
   data.resize(static_cast<std::size_t>(size));
   if (data.size() > partition_limits::checkpoint_bytes) {
     return warn(fmt::format("ZKR_CHECKPOINT_FILE is larger than {} bytes", partition_limits::checkpoint_bytes));
   }
-  if (data != partition_.checkpoint() && !partition_.set_checkpoint(std::move(data))) warn("the partition was lost");
+  if (data == partition_.checkpoint()) return checkpoint::unchanged;
+  if (exit_status_ == 128 + SIGKILL) return warn("its command got SIGKILL, so ZKR_CHECKPOINT_FILE may be incomplete");
+  return partition_.set_checkpoint(std::move(data)) ? checkpoint::sent : warn("the partition was lost");
 }
 
-void partition_job::release(handler<void> done) {
-  if (started_) read_checkpoint();
+partition_job::checkpoint partition_job::release(handler<void> done) {
+  const auto fate = started_ ? read_checkpoint() : checkpoint::unchanged;
   ::unlink(checkpoint_file_.c_str());
   partition_.async_release(std::move(done));
+  return fate;
 }
 
 }  // namespace zkr::cli

@@ -39,8 +39,11 @@ class partition_job {
   /// Sends SIGTERM, and has SIGKILL follow after the drain timeout. Further calls have no effect.
   void terminate();
   void forward(int signal) const;
-  /// Stores the checkpoint file's content and releases the partition. The command must not be running.
-  void release(handler<void> done);
+  /// What release() has done with the checkpoint file.
+  enum class checkpoint { unchanged, sent, dropped };
+  /// Stores the checkpoint file's content and releases the partition. The command must not be running. It prints a
+  /// warning if it drops the checkpoint.
+  checkpoint release(handler<void> done);
 
   /// The supervisor's socket, or -1 if the command is not running.
   [[nodiscard]] int fd() const noexcept { return socket_.get(); }
@@ -54,7 +57,7 @@ class partition_job {
  private:
   void follow_lease();
   void send(const to_supervisor& packet, const std::string& tail = {}) const;
-  void read_checkpoint();
+  [[nodiscard]] checkpoint read_checkpoint();
 
   zkr::partition partition_;
   const settings& settings_;

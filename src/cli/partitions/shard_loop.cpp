@@ -11,6 +11,7 @@
 #include <cstring>
 #include <filesystem>
 #include <list>
+#include <map>
 #include <memory>
 
 #include "cli/common/acl_check.hpp"
@@ -31,6 +32,14 @@ constexpr duration shard_restart_delay = std::chrono::seconds(1);
 /// How long the tool waits for the server after its last command has exited. Then it closes the session regardless.
 constexpr duration shard_leave_timeout = std::chrono::seconds(5);
 
+/// Prints the errors after which the library retries, so that a member never fails in silence.
+class shard_observer final : public observer {
+ public:
+  void on_background_error(const error& problem) override {
+    fmt::print(stderr, "zkr: warning: {}\n", printable(problem.message()));
+  }
+};
+
 /// One thread does all the work. Signals, the library's threads and the supervisors only wake it.
 class shard_loop {
  public:
@@ -48,6 +57,7 @@ class shard_loop {
   int run() {
     auto options = make_client_options(connection_);
     options.warn_before = settings_.warn_before;
+    if (!options.observer) options.observer = std::make_shared<shard_observer>();
     connecting_.emplace(
         [this, options = std::move(options)] {
           return connect_as_holder(
@@ -63,6 +73,7 @@ class shard_loop {
       while (auto work = mail_->take()) (*work)();
       for (auto job = jobs_.begin(); job != jobs_.end();) job = advance(*job) ? jobs_.erase(job) : std::next(job);
     }
+    for (const auto& entry : releases_) on_unconfirmed(entry.second, "the server has not answered");
     stop_.request_stop();
     connecting_.reset();
     group_.reset();
@@ -71,6 +82,11 @@ class shard_loop {
   }
 
  private:
+  struct pending_release {
+    int number = 0;
+    partition_job::checkpoint checkpoint = partition_job::checkpoint::unchanged;
+  };
+
   [[nodiscard]] auto poster() const {
     return [weak = std::weak_ptr(mail_)](unique_function<void()> work) {
       if (const auto to = weak.lock()) to->put(std::move(work));
@@ -80,7 +96,7 @@ class shard_loop {
   bool finished() {
     if (!status_ || !jobs_.empty()) return false;
     exit_by_ = std::min(exit_by_, boot_clock::now() + shard_leave_timeout);
-    return (!is_member_ && releases_ == 0) || boot_clock::now() >= exit_by_;
+    return (!is_member_ && releases_.empty()) || boot_clock::now() >= exit_by_;
   }
 
   void wait() {
@@ -151,9 +167,28 @@ class shard_loop {
     if (job.running()) return false;
     if (!status_ && boot_clock::now() < job.keep_until && !job.partition().at_risk().stop_requested()) return false;
     log("partition {}: released", job.partition().number());
-    ++releases_;
-    job.release([this, post = poster()](const result<void>&) { post([this] { --releases_; }); });
+    const std::pair key(job.partition().number(), job.partition().fencing_token());
+    const auto fate = job.release([this, post = poster(), key](result<void> end) {
+      post([this, key, end = std::move(end)] {
+        const auto release = releases_.extract(key);
+        if (release && !end) on_unconfirmed(release.mapped(), end.error().message());
+      });
+    });
+    releases_[key] = {key.first, fate};
+    if (fate == partition_job::checkpoint::dropped) fail_departure();
     return true;
+  }
+
+  void on_unconfirmed(const pending_release& release, std::string_view why) {
+    if (release.checkpoint != partition_job::checkpoint::sent) return;
+    fmt::print(stderr, "zkr: warning: partition {} may keep its previous checkpoint: {}\n", release.number,
+               printable(why));
+    fail_departure();
+  }
+
+  /// Exit status 0 promises that every partition was handed over with its checkpoint.
+  void fail_departure() {
+    if (status_ == exit_status::ok) status_ = exit_status::failure;
   }
 
   void on_job_end(partition_job& job, partition_job::outcome outcome) {
@@ -230,7 +265,8 @@ class shard_loop {
   std::list<partition_job> jobs_;
   std::optional<int> status_;  ///< Set as soon as the tool starts to leave.
   bool is_member_ = false;     ///< From the end of the join until the tool stops waiting for the drain.
-  int releases_ = 0;           ///< Releases that the server has not confirmed yet.
+  /// The releases that the server has not confirmed yet, by partition and fencing token.
+  std::map<std::pair<int, std::int64_t>, pending_release> releases_;
   time_point exit_by_ = no_deadline;
 };
 

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <deque>
 #include <iostream>
@@ -21,6 +22,8 @@ using namespace std::chrono_literals;
 struct traffic final : observer {
   int requests = 0;
   int renewals = 0;
+  std::vector<errc> problems;
+  void on_background_error(const error& problem) override { problems.push_back(problem.code()); }
   void on_machine_step(const recipes::machine_step& step) override { requests += step.answered.empty() ? 0 : 1; }
   void on_lease(duration /*left*/, duration /*timeout*/) override { ++renewals; }
 };
@@ -222,6 +225,7 @@ TEST_F(partitions, are_taken_from_an_owner_that_hangs) {
   EXPECT_EQ(status().partitions[0].target, "b1");
   world.run_for(1s);
   EXPECT_TRUE(moving.lost().stop_requested() && !moving.held());
+  EXPECT_EQ(seen->problems, std::vector(6, errc::ownership_lost));
   world.run_for(4s);
   EXPECT_EQ(loads(), (std::vector{6, 6}));
   transaction late;
@@ -270,6 +274,32 @@ TEST_F(partitions, survive_changes_by_hand) {
   world.run_for(3s);
   EXPECT_EQ(one.owned.size(), 12U);
   EXPECT_TRUE(status().settled());
+}
+
+TEST_F(partitions, of_a_deleted_group_are_not_created_again_by_a_running_member) {
+  add();
+  outsider.async_remove("/g/config", any_version, {});
+  outsider.async_remove("/g/members/b0", any_version, {});
+  outsider.async_remove("/g/members", any_version, {});
+  world.run_for(3s);
+  EXPECT_FALSE(world.find("/g/config").has_value());
+  EXPECT_NE(std::count(seen->problems.begin(), seen->problems.end(), errc::data_inconsistency), 0);
+  add({.count = 14});
+  world.run_for(1s);
+  EXPECT_EQ(loads(), (std::vector{7, 7}));
+}
+
+TEST_F(partitions, are_not_settled_while_a_paused_planner_overlooks_a_member) {
+  auto& planner = add();
+  planner.process->pause();
+  add();
+  const auto waiting = status();
+  EXPECT_FALSE(waiting.settled() || waiting.members.at(1).planned);
+  planner.process->resume();
+  EXPECT_TRUE(status().settled());
+  for (auto& one : brokers) drain(one);
+  EXPECT_TRUE(status().members.empty());
+  EXPECT_TRUE(seen->problems.empty());
 }
 
 TEST_F(partitions, follow_the_administrator_and_are_shown_to_observers) {
@@ -326,6 +356,7 @@ TEST_F(partitions, bad_members_are_refused_with_a_reason) {
     refusal(bad, errc::invalid_argument);
   }
   refusal({.path = "g"}, errc::invalid_path);
+  EXPECT_TRUE(refusal({.path = "/g/members", .count = 1}, errc::invalid_argument).starts_with("the path is used"));
   EXPECT_EQ(call([&](auto done) { brokers.back().group->async_drain(std::move(done)); }), errc::invalid_state);
   refusal({.path = "/secret", .count = 1, .acl = read_acl()}, errc::no_auth);
   EXPECT_EQ(assignments, 12);

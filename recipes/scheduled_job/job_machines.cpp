@@ -57,7 +57,7 @@ void job_update_machine::on_written(settled<committed> written) {
   ask(read_node{path()}, [this, why = written.error()](settled<node> found) {
     if (found && found->data == written_) return succeed();
     // Somebody else has written too. The change is applied to that history; the lock's check decides whether it may be.
-    if (why.code() == errc::bad_version) return on_history(std::move(found));
+    if (why.code() == errc::bad_version) return on_history(found);
     // After the loss of the lock, the next holder may have written over our write.
     fail(why.code() == errc::ownership_lost ? interruption(why.code(), why.detail()) : why);
   });

@@ -17,7 +17,7 @@ using ::testing::HasSubstr;
 const job_time day_one = utc_time(2027, 3, 1);
 
 class job_planning : public ::testing::Test {
- protected:
+ public:
   void use(const char* schedule) {
     options.schedule = job_schedule::parse(schedule).value();
     history = {};

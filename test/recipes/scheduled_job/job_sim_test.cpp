@@ -11,7 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 
 class simulated_job : public ::testing::Test {
- protected:
+ public:
   /// The clock of these hosts is decades off, so they follow the server's.
   scheduled_job_options options{
       .path = "/jobs/a", .schedule = job_schedule::every(1min).value(), .id = "me", .clock = [this] {

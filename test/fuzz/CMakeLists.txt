@@ -31,6 +31,7 @@ zkr_add_fuzzer(snapshot loaded_state.cpp ../server/storage_workload.cpp)
 zkr_add_fuzzer(zoo_cfg)
 
 zkr_add_fuzzer(tool_files)
+target_include_directories(fuzz_tool_files PRIVATE "${PROJECT_SOURCE_DIR}")
 target_link_libraries(fuzz_tool_files PRIVATE zkrecipes nlohmann_json::nlohmann_json)
 if(TARGET zkr_cli)
   target_link_libraries(fuzz_tool_files PRIVATE zkr_cli)

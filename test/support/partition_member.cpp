@@ -13,6 +13,8 @@
 //   renewed ID PARTITION TOKEN VALID_UNTIL
 //   saved ID PARTITION TOKEN SEQUENCE        once the server has confirmed the checkpoint
 
+#include <unistd.h>
+
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -32,11 +34,11 @@ using namespace std::chrono_literals;
 
 template <typename... Words>
 void print(const Words&... words) {
-  static std::mutex output;
   std::ostringstream line;
   ((line << words << ' '), ...);
-  const std::scoped_lock lock(output);
-  std::cout << line.str() << std::endl;
+  // One write for each line: a buffer that exit() flushes at the same time could be written twice.
+  const auto text = line.str() + '\n';
+  if (::write(STDOUT_FILENO, text.data(), text.size()) < 0) std::_Exit(1);
 }
 
 std::int64_t ns(zkr::time_point at) { return at.time_since_epoch().count(); }

@@ -51,8 +51,10 @@ function(install_library target about)
     target_link_options(${target} INTERFACE "$<INSTALL_INTERFACE:LINKER:--push-state,--no-as-needed,${file},--pop-state>")
   endif()
   list(TRANSFORM arg_LIBRARIES PREPEND "-l" OUTPUT_VARIABLE libraries_inside)
-  foreach(library IN LISTS arg_SHARED_ONLY)  # Debian has no static version of it, so it must be found after -Bstatic too
-    list(APPEND libraries_inside "-Wl,--push-state,-Bdynamic,--as-needed,-l${library},--pop-state")
+  # Debian has no static version of such a library, so it must be found after -Bstatic too. CMake puts these flags before the
+  # object files, where --as-needed would drop the library.
+  foreach(library IN LISTS arg_SHARED_ONLY)
+    list(APPEND libraries_inside "-Wl,--push-state,-Bdynamic,--no-as-needed,-l${library},--pop-state")
   endforeach()
   if(kind STREQUAL "static")
     set(needs "${needs};${needs_inside}")

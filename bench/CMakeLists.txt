@@ -42,4 +42,7 @@ endif()
 # Everything that bench/all runs.
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
 add_custom_target(benchmarks)
-add_dependencies(benchmarks zkr ${programs})
+add_dependencies(benchmarks ${programs})
+if(TARGET zkr)
+  add_dependencies(benchmarks zkr)
+endif()

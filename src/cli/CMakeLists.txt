@@ -105,6 +105,7 @@ target_sources(
     run/reaper_process.cpp
     run/register_command.cpp
     run/register_loop.cpp
+    run/supervising_child.cpp
     run/supervisor.cpp
     run/supervisor_messages.cpp
     run/supervisor_process.cpp

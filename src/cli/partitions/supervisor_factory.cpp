@@ -154,53 +154,24 @@ class factory_loop {
   bool unsupervised_ = false;
 };
 
-result<std::pair<descriptor, descriptor>> packet_socket_pair() {
-  int ends[2] = {-1, -1};
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-    return error(errc::io_error, "socketpair", {}, std::strerror(errno));
-  }
-  return std::pair(descriptor(ends[0]), descriptor(ends[1]));
-}
-
 }  // namespace
 
 result<supervisor_factory> supervisor_factory::start(const std::vector<std::string>& command,
                                                      const inherited_signals& for_command,
                                                      const std::function<void()>& clean_up) {
-  auto sockets = packet_socket_pair();
-  if (!sockets) return sockets.error();
-  int ends[2] = {-1, -1};
-  if (pipe2(ends, O_CLOEXEC) != 0) return error(errc::io_error, "pipe", {}, std::strerror(errno));
-  descriptor reader(ends[0]);
-  descriptor writer(ends[1]);
-  const pid_t pid = fork();
-  if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
-  if (pid == 0) {
-    sockets->first.reset();
-    reader.reset();
-    factory_loop(std::move(sockets->second), std::move(writer), command, for_command).run();
+  auto process = supervising_child::start([&](descriptor requests, descriptor all_clear) {
+    factory_loop(std::move(requests), std::move(all_clear), command, for_command).run();
     clean_up();
-    _exit(0);
-  }
-  return supervisor_factory(std::move(sockets->first), std::move(reader), pid);
-}
-
-supervisor_factory::supervisor_factory(supervisor_factory&& other) noexcept
-    : socket_(std::move(other.socket_)), all_clear_(std::move(other.all_clear_)), pid_(std::exchange(other.pid_, 0)) {}
-
-supervisor_factory::~supervisor_factory() {
-  if (pid_ == 0) return;
-  socket_.reset();
-  ::kill(pid_, SIGCONT);  // if it were stopped, we would wait for ever
-  while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
-  }
+  });
+  if (!process) return process.error();
+  return supervisor_factory(std::move(*process));
 }
 
 result<descriptor> supervisor_factory::new_supervisor() const {
   auto sockets = packet_socket_pair();
   if (!sockets) return sockets.error();
-  ::kill(pid_, SIGCONT);
-  if (!descriptor_message().send(socket_.get(), sockets->second.get())) {
+  process_.resume();
+  if (!descriptor_message().send(process_.socket(), sockets->second.get())) {
     return error(errc::io_error, "start a supervisor", {}, std::strerror(errno));
   }
   return std::move(sockets->first);

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <sys/types.h>
-
 #include <functional>
 #include <string>
 #include <utility>
@@ -9,6 +7,7 @@
 
 #include "cli/common/descriptor.hpp"
 #include "cli/common/signals.hpp"
+#include "cli/run/supervising_child.hpp"
 #include "zkrecipes/result.hpp"
 
 namespace zkr::cli {
@@ -17,6 +16,8 @@ namespace zkr::cli {
 ///
 /// A supervisor must be forked from a process without threads, but `zkr shard` learns only after connecting how many it
 /// needs. The factory is therefore a process of its own: tool -> factory -> reaper -> supervisor -> command.
+///
+/// The destructor waits until all supervisors have exited, so close their sockets first.
 class supervisor_factory {
  public:
   /// Forks the factory. Call it before this process starts threads or opens sockets.
@@ -25,26 +26,18 @@ class supervisor_factory {
   static result<supervisor_factory> start(const std::vector<std::string>& command, const inherited_signals& for_command,
                                           const std::function<void()>& clean_up);
 
-  supervisor_factory(supervisor_factory&& other) noexcept;
-  supervisor_factory& operator=(supervisor_factory&&) = delete;
-  /// Waits until all supervisors have exited, so close their sockets first.
-  ~supervisor_factory();
-
   /// Starts a supervisor, and returns its socket, which carries the packets of supervisor_messages.hpp. Closing the
   /// socket kills the command and ends the supervisor. If the fork fails, the peer closes the socket.
   /// @par Errors  io_error.
   [[nodiscard]] result<descriptor> new_supervisor() const;
 
   /// Like `supervisor::all_clear()`, for all supervisors together.
-  [[nodiscard]] int all_clear() const noexcept { return all_clear_.get(); }
+  [[nodiscard]] int all_clear() const noexcept { return process_.all_clear(); }
 
  private:
-  supervisor_factory(descriptor socket, descriptor all_clear, pid_t pid) noexcept
-      : socket_(std::move(socket)), all_clear_(std::move(all_clear)), pid_(pid) {}
+  explicit supervisor_factory(supervising_child process) noexcept : process_(std::move(process)) {}
 
-  descriptor socket_;
-  descriptor all_clear_;
-  pid_t pid_ = 0;
+  supervising_child process_;
 };
 
 }  // namespace zkr::cli

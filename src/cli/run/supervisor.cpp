@@ -1,12 +1,9 @@
 #include "cli/run/supervisor.hpp"
 
-#include <fcntl.h>
 #include <signal.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstring>
 
 #include "cli/common/connection.hpp"
@@ -17,39 +14,16 @@
 namespace zkr::cli {
 
 result<supervisor> supervisor::start(const std::vector<std::string>& command, const inherited_signals& for_command) {
-  int ends[2] = {-1, -1};
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-    return error(errc::io_error, "socketpair", {}, std::strerror(errno));
-  }
-  descriptor ours(ends[0]);
-  descriptor its(ends[1]);
-  if (pipe2(ends, O_CLOEXEC) != 0) return error(errc::io_error, "pipe", {}, std::strerror(errno));
-  descriptor all_clear(ends[0]);
-  const descriptor all_clear_writer(ends[1]);
-  const pid_t pid = fork();
-  if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
-  if (pid == 0) {
-    ours.reset();
-    all_clear.reset();
-    run_reaper(std::move(its), all_clear_writer.get(), command, for_command);
-  }
-  return supervisor(std::move(ours), std::move(all_clear), pid);
-}
-
-supervisor::supervisor(supervisor&& other) noexcept
-    : socket_(std::move(other.socket_)), all_clear_(std::move(other.all_clear_)), pid_(std::exchange(other.pid_, 0)) {}
-
-supervisor::~supervisor() {
-  if (pid_ == 0) return;
-  socket_.reset();
-  ::kill(pid_, SIGCONT);  // if it were stopped, we would wait for ever
-  while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
-  }
+  auto reaper = supervising_child::start([&](descriptor socket, descriptor all_clear) {
+    run_reaper(std::move(socket), all_clear.get(), command, for_command);
+  });
+  if (!reaper) return reaper.error();
+  return supervisor(std::move(*reaper));
 }
 
 void supervisor::send(const to_supervisor& packet, const std::string& tail) const {
-  send_packet(socket_.get(), &packet, sizeof packet, tail);
-  ::kill(pid_, SIGCONT);  // in case both processes were stopped; the reaper then resumes the supervisor
+  send_packet(fd(), &packet, sizeof packet, tail);
+  reaper_.resume();  // in case both processes were stopped; the reaper then resumes the supervisor
 }
 
 void supervisor::run(time_point valid_until, const kill_policy::settings& settings, const environment& added) {
@@ -72,7 +46,7 @@ void supervisor::forward(int signal, bool typed) {
 }
 
 std::optional<supervisor::report> supervisor::read() {
-  const auto packet = receive_packet(socket_.get());
+  const auto packet = receive_packet(fd());
   if (!packet) return std::nullopt;
   from_supervisor head{};
   report next;

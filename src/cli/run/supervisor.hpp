@@ -11,6 +11,7 @@
 #include "cli/common/descriptor.hpp"
 #include "cli/common/signals.hpp"
 #include "cli/run/kill_policy.hpp"
+#include "cli/run/supervising_child.hpp"
 #include "cli/run/supervisor_messages.hpp"
 #include "zkrecipes/result.hpp"
 
@@ -21,6 +22,8 @@ namespace zkr::cli {
 /// The supervisor is the command's parent. It knows when the lease ends, so it terminates the command in time even if
 /// the tool is stopped. If the tool is killed, the supervisor sees its socket close. The reaper and the supervisor are
 /// both child subreapers, and each of them kills all of the command's processes if the other one is killed.
+///
+/// The destructor kills the command, if it is running, and waits until all processes have exited.
 class supervisor {
  public:
   using environment = std::vector<std::pair<std::string, std::string>>;
@@ -46,17 +49,12 @@ class supervisor {
   /// @par Errors  io_error.
   static result<supervisor> start(const std::vector<std::string>& command, const inherited_signals& for_command);
 
-  supervisor(supervisor&& other) noexcept;
-  supervisor& operator=(supervisor&&) = delete;
-  /// Kills the command, if it is running, and waits until all processes have exited.
-  ~supervisor();
-
-  [[nodiscard]] int fd() const noexcept { return socket_.get(); }
+  [[nodiscard]] int fd() const noexcept { return reaper_.socket(); }
   /// The read end of a pipe. It gets a byte once no process of the command is left and none can be started any more. If
   /// the reaper and the supervisor are both killed, it is closed without one.
-  [[nodiscard]] int all_clear() const noexcept { return all_clear_.get(); }
+  [[nodiscard]] int all_clear() const noexcept { return reaper_.all_clear(); }
   /// The tool's child, which is the reaper.
-  [[nodiscard]] pid_t pid() const noexcept { return pid_; }
+  [[nodiscard]] pid_t pid() const noexcept { return reaper_.pid(); }
 
   /// Runs the command under a lease, with the variables of `added` in its environment.
   void run(time_point valid_until, const kill_policy::settings& settings, const environment& added);
@@ -75,13 +73,10 @@ class supervisor {
   [[nodiscard]] std::optional<report> read();
 
  private:
-  supervisor(descriptor socket, descriptor all_clear, pid_t pid) noexcept
-      : socket_(std::move(socket)), all_clear_(std::move(all_clear)), pid_(pid) {}
+  explicit supervisor(supervising_child reaper) noexcept : reaper_(std::move(reaper)) {}
   void send(const to_supervisor& packet, const std::string& tail = {}) const;
 
-  descriptor socket_;
-  descriptor all_clear_;
-  pid_t pid_ = 0;
+  supervising_child reaper_;
   int typed_ = 0;           // the last signal that the terminal sent to the tool's process group
   int interrupted_by_ = 0;  // the signal from the terminal that terminated the command
 };

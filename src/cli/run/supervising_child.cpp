@@ -1,0 +1,53 @@
+#include "cli/run/supervising_child.hpp"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+
+namespace zkr::cli {
+
+result<std::pair<descriptor, descriptor>> packet_socket_pair() {
+  int ends[2] = {-1, -1};
+  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
+    return error(errc::io_error, "socketpair", {}, std::strerror(errno));
+  }
+  return std::pair(descriptor(ends[0]), descriptor(ends[1]));
+}
+
+result<supervising_child> supervising_child::start(const main_function& body) {
+  auto sockets = packet_socket_pair();
+  if (!sockets) return sockets.error();
+  int ends[2] = {-1, -1};
+  if (pipe2(ends, O_CLOEXEC) != 0) return error(errc::io_error, "pipe", {}, std::strerror(errno));
+  descriptor reader(ends[0]);
+  descriptor writer(ends[1]);
+  const pid_t pid = fork();
+  if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
+  if (pid == 0) {
+    sockets->first.reset();
+    reader.reset();
+    body(std::move(sockets->second), std::move(writer));
+    _exit(0);
+  }
+  return supervising_child(std::move(sockets->first), std::move(reader), pid);
+}
+
+supervising_child::supervising_child(supervising_child&& other) noexcept
+    : socket_(std::move(other.socket_)), all_clear_(std::move(other.all_clear_)), pid_(std::exchange(other.pid_, 0)) {}
+
+supervising_child::~supervising_child() {
+  if (pid_ == 0) return;
+  socket_.reset();
+  resume();  // A stopped child would never exit.
+  while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
+  }
+}
+
+void supervising_child::resume() const noexcept { ::kill(pid_, SIGCONT); }
+
+}  // namespace zkr::cli

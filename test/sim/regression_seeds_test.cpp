@@ -1,0 +1,70 @@
+// Seeds that found a bug in a recipe, in the simulated servers or in the checks.
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <initializer_list>
+#include <string_view>
+
+#include "testing/exploration/subjects.hpp"
+
+namespace zkr::testing {
+namespace {
+
+/// Plays the seeds on the recipe with this name, and expects that no run violates a guarantee.
+void expect_seeds_pass(std::string_view name, std::initializer_list<std::uint64_t> seeds,
+                       const schedule_limits& limits = {}) {
+  const auto recipes = own_subjects();
+  const auto recipe =
+      std::find_if(recipes.begin(), recipes.end(), [name](const auto& one) { return one.name == name; });
+  ASSERT_TRUE(recipe != recipes.end()) << "there is no recipe " << name;
+  for (const auto seed : seeds) {
+    const auto run = play(*recipe, draw_schedule(seed, limits));
+    EXPECT_FALSE(run.violated) << name << ", seed " << seed << ": " << timeline(run);
+  }
+}
+
+TEST(regression_seeds, grants_survive_changes_of_the_ensemble_leader) {
+  for (const auto& recipe : grant_subjects()) {
+    // Two servers could lead in one epoch.
+    expect_seeds_pass(recipe.name, {4041, 6471, 12651});
+    // A deposed leader answers a sync.
+    expect_seeds_pass(recipe.name, {5826, 10527, 11238});
+    // A leader answers a sync before it has applied its own proposals.
+    expect_seeds_pass(recipe.name, {13803, 16416});
+    // Servers that have lost their data reach the same zxids again, which hides a change from an observer.
+    expect_seeds_pass(recipe.name, {245032});
+  }
+}
+
+TEST(regression_seeds, the_write_of_a_closed_client_may_be_applied_last) {
+  expect_seeds_pass("config_value", {205194});
+}
+
+/// The broker replaces its older znode just as the client learns that the session has ended.
+TEST(regression_seeds, a_broker_may_replace_its_own_znode) { expect_seeds_pass("broker_registry", {505445}); }
+
+/// Keeper cannot resume a session, so a client that leaves a slow server in each session never gets its second lock.
+TEST(regression_seeds, a_slow_keeper_is_not_left_for_another_server) {
+  expect_seeds_pass("multi_lock", {2002449, 2004300}, {.compatibility = server_compatibility::keeper});
+}
+
+/// The checks must accept a broker that replaces its own znode as it closes, and an observer behind a server's backlog.
+TEST(regression_seeds, correct_runs_on_keeper_are_not_reported) {
+  expect_seeds_pass("broker_registry", {2016073}, {.compatibility = server_compatibility::keeper});
+  expect_seeds_pass("claim_election", {2016027}, {.compatibility = server_compatibility::keeper});
+}
+
+/// The reply to a job's result is lost, and the next holder writes the history before the first one has read it again.
+TEST(regression_seeds, a_job_result_is_found_in_a_history_that_has_changed_since) {
+  expect_seeds_pass("scheduled_job", {945});
+}
+
+/// Members that have been counted leave before `ready` is written (recipes/double_barrier/PROTOCOL.md).
+TEST(regression_seeds, nobody_enters_a_double_barrier_alone) {
+  expect_seeds_pass("double_barrier", {825072, 5000151, 6037390});
+}
+
+}  // namespace
+}  // namespace zkr::testing

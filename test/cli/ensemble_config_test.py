@@ -101,6 +101,7 @@ class servers(local_ensemble):
         admin = client | as_user("super")
         self.fails(1, "only the superuser", "reconfig", "--add", self.line(4), env=client)
         self.fails(1, "no quorum in the new configuration", "reconfig", "--add", self.line(4), "--remove", "1", "2", env=admin)
+        self.fails(1, "has no server 10", "reconfig", "--remove", "010", env=admin)
         moved = [self.line(number).replace("127.0.0.1", "127.0.0.2") for number in (1, 2)]
         self.fails(1, "fewer servers at a time", "reconfig", "--dry-run", "--add", *moved, env=admin)
         self.assertIn(self.line(4), self.succeeds("reconfig", "--add", self.line(4), env=admin))

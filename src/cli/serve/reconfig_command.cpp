@@ -253,7 +253,7 @@ void add_reconfig_command(CLI::App& app, command_line& line) {
       ->add_option("--add", given->add,
                    "Add or change a server: ID=HOST:QUORUM_PORT:ELECTION_PORT[:observer][;CLIENT_PORT]")
       ->type_name("SERVER");
-  command->add_option("--remove", given->remove, "Remove the server with this ID")->type_name("ID");
+  command->add_option("--remove", given->remove, "Remove the server whose ID is N")->type_name("N");
   command->add_flag("-n,--dry-run", given->dry_run,
                     "Check the quorum and print the new configuration without applying it");
   command->footer(reconfig_footer);

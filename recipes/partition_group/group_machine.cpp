@@ -6,7 +6,10 @@
 namespace zkr::recipes::partitions {
 
 void group_machine::on_trouble(const error& why) {
-  if (std::exchange(reported_, why.code()) != why.code()) report(why);
+  if (std::exchange(reported_, why.code()) == why.code()) return;
+  if (why.code() != errc::no_node) return report(why);
+  report(
+      error(errc::no_node, group_recipe, why.path(), "somebody has deleted the partition group or one of its znodes"));
 }
 
 void group_machine::begin_jobs() {

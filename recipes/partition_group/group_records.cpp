@@ -130,7 +130,8 @@ std::optional<error> why_not_member_id(const std::string& path, const std::strin
   return error(
       errc::invalid_argument, group_recipe, path,
       "id: \"" + id +
-          "\" is not a valid znode name; it must not be \".\" or \"..\", or contain '/' or control characters");
+          "\" is not a valid znode name; it must not be \".\" or \"..\", or contain '/', a control character, invalid "
+          "UTF-8, or another character that ZooKeeper does not allow, such as an emoji");
 }
 
 std::optional<error> why_out_of_range(const std::string& path, std::string_view name, std::int64_t value,

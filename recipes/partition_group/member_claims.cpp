@@ -181,7 +181,7 @@ void member_machine::start_release(int number, slot& one) {
   routes_stale_ = true;
   if (auto last = one.held->stage(std::nullopt)) {
     one.checkpoint = *std::move(last);
-    one.unsaved = true;
+    one.unsaved = one.has_staged_checkpoint = true;
   }
 }
 
@@ -253,6 +253,11 @@ void member_machine::on_slots_failed(const std::vector<sent_write>& sent, const 
     // An ACL or a quota forbids the checkpoint. That must not keep the partition from moving.
     for (const auto& waiter : std::exchange(one.saves, {})) waiter->answer(*refusal);
     if (one.release) one.release->answer(*refusal);
+    if (std::exchange(one.has_staged_checkpoint, false)) {
+      events_->on_checkpoint_lost(
+          error(refusal->code(), "checkpoint", paths().of("checkpoints", part.number),
+                "the server has refused the last checkpoint, so the next owner gets an earlier one"));
+    }
   }
 }
 
@@ -263,6 +268,12 @@ void member_machine::drop_slot(int number, bool released) {
     one.held->over.request_stop();
     events_->on_claim_over(one.held);
     routes_stale_ = true;
+  }
+  if (!released && one.held && (one.has_staged_checkpoint || one.held->stage(std::nullopt))) {
+    events_->on_checkpoint_lost(error(errc::ownership_lost, "checkpoint", paths().of("checkpoints", number),
+                                      "the partition was lost before the server confirmed its last checkpoint, so the "
+                                      "next owner may get an earlier one")
+                                    .set_sent(outcome::unknown));
   }
   if (!released) return;
   for (const auto& waiter : one.saves) waiter->answer({});

@@ -181,6 +181,13 @@ void member_hub::hand_out(const std::shared_ptr<const grant>& lease, const std::
   });
 }
 
+/// The loss of a checkpoint during `drain` or `leave_for_restart` is also the result of that call.
+void member_hub::on_checkpoint_lost(const error& why) {
+  report_problem(client_, why);
+  const std::scoped_lock lock(mutex_);
+  if (!leaving_.empty() && verdict_) verdict_ = why;
+}
+
 void member_hub::on_claim_over(const std::shared_ptr<claim>& one) {
   gate_.run([handlers = handlers_, one] {
     if (std::exchange(one->assigned, false)) handlers->on_revoked(one->number);

@@ -52,6 +52,7 @@ void member_machine::on_told(const std::any& what) {
     terms_.draining = leave->drain;
     terms_.grace_ms = whole_milliseconds(leave->grace);
     record_.stale = plan_node_.stale = true;
+    opened_ = false;  // Without a valid configuration, no planner would answer.
   }
   if (in_session_) proceed_soon();
 }
@@ -118,29 +119,62 @@ void member_machine::open_group() {
     if (!stored && phase_ == phase::joining) return options_.count != 0 ? check_path_is_free() : fail(no_group(path()));
     // A running member does not create the group again, because its count may be older than the deleted one.
     if (!stored) {
-      return retry_later(
+      assign({});
+      plan_node_.stale = true;
+      return wait_for_group(
           own_error(errc::data_inconsistency,
                     "the partition group was deleted; restart a member with a count to create it again"));
     }
     const auto config = parse_config(stored->data, path());
-    if (!config) return retry_later(config.error());
+    if (!config) return wait_for_group(config.error());
     if (repair_) return create_group(false);
     admit(*config, members ? members->stat.num_children : 0);
   };
   read_all({paths() / "config", paths() / "members"}, on_read, [] {});
 }
 
+/// A member that is leaving does not wait for the group to come back.
+void member_machine::wait_for_group(const error& why) {
+  if (phase_ != phase::announcing) return retry_later(why);
+  retire(phase::retiring);
+  job_done();
+}
+
 void member_machine::check_path_is_free() {
   ask(list_children{path()}, [this](settled<child_list> found) {
     if (found.is(errc::no_node)) return create_group(true);
     if (!found) return fail(found.error());
+    bool was_group = false;
     for (const auto& name : found->names) {
-      if (name == "config" || std::count(group_directories.begin(), group_directories.end(), name) != 0) continue;
-      return fail(own_error(errc::invalid_argument, "the path is used for something else, as its child \"" + name +
-                                                        "\" shows; give the group a path of its own"));
+      if (name != "config" && std::count(group_directories.begin(), group_directories.end(), name) == 0) {
+        return refuse_path(name);
+      }
+      was_group = was_group || name == "config" || name == "planner" || name == "epochs";
+    }
+    was_group ? create_group(true) : check_directories_are_empty(found->names);
+  });
+}
+
+/// Other applications use names such as `members` and `routes` too.
+void member_machine::check_directories_are_empty(const std::vector<std::string>& names) {
+  std::vector<std::string> reads;
+  reads.reserve(names.size() + 1);
+  for (const auto& name : names) reads.push_back(paths() / name);
+  reads.push_back(paths() / "config");  // Another member may have created the group since the listing.
+  auto on_read = [this, names](std::vector<std::optional<node>>& found) {
+    if (found.back()) return job_done();
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      const auto& one = found[i];
+      if (one && (one->stat.num_children != 0 || !one->data.empty())) return refuse_path(names[i]);
     }
     create_group(true);
-  });
+  };
+  read_all(reads, std::move(on_read), [] {});
+}
+
+void member_machine::refuse_path(const std::string& child) {
+  fail(own_error(errc::invalid_argument, "the path is used for something else, as its child \"" + child +
+                                             "\" shows; give the group a path of its own"));
 }
 
 /// Creates the configuration last, so that a group that has one is complete.

@@ -20,6 +20,8 @@ class member_events {
   /// One transaction of this session has claimed these partitions. Each claim must be released with tell_member().
   virtual void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) = 0;
   virtual void on_claim_over(const std::shared_ptr<claim>& one) = 0;
+  /// The server has not confirmed a checkpoint that `set_checkpoint` had accepted, and the member will not send it again.
+  virtual void on_checkpoint_lost(const error& why) = 0;
 };
 
 /// A message to the machine: leave after the planner has accepted these terms.
@@ -54,6 +56,8 @@ class member_machine final : public group_machine {
     bool release_in_doubt = false;
     std::string checkpoint = {};
     bool unsaved = false;  ///< `checkpoint` is still to be sent.
+    bool has_staged_checkpoint =
+        false;  ///< `checkpoint` came from `set_checkpoint`, whose caller does not wait for it.
     std::vector<std::shared_ptr<claim_waiter>> saves = {};
     std::shared_ptr<claim_waiter> release = nullptr;
   };
@@ -75,6 +79,9 @@ class member_machine final : public group_machine {
 
   void open_group();
   void check_path_is_free();
+  void check_directories_are_empty(const std::vector<std::string>& names);
+  void refuse_path(const std::string& child);
+  void wait_for_group(const error& why);
   void create_group(bool with_config);
   void admit(const group_config& config, int members);
   void keep_record(const node* found);

@@ -6,9 +6,30 @@
 
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/partition_group/group_view.hpp"
+#include "recipes/partition_group/planner.hpp"
 
 namespace zkr {
 namespace recipes::partitions {
+namespace {
+
+/// The planner does not change its own result. So if it would move a partition, it has not yet acted on some change.
+bool is_plan_current(const group_config& config, const std::vector<partition_member>& members,
+                     std::map<std::string, member_plan> plans) {
+  std::vector<planned_member> stored;
+  for (const auto& member : members) {
+    auto& plan = plans[member.id];
+    if (!member.present && (member.draining || plan.terms.grace_ms == 0)) continue;
+    plan.terms.weight = member.weight;
+    plan.terms.zone = member.zone;
+    plan.terms.draining = member.draining;
+    stored.push_back({std::move(plan), !member.present});
+  }
+  const auto next = next_plan(config, stored);
+  return std::equal(stored.begin(), stored.end(), next.begin(),
+                    [](const auto& left, const auto& right) { return left.plan.owns == right.plan.owns; });
+}
+
+}  // namespace
 
 cache_settings group_cache(const std::string& root, cache_watch watch) {
   const group_paths paths{root};
@@ -61,8 +82,9 @@ partition_map map_of(const tree_snapshot& tree) {
       });
     }
   });
+  std::map<std::string, member_plan> plans;
   each_in("plan", [&](const std::string& id, const std::string& data) {
-    const auto plan = parse_plan(data);
+    const auto& plan = plans[id] = parse_plan(data);
     // The last member leaves its empty plan behind, because no planner remains to delete it.
     if (plan.terms.draining && plan.owns.empty() && !members.contains(id)) return;
     add(id, data, false).planned = true;
@@ -73,6 +95,7 @@ partition_map map_of(const tree_snapshot& tree) {
     if (has_plans || members.contains(id)) add(id, {}, false).draining = true;
   });
   for (auto& entry : members) map.members.push_back(std::move(entry.second));
+  if (has_plans) map.planned = is_plan_current(*config, map.members, std::move(plans));
   return map;
 }
 
@@ -92,9 +115,9 @@ const partition_member* partition_map::owner_of(int number) const noexcept {
 bool partition_map::settled() const noexcept {
   if (!std::all_of(members.begin(), members.end(), [](const partition_member& one) { return one.planned; }))
     return false;
-  return !partitions.empty() && std::all_of(partitions.begin(), partitions.end(), [](const partition_route& one) {
-    return !one.owner.empty() && one.owner == one.target;
-  });
+  return planned && !partitions.empty() &&
+         std::all_of(partitions.begin(), partitions.end(),
+                     [](const partition_route& one) { return !one.owner.empty() && one.owner == one.target; });
 }
 
 struct partition_observer::state {

@@ -102,6 +102,30 @@ class shard(tool_test):
         self.assertEqual(tool.wait(), 1)
         self.assertIn("its previous checkpoint", tool.err())
 
+    def test_a_command_that_fails_while_it_is_terminated_is_reported(self):
+        tool = self.member("a", count=1, setup="trap 'exit 5' TERM")
+        self.runs(1)
+        tool.send(signal.SIGTERM)
+        self.assertEqual(tool.wait(), 0)
+        self.assertIn("partition 0 exited with status 5", tool.err())
+
+    def test_a_member_of_a_deleted_group_leaves_without_blaming_the_server(self):
+        tool = self.member("a", "--timeout", "10m", count=1)
+        self.runs(1)
+        self.succeeds("rm", "/g/config")
+        tool.send(signal.SIGTERM)
+        self.assertEqual(tool.wait(), 0, tool.err())
+        self.assertNotIn("has not answered", tool.err())
+        self.assertEqual(self.succeeds("ls", "/g/members"), "")
+
+    def test_tables_stay_aligned_with_wide_characters(self):
+        self.member("日本日本")
+        self.runs(2)
+        title, row = self.succeeds("partitions", "/g", "--wait").splitlines()[:2]
+        self.assertEqual(title.index("STATE"), row.index("active") + 4)
+        title, row = self.succeeds("who", "/g").splitlines()[:2]
+        self.assertEqual(title.index("HOST"), row.index("127.0.0.1") + 4)
+
     def test_the_commands_of_a_stopped_tool_end_with_the_lease(self):
         stopped = self.member("a", setup=STUBBORN, session_ms=1200 * FACTOR)
         self.runs(2)
@@ -185,7 +209,10 @@ class shard(tool_test):
         self.fails(1, "invalid_argument", "shard", "/g", "--count", "3", "--", "true")
         self.fails(1, "its own --id", "shard", "/g", "--id", "a", "--id-wait", "0s", "--", "true")
         self.fails(1, "no_node", "partitions", "/g", "--drain", "nobody")
+        self.fails(1, "is not drained", "partitions", "/g", "--undrain", "nobody")
         self.fails(1, "invalid_argument", "partitions", "/g", "--grow", "1")
+        self.fails(2, "1 to 20000", "partitions", "/g", "--grow", "0")
+        self.assertIn(b"no active member", self.zkr("--timeout", "1s", "partitions", "/g", "--drain", "a", "--wait").stderr)
 
 
 if __name__ == "__main__":

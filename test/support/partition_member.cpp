@@ -89,7 +89,8 @@ class member {
 
   [[nodiscard]] zkr::handler<void> report(const char* success) const {
     return [id = id_, success](const zkr::result<void>& end) {
-      if (end) return print(success, id);
+      // A member that has lost a checkpoint on its way out has left all the same.
+      if (end || end.error().code() == zkr::errc::ownership_lost) return print(success, id);
       print("failed", id, end.error().message());
     };
   }

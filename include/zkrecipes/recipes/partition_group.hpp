@@ -162,12 +162,15 @@ class partition_group {
 
   /// Hands all partitions over to the other members, and then leaves the group. Each next owner is already waiting when
   /// the application releases a partition. The last member of a group leaves its partitions without an owner.
-  /// Success means that the member has left. If a partition was lost before the application released it, the client's
-  /// observer receives `ownership_lost`.
+  /// Success means that the member has left, and that every checkpoint that partition::set_checkpoint() accepted for the
+  /// handover is stored. If a partition was lost before the application released it, the client's observer receives
+  /// `ownership_lost`.
   ///
   /// @param wait Timeout (default: none) and stop token. The member goes on leaving after the wait has ended.
   /// @par Errors
-  /// `invalid_state` if the member has not joined, `timed_out`, `cancelled`, `closed`, `would_deadlock`.
+  /// - `ownership_lost`, `no_auth`, `quota_exceeded`: the member has left, but a checkpoint may not be stored.
+  /// - `invalid_state`: the member has not joined.
+  /// - `timed_out`, `cancelled`, `closed`, `would_deadlock`.
   /// @par Blocking
   /// The call blocks until the application has released all partitions or `drain_timeout` has ended them.
   result<void> drain(call_options wait = {});

@@ -53,13 +53,16 @@ struct partition_map {
   /// Set if the group cannot be read: `no_node` if it does not exist, `data_inconsistency`, `no_auth`, `closed`, or
   /// `invalid_state` before partition_observer::start().
   std::optional<error> problem = std::nullopt;
+  /// False if the planner has yet to move partitions after a change, such as partition_admin::resume(). If that lasts,
+  /// the planner is stalled. Only partition_admin::status() sets it to false.
+  bool planned = true;
 
   /// Returns the member with this ID, or null.
   [[nodiscard]] const partition_member* find(std::string_view id) const noexcept;
   /// Returns the owner of a partition, or null if it has none or the number is out of range.
   [[nodiscard]] const partition_member* owner_of(int number) const noexcept;
-  /// Returns true if the plan covers every member, and every partition is owned by its target. Use it on a result of
-  /// partition_admin::status(). The plan follows a change of the group after a few milliseconds.
+  /// Returns true if the plan is up to date, and every partition is owned by its target. Use it on a result of
+  /// partition_admin::status().
   [[nodiscard]] bool settled() const noexcept;
 };
 

@@ -1,5 +1,7 @@
 #include "cli/common/text_table.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace zkr::cli {
@@ -37,9 +39,10 @@ std::string text_table::text() const {
   return text;
 }
 
-std::size_t columns_of(std::string_view text) noexcept {
-  return static_cast<std::size_t>(
-      std::count_if(text.begin(), text.end(), [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U; }));
+std::size_t columns_of(std::string_view text) {
+  // fmt knows which characters are wide, but shows it only by the amount of padding that it adds.
+  const std::size_t room = 2 * text.size();
+  return room - (fmt::formatted_size("{:{}}", text, room) - text.size());
 }
 
 }  // namespace zkr::cli

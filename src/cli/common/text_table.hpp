@@ -24,7 +24,7 @@ class text_table {
   std::vector<std::vector<std::string>> rows_;
 };
 
-/// How many columns of a terminal a text takes: its characters, not its bytes.
-[[nodiscard]] std::size_t columns_of(std::string_view text) noexcept;
+/// Returns the number of terminal columns that the text takes. East Asian characters take two.
+[[nodiscard]] std::size_t columns_of(std::string_view text);
 
 }  // namespace zkr::cli

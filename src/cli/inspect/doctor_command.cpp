@@ -27,7 +27,7 @@ ensemble's own configuration, and checks that --session-timeout suits the server
 With PATH, it also checks that znode and its descendants. It reports lock and election contenders that are persistent,
 disconnected or being broken. It warns when a sequence counter has used 50% of its range, and reports a problem at 90%.
 It warns of work queues that are nearly full, have dead letters, or have tasks but no worker.
-It also reports scheduled jobs that are overdue or failing.
+It also reports scheduled jobs that are overdue or failing, and partition groups with stalled moves or missing owners.
 
 The command opens a session with each server, and creates and deletes one znode. It lists the checks that it had to
 skip. To allow all checks on Apache ZooKeeper, add this line to zoo.cfg:

@@ -206,7 +206,7 @@ std::string lock_status_table(const lock_status& what) {
                   held == 1 ? "s" : "", what.contenders.size() - held, what.contenders.size() - held == 1 ? "s" : "");
   const bool hosts =
       std::any_of(what.contenders.begin(), what.contenders.end(), [](const auto& one) { return !one.host.empty(); });
-  std::size_t width = 0;  // of the names, where something stands behind them
+  std::size_t width = hosts ? columns_of("NODE") : 0;  // of the names, where something stands behind them
   for (const auto& one : what.contenders) {
     if (hosts) width = std::max(width, columns_of(printable(node_name(one.path))));
   }

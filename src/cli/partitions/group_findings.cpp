@@ -53,6 +53,12 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
                      "check that the leader of the election " + join_path(path, "planner") +
                          " is running, and that the member's ACL lets it read the member's znode"});
   }
+  const bool all_planned =
+      std::all_of(now.members.begin(), now.members.end(), [](const auto& one) { return one.planned; });
+  if (all_planned && !before.planned && !now.planned) {
+    found.push_back({finding_level::problem, path, "the planner has not acted on a change of the group",
+                     "check that the leader of the election " + join_path(path, "planner") + " is running"});
+  }
   const bool has_members =
       std::any_of(now.members.begin(), now.members.end(), [](const auto& one) { return one.present; });
   if (!has_members) {

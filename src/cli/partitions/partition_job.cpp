@@ -87,6 +87,7 @@ std::optional<partition_job::outcome> partition_job::poll() {
       case from_supervisor::kind::vanished: socket_.reset(); return outcome::vanished;
       case from_supervisor::kind::ended:
         socket_.reset();
+        has_run_ = report.has_status;
         exit_status_ = report.has_status ? exit_status_of(report.wait_status) : exit_status::cannot_run;
         return report.ended_by_us || drain_end_ != no_deadline ? outcome::terminated : outcome::exited;
     }

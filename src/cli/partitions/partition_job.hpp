@@ -49,6 +49,8 @@ class partition_job {
   [[nodiscard]] int fd() const noexcept { return socket_.get(); }
   [[nodiscard]] bool running() const noexcept { return fd() >= 0; }
   [[nodiscard]] bool has_survivors() const noexcept { return running() && has_survivors_; }
+  /// False if the command was terminated before it had started.
+  [[nodiscard]] bool has_run() const noexcept { return has_run_; }
   [[nodiscard]] int exit_status() const noexcept { return exit_status_; }
   [[nodiscard]] const zkr::partition& partition() const noexcept { return partition_; }
 
@@ -68,6 +70,7 @@ class partition_job {
   time_point announced_{};              ///< The deadline that the supervisor knows.
   time_point drain_end_ = no_deadline;  ///< Set by terminate().
   bool started_ = false;
+  bool has_run_ = false;
   bool warned_ = false;
   bool lost_ = false;
   bool has_survivors_ = false;

@@ -10,6 +10,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/partitions/group_text.hpp"
+#include "zkrecipes/recipes/partition_group.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -43,10 +44,19 @@ Examples:
   zkr partitions /app/crawlers --drain host-2 --wait --timeout 5m
   zkr partitions /app/crawlers --grow 32)";
 
+/// The library accepts any ID, so that the call can be repeated. Here, an unknown ID is more likely a typing error.
+result<void> undrain_known_member(partition_admin& admin, const partitions_arguments& given) {
+  const auto map = admin.status();
+  if (!map) return map.error();
+  if (map->find(given.undrain) != nullptr) return admin.undrain(given.undrain);
+  return error(errc::no_node, "undrain", given.path,
+               fmt::format("the group has no member \"{}\", and that ID is not drained", given.undrain));
+}
+
 /// Returns nothing if no option asks for a change.
 std::optional<result<void>> change_group(partition_admin& admin, const partitions_arguments& given) {
   if (!given.drain.empty()) return admin.drain(given.drain);
-  if (!given.undrain.empty()) return admin.undrain(given.undrain);
+  if (!given.undrain.empty()) return undrain_known_member(admin, given);
   if (given.pause) return admin.pause();
   if (given.resume) return admin.resume();
   if (given.grow != 0) return admin.grow(given.grow);
@@ -56,6 +66,14 @@ std::optional<result<void>> change_group(partition_admin& admin, const partition
 bool is_at_rest(const partition_map& map, const std::string& drained) {
   return map.settled() && std::none_of(map.partitions.begin(), map.partitions.end(),
                                        [&](const auto& one) { return one.owner.empty() || one.owner == drained; });
+}
+
+std::string advice_after_timeout(const partition_map& map, const std::string& path) {
+  if (std::all_of(map.members.begin(), map.members.end(), [](const auto& one) { return one.draining; })) {
+    return "the group has no active member, so start or undrain one";
+  }
+  return fmt::format("{}raise --timeout, or run zkr doctor {}", map.planned ? "" : "the planner has not acted yet; ",
+                     printable(path));
 }
 
 int show_partitions(const connection_settings& connection, const partitions_arguments& given) {
@@ -68,7 +86,7 @@ int show_partitions(const connection_settings& connection, const partitions_argu
 
   const auto timeout = connection.timeout.value_or(default_timeout);
   const auto deadline = deadline_after(boot_clock::now(), timeout);
-  // The plan follows a change after a moment, so one reading of a settled group is not enough.
+  // A reading is not atomic, so one reading of a settled group is not enough.
   for (bool was_at_rest = false;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
     const auto map = admin.status();
     if (!map) return complain(map.error());
@@ -78,9 +96,8 @@ int show_partitions(const connection_settings& connection, const partitions_argu
     const int printed =
         given.json ? print_json(partition_json(given.path, *map)) : print_raw(partition_table(*map, given.each));
     if (at_rest) return printed;
-    fmt::print(stderr,
-               "zkr: timed out after {} waiting for the partitions of {}; raise --timeout, or run zkr doctor {}\n",
-               format_duration(timeout), printable(given.path), printable(given.path));
+    fmt::print(stderr, "zkr: timed out after {} waiting for the partitions of {}; {}\n", format_duration(timeout),
+               printable(given.path), advice_after_timeout(*map, given.path));
     return exit_status::failure;
   }
 }
@@ -98,7 +115,7 @@ void add_partitions_command(CLI::App& app, command_line& line) {
       command->add_flag("--pause", given->pause, "Stop the moves that only improve the balance"),
       command->add_flag("--resume", given->resume, "Resume rebalancing after --pause"),
       command->add_option("--grow", given->grow, "Raise the number of partitions to N")
-          ->check(CLI::PositiveNumber.description(""))
+          ->check(CLI::Range(1, partition_limits::partitions).description(""))
           ->type_name("N")};
   for (auto* one : changes) {
     for (auto* other : changes) {

@@ -24,7 +24,7 @@ to 4096 bytes. zkr stores them after COMMAND has exited, and the next owner rece
 
 When a partition moves, its command gets SIGTERM, and SIGKILL after --drain-timeout. On SIGTERM or
 SIGINT, zkr hands all its partitions over in this way, and exits with status 0. The status is 1 if
-it could not store a checkpoint.
+it could not store a checkpoint during this last handover. Earlier failures print only a warning.
 
 If a command exits by itself, zkr hands the partitions over and exits with the command's status,
 unless you give --restart. `zkr partitions PATH` shows the owners.

@@ -36,6 +36,7 @@ constexpr duration shard_leave_timeout = std::chrono::seconds(5);
 class shard_observer final : public observer {
  public:
   void on_background_error(const error& problem) override {
+    if (problem.operation() == "checkpoint") return;  // The loop reports the outcome of each release.
     fmt::print(stderr, "zkr: warning: {}\n", printable(problem.message()));
   }
 };
@@ -191,15 +192,25 @@ class shard_loop {
     if (status_ == exit_status::ok) status_ = exit_status::failure;
   }
 
+  /// Reports a command that has failed while it was being terminated. The tool's own signals are not failures.
+  static void warn_of_failure(const partition_job& job) {
+    const int status = job.exit_status();
+    if (status == 0 || status == 128 + SIGTERM || status == 128 + SIGKILL || !job.has_run()) return;
+    fmt::print(stderr,
+               "zkr: warning: the command of partition {} exited with status {} while it was being terminated\n",
+               job.partition().number(), status);
+  }
+
   void on_job_end(partition_job& job, partition_job::outcome outcome) {
     const int number = job.partition().number();
     switch (outcome) {
       case partition_job::outcome::terminated:
+        warn_of_failure(job);
         if (status_ || job.partition().revoked()) return;
         return fmt::print(stderr, "zkr: partition {} was lost or was about to be lost, so its command was terminated\n",
                           number);
       case partition_job::outcome::exited:
-        if (status_) return;
+        if (status_) return warn_of_failure(job);
         fmt::print(stderr, "zkr: the command of partition {} exited with status {}; {}\n", number, job.exit_status(),
                    settings_.restart ? "running it again in 1s" : "leaving the group");
         if (!settings_.restart) return leave(job.exit_status());

@@ -289,6 +289,47 @@ TEST_F(partitions, of_a_deleted_group_are_not_created_again_by_a_running_member)
   EXPECT_EQ(loads(), (std::vector{7, 7}));
 }
 
+TEST_F(partitions, of_a_deleted_group_do_not_keep_a_member_from_leaving) {
+  auto& one = add();
+  outsider.async_remove("/g/config", any_version, {});
+  world.run_for(1s);
+  EXPECT_EQ(call([&](auto done) { one.group->async_drain(std::move(done), {.timeout = 2s}); }), errc::ok);
+  EXPECT_FALSE(world.find("/g/members/b0").has_value() || world.find("/g/owners/0").has_value());
+}
+
+TEST_F(partitions, whose_last_checkpoint_is_lost_in_an_outage_make_the_drain_fail) {
+  auto& one = add();
+  one.process->cut();
+  EXPECT_EQ(call([&](auto done) { one.group->async_drain(std::move(done)); }), errc::ownership_lost);
+  EXPECT_FALSE(world.find("/g/checkpoints/0").has_value());
+  EXPECT_EQ(std::count(seen->problems.begin(), seen->problems.end(), errc::ownership_lost), count);
+}
+
+TEST_F(partitions, whose_last_checkpoint_is_forbidden_make_the_drain_fail) {
+  auto& one = add();
+  outsider.async_set_acl("/g/checkpoints", read_acl(), any_version, {});
+  world.run_for(100ms);
+  EXPECT_EQ(call([&](auto done) { one.group->async_drain(std::move(done)); }), errc::no_auth);
+  EXPECT_FALSE(world.find("/g/members/b0").has_value());
+}
+
+TEST_F(partitions, are_not_settled_until_the_planner_has_acted_on_a_change) {
+  auto& planner = add();
+  const auto expect_delay = [&](auto change) {
+    EXPECT_TRUE(status().settled());
+    planner.process->pause();
+    EXPECT_EQ(call(change), errc::ok);
+    EXPECT_FALSE(status().settled());
+    planner.process->resume();
+    EXPECT_TRUE(status().settled());
+  };
+  EXPECT_EQ(call([&](auto done) { admin.async_pause(std::move(done)); }), errc::ok);
+  add();
+  expect_delay([&](auto done) { admin.async_resume(std::move(done)); });
+  expect_delay([&](auto done) { admin.async_drain("b1", std::move(done)); });
+  expect_delay([&](auto done) { admin.async_undrain("b1", std::move(done)); });
+}
+
 TEST_F(partitions, are_not_settled_while_a_paused_planner_overlooks_a_member) {
   auto& planner = add();
   planner.process->pause();
@@ -357,6 +398,10 @@ TEST_F(partitions, bad_members_are_refused_with_a_reason) {
   }
   refusal({.path = "g"}, errc::invalid_path);
   EXPECT_TRUE(refusal({.path = "/g/members", .count = 1}, errc::invalid_argument).starts_with("the path is used"));
+  for (const auto* path : {"/team", "/team/members", "/team/members/alice"}) outsider.async_create(path, "", {}, {});
+  world.run_for(100ms);
+  EXPECT_TRUE(refusal({.path = "/team", .count = 1}, errc::invalid_argument).starts_with("the path is used"));
+  EXPECT_FALSE(world.find("/team/owners").has_value());
   EXPECT_EQ(call([&](auto done) { brokers.back().group->async_drain(std::move(done)); }), errc::invalid_state);
   refusal({.path = "/secret", .count = 1, .acl = read_acl()}, errc::no_auth);
   EXPECT_EQ(assignments, 12);

@@ -178,7 +178,7 @@ class partition_work final : public exploration_work {
     const auto how = random_.below(3);
     if (how == 0) return one.group.reset();
     auto done = one.at.call<void>("leave", [this, &one](const result<void>& left) {
-      if (!left) failed(left.error());
+      if (!left) failed(left.error(), {errc::ownership_lost});
       one.group.reset();
     });
     if (how == 1) return one.group->async_drain(std::move(done), wait);

@@ -106,6 +106,7 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
       timer_ = at(limit_->until().load(), &limit_guard::check);
       return;
     }
+    if (turn.released()) return;  // Another thread has just released it, and has not yet released the underlying grant.
     const auto lease_end = base_.valid_until();
     if (!base_.held()) return;  // the underlying grant reports its own loss, and decides when its znode is deleted
     lost_ = true;

@@ -1,12 +1,16 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
+#include <thread>
+#include <vector>
 
 #include "support/eventually.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/server.hpp"
+#include "zkrecipes/turn.hpp"
 
 // What answers and handshakes do to a lease, over sockets.
 namespace zkr::testing {
@@ -44,6 +48,26 @@ TEST(leases, a_server_that_comes_back_and_grants_less_shortens_them_at_once) {
   zookeeper = server::start(how).value();
   ASSERT_TRUE(eventually([&] { return zk.session().timeout == 3s; }));
   EXPECT_LE(lock.remaining(), 3s);
+}
+
+/// The request wakes the holder and the loss thread at the same time. The delays move the release across the loss thread's check.
+TEST(leases, a_grant_that_is_released_on_request_is_never_reported_as_lost) {
+  const server zookeeper = server::start({.tick_time = 50ms, .max_session_timeout = 60s}).value();
+  client zk = connect_to(zookeeper, 60s);
+  const auto lock = std::make_shared<const grant>(mutex(zk, {.path = "/lock"}).acquire().value());
+  std::vector<std::stop_token> losses;
+  for (const auto end = boot_clock::now() + 1s; boot_clock::now() < end;) {
+    std::stop_source asked;
+    auto part = detail::make_part(lock, {"/lock", "/lock", 0}, {}, [](handler<void>) {});
+    auto yielding = detail::make_yielding(std::move(part), asked.get_token(), 1min);
+    losses.push_back(yielding.lost());
+    const auto at_risk = yielding.at_risk();
+    asked.request_stop();
+    while (!at_risk.stop_requested()) std::this_thread::yield();
+    for (std::size_t delay = losses.size() % 64; delay > 0; --delay) (void)boot_clock::now();
+  }
+  EXPECT_EQ(std::count_if(losses.begin(), losses.end(), [](const auto& one) { return one.stop_requested(); }), 0)
+      << "of " << losses.size();
 }
 
 TEST(leases, are_not_renewed_by_throttled_heartbeats) {

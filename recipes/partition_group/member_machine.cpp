@@ -229,6 +229,7 @@ void member_machine::keep_record(const node* found) {
   stop(std::exchange(rival_timer_, 0));
   auto at = paths().of("members", options_.id);
   auto data = to_text(terms_) + "address=" + options_.address + "\ninstance=" + instance_ + "\n";
+  if (phase_ == phase::announcing && !terms_.draining) data += "restarting=1\n";
   transaction writes;
   if (found == nullptr) {
     return write_record(

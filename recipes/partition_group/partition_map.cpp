@@ -71,6 +71,7 @@ partition_map map_of(const tree_snapshot& tree) {
   const auto add = [&](const std::string& id, const std::string& data, bool present) -> partition_member& {
     auto terms = parse_terms(data);
     partition_member one{id, terms.weight, terms.zone, std::string(field_of(data, "address")), terms.draining, present};
+    one.restarting = field_of(data, "restarting") == "1";
     return members.emplace(id, std::move(one)).first->second;
   };
   each_in("members", [&](const std::string& id, const std::string& data) { add(id, data, true).planned = !has_plans; });
@@ -113,7 +114,8 @@ const partition_member* partition_map::owner_of(int number) const noexcept {
 }
 
 bool partition_map::settled() const noexcept {
-  if (!std::all_of(members.begin(), members.end(), [](const partition_member& one) { return one.planned; }))
+  if (!std::all_of(members.begin(), members.end(),
+                   [](const partition_member& one) { return one.planned && !one.restarting; }))
     return false;
   return planned && !partitions.empty() &&
          std::all_of(partitions.begin(), partitions.end(),

@@ -94,6 +94,25 @@ class shard(tool_test):
         self.assertIn("keeps its previous checkpoint: its command got SIGKILL", tool.err())
         self.assertEqual(self.succeeds("ls", "/g/checkpoints"), "")
 
+    def test_the_checkpoint_of_a_crashed_command_is_not_stored(self):
+        tool = self.member("a", count=1, setup="""ulimit -c 0; trap 'printf half >"$ZKR_CHECKPOINT_FILE"; kill -SEGV $$' TERM""")
+        self.runs(1)
+        tool.send(signal.SIGTERM)
+        self.assertEqual(tool.wait(), 1)
+        self.assertIn("keeps its previous checkpoint: its command got SIGSEGV", tool.err())
+        self.assertEqual(self.succeeds("ls", "/g/checkpoints"), "")
+
+    def test_a_stopped_planner_is_named_as_the_cause_of_a_slow_exit(self):
+        planner = self.member("a")
+        self.runs(2)
+        tool = self.member("b", "--timeout", f"{2 * FACTOR}s")
+        self.runs(3)
+        planner.send(signal.SIGSTOP)
+        tool.send(signal.SIGTERM)
+        self.assertEqual(tool.wait(), 0)
+        planner.send(signal.SIGCONT)
+        self.assertIn("the planner has not answered", tool.err())
+
     def test_a_checkpoint_that_is_lost_in_an_outage_is_reported(self):
         tool = self.member("a", count=1, session_ms=1200 * FACTOR)
         self.runs(1)
@@ -173,6 +192,15 @@ class shard(tool_test):
         self.assertIn("reserved for the absent member b", self.zkr("doctor", "/g").stdout.decode())
         self.member("b")
         self.assertEqual(self.runs(4)[3][:2], ("b", own))
+
+    def test_waiting_names_a_grace_period(self):
+        self.member("a")
+        self.runs(2)
+        tool = self.member("b", "--restart-grace", "1h")
+        self.runs(3)
+        tool.send(signal.SIGTERM)
+        self.assertEqual(tool.wait(), 0)
+        self.assertIn(b"partitions are reserved for b", self.zkr("--timeout", "1s", "partitions", "/g", "--wait").stderr)
 
     def test_draining_pausing_and_growing(self):
         self.member("a")

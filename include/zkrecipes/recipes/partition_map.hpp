@@ -30,6 +30,7 @@ struct partition_member {
   /// False if the member has joined, but the planner has not considered it yet. If that lasts, the planner is stalled or
   /// may not read the member's znode. Only partition_admin::status() sets it to false.
   bool planned = true;
+  bool restarting = false;  ///< True while the member releases its partitions in partition_group::leave_for_restart().
 };
 
 /// The owner of one partition. Members publish it just after they acquire or release the partition, so it may be stale.
@@ -61,8 +62,8 @@ struct partition_map {
   [[nodiscard]] const partition_member* find(std::string_view id) const noexcept;
   /// Returns the owner of a partition, or null if it has none or the number is out of range.
   [[nodiscard]] const partition_member* owner_of(int number) const noexcept;
-  /// Returns true if the plan is up to date, and every partition is owned by its target. Use it on a result of
-  /// partition_admin::status().
+  /// Returns true if the plan is up to date, every partition is owned by its target, and no member is restarting. Use
+  /// it on a result of partition_admin::status().
   [[nodiscard]] bool settled() const noexcept;
 };
 

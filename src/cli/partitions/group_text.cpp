@@ -15,7 +15,9 @@ namespace zkr::cli {
 namespace {
 
 std::string_view member_state(const partition_member& member) {
-  return !member.present ? "absent" : member.draining ? "draining" : member.planned ? "active" : "joining";
+  if (!member.present) return "absent";
+  if (member.restarting) return "restarting";
+  return member.draining ? "draining" : member.planned ? "active" : "joining";
 }
 
 std::string text_or_dash(std::string_view text) { return text.empty() ? "-" : printable(text); }

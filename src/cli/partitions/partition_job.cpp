@@ -15,6 +15,14 @@
 #include "cli/common/runnable.hpp"
 
 namespace zkr::cli {
+namespace {
+
+/// The signals of a kill or a crash, which can stop a command in the middle of a write.
+constexpr std::pair<int, const char*> abrupt_ends[] = {{SIGKILL, "SIGKILL"}, {SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},
+                                                       {SIGABRT, "SIGABRT"}, {SIGILL, "SIGILL"},   {SIGFPE, "SIGFPE"},
+                                                       {SIGXFSZ, "SIGXFSZ"}};
+
+}  // namespace
 
 partition_job::partition_job(zkr::partition owned, const settings& options, const std::function<void()>& wake)
     : partition_(std::move(owned)),
@@ -110,7 +118,10 @@ partition_job::checkpoint partition_job::read_checkpoint() {
     return warn(fmt::format("ZKR_CHECKPOINT_FILE is larger than {} bytes", partition_limits::checkpoint_bytes));
   }
   if (data == partition_.checkpoint()) return checkpoint::unchanged;
-  if (exit_status_ == 128 + SIGKILL) return warn("its command got SIGKILL, so ZKR_CHECKPOINT_FILE may be incomplete");
+  for (const auto& [signal, name] : abrupt_ends) {
+    if (exit_status_ != 128 + signal) continue;
+    return warn(fmt::format("its command got {}, so ZKR_CHECKPOINT_FILE may be incomplete", name));
+  }
   return partition_.set_checkpoint(std::move(data)) ? checkpoint::sent : warn("the partition was lost");
 }
 

@@ -72,6 +72,11 @@ std::string advice_after_timeout(const partition_map& map, const std::string& pa
   if (std::all_of(map.members.begin(), map.members.end(), [](const auto& one) { return one.draining; })) {
     return "the group has no active member, so start or undrain one";
   }
+  for (const auto& one : map.members) {
+    if (!map.planned || (!one.restarting && (one.present || one.draining))) continue;
+    return fmt::format("partitions are reserved for {}, so start that member or wait for its grace period to end",
+                       printable(one.id));
+  }
   return fmt::format("{}raise --timeout, or run zkr doctor {}", map.planned ? "" : "the planner has not acted yet; ",
                      printable(path));
 }

@@ -244,10 +244,21 @@ class shard_loop {
     if (status_) return;
     status_ = status;
     if (!is_member_) return;
-    auto done = [this, post = poster()](const result<void>&) { post([this] { is_member_ = false; }); };
+    auto done = [this, post = poster()](result<void> end) { post([this, end = std::move(end)] { on_left(end); }); };
     const call_options wait{.timeout = connection_.timeout.value_or(default_timeout)};
     if (grace) return group_->async_leave_for_restart(*grace, std::move(done), wait);
     group_->async_drain(std::move(done), wait);
+  }
+
+  void on_left(const result<void>& end) {
+    is_member_ = false;
+    const bool was_ignored =
+        std::any_of(jobs_.begin(), jobs_.end(), [](const auto& job) { return !job.partition().revoked(); });
+    if (end || end.error().code() != errc::timed_out || !was_ignored) return;
+    fmt::print(stderr,
+               "zkr: warning: the planner has not answered within --timeout, so the commands are terminated without "
+               "waiting for their next owners; run zkr doctor {}\n",
+               printable(settings_.group.path));
   }
 
   /// Skips all destructors. They would close the session, which would hand the partitions to other members at once.

@@ -330,6 +330,16 @@ TEST_F(partitions, are_not_settled_until_the_planner_has_acted_on_a_change) {
   expect_delay([&](auto done) { admin.async_undrain("b1", std::move(done)); });
 }
 
+TEST_F(partitions, are_not_settled_once_their_owner_has_begun_to_restart) {
+  auto& slow = add();
+  slow.hangs = true;
+  slow.group->async_leave_for_restart(1min, [](const result<void>&) {});
+  const auto leaving = status();
+  EXPECT_EQ(leaving.partitions.at(0).owner, "b0");
+  EXPECT_TRUE(leaving.members.at(0).restarting);
+  EXPECT_FALSE(leaving.settled());
+}
+
 TEST_F(partitions, are_not_settled_while_a_paused_planner_overlooks_a_member) {
   auto& planner = add();
   planner.process->pause();

@@ -265,8 +265,9 @@ class numbers(admin_test):
                      "bytes_received_count", "connection_rejected", "connection_request_count", "auth_failed_count"]:
             self.assertEqual(shown[name], got[name], name)
             self.assertEqual(float(words["zk_" + name]), got[name], name)
-        for name in ["fsynctime", "snapshottime"]:
-            self.assertEqual(shown["cnt_" + name], got[name + "_count"])
+        for name in ["fsynctime", "snapshottime"]:  # A snapshot may still be finishing in the background.
+            wait_until(lambda: self.command("monitor")["cnt_" + name] == self.metrics()[0][name + "_count", None],
+                       f"both routes to count {name} alike")
         self.assertRegex(self.word("srvr"), rf"(?m)^Latency min/avg/max: \d+/{int(shown['avg_latency'])}/\d+$")
 
     def test_what_public_rules_and_templates_ask_for_is_there(self):

@@ -99,7 +99,18 @@ class chaos:
             self.await_progress()
             self.restart_server() if count % 5 == 0 else faults[count % 5 - 1]()
             if count >= len(faults) and time.monotonic() > until:
-                return count
+                break
+        # A fault can hit a worker between two tasks. The run proves nothing until one has interrupted a task.
+        for count in range(count, count + 30):
+            self.await_progress()
+            if any(attempt != "1" for _, attempt, _ in self.marks()):
+                break
+            self.stop(self.random.randrange(1, WORKERS), 1.5)
+        return count
+
+    def marks(self):
+        leader = self.servers.hosts[wait_until(self.servers.leader, "a ZooKeeper leader") - 1]  # a follower may lag
+        return [name.split("-") for part in range(PARTS) for name in run("--servers", leader, "ls", f"/done/{part}").split()]
 
     def play(self, seconds):
         producer = threading.Thread(target=self.put_tasks)
@@ -110,8 +121,7 @@ class chaos:
             self.stop_putting.set()
             producer.join()
         wait_until(lambda: self.status()["stored"] == 0, "the queue to become empty")
-        leader = self.servers.hosts[wait_until(self.servers.leader, "a ZooKeeper leader") - 1]  # a follower may lag
-        marks = [name.split("-") for part in range(PARTS) for name in run("--servers", leader, "ls", f"/done/{part}").split()]
+        marks = self.marks()
         finished = collections.Counter(task for task, _, _ in marks)
         logged = set(self.log.read_text().split())
         repeated = sum(attempt != "1" for _, attempt, _ in marks)

@@ -8,7 +8,7 @@ set_target_properties(zkr_test_machines PROPERTIES EXCLUDE_FROM_ALL ON)
 
 zkr_add_test(
   recipes_machines
-  ONE_THREAD
+  NO_SANITIZER
   barrier/barrier_machine_test.cpp
   common/cache_by_one_watch_test.cpp
   common/cache_machine_test.cpp
@@ -35,21 +35,21 @@ zkr_add_test(
 
 zkr_add_test(
   recipes_election_faults
-  ONE_THREAD
+  NO_SANITIZER
   common/election_faults_test.cpp
   LIBS
   zkr_test_machines)
 
 zkr_add_test(
   recipes_registration_faults
-  ONE_THREAD
+  NO_SANITIZER
   common/registration_faults_test.cpp
   LIBS
   zkr_test_machines)
 
 zkr_add_test(
   recipes_small_faults
-  ONE_THREAD
+  NO_SANITIZER
   barrier/barrier_faults_test.cpp
   change_notifications/change_faults_test.cpp
   common/write_faults_test.cpp
@@ -58,7 +58,7 @@ zkr_add_test(
 
 zkr_add_test(
   recipes_config_machines
-  ONE_THREAD
+  NO_SANITIZER
   config_store/config_machines_test.cpp
   config_store/config_text_test.cpp
   LIBS
@@ -66,10 +66,23 @@ zkr_add_test(
 
 zkr_add_test(
   recipes_config_faults
-  ONE_THREAD
+  NO_SANITIZER
   config_store/config_faults_test.cpp
   LIBS
   zkr_test_machines)
+
+# The simulations give the parsers no bad input, so sanitizer builds keep these files of the programs above.
+if(ZKRECIPES_SANITIZE)
+  zkr_add_test(
+    recipes_parsers
+    ONE_THREAD
+    common/sequence_test.cpp
+    config_store/config_text_test.cpp
+    counter/counter_text_test.cpp
+    service_discovery/service_json_test.cpp
+    LIBS
+    zkrecipes)
+endif()
 
 zkr_add_test(
   recipes_config_sim

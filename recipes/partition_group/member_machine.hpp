@@ -56,8 +56,8 @@ class member_machine final : public group_machine {
     bool release_in_doubt = false;
     std::string checkpoint = {};
     bool unsaved = false;  ///< `checkpoint` is still to be sent.
-    bool has_staged_checkpoint =
-        false;  ///< `checkpoint` came from `set_checkpoint`, whose caller does not wait for it.
+    /// `checkpoint` came from `set_checkpoint`, whose caller does not wait for it.
+    bool has_staged_checkpoint = false;
     std::vector<std::shared_ptr<claim_waiter>> saves = {};
     std::shared_ptr<claim_waiter> release = nullptr;
   };

@@ -3,7 +3,9 @@
 every member of every structure in its order, every enumerator. It is compiled, never run. What is a template is left to the
 programs beside it.
 
-usage: list_api.py INCLUDE_FOLDER WHAT >FILE.cpp    WHAT: "release 0.2.0"; needs universal-ctags
+usage: list_api.py INCLUDE_FOLDER FILE.cpp
+
+It adds to FILE.cpp, and keeps every line that is there, so one file covers all releases. It needs universal-ctags.
 """
 
 import collections
@@ -90,7 +92,26 @@ def lines_of(own, declared, nested):
             yield from uses(own, one["name"], one)
 
 
-def main(folder, what):
+def read_program(text):
+    """Returns the headers of a program that write_program() has written, and the statements of each (namespace, function)."""
+    blocks = re.findall(r"^namespace (\S+) \{\n.* void (\w+)\(\) \{\n((?:  .*\n)*)", text, re.MULTILINE)
+    functions = {(space, name): [line.strip() for line in body.splitlines()] for space, name, body in blocks}
+    return set(re.findall(r"^#include <(zkrecipes/.*)>", text, re.MULTILINE)), functions
+
+
+def write_program(file, headers, functions):
+    lines = ["// Every declaration of every release. list_api.py adds to this file. No line is ever removed, and all must compile."]
+    lines += [f"#include <{one}>" for one in sorted(headers)]
+    lines += ["", "#include <type_traits>", "", "// clang-format off", "template <typename T>", "T&& a();", "template <typename T>",
+              "void use() {}"]
+    for (space, name), statements in functions.items():
+        # The aliases of nested types come first.
+        ordered = sorted(dict.fromkeys(statements), key=lambda line: not line.startswith("using "))
+        lines += ["", f"namespace {space} {{", f"[[maybe_unused]] static void {name}() {{", *(f"  {one}" for one in ordered), "}", "}"]
+    file.write_text("\n".join(lines) + "\n", "utf-8")
+
+
+def main(folder, file):
     scopes = collections.defaultdict(list)
     kinds = {}
     left_out = set()  # templates, and what is not public: with all that is in it
@@ -102,10 +123,8 @@ def main(folder, what):
         elif "__anon" not in whole and "::detail" not in whole and one["scope"].startswith("zkr") and not AFAR.search(one["path"]):
             scopes[one["scope"]].append(one)
 
-    print(f"// What programs could use of {what}. Made by list_api.py, and never changed: all of it has to compile.")
-    headers = sorted(str(file.relative_to(folder)) for file in pathlib.Path(folder).rglob("*.hpp"))
-    print("\n".join(f"#include <{one}>" for one in headers if not AFAR.search(one)))
-    print("\n#include <type_traits>\n\n// clang-format off\ntemplate <typename T>\nT&& a();\ntemplate <typename T>\nvoid use() {}")
+    headers, functions = read_program(file.read_text("utf-8"))
+    headers |= {name for one in pathlib.Path(folder).rglob("*.hpp") if not AFAR.search(name := str(one.relative_to(folder)))}
     for scope, declared in scopes.items():
         parts = scope.split("::")
         depth = next((i for i in range(1, len(parts)) if kinds.get("::".join(parts[:i + 1])) != "namespace"), len(parts))
@@ -113,13 +132,12 @@ def main(folder, what):
         for end in range(depth + 1, len(parts) + 1):
             nested |= {one["name"]: "::".join(parts[depth:end] + [one["name"]]) for one in scopes["::".join(parts[:end])]
                        if one["kind"] in ("typedef", "struct", "class", "enum")}
-        print(f"\nnamespace {'::'.join(parts[:depth])} {{\n[[maybe_unused]] static void use_{'_'.join(parts)}() {{")
-        for line in lines_of("::".join(parts[depth:]) or None, declared, nested):
-            print("  " + line)
-        print("}\n}")
+        statements = functions.setdefault(("::".join(parts[:depth]), f"use_{'_'.join(parts)}"), [])
+        statements += lines_of("::".join(parts[depth:]) or None, declared, nested)
+    write_program(file, headers, functions)
 
 
 if __name__ == "__main__":
     if len(sys.argv) != 3:
         sys.exit(__doc__)
-    main(*sys.argv[1:])
+    main(sys.argv[1], pathlib.Path(sys.argv[2]))

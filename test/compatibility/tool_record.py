@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Records the command line of a release's tool and the files that the tool writes.
 
-Usage: tool_record.py ZKR RELEASE_DIR. `keep` runs this script. It writes RELEASE_DIR/options.txt and RELEASE_DIR/tool, which
-tool_test.py checks the tools of later releases against. Needs test/support in PYTHONPATH.
+Usage: tool_record.py ZKR RELEASE_DIR SOURCE. `keep` runs this script. It writes options.txt, declared-metrics.txt and tool/ in
+RELEASE_DIR, which tool_test.py checks the tools of later releases against. Needs test/support in PYTHONPATH.
 """
 
 import os
@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import urllib.request
 from pathlib import Path
 
 import servers
@@ -82,6 +83,28 @@ zkr elect /election -- sh -c 'exit 3'
 zkr elect /election -- zkr --timeout 1s elect /election -- true
 zkr register /member -- sh -c 'exit 4'
 zkr register /member -- zkr register /member --no-wait -- true
+zkr queue status /tasks
+zkr queue work /tasks --until-empty -- true
+zkr queue put /tasks one two
+zkr queue put /tasks three --capacity 2
+zkr queue put /tasks too-long --max-task-bytes 2
+zkr queue work /tasks -- /no/such/program
+zkr queue work /tasks --max-tasks 1 --dead-letter-status 9 -- sh -c 'exit 9'
+zkr queue retry /tasks 99
+zkr queue discard /tasks --all
+zkr queue work /tasks --until-empty -- sh -c 'test -n "$ZKR_TASK_ID" -a -n "$ZKR_TASK_ATTEMPT" -a -n "$ZKR_FENCING_TOKEN"'
+zkr --timeout 1s queue work /tasks -- true
+zkr partitions /group
+zkr shard /group --count 1 -- sh -c 'test "$ZKR_PARTITION" = 0 -a -f "$ZKR_CHECKPOINT_FILE" && exit 5'
+zkr shard /group --count 2 -- true
+zkr partitions /group --drain nobody
+zkr partitions /group --pause
+zkr cron /job 'not a schedule' -- true
+zkr lock /job --schedule '@every 1000000h' -- sh -c 'exit 6'
+zkr check --job /job
+zkr check --job /missing
+zkr handoff /missing
+zkr elect /alone -- zkr handoff /alone
 """.splitlines()
 
 
@@ -137,6 +160,25 @@ def command_line(zkr, *command):
             yield from command_line(zkr, *command, subcommand)
 
 
+def metric_names(path):
+    """Returns the name and the type of each metric of `zkr check --prometheus` and of the bundled server, one per line."""
+    with subprocess.Popen([path, "server", "--port", "0", "--admin", "0", "--log-level", "error"], stdout=subprocess.PIPE,
+                          text=True) as server:
+        try:
+            port, admin = (re.search(r":(\d+)", server.stdout.readline())[1] for _ in range(2))
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{admin}/metrics") as page:
+                text = page.read() + tool(path, port)("check", "--prometheus")
+        finally:
+            server.kill()
+    return sorted(set(re.findall(r"^# TYPE (.*)$", text.decode(), re.MULTILINE)))
+
+
+def declared_metrics(source):
+    """Returns the names of all metrics in the source of the client and the tool. Each is a string that its description follows."""
+    text = "".join(file.read_text("utf-8") for file in Path(source, "src").rglob("*.cpp"))
+    return sorted(set(re.findall(r'\("(zkr_\w+)",\s*"[^"]* ', text)))
+
+
 def record_exports(path, into):
     with tempfile.TemporaryDirectory() as data_dir, servers.bundled(path, "--data", data_dir, "--log-level", "warn") as port:
         zkr = tool(path, port)
@@ -161,11 +203,13 @@ def record_job_histories(zkr, into):
         (into / f"job-{job}.json").write_bytes(zkr("history", f"/jobs/{job}", "--json"))
 
 
-def main(path, release):
+def main(path, release, source):
     path, into = Path(path).absolute(), Path(release).absolute() / "tool"
     shutil.rmtree(into, ignore_errors=True)
     into.mkdir(parents=True)
     (into.parent / "options.txt").write_text("".join(f"{line}\n" for line in command_line(tool(path))), "utf-8")
+    (into.parent / "declared-metrics.txt").write_text("".join(f"{name}\n" for name in declared_metrics(source)), "utf-8")
+    (into / "metrics.txt").write_text("".join(f"{line}\n" for line in metric_names(path)), "utf-8")
     record_exports(path, into)
     with servers.bundled(path, "--log-level", "warn") as port:
         zkr = tool(path, port)
@@ -179,6 +223,6 @@ def main(path, release):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 3:
+    if len(sys.argv) != 4:
         sys.exit(__doc__)
     main(*sys.argv[1:])

@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 import servers
-from tool_record import JOB_PERIOD, command_line, tool
+from tool_record import JOB_PERIOD, command_line, declared_metrics, metric_names, tool
 
 TOOL = sys.argv.pop(1)
 HERE = Path(__file__).parent
@@ -51,12 +51,27 @@ class earlier_releases(unittest.TestCase):
                 with self.subTest(file, command=command):
                     self.assertEqual(zkr.status_of(command), int(status))
 
+    def test_metrics_have_the_same_names_and_types(self):
+        today = metric_names(TOOL)
+        for file in self.recorded("tool/metrics.txt"):
+            with self.subTest(file):
+                self.assertEqual([line for line in file.read_text("utf-8").splitlines() if line not in today], [])
+
+    def test_metrics_that_need_an_ensemble_or_a_program_are_still_declared(self):
+        today = declared_metrics(HERE.parent.parent)
+        for file in self.recorded("declared-metrics.txt"):
+            with self.subTest(file):
+                self.assertEqual([name for name in file.read_text("utf-8").split() if name not in today], [])
+
     def test_exports_are_imported_completely(self):
         for file in self.recorded("tool/*export.jsonl"):
             with self.subTest(file):
                 zkr = self.start_server()
                 zkr("import", file)
                 znodes = [znode for znode in json_lines(file.read_bytes()) if znode.get("kind") != "ephemeral"]
+                # The last line of an export counts the znodes, of which an import leaves out the ephemeral ones.
+                if "export_end" in znodes[-1]:
+                    znodes[-1]["export_end"] = len(znodes)
                 for znode in znodes:
                     data = base64.b64decode(znode["data_base64"]) if "data_base64" in znode else znode.get("data", "").encode()
                     self.assertEqual(zkr("get", znode["path"]), data, znode["path"])

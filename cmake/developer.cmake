@@ -4,6 +4,7 @@
 include(CheckLinkerFlag)
 
 set(ZKRECIPES_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, 'address,undefined' or 'thread'")
+set(ZKRECIPES_SANITIZE_OPTIMIZATION -O1 CACHE STRING "Optimization level of the libraries in a sanitizer build")
 option(ZKRECIPES_QUICK_TOOL "Compile the commands of zkr with -O1" OFF)
 
 add_compile_options(
@@ -29,7 +30,8 @@ add_compile_definitions($<$<CONFIG:Debug>:_GLIBCXX_ASSERTIONS>)
 
 if(ZKRECIPES_SANITIZE)
   # Lines are what a report needs; more would take half as long again to compile.
-  add_compile_options(-fsanitize=${ZKRECIPES_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer -O1 -g1)
+  add_compile_options(-fsanitize=${ZKRECIPES_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer -g1
+                      ${ZKRECIPES_SANITIZE_OPTIMIZATION})
   add_link_options(-fsanitize=${ZKRECIPES_SANITIZE})
   # The undefined behaviour sanitizer's tables are full of addresses: relocating them takes 0.2 s each time a program starts.
   if(ZKRECIPES_SANITIZE MATCHES "undefined")
@@ -44,6 +46,9 @@ if(ZKRECIPES_SANITIZE)
     add_compile_options(-Wno-tsan)
   endif()
 endif()
+
+# Without a timestamp in clang's precompiled headers, ccache can reuse the objects that depend on them.
+add_compile_options("$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 
 # Faster builds where the tools are there; nothing depends on them.
 find_program(ZKRECIPES_CCACHE ccache)

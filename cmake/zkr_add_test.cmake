@@ -1,11 +1,10 @@
-# zkr_add_test(<name> [ONE_THREAD] [NO_SANITIZER] [LIBZOOKEEPER] [FRESH] <source>… [LIBS <library>…] [TIMEOUT <seconds>] [PROPERTIES <test property> <value>…])
+# zkr_add_test(<name> [ONE_THREAD] [LIBZOOKEEPER] [FRESH] <source>… [LIBS <library>…] [TIMEOUT <seconds>] [PROPERTIES <test property> <value>…])
 #
 #   A GoogleTest program; each of its tests is a ctest of its own, in test/unit/wire named unit.wire.<suite>.<test> and
 #   labelled unit. TIMEOUT bounds one test (60 s) and is scaled by ZKRECIPES_TEST_TIME_FACTOR, which the test sees as
 #   ZKR_TEST_TIME_FACTOR in its environment. ONE_THREAD: it has no more; there is nothing in it for the thread sanitizer.
 #   LIBZOOKEEPER: it is about that transport (docs/transports.md); all others hold for each, and run with this build's,
 #   ZKRECIPES_TEST_TRANSPORT. FRESH: each test wants a process in which nothing has happened yet.
-#   NO_SANITIZER: sanitizer builds leave the program out, because the simulations run the same code there.
 #
 #   A build without libzookeeper leaves out the LIBZOOKEEPER programs. It reports any other test as skipped if the test fails because
 #   it asks for that transport. If ZKRECIPES_PROPERTY_TESTS is off, the sources that include RapidCheck are left out.
@@ -29,8 +28,8 @@ function(zkr_link_optimised_first name)
 endfunction()
 
 function(zkr_add_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "ONE_THREAD;NO_SANITIZER;LIBZOOKEEPER;FRESH" "TIMEOUT" "LIBS;PROPERTIES")
-  if((arg_ONE_THREAD AND ZKRECIPES_SANITIZE STREQUAL "thread") OR (arg_NO_SANITIZER AND ZKRECIPES_SANITIZE))
+  cmake_parse_arguments(PARSE_ARGV 1 arg "ONE_THREAD;LIBZOOKEEPER;FRESH" "TIMEOUT" "LIBS;PROPERTIES")
+  if(arg_ONE_THREAD AND ZKRECIPES_SANITIZE STREQUAL "thread")
     return()
   endif()
   if(NOT ZKRECIPES_HAS_LIBZOOKEEPER)
@@ -69,6 +68,7 @@ function(zkr_add_test name)
   endif()
   if(ZKRECIPES_SANITIZE AND NOT arg_FRESH)
     math(EXPR timeout "10 * ${timeout}")
+    zkr_label_if_quick(${name} label)
     foreach(part RANGE 1 4)
       math(EXPR index "${part} - 1")
       add_test(NAME ${prefix}.${name}.${part} COMMAND ${name} --gtest_brief=1)
@@ -76,7 +76,7 @@ function(zkr_add_test name)
         ${prefix}.${name}.${part}
         PROPERTIES
           TIMEOUT ${timeout}
-          LABELS ${label}
+          LABELS "${label}"
           ENVIRONMENT "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR};GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${index}"
           ENVIRONMENT_MODIFICATION "ZKRECIPES_TRANSPORT=set:${transport}"
           ${arg_PROPERTIES})

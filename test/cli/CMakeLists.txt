@@ -1,24 +1,13 @@
-zkr_add_test(cli_unit job_health_test.cpp member_table_test.cpp text_test.cpp warden_test.cpp LIBS zkr_cli)
-zkr_add_test(cli_files line_reader_test.cpp LIBS zkr_cli)
-zkr_add_test(cli_guardian descendants_test.cpp guardian_test.cpp LIBS zkr_cli)
+if(TARGET zkr_cli)
+  zkr_add_test(cli_unit job_health_test.cpp member_table_test.cpp text_test.cpp warden_test.cpp LIBS zkr_cli)
+  zkr_add_test(cli_files line_reader_test.cpp LIBS zkr_cli)
+  zkr_add_test(cli_guardian descendants_test.cpp guardian_test.cpp LIBS zkr_cli)
+endif()
 
 set(environment "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}" "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support")
 
-# Sanitizer builds skip the tests that repeat a slow scenario with another recipe, or that run no compiled code. They also
-# skip input.arguments and manual, which start the tool many times only to parse arguments or print help.
-set(repeated_scenarios
-    "^(check_terms|input\\.arguments|manual|elect\\.claiming_(candidates|losses)|elect\\.locking_losses|process_tree\\.(electing|registering))$")
-# The thread sanitizer also skips the tests of arguments, file formats and printed reports, which add no new use of threads.
-set(sequential_scenarios
-    "^(acl_option|config|configurations|contenders|data|ensemble|ensemble_config|input|transfer|tree_acl|trees\\.(copying|editing|moving|searching)|tutorials|verdicts|who)(\\.|$)")
-
 # add_python_test(<name> <script> [<argument>…]): a script of unittest classes.
 function(add_python_test name script)
-  if(ZKRECIPES_SANITIZE AND name MATCHES "${repeated_scenarios}")
-    return()
-  elseif(ZKRECIPES_SANITIZE STREQUAL "thread" AND name MATCHES "${sequential_scenarios}")
-    return()
-  endif()
   math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
   add_test(NAME cli.${name} COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/${script}" ${ARGN})
   # They take long, and come first.

@@ -101,9 +101,8 @@ def read_program(text):
 
 def write_program(file, headers, functions):
     lines = ["// Every declaration of every release. list_api.py adds to this file. No line is ever removed, and all must compile."]
-    lines += [f"#include <{one}>" for one in sorted(headers)]
-    lines += ["", "#include <type_traits>", "", "// clang-format off", "template <typename T>", "T&& a();", "template <typename T>",
-              "void use() {}"]
+    lines += ["// clang-format off", *(f"#include <{one}>" for one in sorted(headers))]
+    lines += ["", "#include <type_traits>", "", "template <typename T>", "T&& a();", "template <typename T>", "void use() {}"]
     for (space, name), statements in functions.items():
         # The aliases of nested types come first.
         ordered = sorted(dict.fromkeys(statements), key=lambda line: not line.startswith("using "))

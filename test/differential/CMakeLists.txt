@@ -3,6 +3,7 @@ add_executable(differential canonical.cpp differential_test.cpp random_requests.
 zkr_for_apache(differential)
 target_link_libraries(differential PRIVATE zkrecipes zkrecipes_server zkr_test_servers zkr_test_support fmt::fmt
                                            GTest::gmock_main)
+target_precompile_headers(differential REUSE_FROM zkr_test_headers)
 add_test(NAME differential.apache COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/../conformance/run-on-apache"
                                           $<TARGET_FILE:differential>)
 set_tests_properties(

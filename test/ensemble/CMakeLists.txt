@@ -5,6 +5,7 @@ function(zkr_add_ensemble_test name timeout)
   add_executable(${name} ${ARGN})
   zkr_for_apache(${name})
   target_link_libraries(${name} PRIVATE zkrecipes zkr_test_servers GTest::gmock_main)
+  target_precompile_headers(${name} REUSE_FROM zkr_test_headers)
   add_test(NAME ensemble.${name} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/../conformance/run-on-apache"
                                          $<TARGET_FILE:${name}>)
   set_tests_properties(

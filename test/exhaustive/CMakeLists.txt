@@ -5,7 +5,7 @@ target_link_libraries(zkr_exhaustive PUBLIC zkr_test_machines PRIVATE zkr_test_s
 # The search is worth as much as it is fast.
 target_compile_options(zkr_exhaustive PRIVATE -O2)
 
-zkr_add_test(exhaustive_machines NO_SANITIZER exhaustive_test.cpp LIBS zkr_exhaustive TIMEOUT 300)
+zkr_add_test(exhaustive_machines ONE_THREAD exhaustive_test.cpp LIBS zkr_exhaustive TIMEOUT 300)
 
 add_executable(exhaustive_search EXCLUDE_FROM_ALL search_main.cpp)
 target_link_libraries(exhaustive_search PRIVATE zkr_exhaustive zkr_test_support CLI11::CLI11)

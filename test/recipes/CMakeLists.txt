@@ -8,7 +8,7 @@ set_target_properties(zkr_test_machines PROPERTIES EXCLUDE_FROM_ALL ON)
 
 zkr_add_test(
   recipes_machines
-  NO_SANITIZER
+  ONE_THREAD
   barrier/barrier_machine_test.cpp
   common/cache_by_one_watch_test.cpp
   common/cache_machine_test.cpp
@@ -35,21 +35,21 @@ zkr_add_test(
 
 zkr_add_test(
   recipes_election_faults
-  NO_SANITIZER
+  ONE_THREAD
   common/election_faults_test.cpp
   LIBS
   zkr_test_machines)
 
 zkr_add_test(
   recipes_registration_faults
-  NO_SANITIZER
+  ONE_THREAD
   common/registration_faults_test.cpp
   LIBS
   zkr_test_machines)
 
 zkr_add_test(
   recipes_small_faults
-  NO_SANITIZER
+  ONE_THREAD
   barrier/barrier_faults_test.cpp
   change_notifications/change_faults_test.cpp
   common/write_faults_test.cpp
@@ -58,7 +58,7 @@ zkr_add_test(
 
 zkr_add_test(
   recipes_config_machines
-  NO_SANITIZER
+  ONE_THREAD
   config_store/config_machines_test.cpp
   config_store/config_text_test.cpp
   LIBS
@@ -66,12 +66,12 @@ zkr_add_test(
 
 zkr_add_test(
   recipes_config_faults
-  NO_SANITIZER
+  ONE_THREAD
   config_store/config_faults_test.cpp
   LIBS
   zkr_test_machines)
 
-# The simulations give the parsers no bad input, so sanitizer builds keep these files of the programs above.
+# The preset asan-quick leaves out the programs above, but runs their tests of the parsers.
 if(ZKRECIPES_SANITIZE)
   zkr_add_test(
     recipes_parsers

@@ -12,6 +12,7 @@ namespace zkr::testing {
 namespace {
 
 using namespace backend;
+using backend::transaction;
 
 std::int64_t fixed_wall_ms() { return 1'700'000'000'000; }
 

@@ -16,6 +16,7 @@ namespace zkr::testing {
 namespace {
 
 using namespace backend;
+using backend::transaction;
 
 /// A disk in memory that several threads use, and that outlives the store.
 class shared_disk {

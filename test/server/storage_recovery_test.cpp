@@ -17,6 +17,7 @@ namespace zkr::testing {
 namespace {
 
 using namespace backend;
+using backend::node;
 using ::testing::HasSubstr;
 
 using payloads = std::vector<std::string>;

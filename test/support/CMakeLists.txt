@@ -3,7 +3,7 @@
 
 add_library(zkr_test_support INTERFACE)
 target_include_directories(zkr_test_support INTERFACE "${PROJECT_SOURCE_DIR}/test" "${PROJECT_SOURCE_DIR}/src"
-                                                      "${PROJECT_SOURCE_DIR}")
+                                                      "${PROJECT_SOURCE_DIR}/include" "${PROJECT_SOURCE_DIR}")
 target_link_libraries(zkr_test_support INTERFACE GTest::gmock fmt::fmt asio::asio)
 if(ZKRECIPES_PROPERTY_TESTS)
   target_link_libraries(zkr_test_support INTERFACE rapidcheck rapidcheck_gtest)
@@ -12,7 +12,7 @@ if(NOT ZKRECIPES_HAS_LIBZOOKEEPER)
   target_compile_definitions(zkr_test_support INTERFACE ZKRECIPES_TEST_WITHOUT_LIBZOOKEEPER)
 endif()
 
-# What most tests include of others than this project is compiled once.
+# The headers that most tests include are compiled once.
 add_library(zkr_test_headers OBJECT headers.cpp)
 target_link_libraries(zkr_test_headers PRIVATE zkr_test_support)
 target_compile_features(zkr_test_headers PRIVATE cxx_std_20)
@@ -39,7 +39,12 @@ target_precompile_headers(
   <vector>
   <fmt/format.h>
   <gmock/gmock.h>
-  <gtest/gtest.h>)
+  <gtest/gtest.h>
+  <zkrecipes/client.hpp>
+  <zkrecipes/recipes/leader_election.hpp>
+  <zkrecipes/recipes/machine.hpp>
+  <zkrecipes/recipes/mutex.hpp>
+  <zkrecipes/server.hpp>)
 
 add_library(zkr_test_servers STATIC apache_server.cpp child_process.cpp)
 target_link_libraries(zkr_test_servers PUBLIC zkr_test_support zkrecipes_testing)

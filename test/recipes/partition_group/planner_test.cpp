@@ -45,7 +45,7 @@ struct changing_group {
     }
   }
 
-  testing::dice random;
+  zkr::testing::dice random;
   group_config config;
   int zones;
   int weights;

@@ -123,7 +123,9 @@ public class CuratorLocks {
       String node = one.acquire();
       if (node == null) throw new IllegalStateException("no turn");
       write(journal, "enter " + way + " " + name + " " + node);
-      if (!seen.contains("ours")) seen.addAll(one.participants());
+      // The other players start during this first turn, which lasts until one of them has been seen.
+      long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_S);
+      while (!seen.contains("ours") && System.nanoTime() < deadline) seen.addAll(one.participants());
       write(journal, "leave " + way + " " + name);
       one.release();
     }

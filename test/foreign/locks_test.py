@@ -148,8 +148,15 @@ def play(title, path, journal, cast):
     for one, ways in cast.items():
         one.prepare(path, each, ways)
     began = time.monotonic()
-    for one in cast:
+    # Curator must find ours in the queue, so it begins first. Ours could otherwise be done before it has started.
+    first = [one for one in cast if getattr(one, "last_word", None) == "done, beside ours"]
+    for one in first:
         one.begin()
+    while first and not journal.stat().st_size and time.monotonic() < began + LIMIT_S:
+        time.sleep(0.01)
+    for one in cast:
+        if one not in first:
+            one.begin()
     for one in cast:
         one.finish()
     turns = check(journal)

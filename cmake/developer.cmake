@@ -40,6 +40,9 @@ if(ZKRECIPES_SANITIZE)
   if(ZKRECIPES_SANITIZE MATCHES "address")
     add_compile_definitions($<$<CXX_COMPILER_ID:Clang>:__SANITIZE_ADDRESS__>)  # as GCC says it
   endif()
+  if(ZKRECIPES_SANITIZE STREQUAL "thread")
+    add_compile_definitions($<$<CXX_COMPILER_ID:Clang>:__SANITIZE_THREAD__>)
+  endif()
   if(ZKRECIPES_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC warns that TSan does not see std::atomic_thread_fence, which asio calls around its handlers; what is handed
     # over there is guarded by asio's mutexes as well.

@@ -44,6 +44,17 @@ const sim_member& sim_ensemble::foremost() const {
   });
 }
 
+std::size_t sim_ensemble::take_snapshot() {
+  snapshots_.push_back(foremost().applied_log());
+  return snapshots_.size() - 1;
+}
+
+void sim_ensemble::restore_snapshot(std::size_t which) {
+  std::int64_t epoch = 0;
+  for (const auto& one : members_) epoch = std::max(epoch, one->epoch());
+  for (const auto& one : members_) one->restore(snapshots_.at(which), epoch);
+}
+
 bool sim_ensemble::is_there(const sim_member& other, const sim_member& for_whom) const {
   return &other != &for_whom && other.running() && !other.paused() && wires_.joined(other.id(), for_whom.id());
 }

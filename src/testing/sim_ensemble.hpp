@@ -29,6 +29,10 @@ class sim_ensemble {
   /// The member that has applied most.
   [[nodiscard]] const sim_member& foremost() const;
 
+  [[nodiscard]] std::size_t take_snapshot();
+  /// All members must have been killed. The next leader begins an epoch that no client has seen.
+  void restore_snapshot(std::size_t which);
+
   /// How often members have learned that a session's time is over.
   [[nodiscard]] std::size_t expirations() const noexcept { return expirations_; }
 
@@ -52,6 +56,7 @@ class sim_ensemble {
   const std::function<void(std::size_t)> has_output_;
   std::uint64_t last_stream_ = 0;
   std::size_t expirations_ = 0;
+  std::vector<sim_log> snapshots_;
   sim_wires wires_;
   std::vector<std::unique_ptr<sim_member>> members_;  // which hang up when they go
 };

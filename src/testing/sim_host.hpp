@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/virtual_scheduler.hpp"
+#include "zkrecipes/testing/simulation.hpp"
 
 namespace zkr::testing {
 
@@ -26,6 +27,10 @@ struct sim_host final : detail::work_owner {
   std::vector<unique_function<void()>> held = {};
   std::optional<std::size_t> lose_request_after = std::nullopt;  ///< How many requests pass before one is lost.
   std::optional<std::size_t> lose_reply_after = std::nullopt;
+  std::size_t throttle_after = 0;  ///< How many requests pass before the next `to_throttle` are rejected.
+  std::size_t to_throttle = 0;
+  bool deaf = false;  ///< The frames that servers send to it are dropped.
+  login_failure logins = login_failure::none;
 
   void run(unique_function<void()>& work) override {
     if (dead) return;

@@ -235,6 +235,16 @@ void sim_leader::expire(backend::session_id which) {
   of_.has_output(self_.id());
 }
 
+bool sim_leader::set_version(std::string_view path, std::int32_t version) {
+  const auto change = established_ ? version_change(*desk_, path, version, world_.instant_now()) : std::nullopt;
+  if (!change) return false;
+  append(*change);
+  desk_->replay(fresh_.back()->what, {}, 0, world_.instant_now());
+  publish();
+  of_.has_output(self_.id());
+  return true;
+}
+
 void sim_leader::answer(std::size_t member, backend::connection_id to, std::string frame) {
   if (member == self_.id()) return self_.answer(to, std::move(frame));
   send(member, {.what = kind::answer, .connection = to, .frame = std::move(frame)});

@@ -34,6 +34,8 @@ class sim_leader final : private backend::journal {
   /// Whether the session of a connection has moved to another.
   [[nodiscard]] bool has_moved(std::size_t member, backend::connection_id which) const;
   void expire(backend::session_id which);
+  /// See simulation::set_version().
+  bool set_version(std::string_view path, std::int32_t version);
 
  private:
   struct follower {

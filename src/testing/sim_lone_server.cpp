@@ -5,6 +5,23 @@
 #include <vector>
 
 namespace zkr::testing {
+namespace {
+
+void copy_subtree(const backend::database& from, const backend::node& top, backend::database& into) {
+  into.restore_node(top.path, backend::node(top), from.acl_of(top));
+  for (const auto* child = top.first_child; child != nullptr; child = child->next_sibling) {
+    copy_subtree(from, *child, into);
+  }
+}
+
+/// A database with the same znodes, and without sessions.
+backend::database znodes_of(const backend::database& from) {
+  backend::database copy(from.last_zxid());
+  copy_subtree(from, from.nodes().root(), copy);
+  return copy;
+}
+
+}  // namespace
 
 sim_lone_server::sim_lone_server(sim_world& world, std::function<void()> has_output)
     : world_(world), has_output_(std::move(has_output)) {
@@ -16,8 +33,13 @@ void sim_lone_server::restart_empty() {
   arm_tick();
 }
 
-void sim_lone_server::receive(backend::connection_id from, const std::string& frame) {
-  server_->receive(from, frame, world_.instant_now());
+void sim_lone_server::receive(backend::connection_id from, const std::string& frame, bool throttled) {
+  if (!throttled) {
+    server_->receive(from, frame, world_.instant_now());
+  } else if (const auto* const session = server_->connections().at(from).session) {
+    server_->touch(session->id, session->timeout, world_.instant_now());
+    answer_as_throttled(*server_, from, header_of(frame).xid);
+  }
   arm_tick();
 }
 
@@ -48,6 +70,30 @@ void sim_lone_server::start() {
 void sim_lone_server::resume() {
   paused_ = false;
   arm_tick();
+}
+
+std::size_t sim_lone_server::take_snapshot() {
+  const auto& state = server_->state();
+  snapshots_.push_back({znodes_of(state), {state.sessions().begin(), state.sessions().end()}});
+  return snapshots_.size() - 1;
+}
+
+void sim_lone_server::restore_snapshot(std::size_t which) {
+  const auto& saved = snapshots_.at(which);
+  const auto epoch = (std::max(server_->state().last_zxid(), saved.znodes.last_zxid()) >> 32U) + 1;
+  server_->restore(znodes_of(saved.znodes), world_.instant_now());
+  for (const auto& [id, timeout] : saved.sessions) {
+    server_->replay({{.session = id}, backend::create_session_record{timeout}}, {}, 0, world_.instant_now());
+  }
+  server_->begin_epoch(epoch << 32U);
+}
+
+bool sim_lone_server::set_version(std::string_view path, std::int32_t version) {
+  const auto change = version_change(*server_, path, version, world_.instant_now());
+  if (!change || !running_ || paused_) return false;
+  server_->replay(*change, {}, 0, world_.instant_now());
+  has_output_();
+  return true;
 }
 
 void sim_lone_server::arm_tick() {

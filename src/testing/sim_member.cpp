@@ -129,6 +129,14 @@ void sim_member::start() {
   of_.look(*this);
 }
 
+void sim_member::restore(const sim_log& log, std::int64_t epoch) {
+  serving_.restore({}, world_.instant_now());
+  log_ = log;
+  applied_ = log_.size();
+  epoch_ = epoch;
+  for (const auto& one : log_) serving_.replay(one->what, {}, 0, world_.instant_now());
+}
+
 void sim_member::begin_serving(std::int64_t epoch) {
   epoch_ = epoch;
   in_order([this, epoch] {
@@ -144,22 +152,21 @@ void sim_member::to_leader(sim_message what) {
   of_.wires().send(id_, followed_, std::move(what));
 }
 
-void sim_member::receive(backend::connection_id from, const std::string& frame) {
+void sim_member::receive(backend::connection_id from, const std::string& frame, bool throttled) {
   const auto found = serving_.connections().find(from);
   if (found == serving_.connections().end() || found->second.closing) return;
   if (!serves_) return serving_.close(from);
   if (found->second.session == nullptr) return greet(from, frame);
   if (!heard_of(found->second)) return;
 
-  wire::reader body(frame);
-  const auto header = wire::read_request_header(body);
+  const auto header = header_of(frame);
   // A server rejects an unknown request as soon as it reads it, ahead of earlier requests that wait for the leader.
   if (!serving_.behavior().knows(header.type)) {
     serving_.receive(from, frame, world_.instant_now());
     return;
   }
   const auto decides = who_decides(header.type);
-  const bool throttled = throttles_ && header.type != wire::opcode::ping && header.type != wire::opcode::close_session;
+  throttled = throttled || (throttles_ && can_be_throttled(header.type));
   const bool elsewhere =
       !throttled && (decides == decision::leader || (decides == decision::sync && leader_ == nullptr));
   // Logins have no turn: they are answered as they are read, ahead of what others decide, and are never throttled.
@@ -231,9 +238,7 @@ void sim_member::serve_turn(backend::connection_id of) {
     const auto next = std::move(queue.front());
     queue.pop_front();
     if (next.throttled) {
-      std::string refusal;
-      wire::append_reply_frame(refusal, {next.xid, serving_.state().last_zxid(), errc::throttled}, wire::empty_reply{});
-      serving_.answer(of, refusal);
+      answer_as_throttled(serving_, of, next.xid);
     } else {
       serving_.receive(of, next.frame, world_.instant_now());
     }

@@ -31,7 +31,7 @@ class sim_member final : public sim_server {
   [[nodiscard]] bool paused() const noexcept override { return paused_; }
   [[nodiscard]] const backend::processor& serving() const noexcept override { return serving_; }
   [[nodiscard]] backend::processor& serving() noexcept override { return serving_; }
-  void receive(backend::connection_id from, const std::string& frame) override;
+  void receive(backend::connection_id from, const std::string& frame, bool throttled) override;
   void forget(backend::connection_id which) override;
   void expire(backend::session_id which) override;
 
@@ -52,6 +52,12 @@ class sim_member final : public sim_server {
   void leave();
   void kill();
   void start();
+  /// Replaces its data with a committed log. It must have been killed.
+  void restore(const sim_log& log, std::int64_t epoch);
+  /// The part of its log that it has applied.
+  [[nodiscard]] sim_log applied_log() const {
+    return {log_.begin(), log_.begin() + static_cast<std::ptrdiff_t>(applied_)};
+  }
   void pause() { paused_ = running_; }
   void resume();
   void lag(duration by) { lag_ = by; }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "wire/frame.hpp"
+#include "wire/writer.hpp"
 
 namespace zkr::testing {
 
@@ -14,6 +15,24 @@ bool is_due(std::optional<std::size_t>& after) {
   if (!after || (*after)-- != 0) return false;
   after.reset();
   return true;
+}
+
+/// Counts one request. @return whether the server rejects it.
+bool is_throttled(sim_host& from, wire::opcode type) {
+  if (from.to_throttle == 0 || !can_be_throttled(type)) return false;
+  const bool is_its_turn = from.throttle_after == 0;
+  --(is_its_turn ? from.to_throttle : from.throttle_after);
+  return is_its_turn;
+}
+
+/// A SASL request whose token proves nothing.
+std::string without_proof(std::string_view request) {
+  std::string frame;
+  wire::writer to(frame);
+  to.int32(header_of(request).xid);
+  to.int32(static_cast<std::int32_t>(wire::opcode::sasl));
+  to.string("wrong");
+  return frame;
 }
 
 /// The bytes by which a reply names its request.
@@ -103,14 +122,25 @@ void sim_network::at_server(link on, connection& way, const message& what) {
     if (what.frame.empty()) accept(on, way);
     return;  // what is not the first was sent to an end that is closed already
   }
-  const bool handshake = !std::exchange(way.greeted, true);
-  if (!handshake && is_due(way.host->lose_request_after)) {
-    at.server->serving().close(way.at_server);
-    return collect(way.server);
+  if (std::exchange(way.greeted, true)) {
+    deliver_request(way, what.frame);
+  } else {
+    at.server->receive(way.at_server, what.frame, false);
   }
-  if (!handshake && is_due(way.host->lose_reply_after)) way.lost_xid = xid_of(what.frame);
-  at.server->receive(way.at_server, what.frame);
   collect(way.server);
+}
+
+void sim_network::deliver_request(connection& way, const std::string& frame) {
+  auto& server = *servers_[way.server].server;
+  auto& from = *way.host;
+  const auto type = header_of(frame).type;
+  const auto login = type == wire::opcode::sasl ? from.logins : login_failure::none;
+  if (login == login_failure::interrupted || is_due(from.lose_request_after)) {
+    return server.serving().close(way.at_server);
+  }
+  if (is_due(from.lose_reply_after)) way.lost_xid = xid_of(frame);
+  if (login == login_failure::rejected) return server.receive(way.at_server, without_proof(frame), false);
+  server.receive(way.at_server, frame, is_throttled(from, type));
 }
 
 void sim_network::at_client(link on, connection& way, const message& what) {
@@ -122,6 +152,8 @@ void sim_network::at_client(link on, connection& way, const message& what) {
     peer->on_close();
   } else if (what.frame.empty()) {
     peer->on_open();
+  } else if (way.host->deaf || way.has_gap) {
+    way.has_gap = true;
   } else {
     peer->on_frame(what.frame);
   }

@@ -73,6 +73,7 @@ class sim_network {
     backend::connection_id at_server = 0;  ///< 0: not accepted yet, or closed there.
     bool greeted = false;                  ///< The handshake has reached the server.
     bool closed_by_client = false;
+    bool has_gap = false;  ///< A frame to the client was dropped, so no later one can arrive.
     std::optional<std::string> lost_xid = std::nullopt;  ///< Whose reply is lost, and the connection with it.
     std::deque<message> to_server = {};
     std::deque<message> to_client = {};
@@ -88,6 +89,7 @@ class sim_network {
   void post(link on, direction way, message what);
   void arrive(link on, direction way);
   void at_server(link on, connection& way, const message& what);
+  void deliver_request(connection& way, const std::string& frame);
   void at_client(link on, connection& way, const message& what);
   void accept(link on, connection& way);
   void arrive_all(const std::vector<link>& which);

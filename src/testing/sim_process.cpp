@@ -49,6 +49,8 @@ void sim_process::restart() {
   auto fresh = std::make_shared<sim_host>();
   fresh->cut = host_->cut;
   fresh->cuts = host_->cuts;
+  fresh->deaf = host_->deaf;
+  fresh->logins = host_->logins;
   fresh->servers = host_->servers;
   host_ = std::move(fresh);
   runtime_.reset();

@@ -1,10 +1,39 @@
 #pragma once
 
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "server/requests/processor.hpp"
 
 namespace zkr::testing {
+
+[[nodiscard]] inline wire::request_header header_of(std::string_view request) {
+  wire::reader body(request);
+  return wire::read_request_header(body);
+}
+
+/// Whether an overloaded server may reject a request of this type.
+[[nodiscard]] inline bool can_be_throttled(wire::opcode type) noexcept {
+  using wire::opcode;
+  return type != opcode::ping && type != opcode::close_session && type != opcode::auth && type != opcode::sasl;
+}
+
+inline void answer_as_throttled(backend::processor& server, backend::connection_id to, std::int32_t xid) {
+  std::string reply;
+  wire::append_reply_frame(reply, {xid, server.state().last_zxid(), errc::throttled}, wire::empty_reply{});
+  server.answer(to, reply);
+}
+
+/// The next transaction of `server`, which keeps a znode's data and sets its version. It refers to the znode's memory.
+[[nodiscard]] inline std::optional<backend::transaction> version_change(const backend::processor& server,
+                                                                        std::string_view path, std::int32_t version,
+                                                                        backend::instant at) {
+  const auto* const found = server.state().nodes().find(path);
+  if (found == nullptr) return std::nullopt;
+  return backend::transaction{{.zxid = server.state().last_zxid() + 1, .time_ms = at.wall_ms},
+                              backend::set_data_record{found->path, found->data, version}};
+}
 
 /// A server as the network sees it. What its processor has to send, and which connections it closes, the network takes
 /// from the processor after each call, and when it is told to look.
@@ -17,7 +46,8 @@ class sim_server {
   [[nodiscard]] virtual const backend::processor& serving() const noexcept = 0;
   [[nodiscard]] virtual backend::processor& serving() noexcept = 0;
 
-  virtual void receive(backend::connection_id from, const std::string& frame) = 0;
+  /// @param throttled  whether the server rejects the request, for which can_be_throttled() must be true.
+  virtual void receive(backend::connection_id from, const std::string& frame, bool throttled) = 0;
   /// The connection is gone on both ends.
   virtual void forget(backend::connection_id which) = 0;
   /// Ends a session as if its time were over.

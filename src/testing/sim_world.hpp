@@ -7,6 +7,7 @@
 #include "core/virtual_scheduler.hpp"
 #include "server/requests/processor.hpp"
 #include "testing/sim_counters.hpp"
+#include "zkrecipes/security_options.hpp"
 
 namespace zkr::testing {
 
@@ -21,6 +22,8 @@ struct sim_world {
     std::int32_t first_sequence = 0;
     std::vector<server_compatibility> mixed_versions = {};
     bool load_balancer = false;
+    std::vector<login_options> users = {};
+    std::string super_user = {};
   };
 
   detail::virtual_scheduler clock = detail::virtual_scheduler();
@@ -38,6 +41,10 @@ struct sim_world {
     options.compat =
         backend::to_backend(server < rules.mixed_versions.size() ? rules.mixed_versions[server] : rules.compatibility);
     options.server_number = rules.first_server_id;
+    for (const auto& [user, password] : rules.users) {
+      options.sasl_users[user] = backend::digest_md5_secret(user, backend::sasl_realm, password);
+    }
+    if (!rules.super_user.empty()) options.super_digest = digest_id(rules.super_user);
     if (rules.first_sequence != 0) {
       options.numbering = [this](std::string_view parent, std::int32_t creations) {
         return counters.number(parent, creations, clock.now());

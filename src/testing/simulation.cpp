@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "testing/sim_ensemble.hpp"
+#include "testing/sim_leader.hpp"
 #include "testing/sim_lone_server.hpp"
 #include "testing/sim_process.hpp"
 
@@ -21,7 +22,8 @@ class simulation::world {
       : base{.random = std::mt19937_64(options.seed),
              .rules = {options.tick_time, options.least_latency, options.most_latency,
                        options.old_servers ? server_compatibility::apache_3_5 : options.compatibility,
-                       options.first_server_id, options.first_sequence, options.mixed_versions, options.load_balancer}},
+                       options.first_server_id, options.first_sequence, options.mixed_versions, options.load_balancer,
+                       options.users, options.super_user}},
         late_cancels(options.late_cancels),
         network(base) {
     if (options.servers == 1) {
@@ -32,6 +34,14 @@ class simulation::world {
     ensemble = std::make_unique<sim_ensemble>(base, sim_ensemble::settings{options.servers, options.sync_limit},
                                               [this](std::size_t of) { network.collect(of); });
     for (std::size_t i = 0; i < options.servers; ++i) network.add(ensemble->member(i));
+  }
+
+  [[nodiscard]] const sim_server& server(std::size_t which) const {
+    return ensemble == nullptr ? static_cast<const sim_server&>(*lone) : ensemble->member(which);
+  }
+  /// The processor of the most up-to-date server.
+  [[nodiscard]] const backend::processor& foremost() const {
+    return ensemble == nullptr ? std::as_const(*lone).serving() : ensemble->foremost().serving();
   }
 
   sim_world base;
@@ -101,6 +111,24 @@ void simulation::resume_server(std::size_t server) {
   world_->network.resumed(server);
 }
 
+std::size_t simulation::take_snapshot() {
+  return world_->ensemble == nullptr ? world_->lone->take_snapshot() : world_->ensemble->take_snapshot();
+}
+
+void simulation::restore_snapshot(std::size_t snapshot) {
+  std::vector<std::size_t> running;
+  for (std::size_t i = 0; i < server_count(); ++i) {
+    if (world_->server(i).running()) running.push_back(i);
+    kill_server(i);
+  }
+  if (world_->ensemble != nullptr) {
+    world_->ensemble->restore_snapshot(snapshot);
+  } else {
+    world_->lone->restore_snapshot(snapshot);
+  }
+  for (const auto one : running) start_server(one);
+}
+
 std::optional<std::size_t> simulation::leader() const {
   return world_->ensemble == nullptr ? std::size_t{0} : world_->ensemble->leader();
 }
@@ -141,6 +169,12 @@ void simulation::limit_sessions(std::size_t server, duration longest) {
 
 void simulation::lose_next_reply(process& whom, std::size_t skip) { host_of(whom).lose_reply_after = skip; }
 void simulation::lose_next_request(process& whom, std::size_t skip) { host_of(whom).lose_request_after = skip; }
+void simulation::throttle_requests(process& whom, std::size_t count, std::size_t skip) {
+  host_of(whom).throttle_after = skip;
+  host_of(whom).to_throttle = count;
+}
+void simulation::drop_replies(process& whom, bool on) { host_of(whom).deaf = on; }
+void simulation::fail_logins(process& whom, login_failure how) { host_of(whom).logins = how; }
 void simulation::drop_connections(process& whom) { world_->network.drop(host_of(whom)); }
 void simulation::expire_sessions(process& whom) { world_->network.expire(host_of(whom)); }
 void simulation::restart_server_empty() {
@@ -154,11 +188,7 @@ std::size_t simulation::expirations() const {
   return world_->lone->serving().statistics().expired_sessions;
 }
 
-bool simulation::has_session(std::int64_t id) const {
-  const auto& knows =
-      world_->ensemble == nullptr ? std::as_const(*world_->lone).serving() : world_->ensemble->foremost().serving();
-  return knows.sessions().find(id) != nullptr;
-}
+bool simulation::has_session(std::int64_t id) const { return world_->foremost().sessions().find(id) != nullptr; }
 
 std::optional<duration> simulation::shortened_timeout(std::int64_t session) const {
   const auto found = world_->base.shortened_sessions.find(session);
@@ -183,23 +213,28 @@ bool simulation::set_next_sequence(std::string_view path, std::int32_t number) {
   return world_->lone != nullptr && world_->lone->serving().set_next_sequence(path, number);
 }
 
+bool simulation::set_version(std::string_view path, std::int32_t version) {
+  if (world_->lone != nullptr) return world_->lone->set_version(path, version);
+  const auto leading = leader();
+  if (!leading || world_->server(*leading).paused()) return false;
+  return world_->ensemble->member(*leading).leadership()->set_version(path, version);
+}
+
 std::vector<std::string> simulation::nodes(std::string_view prefix) const {
   return nodes_of(world_->ensemble == nullptr ? 0 : world_->ensemble->foremost().id(), prefix);
 }
 
 std::optional<node> simulation::find(std::string_view path) const {
-  const auto& knows =
-      world_->ensemble == nullptr ? std::as_const(*world_->lone).serving() : world_->ensemble->foremost().serving();
-  const auto* const found = knows.state().nodes().find(path);
+  const auto* const found = world_->foremost().state().nodes().find(path);
   if (found == nullptr) return std::nullopt;
   return node{found->data, client_stat(*found)};
 }
 
+std::int64_t simulation::last_zxid() const { return world_->foremost().state().last_zxid(); }
+
 std::vector<std::string> simulation::nodes_of(std::size_t server, std::string_view prefix) const {
-  const sim_server& one =
-      world_->ensemble == nullptr ? static_cast<const sim_server&>(*world_->lone) : world_->ensemble->member(server);
   std::vector<std::string> found;
-  std::vector<const backend::node*> open{&one.serving().state().nodes().root()};
+  std::vector<const backend::node*> open{&world_->server(server).serving().state().nodes().root()};
   while (!open.empty()) {
     const auto* at = open.back();
     open.pop_back();

@@ -54,6 +54,19 @@ struct simulation_options {
   /// If true, each client knows a single address. It forwards each connection to one of the client's servers at random,
   /// like a load balancer without health checks.
   bool load_balancer = false;
+  /// The users that the servers accept in a SASL DIGEST-MD5 login; see client_options::login. ClickHouse Keeper has no
+  /// SASL.
+  std::vector<login_options> users = {};
+  /// The credentials, as `user:password`, with which the scheme "digest" makes a client the super user, who passes every
+  /// ACL. If it is empty, there is no super user.
+  std::string super_user = {};
+};
+
+/// How the SASL logins of a simulated process fail. The handshake comes first, and has already renewed the session.
+enum class login_failure : std::uint8_t {
+  none,         ///< Logins succeed.
+  interrupted,  ///< The connection closes during the login, as it does if the client has no Kerberos ticket.
+  rejected      ///< The server rejects the password.
 };
 
 /// Runs servers and client processes on one thread in virtual time. It uses the real client, recipes and server
@@ -151,6 +164,15 @@ class simulation {
   void pause_server(std::size_t server);
   /// Resumes a paused server, which then handles the messages that have arrived.
   void resume_server(std::size_t server);
+  /// Saves the znodes and sessions that the most up-to-date server has now, as a backup would.
+  ///
+  /// @return A number for restore_snapshot().
+  [[nodiscard]] std::size_t take_snapshot();
+  /// Restarts all servers with the data of a snapshot. A server that was killed stays down.
+  ///
+  /// The servers begin a new epoch, as an Apache ensemble does, so they accept every client. The sessions of the
+  /// snapshot get their whole timeouts again, and have their former ephemeral znodes. Younger sessions have expired.
+  void restore_snapshot(std::size_t snapshot);
 
   // ---- Ensembles ----
 
@@ -181,6 +203,15 @@ class simulation {
   void lose_next_reply(process& whom, std::size_t skip = 0);
   /// Lets `skip` requests of a process pass. The next one is lost with the connection before it reaches the server.
   void lose_next_request(process& whom, std::size_t skip = 0);
+  /// Lets `skip` requests of a process pass. The server rejects the next `count` requests with `throttled`. Pings, logins
+  /// and requests to close a session are never rejected, and do not count.
+  void throttle_requests(process& whom, std::size_t count = 1, std::size_t skip = 0);
+  /// Drops everything that the servers send to a process, or stops that. The process can still connect, and its
+  /// handshakes and requests are applied. A connection that has lost a reply stays silent.
+  void drop_replies(process& whom, bool on);
+  /// Makes the logins of a process fail from now on. It affects new connections of clients that have
+  /// client_options::login; see simulation_options::users.
+  void fail_logins(process& whom, login_failure how);
   /// Closes all connections of a process. Its sessions stay alive.
   void drop_connections(process& whom);
   /// Expires all connected sessions of a process immediately.
@@ -202,10 +233,17 @@ class simulation {
   ///
   /// @return False if the znode does not exist.
   bool set_next_sequence(std::string_view path, std::int32_t number);
+  /// Rewrites a znode with its current data and the given version, which stands for any number of writes. After 2^32
+  /// writes, a version passes through -1. The write fires watches, and an ensemble commits it like any other.
+  ///
+  /// @return False if the znode does not exist, or if no server can accept a write now.
+  bool set_version(std::string_view path, std::int32_t version);
   /// Returns the sorted paths that start with `prefix`. In an ensemble, it asks the most up-to-date server.
   [[nodiscard]] std::vector<std::string> nodes(std::string_view prefix = "/") const;
   /// Returns a znode's data and metadata from the same server as nodes(), or `std::nullopt` if it does not exist.
   [[nodiscard]] std::optional<node> find(std::string_view path) const;
+  /// Returns the zxid of the last transaction that the same server as in nodes() has applied.
+  [[nodiscard]] std::int64_t last_zxid() const;
   /// Like nodes(), but asks a specific server.
   [[nodiscard]] std::vector<std::string> nodes_of(std::size_t server, std::string_view prefix = "/") const;
 

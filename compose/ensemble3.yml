@@ -2,7 +2,7 @@
 # The servers use port 2888 (followers connect to the leader) and port 3888 (leader election). These two ports are
 # reachable only inside the Compose network.
 x-member: &member
-  image: zookeeper:3.8
+  image: zookeeper:3.9.4
   init: true
   restart: unless-stopped
   healthcheck:
@@ -22,7 +22,7 @@ x-zoo-cfg: &zoo-cfg
   ZOO_INIT_LIMIT: 20
   ZOO_SYNC_LIMIT: 3
   ZOO_MAX_CLIENT_CNXNS: 0
-  ZOO_4LW_COMMANDS_WHITELIST: ruok,srvr,stat,mntr,isro
+  ZOO_4LW_COMMANDS_WHITELIST: ruok,srvr,stat,mntr,isro,conf,cons,dump,hash
   ZOO_ADMINSERVER_ENABLED: "false"
   ZOO_AUTOPURGE_PURGEINTERVAL: 1
   ZOO_CFG_EXTRA: extendedTypesEnabled=true maxSessionTimeout=40000

@@ -1,7 +1,7 @@
 # One ZooKeeper server at 127.0.0.1:2181.
 services:
   zookeeper:
-    image: zookeeper:3.8
+    image: zookeeper:3.9.4
     init: true
     restart: unless-stopped
     ports:
@@ -9,7 +9,7 @@ services:
     environment:
       ZOO_TICK_TIME: 1000
       ZOO_MAX_CLIENT_CNXNS: 0
-      ZOO_4LW_COMMANDS_WHITELIST: ruok,srvr,stat,mntr,isro
+      ZOO_4LW_COMMANDS_WHITELIST: ruok,srvr,stat,mntr,isro,conf,cons,dump,hash
       ZOO_ADMINSERVER_ENABLED: "false"
       ZOO_AUTOPURGE_PURGEINTERVAL: 1
       ZOO_CFG_EXTRA: extendedTypesEnabled=true

@@ -129,9 +129,9 @@ std::string configuration(const ensemble_plan& plan, std::size_t which, const fs
     text += fmt::format("server.{}={}:{}:{}\n", i + 1, in_brackets(one.address), one.quorum_port, one.election_port);
   }
   text +=
-      "# Allowed four-letter commands. zkr status needs srvr; sessions, top and doctor also use mntr, conf, cons and "
-      "dump.\n"
-      "4lw.commands.whitelist=srvr,stat,mntr,ruok,isro,conf,cons,dump\n"
+      "# Allowed four-letter commands. zkr status needs srvr; other commands also use mntr, conf, cons, dump and "
+      "hash.\n"
+      "4lw.commands.whitelist=srvr,stat,mntr,ruok,isro,conf,cons,dump,hash\n"
       "# The AdminServer is off, because all servers on this host would try to use the same HTTP port.\n"
       "admin.enableServer=false\n"
       "# The maximum number of connections from one address; 0 means no limit.\n"

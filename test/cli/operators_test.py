@@ -454,7 +454,7 @@ class doctor(operators_test):
                    self.plays(srvr(version="3.9.2")), self.plays(None)]
         found, skipped = self.examine(servers=servers)
         for about, problem in ((servers[0], "its slowest fsync took 2.3 s"), (servers[0], "has 900 of 1000 file descriptors"),
-                               (servers[0], "its data differs from the leader's"), (servers[1], "lags 6 transactions"),
+                               (servers[0], "its data has differed from a leader's"), (servers[1], "lags 6 transactions"),
                                (servers[1], "900 requests are waiting"), (servers[3], "accepts connections but does not reply"),
                                ("ensemble", f"versions differ: 3.8.0 on {servers[0]} and {servers[1]}, 3.9.2 on {servers[2]}"),
                                (servers[2], "reports that it is serving, but opening a session failed")):
@@ -484,7 +484,7 @@ class apache(operators_test):
         self.assertIn("all 3 servers are serving", self.succeeds("ensemble", "start", "--dir", self.folder))
         holder = self.elect("/jobs", "--", "sleep", "600", verb="lock", session_ms=20000)
         wait_until(lambda: "1 session" in self.succeeds("sessions"), "a session")
-        self.assertEqual(self.succeeds("doctor", "/"), "3 servers, no problem\n")
+        self.assertEqual(self.succeeds("doctor", "/").splitlines()[-1], "3 servers, no problem, 1 warning")
         self.assertRegex(self.succeeds("check"), r"^ZOOKEEPER OK - all 3 servers are serving; the leader is \S+ \| latency=")
         self.assertRegex(self.succeeds("who", "/jobs"), r"(?m)^holds .* 127\.0\.0\.1:\d+$")
 

@@ -20,7 +20,7 @@ from tool import FACTOR, PLAIN, TOOL, wait_until
 from tree_acl_test import as_user, digest_id, only
 
 WHOLE_TABLE = os.environ.get("ZKR_TEST_VERDICTS") == "all"
-WHITELIST = "4lw.commands.whitelist=srvr,mntr,conf,cons,dump,wchp\n"
+WHITELIST = "4lw.commands.whitelist=srvr,mntr,conf,cons,dump,hash,wchp\n"
 COMMANDS = {
     "status": ["status"], "check": ["check"], "metrics": ["check", "--prometheus"], "sessions": ["sessions"],
     "top": ["top", "--count", "1"], "doctor": ["doctor", "/job"], "who": ["who", "/job"],
@@ -34,7 +34,7 @@ SILENT = "accepts connections but does not reply"
 REMOVED = r"\(server.1\) is no longer a member(?s:.*)lacks the voter"
 HEALTHY = {
     "status": (0, ALL_SERVE), "check": (0, "OK - all 3"), "metrics": (0, "zkr_check_status 0\n"),
-    "sessions": (0, r"\d sessions?\b"), "top": (0, ALL_SERVE), "doctor": (0, "^3 servers, no problem\n"),
+    "sessions": (0, r"\d sessions?\b"), "top": (0, ALL_SERVE), "doctor": (0, "^warning: .* 3.8.0 can lose .*\n3 servers, no problem, 1 warning\n"),
     "who": (0, "1 holds"), "watchers": (0, "1 holds"), "ensemble": (0, ALL_SERVE),
 }
 PRIVATE_ZNODE = HEALTHY | {

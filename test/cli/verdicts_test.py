@@ -183,6 +183,76 @@ class incomplete(fake_ensemble):
         self.expect(1, "no READ permission: /group/a\nmembership: 2 hold", [], "who", "/group")
 
 
+class differing_data(fake_ensemble):
+    def doctor(self, servers, kind, pattern):
+        """Returns the findings that match. These servers open no sessions, which is a problem too."""
+        report = json.loads(self.expect(1, "", servers.values(), *SHORT, "doctor", "--json"))
+        return [one for one in report[kind] if re.search(pattern, one["problem"])]
+
+    def with_digests(self, *replies):
+        servers = self.make(len(replies), members=range(1, len(replies) + 1))
+        for server, reply in zip(servers.values(), replies):
+            server.answers["hash"] = reply
+        return servers
+
+    def test_the_odd_server_is_named_whichever_server_leads(self):
+        for odd in (1, 2, 3):
+            servers = self.with_digests(*(f"100000080: 5\n100000100: {-7 if number == odd else 6}\n" for number in (1, 2, 3)))
+            for number in (2, 3):  # These followers disagree with the leader, rightly or not.
+                servers[number].answers["mntr"] = f"zk_digest_mismatches_count\t{int(odd in (1, number))}\n"
+            self.expect(2, f"the data of {servers[odd].address} differs from that of", servers.values(), "check")
+            self.expect(0, "zkr_check_status 2\n", servers.values(), "check", "--prometheus")
+            finding, = self.doctor(servers, "problems", "data")
+            self.assertEqual(re.findall(r"127\.0\.0\.1:\d+", finding["advice"]), [servers[odd].address])
+            self.assertIn("keep those files", finding["advice"])
+
+    def test_no_server_is_to_be_emptied_without_a_majority(self):
+        for replies in (("80: 1\n", "80: 2\n", "80: 3\n"), ("80: 1\n", "80: 2\n", ""), ("80: 1\n", "80: 1\n", "80: 2\n", "", "")):
+            servers = self.with_digests(*replies)
+            self.expect(2, "no majority agrees", servers.values(), "check")
+            self.assertIn("empty no server", self.doctor(servers, "problems", "data")[0]["advice"])
+
+    def test_lag_an_earlier_difference_and_strange_replies_raise_no_alarm(self):
+        for replies in (("80: 1\n100: 2\n180: 3\n", "80: 1\n100: 2\n", "100: 2\n180: 3\n"),
+                        ("80: 1\n100: 2\n", "80: 9\n100: 2\n", "80: 1\n100: 2\n"),
+                        ("80: 12\n", "80: 1", NOT_SERVING), ("", "", "")):
+            self.expect(0, "OK - all 3", self.with_digests(*replies).values(), "check")
+
+    def test_the_numbers_of_znodes_are_compared_without_hash(self):
+        servers = self.make()
+        self.assertIn("add hash to", self.doctor(servers, "warnings", "number of znodes")[0]["advice"])
+        servers[1].answers["srvr"] = srvr("leader").replace("count: 5", "count: 6")
+        self.expect(2, f"the data of {servers[1].address} differs", servers.values(), "check")
+        servers[1].answers["srvr"] = srvr("leader", zxid="0x100000008").replace("count: 5", "count: 6")
+        self.expect(0, "OK - all 3", servers.values(), "check")
+
+    def test_a_number_of_znodes_from_the_middle_of_a_transaction_raises_no_alarm(self):
+        class changing(dict):
+            replies = [srvr("leader", zxid="0x100000008").replace("count: 5", "count: 6"), srvr("leader").replace("count: 5", "count: 6")]
+
+            def get(self, command, default):
+                return self.replies.pop() if command == "srvr" else super().get(command, default)
+
+        servers = self.make()
+        servers[1].answers = changing(servers[1].answers)
+        self.expect(0, "OK - all 3", servers.values(), "check")
+
+    def test_the_counter_of_mismatches_alone_condemns_no_server(self):
+        for reply, kind in (("80: 1\n", "warnings"), ("", "problems")):
+            servers = self.with_digests(reply, reply, reply)
+            servers[2].answers["mntr"] = "zk_digest_mismatches_count\t3\n"
+            self.assertIn("empty no server", self.doctor(servers, kind, "mismatches")[0]["advice"])
+
+    def test_versions_that_lose_writes_are_a_warning(self):
+        servers = self.make()
+        for version, loses in (("3.5.10", True), ("3.8.6", True), ("3.9.3", True), ("3.9.4", False), ("3.10.0", False),
+                               ("4.0.0", False), ("v25.8.1.1", False)):
+            for number, server in servers.items():
+                server.answers["srvr"] = srvr("leader" if number == 1 else "follower", version=version)
+            self.assertEqual(len(self.doctor(servers, "warnings", f"{version} can lose committed writes")), loses, version)
+            self.expect(0, "OK - all 3", servers.values(), "check")
+
+
 class tls_words_server(words_server):
     def __init__(self, pem):
         super().__init__({"srvr": srvr("standalone")})

@@ -31,8 +31,8 @@ or :CRIT.
 The exit status follows the conventions of monitoring plugins:
   0  OK
   1  WARNING: a server is not serving, the list is out of date, a certificate expires soon, or a metric is above WARN
-  2  CRITICAL: there is no quorum, the list mixes ensembles, a certificate has expired, or a metric is above CRIT;
-     also a usage error
+  2  CRITICAL: there is no quorum, the servers' data differs, the list mixes ensembles, a certificate has expired, or
+     a metric is above CRIT; also a usage error
   3  UNKNOWN: a server or the ensemble's configuration could not be examined
 With --prometheus, this status is the metric zkr_check_status, and the exit status is 0 if the metrics were printed.
 
@@ -285,6 +285,8 @@ int check(const connection_settings& with, const check_request& asked) {
     judge_one(meant.front(), result);
   } else {
     judge_all(survey, result);
+    if (const auto data = survey_data(with, survey).comparison; data.differs())
+      result.say(level::critical, data.text());
   }
   judge_certificates(meant, asked.certificate_days, result);
   for (const auto& one : {latency, lag, connections, outstanding}) judge_figure(one, meant, result);

@@ -21,8 +21,9 @@ using json = nlohmann::ordered_json;
 
 constexpr const char* doctor_footer =
     R"(Checks the servers in --servers for wrong names and addresses, missing replies, lag, long request queues, slow disks,
-mixed versions, inconsistent server.N lines, expiring certificates and clock skew. It compares the list with the
-ensemble's own configuration, and checks that --session-timeout suits the servers.
+differing data, mixed versions, versions that can lose writes, inconsistent server.N lines, expiring certificates and
+clock skew. It compares the list with the ensemble's own configuration, and checks that --session-timeout suits the
+servers.
 
 With PATH, it also checks that znode and its descendants. It reports lock and election contenders that are persistent,
 disconnected or being broken. It warns when a sequence counter has used 50% of its range, and reports a problem at 90%.
@@ -31,7 +32,7 @@ It also reports scheduled jobs that are overdue or failing, and partition groups
 
 The command opens a session with each server, and creates and deletes one znode. It lists the checks that it had to
 skip. To allow all checks on Apache ZooKeeper, add this line to zoo.cfg:
-  4lw.commands.whitelist=srvr,mntr,conf,cons,dump
+  4lw.commands.whitelist=srvr,mntr,conf,cons,dump,hash
 
 The exit status is 1 if it found a problem, 3 if it found none but had to skip a check, and 0 otherwise. Warnings do not
 change the exit status.

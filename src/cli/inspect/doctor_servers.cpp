@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <thread>
 
 #include "cli/common/text.hpp"
@@ -190,11 +191,53 @@ void examine_figures(const server_info& one, diagnosis& found) {
     found.add(name, fmt::format("has {:.0f} of {:.0f} file descriptors open", open, most),
               "raise its limit (ulimit -n, LimitNOFILE), or use zkr sessions to find clients with many connections");
   }
-  if (number("zk_digest_mismatches_count") > 0) {
-    found.add(
-        name, "its data differs from the leader's (zk_digest_mismatches_count)",
-        "only while all other servers are serving and in sync: stop this one, move its data files away (keep myid), "
-        "and start it again so that it copies the leader's data");
+}
+
+void examine_known_defects(const ensemble_survey& survey, diagnosis& found) {
+  const auto members = survey.members();
+  std::set<std::string> versions;
+  for (const auto& one : members) {
+    if (one.role != member_role::standalone && testing::can_lose_committed_writes(one.version))
+      versions.insert(one.version);
+  }
+  if (versions.empty() || members.size() < 2) return;
+  found.warn(
+      "ensemble",
+      fmt::format(
+          "Apache ZooKeeper {} can lose committed writes when its leader changes, which can give a lock two holders",
+          fmt::join(versions, " and ")),
+      "upgrade to 3.9.4 or later, unless your vendor has backported the fixes for ZOOKEEPER-4394, 4712 and 4925");
+}
+
+void examine_data(const check_context& context, const data_survey& data, diagnosis& found) {
+  const auto& compared = data.comparison;
+  if (compared.differs()) {
+    return found.add(
+        "ensemble", compared.text(),
+        compared.majority.empty()
+            ? "copy the data directory of every server to a safe place, and compare the copies with zkr data dump; "
+              "empty no server yet"
+            : fmt::format("stop {}, wait until zkr status shows a leader, move its version-2 directories to a safe "
+                          "place, and start "
+                          "it again; keep those files, which may have the only copy of some committed writes",
+                          fmt::join(compared.suspects, " and ")));
+  }
+  if (!data.without_hash.empty()) {
+    found.warn(fmt::format("{}", fmt::join(data.without_hash, ", ")),
+               "data can be compared only by the number of znodes", "add hash to 4lw.commands.whitelist in zoo.cfg");
+  }
+  // The counter does not say which side is wrong. If the leader's data differs, all correct servers count mismatches.
+  for (const auto& one : context.servers) {
+    if (value_of(one.figures, "zk_digest_mismatches_count").value_or(0) <= 0) continue;
+    const char* const what = "its data has differed from a leader's since it started (zk_digest_mismatches_count)";
+    const char* const advice =
+        "empty no server yet; with hash in 4lw.commands.whitelist, run zkr doctor again after 128 more writes to see "
+        "which server differs";
+    if (data.digests_agree) {
+      found.warn(one.server.name, what, advice);
+    } else {
+      found.add(one.server.name, what, advice);
+    }
   }
 }
 
@@ -239,6 +282,8 @@ void examine_servers(check_context& context, const ensemble_survey& survey, unsi
   examine_certificates(survey, certificate_days, found);
   for (const auto& one : context.servers) examine_answer(one, found);
   examine_versions(context.servers, found);
+  examine_known_defects(survey, found);
+  examine_data(context, survey_data(context.with, survey), found);
   examine_load(context, found);
   for (const auto& one : context.servers) examine_figures(one, found);
 }

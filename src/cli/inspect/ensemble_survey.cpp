@@ -352,6 +352,10 @@ class surveyor {
   std::vector<sought_server> sought_;
 };
 
+testing::data_summary znode_count_of(const testing::member_status& status) {
+  return {status.address, {{status.zxid, static_cast<std::int64_t>(status.nodes)}}};
+}
+
 }  // namespace
 
 std::vector<surveyed_server> query_states(const connection_settings& with,
@@ -367,6 +371,46 @@ std::vector<surveyed_server> query_states(const connection_settings& with,
 
 ensemble_survey survey_ensemble(const connection_settings& with, std::vector<surveyed_server> listed) {
   return surveyor(with, std::move(listed)).run();
+}
+
+data_survey survey_data(const connection_settings& with, const ensemble_survey& survey) {
+  std::vector<known_server> members;
+  std::vector<testing::data_summary> counts;
+  for (const auto& one : survey.servers) {
+    if (one.relation != server_relation::member || !one.state.serves()) continue;
+    if (one.state.status.role == member_role::standalone) continue;
+    members.push_back(one.server);
+    counts.push_back(znode_count_of(one.state.status));
+  }
+  data_survey found;
+  if (members.size() < 2) return found;
+  const auto size = survey.members().size();
+
+  // A server that has no digest yet, or is older than 3.6, closes the connection without a reply.
+  const auto hashes = query_servers(members, {"hash"}, answers_until(with));
+  std::vector<testing::data_summary> digests;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (hashes[i][0].forbidden()) found.without_hash.push_back(members[i].name);
+    digests.push_back({members[i].name, testing::read_digests(hashes[i][0].text)});
+  }
+  found.comparison = testing::compare_data(digests, size);
+  if (found.comparison.differs()) return found;
+  found.digests_agree = !found.comparison.majority.empty();
+
+  // A server reads its zxid and its number of znodes at different moments, so a difference has to show twice.
+  const auto first = testing::compare_data(counts, size);
+  if (!first.differs()) return found;
+  const auto replies = query_servers(members, {"srvr"}, answers_until(with));
+  counts.clear();
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const auto state = read_state(members[i], replies[i][0]);
+    if (state.serves()) counts.push_back(znode_count_of(state.status));
+  }
+  if (const auto second = testing::compare_data(counts, size); second == first) {
+    found.comparison = second;
+    found.digests_agree = false;
+  }
+  return found;
 }
 
 }  // namespace zkr::cli

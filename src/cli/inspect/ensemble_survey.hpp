@@ -5,6 +5,7 @@
 
 #include "cli/inspect/member_table.hpp"
 #include "cli/inspect/server_identity.hpp"
+#include "ensemble/data_comparison.hpp"
 
 // Compares a server list with the ensemble's own configuration. All verdicts on an ensemble come from here.
 namespace zkr::cli {
@@ -71,5 +72,14 @@ struct ensemble_survey {
 /// Identifies the `listed` servers, and examines the voters that they do not include. It takes several steps, each of
 /// which waits at most for the timeout in `with`. A server that has not replied is not asked again.
 [[nodiscard]] ensemble_survey survey_ensemble(const connection_settings& with, std::vector<surveyed_server> listed);
+
+struct data_survey {
+  testing::data_comparison comparison = {};
+  bool digests_agree = false;                  ///< A majority has the same digest, and no server has another one.
+  std::vector<std::string> without_hash = {};  ///< The servers that do not allow the four-letter command hash.
+};
+
+/// Compares the data of the members that are serving, by their digests and by their numbers of znodes.
+[[nodiscard]] data_survey survey_data(const connection_settings& with, const ensemble_survey& survey);
 
 }  // namespace zkr::cli

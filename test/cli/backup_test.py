@@ -20,8 +20,8 @@ class backup(local_ensemble):
     def follow(self, heading):
         section = PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
         script = "".join(map(textwrap.dedent, re.findall(r"(?ms)^ *```sh\n(.*?)^ *```", section)))
-        # The page's wait stands for the longest session timeout, which is shorter here.
-        script = script.replace("sleep 40", f"sleep {SESSION_S}")
+        # The page's wait depends on the longest session timeout, which is shorter here.
+        script = script.replace("sleep 60", f"sleep {1.5 * SESSION_S}")
         environment = PLAIN | self.env | {"PATH": f"{Path(TOOL).resolve().parent}:{PLAIN['PATH']}"}
         done = subprocess.run(["bash", "-exo", "pipefail", "-c", script], cwd=self.folder, env=environment, capture_output=True,
                               text=True, timeout=240 * FACTOR, check=False)

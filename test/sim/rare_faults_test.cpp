@@ -11,8 +11,8 @@ using ::testing::ElementsAre;
 using namespace std::chrono_literals;
 
 /// The parameter is the number of servers.
-class RareFaults : public ::testing::TestWithParam<std::size_t> {
- protected:
+class rare_faults : public ::testing::TestWithParam<std::size_t> {
+ public:
   client connect(simulation::process& in) {
     auto made = in.connect({.session_timeout = 4s, .login = login_options{"alice", "secret"}}).value();
     EXPECT_TRUE(world.run_until([&] { return made.session().state == session_state::connected; }));
@@ -30,7 +30,7 @@ class RareFaults : public ::testing::TestWithParam<std::size_t> {
   client zk = connect(process);
 };
 
-TEST_P(RareFaults, a_restore_revives_old_znodes_and_ends_younger_sessions) {
+TEST_P(rare_faults, a_restore_revives_old_znodes_and_ends_younger_sessions) {
   const auto old = create(zk, "/n-old", create_mode::ephemeral).value();
   const auto snapshot = world.take_snapshot();
   ASSERT_TRUE(wait_for<void>(world, [&](auto done) { zk.async_remove("/n-old", any_version, std::move(done)); }));
@@ -48,7 +48,7 @@ TEST_P(RareFaults, a_restore_revives_old_znodes_and_ends_younger_sessions) {
   }
 }
 
-TEST_P(RareFaults, a_restored_session_without_a_client_expires) {
+TEST_P(rare_faults, a_restored_session_without_a_client_expires) {
   ASSERT_TRUE(create(zk, "/n", create_mode::ephemeral));
   const auto snapshot = world.take_snapshot();
   process.crash();
@@ -61,7 +61,7 @@ TEST_P(RareFaults, a_restored_session_without_a_client_expires) {
   EXPECT_FALSE(world.find("/n"));
 }
 
-TEST_P(RareFaults, an_interrupted_login_delays_the_reconnect) {
+TEST_P(rare_faults, an_interrupted_login_delays_the_reconnect) {
   world.fail_logins(process, login_failure::interrupted);
   world.drop_connections(process);
   world.run_for(2s);
@@ -71,13 +71,13 @@ TEST_P(RareFaults, an_interrupted_login_delays_the_reconnect) {
   EXPECT_EQ(zk.session().generation, 1U);
 }
 
-TEST_P(RareFaults, a_rejected_login_ends_the_client) {
+TEST_P(rare_faults, a_rejected_login_ends_the_client) {
   world.fail_logins(process, login_failure::rejected);
   world.drop_connections(process);
   EXPECT_TRUE(world.run_until([&] { return zk.session().cause == errc::auth_failed; }, 10s));
 }
 
-TEST_P(RareFaults, requests_are_applied_while_replies_are_dropped) {
+TEST_P(rare_faults, requests_are_applied_while_replies_are_dropped) {
   world.drop_replies(process, true);
   std::optional<result<created>> answer;
   zk.async_create("/n", "", {}, [&](result<created> got) { answer.emplace(std::move(got)); });
@@ -89,7 +89,7 @@ TEST_P(RareFaults, requests_are_applied_while_replies_are_dropped) {
   EXPECT_TRUE(create(zk, "/next"));
 }
 
-TEST_P(RareFaults, only_the_chosen_requests_are_throttled) {
+TEST_P(rare_faults, only_the_chosen_requests_are_throttled) {
   world.throttle_requests(process, 2, 1);
   EXPECT_TRUE(create(zk, "/n-1"));
   EXPECT_EQ(create(zk, "/n-2").error().code(), errc::throttled);
@@ -98,7 +98,7 @@ TEST_P(RareFaults, only_the_chosen_requests_are_throttled) {
   EXPECT_THAT(world.nodes("/n-"), ElementsAre("/n-1", "/n-4"));
 }
 
-TEST_P(RareFaults, a_version_passes_through_minus_one) {
+TEST_P(rare_faults, a_version_passes_through_minus_one) {
   EXPECT_FALSE(world.set_version("/n", -2));
   ASSERT_TRUE(create(zk, "/n"));
   ASSERT_TRUE(world.set_version("/n", -2));
@@ -108,7 +108,7 @@ TEST_P(RareFaults, a_version_passes_through_minus_one) {
             -1);
 }
 
-TEST_P(RareFaults, only_the_super_user_passes_every_acl) {
+TEST_P(rare_faults, only_the_super_user_passes_every_acl) {
   const create_options read_only{.acl = {{perms::read, "world", "anyone"}}};
   ASSERT_TRUE(wait_for<created>(world, [&](auto done) { zk.async_create("/n", "", read_only, std::move(done)); }));
   EXPECT_EQ(create(zk, "/n/child").error().code(), errc::no_auth);
@@ -117,7 +117,7 @@ TEST_P(RareFaults, only_the_super_user_passes_every_acl) {
   EXPECT_EQ(made.value().stat.czxid, world.last_zxid());
 }
 
-INSTANTIATE_TEST_SUITE_P(Servers, RareFaults, ::testing::Values(1, 3));
+INSTANTIATE_TEST_SUITE_P(Servers, rare_faults, ::testing::Values(1, 3));
 
 }  // namespace
 }  // namespace zkr::testing::rare_faults_test

@@ -86,6 +86,7 @@ zkr_public_headers(
   observer.hpp
   operations.hpp
   recipes/kit/actions.hpp
+  recipes/kit/conditions.hpp
   recipes/kit/driver.hpp
   recipes/kit/events.hpp
   recipes/kit/helpers.hpp

@@ -3,6 +3,7 @@ target_sources(
   zkrecipes
   PRIVATE
     commit_traces.cpp
+    conditions.cpp
     idempotent.cpp
     idempotent_commit.cpp
     lock_break.cpp

@@ -7,6 +7,7 @@
 #include "client/uuid.hpp"
 #include "client/watch/subscription_state.hpp"
 #include "kit/settled_write.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -19,6 +20,12 @@ void await_gate(gate& which) { which.wait(); }
 void start_here(unique_function<void()> start) {
   const deferred_work here;
   start();
+}
+
+void read_acl_of(const operations& client, std::string path, handler<acl_list> done, call_options wait) {
+  const auto& core = recipe_access::core(client);
+  if (!core) return done(error(errc::closed, "get_acl", std::move(path)));
+  operations(core, core->inner_executor(), 0).async_get_acl(std::move(path), std::move(done), std::move(wait));
 }
 
 }  // namespace detail

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -123,7 +124,13 @@ void settled_machine::settled_write::attempt() {
   const auto written = [this](machine&, const event& what) {
     on_written(settled<reply_value>(std::get<reply>(what).value));
   };
-  of_.send_unrepeated(flight_, operation(what_), written).lasts = lasting::session;
+  of_.send_unrepeated(flight_, as_request(), written).lasts = lasting::session;
+}
+
+operation settled_machine::settled_write::as_request() const {
+  if (const auto* set = std::get_if<set_data>(&what_)) return set_at(set->path, set->data, set->version);
+  if (const auto* removed = std::get_if<remove_node>(&what_)) return remove_at(removed->path, removed->version);
+  return what_;
 }
 
 void settled_machine::settled_write::look() {
@@ -159,7 +166,8 @@ void settled_machine::settled_write::look_at_marker() {
 // ---- what the server says -------------------------------------------------------------------------------------------
 
 void settled_machine::settled_write::on_written(settled<reply_value> written) {
-  if (written) return answer(*written);
+  if (written && is<remove_node>()) return answer(reply_value());
+  if (written) return answer(is<set_data>() ? stat_after_set(*written) : *written);
   auto why = written.error();
   if (classify(why) == trouble::again) return again();
   if (classify(why) == trouble::in_doubt || std::exchange(may_come_late_, false)) return look();

@@ -49,6 +49,7 @@ class settled_machine::settled_write {
   /// Whether `text` contains the machine's latest UUID.
   [[nodiscard]] bool has_own_uuid(const std::string& text) const;
 
+  [[nodiscard]] operation as_request() const;
   template <typename Operation>
   void send(Operation what, on_answer<Operation> then);
   void hold_back_followers();

@@ -138,6 +138,7 @@ PUBLIC_HEADERS = {
     "recipes/kit/state_machine.hpp": "client",
     "recipes/machine.hpp": "client",
     "recipes/reaction.hpp": "client",
+    "recipes/kit/conditions.hpp": "kit",
     "recipes/run_machine.hpp": "kit",
     "recipes/settled_machine.hpp": "kit",
     "idempotent.hpp": "kit",

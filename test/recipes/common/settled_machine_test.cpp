@@ -93,6 +93,15 @@ TEST_F(settled_writes, a_create_that_cannot_be_undone_is_reported) {
   EXPECT_EQ(m.answer("remove", errc::no_auth), (lines{"emit report no_auth", cancelled[0], cancelled[1]}));
 }
 
+TEST_F(settled_writes, a_set_and_a_deletion_stay_conditional_at_the_version_that_means_any) {
+  EXPECT_EQ(begin([](puppet& it) { it.set_once("/n", "x", stat_of(0, 9, -1), it.decides()); }),
+            lines{"commit [set /n 'x' -1, check /n 0]"});
+  EXPECT_EQ(m.answer("commit", committed{{"", stat_of(0, 9, 0, 10)}, {}}), done);
+  EXPECT_EQ(begin([](puppet& it) { it.remove_once("/n", stat_of(0, 9, -1), it.decides()); }),
+            lines{"commit [set /n '' -1, remove /n 0]"});
+  EXPECT_EQ(m.answer("commit", committed(2)), done);
+}
+
 TEST_F(settled_writes, a_persistent_create_is_unknown_where_the_client_closes) {
   create();
   EXPECT_EQ(m.tell(shut_down{}), failed("closed?"));

@@ -32,12 +32,16 @@ bool change_reader_machine::position::before(const position& other) const noexce
 
 /// All is read again in a new session: its server may show the directory as it was before, or another one.
 void change_reader_machine::begin() {
+  forget_listing();
+  list();
+}
+
+void change_reader_machine::forget_listing() {
   enter("following");
   reading_ = 0;
-  removal_refused_ = false;
+  removal_refused_ = fenced_ = list_again_ = false;
   listed_.clear();
   found_.clear();
-  list();
 }
 
 // ---- the directory --------------------------------------------------------------------------------------------------
@@ -48,9 +52,29 @@ void change_reader_machine::list() {
 }
 
 void change_reader_machine::on_listed(settled<child_list> all) {
+  const bool is_fenced = std::exchange(fenced_, false);
+  if (all && last_ && all->stat.pzxid < last_->czxid) {
+    if (!is_fenced) return list_behind_fence();
+    forget_lost_history(all->stat);
+  }
   if (all) return take_names(*all);
   if (!all.is(errc::no_node)) return refused(all.error());
   ask(check_exists{path(), true}, &change_reader_machine::on_directory, &change_reader_machine::on_watch);
+}
+
+/// The directory is older than what was reported. Behind a fence, that cannot be because the server lags.
+void change_reader_machine::list_behind_fence() {
+  forget_listing();
+  fenced_ = true;
+  fence_off();
+  ask_behind(list_children{path(), true}, &change_reader_machine::on_listed, &change_reader_machine::on_watch);
+}
+
+/// The next notifications may get lower zxids than those that were reported, and the same names.
+void change_reader_machine::forget_lost_history(const stat_t& directory) {
+  const position newest{directory.pzxid, static_cast<std::int32_t>(twice_creations(directory) / 2)};
+  last_ = directory.czxid == directory_ ? std::optional(newest) : std::nullopt;
+  creations_.reset();
 }
 
 void change_reader_machine::take_names(const child_list& all) {

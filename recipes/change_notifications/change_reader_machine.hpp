@@ -50,13 +50,18 @@ class change_reader_machine final : public settled_machine {
   };
 
   void begin() override;
+  /// Servers that were restored from a backup use the names of lost notifications again.
+  void on_reconnected() override { begin(); }
   void on_listed(settled<child_list> all);
   void on_directory(settled<stat_t> directory);
   void on_read(const std::string& name, settled<node> seen);
   void on_removed(const std::string& name, settled<no_data> gone);
   void on_watch();
 
+  void forget_listing();
   void list();
+  void list_behind_fence();
+  void forget_lost_history(const stat_t& directory);
   void take_names(const child_list& all);
   void tell_news();
   [[nodiscard]] bool missed_some();
@@ -69,6 +74,7 @@ class change_reader_machine final : public settled_machine {
   name_reports unknown_;
 
   bool list_again_ = false;               // something came while this was reading
+  bool fenced_ = false;                   // the list that is out follows a fence
   std::size_t reading_ = 0;               // how many reads are out
   std::map<std::string, listed> listed_;  // what stood in the directory by the last list
 

@@ -9,7 +9,7 @@ publication_machine::publication_machine(publication_settings settings, std::sha
     : receipted_machine({change_recipe, settings.path, settings.receipts, settings.acl}, std::move(box)),
       settings_(std::move(settings)) {}
 
-result<transaction> publication_machine::writes() const {
+transaction publication_machine::writes() {
   auto all = settings_.update;
   all.create(join_path(settings_.path, settings_.prefix), settings_.data,
              {.mode = create_mode::persistent_sequential, .acl = settings_.acl});

@@ -28,7 +28,7 @@ class publication_machine final : public receipted_machine {
   publication_machine(publication_settings settings, std::shared_ptr<receipts> box);
 
  private:
-  [[nodiscard]] result<transaction> writes() const override;
+  [[nodiscard]] transaction writes() override;
   void on_applied(const committed& results) override;
   void on_refused(const error& why, std::size_t at) override;
 

@@ -16,16 +16,15 @@ void receipted_machine::begin() {
 void receipted_machine::attempt() {
   if (is_over()) return end();
   auto all = writes();
-  if (!all) return fail(std::move(all).error());
-  receipt_at_ = all->operations().size();
+  receipt_at_ = all.operations().size();
   if (receipt_) {
-    all->set(receipt_->path, {}, receipt_->stat.version);
+    all.set(receipt_->path, {}, receipt_->stat.version);
   } else {
     if (fresh_.empty()) fresh_ = join_path(at_.directory, "receipt-" + uuid());
-    all->create_with_stat(fresh_, {}, {.mode = create_mode::ephemeral, .acl = at_.acl});
+    all.create_with_stat(fresh_, {}, {.mode = create_mode::ephemeral, .acl = at_.acl});
   }
   writing_ = true;
-  commit_once(*std::move(all), &receipted_machine::on_committed, receipt_ ? receipt_->stat : stat_t{});
+  commit_once(std::move(all), &receipted_machine::on_committed, receipt_ ? receipt_->stat : stat_t{});
 }
 
 void receipted_machine::on_committed(settled<committed> results) {

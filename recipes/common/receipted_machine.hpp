@@ -26,8 +26,8 @@ class receipted_machine : public settled_machine {
  protected:
   receipted_machine(receipt_settings at, std::shared_ptr<receipts> box);
 
-  /// What is to be applied, in front of the receipt; or why it cannot be.
-  [[nodiscard]] virtual result<transaction> writes() const = 0;
+  /// What is to be applied, in front of the receipt.
+  [[nodiscard]] virtual transaction writes() = 0;
   /// `results` as commit_once() gives them: the last is the receipt's.
   virtual void on_applied(const committed& results) = 0;
   /// The server has refused it: end the machine, or attempt() again. `at`: which of writes() was refused, or their number:

@@ -1,13 +1,8 @@
 #include "recipes/common/write_machine.hpp"
 
-#include "recipes/common/version_number.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
-namespace {
-
-constexpr std::size_t value_at = 0;  // of the transaction's operations
-
-}  // namespace
 
 write_machine::write_machine(write_settings settings, std::shared_ptr<receipts> box,
                              std::shared_ptr<write_progress> progress)
@@ -15,23 +10,20 @@ write_machine::write_machine(write_settings settings, std::shared_ptr<receipts> 
       settings_(std::move(settings)),
       progress_(std::move(progress)) {}
 
-result<transaction> write_machine::writes() const {
-  if (settings_.seen.version == any_version) {
-    return error(errc::unsupported, settings_.recipe, settings_.path,
-                 "a conditional write is not possible while the znode's version is -1");
-  }
+transaction write_machine::writes() {
   transaction all;
-  all.set(settings_.path, settings_.data, settings_.seen.version);
+  value_at_ = set_at(all, settings_.path, settings_.data, settings_.seen.version);
+  value_operations_ = all.operations().size();
   return all;
 }
 
 void write_machine::on_applied(const committed& results) {
-  progress_->written = results[value_at].stat;
+  progress_->written = results[value_at_].stat;
   if (progress_->written == stat_t{}) {  // the reply was lost
     const auto& receipt = results.back().stat;
     // Others may have written since. This is what the value's own metadata were after our transaction.
     progress_->written = settings_.seen;
-    progress_->written.version = next_version(settings_.seen.version);
+    progress_->written.version = version_after(settings_.seen.version);
     progress_->written.mzxid = receipt.mzxid;
     progress_->written.mtime = receipt.mtime;
     progress_->written.data_length = static_cast<std::int32_t>(settings_.data.size());
@@ -40,7 +32,7 @@ void write_machine::on_applied(const committed& results) {
 }
 
 void write_machine::on_refused(const error& why, std::size_t at) {
-  if (at == value_at && why.code() == errc::bad_version) return succeed({emit_beaten});
+  if (at < value_operations_ && why.code() == errc::bad_version) return succeed({emit_beaten});
   if (why.outcome() == outcome::not_applied) return fail(own_error(why));
   fail(interruption(why.code(),
                     "the znode was deleted, together with any marker that would show whether the write was applied"));

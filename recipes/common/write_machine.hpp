@@ -33,12 +33,14 @@ class write_machine final : public receipted_machine {
   write_machine(write_settings settings, std::shared_ptr<receipts> box, std::shared_ptr<write_progress> progress);
 
  private:
-  [[nodiscard]] result<transaction> writes() const override;
+  [[nodiscard]] transaction writes() override;
   void on_applied(const committed& results) override;
   void on_refused(const error& why, std::size_t at) override;
 
   const write_settings settings_;
   const std::shared_ptr<write_progress> progress_;
+  std::size_t value_operations_ = 0;  // how many operations of the transaction write or check the value
+  std::size_t value_at_ = 0;          // the one whose result has its metadata
 };
 
 }  // namespace zkr::recipes

@@ -83,13 +83,23 @@ void config_follower::take_index(const node& index) {
     return;
   }
   const auto entry = all ? all->entries.front() : config_entry();
-  if (all && wanted_ && wanted_->same_as(index.stat.czxid, entry)) return;
+  if (all && wanted_ && wanted_->same_as(index.stat.czxid, entry)) {
+    newest_cached_ = *wanted_;
+    return;
+  }
   wanted_ = config_version{.czxid = index.stat.czxid, .entry = entry};
   refused_.reset();
   if (!all) return refuse(*wanted_, error(errc::data_inconsistency, {}, {}, "the znode is not a configuration store"));
-  if (from_servers_ && wanted_->before(shown_.czxid, shown_.entry)) {
-    wanted_ = config_version{.czxid = shown_.czxid, .entry = shown_.entry};  // history: of a server that is behind
+  // The cache can lag behind what was published from here, but only lost history takes it behind what it has shown.
+  const bool went_back = wanted_->before(newest_cached_.czxid, newest_cached_.entry);
+  if (!went_back) newest_cached_ = *wanted_;
+  if (!from_servers_ || !wanted_->before(shown_.czxid, shown_.entry)) return;
+  if (went_back) {
+    refuse(*wanted_, error(errc::data_inconsistency, {}, {},
+                           "it is older than the generation in use, so the servers were restored from a backup or "
+                           "have lost their data; restart this process to use it"));
   }
+  wanted_ = config_version{.czxid = shown_.czxid, .entry = shown_.entry};
 }
 
 /// Loads what the index names, unless that is shown, refused, or under way.

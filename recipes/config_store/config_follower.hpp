@@ -72,6 +72,7 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   bool from_servers_ = false;                // shown_ is
   std::optional<node_snapshot> index_ = {};  // as the cache shows it
   std::optional<config_version> wanted_;     // what the index names; without its content
+  config_version newest_cached_;             // the latest that the index has named; without its content
   std::optional<error> refused_;             // why wanted_ cannot be shown
   bool loading_ = false;
   bool caught_up_ = false;  // since the cache was fresh again, what it names was shown or refused

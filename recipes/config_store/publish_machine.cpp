@@ -1,13 +1,9 @@
 #include "recipes/config_store/publish_machine.hpp"
 
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
-namespace {
-
-constexpr std::size_t mark_at = 1;  // of the switch's operations
-
-}  // namespace
 
 publish_machine::publish_machine(publish_settings settings, std::shared_ptr<publish_progress> progress)
     : settled_machine("config_store", settings.path), settings_(std::move(settings)), progress_(std::move(progress)) {}
@@ -16,9 +12,6 @@ publish_machine::publish_machine(publish_settings settings, std::shared_ptr<publ
 
 void publish_machine::begin() {
   if (!entry_.uuid.empty()) return clear();  // what has become of the former session's switch?
-  if (settings_.seen_stat.version == any_version) {
-    return fail(own_error(errc::unsupported, "a conditional write is not possible while the znode's version is -1"));
-  }
   entry_.generation = settings_.seen.current() + 1;
   entry_.uuid = uuid();
   entry_.parts = settings_.parts.size();
@@ -28,7 +21,7 @@ void publish_machine::begin() {
   entry_.checksum = checksum_of(text);
   enter("uploading");
   uploading_ = true;
-  unanswered_ = settings_.parts.size();
+  unanswered_ = settings_.parts.size() + 1;
   for (std::size_t part = 0; part < settings_.parts.size(); ++part) upload(part);
 }
 
@@ -42,6 +35,14 @@ void publish_machine::upload(std::size_t part) {
   first.create(below(publisher_node(entry_.uuid)), {}, {.mode = create_mode::ephemeral, .acl = settings_.acl});
   first.create(node, settings_.parts[part], options);
   ask<operation>(commit{std::move(first)}, &publish_machine::on_uploaded);
+  ask_behind(check_exists{path()}, &publish_machine::on_marked);
+}
+
+/// While the mark exists, the index cannot be deleted. It may have been created again before, with the same version.
+void publish_machine::on_marked(settled<stat_t> index) {
+  if (index && index->czxid == settings_.seen_stat.czxid) return count_upload();
+  index ? conclude({emit_beaten}) : failed(own_error(index.error()));
+  clear();
 }
 
 void publish_machine::on_uploaded(settled<reply_value> made) {
@@ -49,6 +50,10 @@ void publish_machine::on_uploaded(settled<reply_value> made) {
     failed(own_error(made.error()));
     return clear();
   }
+  count_upload();
+}
+
+void publish_machine::count_upload() {
   if (--unanswered_ == 0) switch_over();
 }
 
@@ -57,7 +62,7 @@ void publish_machine::switch_over() {
   uploading_ = false;
   const auto next = with_next(settings_.seen, settings_.seen_stat.mtime, entry_, settings_.history);
   transaction both;
-  both.set(settings_.path, to_text(next), settings_.seen_stat.version);
+  set_at(both, settings_.path, to_text(next), settings_.seen_stat.version);
   both.remove(below(publisher_node(entry_.uuid)));
   may_have_written();
   write(commit{std::move(both)}, &publish_machine::on_switched, &publish_machine::clear);
@@ -68,7 +73,7 @@ void publish_machine::on_switched(settled<committed> switched) {
     published();
   } else if (switched.is(errc::bad_version)) {
     conclude({emit_beaten});
-  } else if (switched.is(errc::no_node) && switched.error().failed_operation() == mark_at) {
+  } else if (switched.is(errc::no_node) && switched.error().failed_operation() != 0U) {
     failed(own_error(errc::ownership_lost, "another client deleted the publisher's marker znode"));
   } else {
     failed(own_error(switched.error()));

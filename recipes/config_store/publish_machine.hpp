@@ -43,6 +43,8 @@ class publish_machine final : public settled_machine {
 
   void upload(std::size_t part);
   void on_uploaded(settled<reply_value> made);
+  void on_marked(settled<stat_t> index);
+  void count_upload();
   void switch_over();
   void on_switched(settled<committed> switched);
   void clear();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -109,7 +110,7 @@ void enter_machine::open(const std::vector<std::string>& members) {
     writes.check(join_path(options_.path, name));
   }
   if (ready_) {
-    writes.set(ready_path(), {}, ready_->version);
+    set_at(writes, ready_path(), {}, ready_->version);
   } else {
     writes.create(ready_path(), {}, {.mode = create_mode::persistent, .acl = options_.acl});
   }

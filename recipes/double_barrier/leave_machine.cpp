@@ -4,6 +4,7 @@
 
 #include "recipes/double_barrier/enter_machine.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
 
@@ -52,7 +53,7 @@ void leave_machine::decide(std::vector<std::string> members) {
   if (round_.empty()) return clear();
   const bool we_are_lowest = own_is_there_ && own_name_ < round_.front();
   watch(we_are_lowest ? round_.back() : round_.front());
-  if (own_is_there_ && !we_are_lowest) remove({path()});
+  if (own_is_there_ && !we_are_lowest) remove(remove_node{path()});
 }
 
 /// By a read, whose watch is left only where there is a node. It needs the right to read the node, without which servers tell of
@@ -73,15 +74,20 @@ void leave_machine::watch(const std::string& name) {
 /// All of our round are gone but us. What we were told by goes before us: a next round cannot begin while we are in.
 void leave_machine::clear() {
   enter("clearing");
-  if (ready_ && !others_are_there_) remove({join_path(directory_, ready_name), ready_->version});
-  if (own_is_there_) remove({path()});
+  if (ready_ && !others_are_there_) {
+    commit guarded;
+    if (own_is_there_) guarded.writes.check(path());  // or it may be the ready of a recreated barrier
+    remove_at(guarded.writes, join_path(directory_, ready_name), ready_->version);
+    remove(std::move(guarded));
+  }
+  if (own_is_there_) remove(remove_node{path()});
   go_on_when_answered();
 }
 
 /// Our node, or ready.
-void leave_machine::remove(remove_node which) {
+void leave_machine::remove(operation which) {
   ++removing_;
-  const auto removed = [this, own = which.path == path()](settled<no_data> gone) {
+  const auto removed = [this, own = std::holds_alternative<remove_node>(which)](settled<reply_value> gone) {
     if (own && !gone && !gone.is(errc::no_node)) return fail(own_error(gone.error()));
     if (gone.is(errc::no_auth)) report(gone.error());
     --removing_;

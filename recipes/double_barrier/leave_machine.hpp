@@ -23,7 +23,7 @@ class leave_machine final : public settled_machine {
   void decide(std::vector<std::string> members);
   void watch(const std::string& name);
   void clear();
-  void remove(remove_node which);
+  void remove(operation which);
   void go_on_when_answered();
 
   const std::string own_name_;

@@ -79,21 +79,24 @@ void group_machine::follow_children(const std::string& at, followed& state,
 }
 
 void group_machine::read_all(const std::vector<std::string>& all,
-                             std::function<void(std::vector<std::optional<node>>&)> then,
-                             std::function<void()> failed) {
+                             std::function<void(std::vector<std::optional<node>>&)> then, std::function<void()> failed,
+                             std::function<bool(std::size_t, const error&)> skips) {
   struct gathering {
     std::vector<std::optional<node>> found;
     std::size_t missing;
     std::optional<error> problem;
     std::function<void(std::vector<std::optional<node>>&)> then;
     std::function<void()> failed;
+    std::function<bool(std::size_t, const error&)> skips;
   };
-  const auto state = std::make_shared<gathering>(gathering{std::vector<std::optional<node>>(all.size()), all.size(),
-                                                           std::nullopt, std::move(then), std::move(failed)});
+  const auto state =
+      std::make_shared<gathering>(gathering{std::vector<std::optional<node>>(all.size()), all.size(), std::nullopt,
+                                            std::move(then), std::move(failed), std::move(skips)});
   for (std::size_t i = 0; i < all.size(); ++i) {
     ask(read_node{all[i]}, [this, state, i](settled<node> one) {
       if (one) state->found[i] = *one;
-      if (!one && !one.is(errc::no_node)) state->problem = one.error();
+      const bool skipped = one.is(errc::no_auth) && state->skips && state->skips(i, one.error());
+      if (!one && !one.is(errc::no_node) && !skipped) state->problem = one.error();
       if (--state->missing != 0) return;
       if (!state->problem) return state->then(state->found);
       state->failed();

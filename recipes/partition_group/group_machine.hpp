@@ -37,10 +37,10 @@ class group_machine : public settled_machine {
   /// Reads a znode and watches it. `then` receives null if the znode does not exist.
   void follow(const std::string& at, followed& state, std::function<void(const node*)> then);
   void follow_children(const std::string& at, followed& state, std::function<void(const child_list&)> then);
-  /// Reads at least one znode. `then` receives an empty entry for each missing one. After any other error, `failed` is
-  /// called and the job is retried.
+  /// Reads at least one znode. `then` receives an empty entry for each missing one, and for each unreadable one for whose
+  /// index and error `skips` returns true. After any other error, `failed` is called and the job is retried.
   void read_all(const std::vector<std::string>& all, std::function<void(std::vector<std::optional<node>>&)> then,
-                std::function<void()> failed);
+                std::function<void()> failed, std::function<bool(std::size_t, const error&)> skips = {});
   /// Commits a transaction. If its reply is lost, `in_doubt` is called as soon as reads show its outcome, and the job ends.
   void transact(transaction writes, on_answer<commit> then, std::function<void()> in_doubt);
 

@@ -26,29 +26,63 @@ void member_machine::pursue(int number) {
   if (is_wanted(number) && !in_hand) to_probe_.insert(number);
 }
 
+/// Keeps a partition with an inaccessible znode from holding up the others, and tries it again later.
+void member_machine::set_aside(int number, const error& why) {
+  if (forbidden_.insert(number).second) {
+    report(error(errc::no_auth, group_recipe, why.path(),
+                 "this member cannot own partition " + std::to_string(number) +
+                     ", because the znode's ACL denies it access; give all members the same acl, and correct the "
+                     "znode's ACL"));
+  }
+  waiting_.insert(number);
+  after(std::chrono::seconds(5), [this, number] {
+    waiting_.erase(number);
+    pursue(number);
+    proceed_soon();
+  });
+}
+
 // ---- probing --------------------------------------------------------------------------------------------------------
+
+void member_machine::probe_slots() {
+  for (const auto& entry : slots_) to_probe_.insert(entry.first);
+}
 
 void member_machine::probe() {
   number_list numbers;
   std::vector<std::string> reads;
-  for (auto next = to_probe_.begin(); next != to_probe_.end() && numbers.size() < most_per_job; ++next) {
-    numbers.push_back(*next);
-    reads.push_back(paths().of("owners", *next));
-    reads.push_back(paths().of("epochs", *next));
-    if (slots_.contains(*next)) reads.push_back(paths().of("checkpoints", *next));
+  std::vector<int> read_for;
+  while (!to_probe_.empty() && numbers.size() < most_per_job) {
+    const auto number = numbers.emplace_back(to_probe_.extract(to_probe_.begin()).value());
+    reads.push_back(paths().of("owners", number));
+    reads.push_back(paths().of("epochs", number));
+    if (const auto one = slots_.find(number); one != slots_.end()) {
+      reads.push_back(paths().of("checkpoints", number));
+      one->second.has_checkpoint = false;
+    }
+    read_for.resize(reads.size(), number);
   }
   auto on_read = [this, numbers](std::vector<std::optional<node>>& found) {
     auto next = found.begin();
     for (const auto number : numbers) {
       const auto& owner = *next++;
       const auto& epoch = *next++;
-      if (const auto one = slots_.find(number); one != slots_.end()) one->second.has_checkpoint = next++->has_value();
-      to_probe_.erase(number);
+      if (const auto one = slots_.find(number); one != slots_.end()) one->second.has_checkpoint |= next++->has_value();
       take_probe(number, owner, epoch);
     }
     if (setting_watches_ == 0) job_done();
   };
-  read_all(reads, std::move(on_read), [] {});
+  auto skips = [this, read_for](std::size_t index, const error& why) {
+    const auto number = read_for[index];
+    if (why.path() == paths().of("checkpoints", number)) {
+      slots_[number].has_checkpoint = true;
+    } else if (!waiting_.contains(number)) {
+      set_aside(number, why);
+    }
+    return true;
+  };
+  read_all(
+      reads, std::move(on_read), [this, numbers] { to_probe_.insert(numbers.begin(), numbers.end()); }, skips);
 }
 
 void member_machine::take_probe(int number, const std::optional<node>& owner, const std::optional<node>& epoch) {
@@ -90,18 +124,19 @@ void member_machine::claim_free() {
   std::map<int, bool> batch;
   while (!to_claim_.empty() && batch.size() < most_per_job) batch.insert(to_claim_.extract(to_claim_.begin()));
   const auto mark = "id=" + options_.id + "\ninstance=" + instance_ + "\n";
-  transaction writes;
+  auto writes = guarded();
   writes.check(paths().of("plan", options_.id), plan_version_);
+  const auto last_check = writes.operations().size() - 1;
   for (const auto& [number, has_epoch] : batch) {
     slots_[number] = {};
     writes.create(paths().of("owners", number), mark, {.mode = create_mode::ephemeral, .acl = options_.acl});
     if (!has_epoch) writes.create(paths().of("epochs", number), {}, {.acl = options_.acl});
     writes.set(paths().of("epochs", number), {});
   }
-  auto on_claimed = [this, batch](settled<committed> done) {
+  auto on_claimed = [this, batch, last_check](settled<committed> done) {
     if (!done) return on_claim_refused(batch, done.error());
     number_list numbers;
-    std::size_t at = 0;
+    auto at = last_check;
     for (const auto& [number, has_epoch] : batch) {
       at += has_epoch ? 2 : 3;
       slots_[number].epoch = done->at(at).stat.version;
@@ -116,14 +151,20 @@ void member_machine::claim_free() {
 
 void member_machine::on_claim_refused(const std::map<int, bool>& batch, const error& why) {
   const auto code = why.code();
-  const bool new_plan = why.failed_operation() == 0U && (code == errc::bad_version || code == errc::no_node);
+  const bool new_plan =
+      why.path() == paths().of("plan", options_.id) && (code == errc::bad_version || code == errc::no_node);
+  bool goes_on = new_plan || code == errc::node_exists;
   plan_node_.stale = plan_node_.stale || new_plan;
   for (const auto& entry : batch) {
     slots_.erase(entry.first);
+    if (code == errc::no_auth && why.path() == paths().of("epochs", entry.first)) {
+      set_aside(entry.first, why);
+      goes_on = true;
+    }
     if (new_plan && is_wanted(entry.first)) to_claim_.insert(entry);
     pursue(entry.first);
   }
-  new_plan || code == errc::node_exists ? job_done() : retry_later(why);
+  goes_on ? job_done() : retry_later(why);
 }
 
 /// Reads the checkpoints after the claim, when no earlier owner can change them any more.
@@ -137,10 +178,12 @@ void member_machine::load_checkpoints(const number_list& numbers, std::int64_t t
       auto& one = slots_[number];
       auto& stored = *next++;
       one.has_checkpoint = stored.has_value();
-      if (!is_wanted(number)) {
+      // only_while cannot compare the version -1, so such an epoch is skipped.
+      if (!is_wanted(number) || one.releasing || one.epoch == any_version) {
         start_release(number, one);
         continue;
       }
+      forbidden_.erase(number);
       one.held = claims.emplace_back(std::make_shared<claim>());
       one.held->number = number;
       one.held->token = token;
@@ -148,11 +191,16 @@ void member_machine::load_checkpoints(const number_list& numbers, std::int64_t t
       if (stored) one.held->checkpoint = std::move(stored->data);
     }
     routes_stale_ = true;
-    if (!claims.empty()) events_->on_claimed(std::move(claims), session_id());
+    if (!claims.empty()) events_->on_claimed(std::move(claims), session_id(), guard_->path());
     job_done();
   };
-  read_all(reads, std::move(on_read), [this, numbers] {
+  auto release_all = [this, numbers] {
     for (const auto number : numbers) start_release(number, slots_[number]);
+  };
+  read_all(reads, std::move(on_read), std::move(release_all), [this, numbers](std::size_t index, const error& why) {
+    start_release(numbers[index], slots_[numbers[index]]);
+    set_aside(numbers[index], why);
+    return true;
   });
 }
 
@@ -186,14 +234,14 @@ void member_machine::start_release(int number, slot& one) {
 }
 
 void member_machine::write_slots() {
-  transaction writes;
+  auto writes = guarded();
   std::vector<sent_write> sent;
   for (std::size_t bytes = 0; !to_write_.empty() && sent.size() < most_per_job && bytes < most_checkpoint_bytes;) {
     const auto number = to_write_.extract(to_write_.begin()).value();
     if (to_probe_.contains(number)) continue;  // the probe decides what is left to write
     auto& one = slots_[number];
     auto& part = sent.emplace_back(sent_write{.number = number, .release = one.releasing, .saves = one.saves.size()});
-    if (one.epoch && one.releasing) writes.set(paths().of("epochs", number), {}, *one.epoch);
+    if (one.epoch && one.releasing) set_at(writes, paths().of("epochs", number), {}, *one.epoch);
     if (one.epoch && !one.releasing) writes.check(paths().of("epochs", number), *one.epoch);
     if (std::exchange(one.unsaved, false)) {
       part.checkpoint_at = writes.operations().size();

@@ -24,6 +24,12 @@ class claim_lease_machine final : public settled_machine {
   const std::int64_t session_;
 };
 
+bool is_open_to_members(const acl_list& acl) {
+  std::int32_t granted = acl.empty() ? perms::all : 0;
+  for (const auto& entry : acl) granted |= entry.scheme == "world" ? entry.perms : 0;
+  return (granted & perms::read) != 0 && (granted & perms::write) != 0;
+}
+
 }  // namespace
 
 class member_hub::lease_listener final : public driver::listener {
@@ -64,10 +70,23 @@ void member_hub::join(handler<void> done, call_options wait) {
     }
     done(std::move(how));
   };
-  limit(client_, "join", std::move(answered), wait, [this](handler<void> answer) {
+  limit(client_, "join", std::move(answered), wait, [this, &wait](handler<void> answer) {
     joining_ = std::move(answer);
-    driver::run(client_, std::make_unique<member_machine>(options_, shared_from_this()), shared_from_this());
+    if (is_open_to_members(options_.acl)) return start(options_.acl);
+    auto on_read = [self = shared_from_this()](const result<acl_list>& found) { self->start(found); };
+    zkr::detail::read_acl_of(client_, group_paths{options_.path} / "config", std::move(on_read), wait);
   });
+}
+
+/// The epochs and checkpoints that a member creates outlive it, so its ACL must not shut out the members of an open group.
+void member_hub::start(const result<acl_list>& of_group) {
+  if (of_group && is_open_to_members(*of_group) && !is_open_to_members(options_.acl)) {
+    return std::exchange(joining_, nullptr)(
+        error(errc::invalid_argument, group_recipe, options_.path,
+              "the group is open to world:anyone, but acl is not, so other members could not use this member's znodes; "
+              "leave acl unset, or set the ACL on all znodes of the group first"));
+  }
+  driver::run(client_, std::make_unique<member_machine>(options_, shared_from_this()), shared_from_this());
 }
 
 void member_hub::leave(leave_request how, handler<void> done) {
@@ -144,13 +163,13 @@ void member_hub::on_plan(const member_plan& plan) {
   }
 }
 
-void member_hub::on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) {
+void member_hub::on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session, std::string guard) {
   {
     const std::scoped_lock lock(mutex_);
     for (const auto& one : claims) one->member = driver_;
   }
   const group_paths paths{options_.path};
-  take_grant lease{paths.of("owners", claims.front()->number), claims.front()->token, paths / "owners"};
+  take_grant lease{paths.of("owners", claims.front()->number), claims.front()->token, std::move(guard)};
   driver::run(client_, std::make_unique<claim_lease_machine>(std::move(lease), session),
               std::make_shared<lease_listener>(shared_from_this(), std::move(claims)));
 }

@@ -36,10 +36,11 @@ class member_hub final : public driver::listener,
 
   void on_joined() override;
   void on_plan(const member_plan& plan) override;
-  void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) override;
+  void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session, std::string guard) override;
   void on_claim_over(const std::shared_ptr<claim>& one) override;
   void on_checkpoint_lost(const error& why) override;
 
+  void start(const result<acl_list>& of_group);
   void hand_out(const std::shared_ptr<const grant>& lease, const std::shared_ptr<claim>& one);
   void report_standby(int number, bool is_standby);
 

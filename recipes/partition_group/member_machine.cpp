@@ -31,11 +31,20 @@ void member_machine::begin() {
 
 void member_machine::on_session_over() {
   in_session_ = opened_ = present_ = routes_stale_ = routes_exist_ = false;
+  guard_.reset();
   record_ = plan_node_ = {};
   rival_timer_ = 0;
   setting_watches_ = 0;
   forget_partitions();
   if (phase_ > phase::member) succeed();
+}
+
+/// The next server may have been restored from a backup, and no watch reports that a znode has become older.
+void member_machine::on_suspended() {
+  if (!in_session_) return;
+  record_.stale = plan_node_.stale = true;
+  probe_slots();
+  proceed();
 }
 
 void member_machine::on_cancel() {
@@ -58,11 +67,12 @@ void member_machine::on_told(const std::any& what) {
 }
 
 void member_machine::on_trouble(const error& why) {
+  if (guard_ && guard_->is_gone(why)) lose_guard();
   if (why.code() == errc::no_node) {
     opened_ = false;
     repair_ = true;
   } else if (phase_ == phase::joining || (phase_ == phase::cancelled && !present_ && slots_.empty())) {
-    return fail(why);
+    return finish_with(why);
   }
   group_machine::on_trouble(why);
 }
@@ -77,7 +87,11 @@ bool member_machine::start_job() {
     return true;
   }
   if (withdrawn_ && slots_.empty()) {
-    succeed();
+    finish_with(std::nullopt);
+    return true;
+  }
+  if (!guard_ && (!slots_.empty() || (phase_ < phase::retiring && opened_))) {
+    make_guard();
     return true;
   }
   if (phase_ < phase::retiring && !opened_) {
@@ -110,13 +124,39 @@ bool member_machine::start_job() {
   return false;
 }
 
+// ---- the guard ------------------------------------------------------------------------------------------------------
+
+void member_machine::make_guard() {
+  ask(guard_.emplace(paths() / "owners", uuid()).creation(options_.acl), [this](settled<created> made) {
+    if (made || made.is(errc::node_exists)) return job_done();
+    guard_.reset();
+    if (made.is(errc::no_node)) forget_partitions();  // There are no claims without their directory.
+    retry_later(made.error());
+  });
+}
+
+/// Each of the member's znodes may have been replaced by that of another member.
+void member_machine::lose_guard() {
+  guard_.reset();
+  present_ = false;
+  record_.stale = plan_node_.stale = true;
+  for (auto& [number, one] : slots_) start_release(number, one);
+  probe_slots();
+}
+
+void member_machine::finish_with(std::optional<error> problem) {
+  if (guard_) discard(guard_->path());
+  problem ? fail(*std::move(problem)) : succeed();
+}
+
 // ---- the group ------------------------------------------------------------------------------------------------------
 
 void member_machine::open_group() {
   auto on_read = [this](std::vector<std::optional<node>>& found) {
     const auto& stored = found[0];
     const auto& members = found[1];
-    if (!stored && phase_ == phase::joining) return options_.count != 0 ? check_path_is_free() : fail(no_group(path()));
+    if (!stored && phase_ == phase::joining)
+      return options_.count != 0 ? check_path_is_free() : finish_with(no_group(path()));
     // A running member does not create the group again, because its count may be older than the deleted one.
     if (!stored) {
       assign({});
@@ -143,7 +183,7 @@ void member_machine::wait_for_group(const error& why) {
 void member_machine::check_path_is_free() {
   ask(list_children{path()}, [this](settled<child_list> found) {
     if (found.is(errc::no_node)) return create_group(true);
-    if (!found) return fail(found.error());
+    if (!found) return finish_with(found.error());
     bool was_group = false;
     for (const auto& name : found->names) {
       if (name != "config" && std::count(group_directories.begin(), group_directories.end(), name) == 0) {
@@ -173,8 +213,8 @@ void member_machine::check_directories_are_empty(const std::vector<std::string>&
 }
 
 void member_machine::refuse_path(const std::string& child) {
-  fail(own_error(errc::invalid_argument, "the path is used for something else, as its child \"" + child +
-                                             "\" shows; give the group a path of its own"));
+  finish_with(own_error(errc::invalid_argument, "the path is used for something else, as its child \"" + child +
+                                                    "\" shows; give the group a path of its own"));
 }
 
 /// Creates the configuration last, so that a group that has one is complete.
@@ -190,14 +230,14 @@ void member_machine::create_group(bool with_config) {
     if (made || made.is(errc::node_exists)) return job_done();
     const auto why = made.is(errc::no_node) ? why_missing(path()) : made.error();
     if (!why) return job_done();
-    phase_ == phase::joining ? fail(*why) : retry_later(*why);
+    phase_ == phase::joining ? finish_with(why) : retry_later(*why);
   });
 }
 
 void member_machine::admit(const group_config& config, int members) {
   const auto differs = [&](const std::string& name, int ours, int theirs, const std::string& advice) {
-    fail(own_error(errc::invalid_argument, name + " is " + std::to_string(ours) + ", but the group has " +
-                                               std::to_string(theirs) + "; use the group's value" + advice));
+    finish_with(own_error(errc::invalid_argument, name + " is " + std::to_string(ours) + ", but the group has " +
+                                                      std::to_string(theirs) + "; use the group's value" + advice));
   };
   if (phase_ == phase::joining) {
     if (options_.count != 0 && options_.count != config.count) {
@@ -208,8 +248,8 @@ void member_machine::admit(const group_config& config, int members) {
       return differs("standbys", options_.standbys, config.standbys, "");
     }
     if (members >= partition_limits::members) {
-      return fail(own_error(errc::too_large, "the group already has " + std::to_string(members) +
-                                                 " members, which is the limit; use a second group"));
+      return finish_with(own_error(errc::too_large, "the group already has " + std::to_string(members) +
+                                                        " members, which is the limit; use a second group"));
     }
   }
   opened_ = true;
@@ -230,12 +270,15 @@ void member_machine::keep_record(const node* found) {
   auto at = paths().of("members", options_.id);
   auto data = to_text(terms_) + "address=" + options_.address + "\ninstance=" + instance_ + "\n";
   if (phase_ == phase::announcing && !terms_.draining) data += "restarting=1\n";
-  transaction writes;
+  auto writes = guarded();
   if (found == nullptr) {
     return write_record(
         writes.create(std::move(at), std::move(data), {.mode = create_mode::ephemeral, .acl = options_.acl}));
   }
-  if (found->data != data) return write_record(writes.set(std::move(at), std::move(data), found->stat.version));
+  if (found->data != data) {
+    set_at(writes, std::move(at), std::move(data), found->stat.version);
+    return write_record(std::move(writes));
+  }
   if (phase_ == phase::joining) {
     phase_ = phase::member;
     events_->on_joined();
@@ -265,7 +308,7 @@ void member_machine::meet_rival(const node& rival) {
   if (phase_ == phase::joining && !was_ours && rival_timer_ == 0) {
     // A member of this client that has just been destroyed is still deleting its znode.
     const duration least = std::chrono::seconds(rival.stat.ephemeral_owner == session_id() ? 1 : 0);
-    rival_timer_ = after(std::max(options_.id_wait, least), [this, duplicate] { fail(duplicate); });
+    rival_timer_ = after(std::max(options_.id_wait, least), [this, duplicate] { finish_with(duplicate); });
   }
   job_done();
 }
@@ -276,24 +319,23 @@ void member_machine::retire(phase next) {
   assign({});
 }
 
-/// Deletes the routes while the ID is still ours, and then the member's znode.
+/// Deletes the routes and the member's znode. The routes count as ours only while no other member has the ID.
 void member_machine::withdraw() {
-  if (routes_exist_ && present_) {
-    return ask(remove_node{paths().of("routes", options_.id)}, [this] {
-      routes_exist_ = false;
-      job_done();
-    });
-  }
-  const auto at = paths().of("members", options_.id);
-  auto on_read = [this, at](std::vector<std::optional<node>>& found) {
+  const std::vector reads{paths().of("members", options_.id), paths().of("routes", options_.id)};
+  auto on_read = [this, reads](std::vector<std::optional<node>>& found) {
     const auto& record = found[0];
+    const auto& routes = found[1];
     present_ = record && is_ours(*record);
-    withdrawn_ = !present_;
-    if (!record || withdrawn_) return job_done();
-    transaction writes;
-    write_record(writes.remove(at, record->stat.version));
+    const bool has_routes = routes && routes->stat.ephemeral_owner == session_id() && (present_ || !record);
+    withdrawn_ = !present_ && !has_routes;
+    if (withdrawn_) return job_done();
+    auto writes = guarded();
+    if (has_routes) remove_at(writes, reads[1], routes->stat.version);
+    if (record) remove_at(writes, reads[0], record->stat.version);
+    write_record(std::move(writes));
   };
-  read_all({at}, on_read, [] {});
+  read_all(
+      reads, on_read, [] {}, [](std::size_t, const error&) { return true; });  // We can read our own znodes.
 }
 
 // ---- the plan and the routes ----------------------------------------------------------------------------------------
@@ -322,17 +364,18 @@ void member_machine::publish_routes() {
   }
   const auto at = paths().of("routes", options_.id);
   const bool creates = !std::exchange(routes_exist_, true);
-  transaction writes;
+  auto writes = guarded();
   if (creates) {
     writes.create(at, to_text(routes), {.mode = create_mode::ephemeral, .acl = options_.acl});
   } else {
     writes.set(at, to_text(routes));
   }
-  auto on_written = [this, creates](settled<committed> done) {
+  auto on_written = [this, creates, at](settled<committed> done) {
     if (done) return job_done();
     routes_stale_ = true;
     routes_exist_ = !done.is(errc::no_node);
-    done.is(creates ? errc::node_exists : errc::no_node) ? job_done() : retry_later(done.error());
+    const bool guessed_wrong = done.is(creates ? errc::node_exists : errc::no_node) && done.error().path() == at;
+    guessed_wrong ? job_done() : retry_later(done.error());
   };
   transact(std::move(writes), on_written, [this] { routes_stale_ = true; });
 }

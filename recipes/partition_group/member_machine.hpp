@@ -7,6 +7,7 @@
 
 #include "recipes/partition_group/claim.hpp"
 #include "recipes/partition_group/group_machine.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 
 namespace zkr::recipes::partitions {
@@ -18,7 +19,8 @@ class member_events {
   virtual void on_joined() = 0;
   virtual void on_plan(const member_plan& plan) = 0;
   /// One transaction of this session has claimed these partitions. Each claim must be released with tell_member().
-  virtual void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) = 0;
+  /// The claims end with the znode `guard`.
+  virtual void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session, std::string guard) = 0;
   virtual void on_claim_over(const std::shared_ptr<claim>& one) = 0;
   /// The server has not confirmed a checkpoint that `set_checkpoint` had accepted, and the member will not send it again.
   virtual void on_checkpoint_lost(const error& why) = 0;
@@ -71,11 +73,17 @@ class member_machine final : public group_machine {
 
   void begin() override;
   void on_session_over() override;
+  void on_suspended() override;
   void on_cancel() override;
   void on_told(const std::any& what) override;
   void on_end() override { forget_partitions(); }
   void on_trouble(const error& why) override;
   bool start_job() override;
+
+  void make_guard();
+  void lose_guard();
+  [[nodiscard]] transaction guarded() const { return guard_ ? guard_->begin() : transaction(); }
+  void finish_with(std::optional<error> problem);
 
   void open_group();
   void check_path_is_free();
@@ -99,6 +107,8 @@ class member_machine final : public group_machine {
   void assign(member_plan plan);
   [[nodiscard]] bool is_wanted(int number) const;
   void pursue(int number);
+  void set_aside(int number, const error& why);
+  void probe_slots();
   void probe();
   void take_probe(int number, const std::optional<node>& owner, const std::optional<node>& epoch);
   void await_release(int number);
@@ -117,6 +127,8 @@ class member_machine final : public group_machine {
   const std::shared_ptr<member_events> events_;
   member_terms terms_;
   std::string instance_;
+  /// Every transaction checks it. What the member knows about its znodes was read or written after the guard was created.
+  std::optional<tree_guard> guard_;
   phase phase_ = phase::joining;
   bool in_session_ = false;
   bool opened_ = false;
@@ -138,7 +150,8 @@ class member_machine final : public group_machine {
   std::set<int> to_probe_;
   std::map<int, bool> to_claim_;  ///< With true if the epoch znode exists.
   std::set<int> to_write_;
-  std::set<int> waiting_;  ///< For another owner's release, or for the pause after our own.
+  std::set<int> waiting_;    ///< For another owner's release, or for the end of a pause.
+  std::set<int> forbidden_;  ///< Reported by set_aside(), and not claimed since.
 };
 
 }  // namespace zkr::recipes::partitions

@@ -4,6 +4,7 @@
 #include "recipes/common/campaign.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/partition_group/group_view.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -45,8 +46,10 @@ class admin_machine final : public settled_machine {
     }
     if (next == *config) return succeed();
     may_have_written();
-    auto on_set = [this](settled<stat_t> done) { done.is(errc::bad_version) ? begin() : finish_with(done, errc::ok); };
-    write(set_data{paths_ / "config", to_text(next), found->stat.version}, on_set, &admin_machine::begin);
+    auto on_set = [this](settled<reply_value> done) {
+      done.is(errc::bad_version) ? begin() : finish_with(done, errc::ok);
+    };
+    write(set_at(paths_ / "config", to_text(next), found->stat.version), on_set, &admin_machine::begin);
   }
 
   /// A member within its grace period has only a plan.

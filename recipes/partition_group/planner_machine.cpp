@@ -5,6 +5,7 @@
 
 #include "recipes/partition_group/group_machine.hpp"
 #include "recipes/partition_group/planner.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/timer.hpp"
@@ -25,6 +26,8 @@ class planner_machine final : public group_machine {
   struct stored_plan {
     member_plan plan;
     std::int32_t version = 0;
+    /// A planner with another ACL has created the znode. This planner may delete it, and create it again.
+    bool is_foreign = false;
   };
   struct absence {
     tag timer = 0;
@@ -34,6 +37,17 @@ class planner_machine final : public group_machine {
   void begin() override { begin_jobs(); }
   void on_session_over() override { end(); }
   void on_end() override { term_ = {}; }
+
+  /// The server may have been restored from a backup, and no watch reports that a znode has become older.
+  void on_reconnected() override {
+    enter("reading_again");
+    config_node_ = member_list_ = drained_list_ = {};
+    members_.clear();
+    unread_.clear();
+    reading_ = 0;
+    plans_loaded_ = listed_ = false;
+    begin_jobs();
+  }
 
   bool start_job() override {
     if (!plans_loaded_) {
@@ -71,6 +85,7 @@ class planner_machine final : public group_machine {
   void load_some(std::vector<std::string> ids) {
     if (ids.empty()) {
       plans_loaded_ = changed_ = true;
+      write_was_forbidden_ = false;
       return job_done();
     }
     std::vector<std::string> some;
@@ -78,11 +93,16 @@ class planner_machine final : public group_machine {
     auto take = [this, some, ids](std::vector<std::optional<node>>& found) {
       for (std::size_t i = 0; i < some.size(); ++i) {
         if (const auto& one = found[i])
-          plans_[std::string(node_name(some[i]))] = {parse_plan(one->data), one->stat.version};
+          plans_[std::string(node_name(some[i]))] = {parse_plan(one->data), one->stat.version, write_was_forbidden_};
       }
       load_some(ids);
     };
-    read_all(some, std::move(take), [] {});
+    read_all(
+        some, std::move(take), [] {},
+        [this, some](std::size_t index, const error& /*why*/) {
+          plans_[std::string(node_name(some[index]))].is_foreign = true;
+          return true;
+        });
   }
 
   void read_config() {
@@ -138,10 +158,13 @@ class planner_machine final : public group_machine {
     if (terms.grace_ms == 0 || terms.draining || drained_.contains(id)) return false;
     auto& away = absences_[id];
     if (away.timer == 0) {
-      away.timer = after(std::chrono::milliseconds(terms.grace_ms), [this, id] {
-        absences_[id].over = changed_ = true;
-        proceed();
-      });
+      away.timer = after(
+          std::chrono::milliseconds(terms.grace_ms),
+          [this, id] {
+            absences_[id].over = changed_ = true;
+            proceed();
+          },
+          lasting::session);
     }
     return !away.over;
   }
@@ -174,7 +197,9 @@ class planner_machine final : public group_machine {
     auto next = next_plan(config, std::move(input));
     for (std::size_t i = 0; i < ids.size(); ++i) {
       const auto known = plans_.find(ids[i]);
-      if (known == plans_.end() || known->second.plan != next[i].plan) unwritten_[ids[i]] = std::move(next[i].plan);
+      if (known == plans_.end() || known->second.is_foreign || known->second.plan != next[i].plan) {
+        unwritten_[ids[i]] = std::move(next[i].plan);
+      }
     }
   }
 
@@ -190,22 +215,24 @@ class planner_machine final : public group_machine {
       bytes += at.size() + data.size();
       // plans_ anticipates the result. After any failure, the planner loads the plans again.
       const auto [known, is_new] = plans_.try_emplace(id);
+      auto& stored = known->second;
+      // Only the planner writes plans, and the check of its own znode shows that the tree is still the same.
+      if (!next || stored.is_foreign) writes.remove(at);
       if (!next) {
-        writes.remove(std::move(at), known->second.version);
         plans_.erase(known);
-        continue;
-      }
-      known->second.plan = *std::move(next);
-      if (is_new) {
+      } else if (is_new || stored.is_foreign) {
         writes.create(std::move(at), std::move(data), {.acl = acl_});
+        stored = {*std::move(next)};
       } else {
-        writes.set(std::move(at), std::move(data), known->second.version++);
+        set_at(writes, std::move(at), std::move(data), stored.version);
+        stored = {*std::move(next), version_after(stored.version)};
       }
     }
     auto on_written = [this](settled<committed> done) {
       if (done) return job_done();
       if (done.is(errc::ownership_lost)) return end();
       plans_loaded_ = false;
+      write_was_forbidden_ = done.is(errc::no_auth);
       retry_later(done.error());
     };
     transact(std::move(writes), on_written, [this] { plans_loaded_ = false; });
@@ -225,6 +252,7 @@ class planner_machine final : public group_machine {
   std::map<std::string, absence> absences_;
   std::size_t reading_ = 0;
   bool plans_loaded_ = false;
+  bool write_was_forbidden_ = false;  ///< The plans that are being loaded count as foreign.
   bool changed_ = false;
   bool listed_ = false;  ///< Since the last plan.
 };

@@ -1,6 +1,7 @@
 #include "recipes/scheduled_job/job_machines.hpp"
 
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
 
@@ -42,7 +43,7 @@ void job_update_machine::on_history(settled<node> found) {
   written_ = job_history_text(changed);
   auto writes = with_.fence;
   if (found) {
-    writes.set(path(), written_, found->stat.version);
+    set_at(writes, path(), written_, found->stat.version);
   } else {
     writes.create(path(), written_, {.acl = with_.acl});
   }

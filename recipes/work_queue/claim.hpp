@@ -1,6 +1,7 @@
 #pragma once
 
 #include <mutex>
+#include <set>
 
 #include "recipes/work_queue/queue_service.hpp"
 
@@ -14,6 +15,8 @@ struct claim_record {
   std::int64_t session_id = 0;
   std::int64_t fencing_token = 0;
   leader_clock clock;
+  /// The names of the worker's claims that have a machine. Only the client's inner strand uses it.
+  std::shared_ptr<std::set<std::string>> attended = nullptr;
 };
 
 /// Connects a claimed_task to its machine.

@@ -54,6 +54,7 @@ class claim_holder_machine final : public task_machine {
   void on_grant_ended() override { stop_holding("the worker's lease ran out"); }
   void on_end() override {
     answer_in_doubt(errc::closed);
+    link_->claim.attended->erase(link_->claim.name.text());
     service_.reset();
   }
 
@@ -229,6 +230,7 @@ void begin_finish(const operations& client, const grant& held, const claim_link&
 }  // namespace
 
 void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim) {
+  claim.attended->insert(claim.name.text());
   const auto link = std::make_shared<claim_link>(std::move(claim));
   driver::run(call->service->setup()->client, std::make_unique<claim_holder_machine>(call->service, link),
               std::make_shared<claim_listener>(call, link));

@@ -124,7 +124,19 @@ class dead_letter_removal final : public task_machine {
       : task_machine(std::move(setup)), id_(id), fate_(fate) {}
 
  private:
+  /// A task that fails again gets a dead letter with the same name, so each attempt first compares the czxid.
   void begin() override {
+    enter("reading");
+    fence_off();
+    ask_behind(check_exists{at().dead_letter(id_)}, [this](settled<stat_t> found) {
+      if (!found && !found.is(errc::no_node)) return fail(found.error());
+      if (!found || found->czxid != czxid_.value_or(found->czxid)) return on_gone();
+      czxid_ = found->czxid;
+      remove();
+    });
+  }
+
+  void remove() {
     enter("writing");
     transaction writes;
     writes.remove(at().dead_letter(id_));
@@ -139,15 +151,17 @@ class dead_letter_removal final : public task_machine {
       begin();
     });
   }
-  void on_session_over() override { in_doubt_ = true; }
+  void on_session_over() override { in_doubt_ = czxid_.has_value(); }
+
+  void on_gone() {
+    if (in_doubt_) return succeed();
+    fail(own_error(errc::no_node, "task " + std::to_string(id_) + " is not a dead letter of this queue"));
+  }
 
   void on_written(settled<committed> results) {
     if (results) return succeed();
     if (!results.is(errc::no_node)) return fail(results.error());
-    if (results.error().failed_operation() == 0U) {
-      if (in_doubt_) return succeed();
-      return fail(own_error(errc::no_node, "task " + std::to_string(id_) + " is not a dead letter of this queue"));
-    }
+    if (results.error().failed_operation() == 0U) return on_gone();
     if (fate_ == dead_letter_fate::retry) return fail(damaged(at().later));
     has_task_ = false;  // an operator has deleted it
     begin();
@@ -155,6 +169,7 @@ class dead_letter_removal final : public task_machine {
 
   const std::int64_t id_;
   const dead_letter_fate fate_;
+  std::optional<std::int64_t> czxid_;  // Of the dead letter that the call is about.
   bool has_task_ = true;
   bool in_doubt_ = false;
 };

@@ -26,6 +26,7 @@ class producer_machine final : public serving_machine {
   void serve() override {
     if (waiting_.empty()) return;
     busy_ = true;
+    if (!marker_) return create_marker();
     if (tail_ && has_room(tail_->stored, *waiting_.front())) return append(*tail_);
     ask(read_node{at().tasks}, &producer_machine::on_tail);
   }
@@ -42,6 +43,16 @@ class producer_machine final : public serving_machine {
 
   [[nodiscard]] bool has_room(std::size_t stored, const queue_call& call) const {
     return stored + call.data.size() <= options().capacity;
+  }
+
+  /// The marker exists before the tail is read. While it exists, the tail is therefore not that of a recreated queue.
+  void create_marker() {
+    marker_path_ = at().producers + '/' + uuid();
+    create_once({marker_path_, {}, mode(create_mode::ephemeral)}, [this](settled<created> made) {
+      if (!made) return made.is(errc::no_node) ? repair(at().producers) : fail_calls(own_error(made.error()));
+      marker_ = made->stat;
+      step_done();
+    });
   }
 
   void on_tail(settled<node> found) {
@@ -77,23 +88,17 @@ class producer_machine final : public serving_machine {
     }
     const tail moved{end.next + static_cast<std::int64_t>(count), static_cast<std::int64_t>(options().capacity)};
     transaction writes;
-    writes.set(at().tasks, moved.text(), end.version);
+    writes.check(marker_path_, marker_->version);
+    set_at(writes, at().tasks, moved.text(), end.version);
     for (const auto& call : batch_) {
       auto id = call->first_id;
       for (const auto& data : call->data) writes.create(at().task(id++), data, mode(create_mode::persistent));
     }
-    if (marker_) {
-      writes.set(marker_path_, {}, marker_->version);
-    } else {
-      marker_path_ = at().producers + '/' + uuid();
-      writes.create_with_stat(marker_path_, {}, mode(create_mode::ephemeral));
-    }
-    const known_tail next{moved.next, static_cast<std::int32_t>(static_cast<std::uint32_t>(end.version) + 1),
-                          end.stored + count};
+    writes.set(marker_path_, {}, marker_->version);
+    const known_tail next{moved.next, version_after(end.version), end.stored + count};
     tail_.reset();
     commit_once(
-        std::move(writes), [this, next](settled<committed> results) { on_appended(results, next); },
-        marker_.value_or(stat_t{}));
+        std::move(writes), [this, next](settled<committed> results) { on_appended(results, next); }, *marker_);
   }
 
   void on_appended(settled<committed> results, const known_tail& next) {
@@ -113,8 +118,8 @@ class producer_machine final : public serving_machine {
     if (results.is(errc::node_exists)) return answer_batch(damaged(at().tasks));
     if (!results.is(errc::bad_version) && !results.is(errc::no_node)) return answer_batch(why);
     unbatch();
-    if (of_marker) {  // another client has written or deleted it, or its directory
-      if (!std::exchange(marker_, std::nullopt)) return repair(at().producers);
+    if (of_marker) {  // another client has written or deleted it
+      marker_.reset();
       discard(marker_path_);
     }
     back_off(++conflicts_);

@@ -40,6 +40,8 @@ class sweeper_machine final : public task_machine {
         });
   }
   void on_session_over() override { end(); }
+  /// The server may have been restored from a backup, and no watch reports that a znode has become older.
+  void on_reconnected() override { begin(); }
 
   void restart(const error& why) {
     if (why.code() == errc::no_node && why.path() != at().later && why.path() != at().taken) return end();
@@ -187,12 +189,13 @@ class sweeper_machine final : public task_machine {
         return watch ? step_done() : promote(true);
       }
       transaction writes;
+      writes.check(worker_path_);  // A recreated queue can have the same names and versions.
       std::size_t count = 0;
       for (; count < delayed_.size() && is_due(delayed_[count]) && next->retries.size() < head::most_retries; ++count) {
         next->retries.push_back(delayed_[count].task);
         writes.remove(at().later + '/' + delayed_[count].text());
       }
-      writes.set(at().taken, next->text(), found->stat.version);
+      set_at(writes, at().taken, next->text(), found->stat.version);
       ask(commit{std::move(writes)}, [this, count](settled<committed> results) { on_promoted(results, count); });
     };
     if (!watch) return ask(read_node{at().taken}, on_head);
@@ -205,7 +208,7 @@ class sweeper_machine final : public task_machine {
   void on_promoted(settled<committed> results, std::size_t count) {
     if (results) {
       delayed_.erase(delayed_.begin(), delayed_.begin() + static_cast<std::ptrdiff_t>(count));
-    } else if (results.is(errc::no_node)) {
+    } else if (results.is(errc::no_node) && results.error().path() != worker_path_) {
       delayed_.clear();
       later_changed_ = true;
     } else if (!results.is(errc::bad_version)) {

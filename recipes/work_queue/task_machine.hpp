@@ -5,6 +5,7 @@
 #include <string>
 
 #include "recipes/work_queue/layout.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
 namespace zkr::recipes::tasks {

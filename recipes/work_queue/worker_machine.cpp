@@ -21,6 +21,8 @@ class worker_machine final : public serving_machine {
 
   void serve() override {
     service_.reset();
+    if (worker_is_gone_) forget_worker();
+    if (std::exchange(has_reconnected_, false) && !worker_path_.empty()) return clear_restored();
     if (waiting_.empty()) return leave_line();
     const bool all_wait = std::all_of(waiting_.begin(), waiting_.end(), [](const auto& call) { return call->waits; });
     if (worker_path_.empty()) return join_workers();
@@ -40,7 +42,14 @@ class worker_machine final : public serving_machine {
   void forget_worker() {
     std::exchange(sweeper_, {}).request_stop();
     worker_path_.clear();
+    worker_is_gone_ = false;
     leave_line();
+  }
+  /// The server may have been restored from a backup, and no watch reports that a znode has become older.
+  void on_reconnected() override {
+    has_reconnected_ = true;
+    saw_nothing_ = false;
+    resume();
   }
   void on_cancel() override {
     if (!worker_path_.empty()) discard(worker_path_);
@@ -63,8 +72,42 @@ class worker_machine final : public serving_machine {
                   if (!made) return made.is(errc::no_node) ? repair(at().workers) : fail_calls(made.error());
                   worker_path_ = made->path;
                   start_sweeper(setup_, worker_path_, session_id(), sweeper_.get_token());
+                  watch_worker(worker_path_);
                   step_done();
                 });
+  }
+
+  /// Without its znode a worker has no sweeper, so it must not wait for a claim to find out.
+  void watch_worker(const std::string& own) {
+    if (own != worker_path_) return;
+    const auto on_read = [this, own](settled<node> found) {
+      if (own != worker_path_ || !found.is(errc::no_node)) return;
+      worker_is_gone_ = true;
+      resume();
+    };
+    ask(read_node{own, true}, on_read, [this, own] { watch_worker(own); });
+  }
+
+  /// A backup can contain claims and places in the line that this worker has given up since. No other client deletes them
+  /// while the worker lives.
+  void clear_restored() {
+    busy_ = true;
+    ask(list_children{at().idle}, [this](settled<child_list> line) {
+      if (!line) return;
+      for (const auto& name : line->names) {
+        auto place = at().idle + '/' + name;
+        if (name.starts_with(key_ + '.') && place != place_) discard(std::move(place));
+      }
+    });
+    ask_behind(list_children{at().taken}, [this](settled<child_list> claims) {
+      if (!claims) return step_done();
+      for (const auto& name : claims->names) {
+        const auto claim = claim_name::parse(name);
+        if (!claim || claim->worker != key_ || attended_->contains(name)) continue;
+        end_attempt(*claim, {after_failure::put_back, {}}, 0);
+      }
+      step_done();
+    });
   }
 
   // ---- the line of idle workers ----
@@ -75,6 +118,7 @@ class worker_machine final : public serving_machine {
     create_once({at().idle + '/' + name, {}, mode(create_mode::ephemeral_sequential)}, [this](settled<created> made) {
       if (!made) return made.is(errc::no_node) ? repair(at().idle) : fail_calls(made.error());
       place_ = made->path;
+      repaired_ = false;
       await_first(
           place_, [this, place = place_] { return place == place_; },
           [this](const std::optional<error>& problem) { on_first(problem); });
@@ -165,7 +209,8 @@ class worker_machine final : public serving_machine {
     service_ = waiting_.front()->service;
     sent_at_ = now();
     transaction writes;
-    writes.set(at().taken, advanced.text(), head_->stat.version).check(worker_path_);
+    writes.check(worker_path_);  // It is older than the read of the head, so the queue is still the same.
+    head_result_ = set_at(writes, at().taken, advanced.text(), head_->stat.version);
     for (const auto& one : claims_) writes.create(path_of(one), {}, mode(create_mode::persistent));
     write(commit{std::move(writes)}, &worker_machine::on_claimed, &worker_machine::resolve_claim);
   }
@@ -180,10 +225,13 @@ class worker_machine final : public serving_machine {
   }
 
   void on_claimed(settled<committed> results) {
-    if (results) return read_tasks(results->front().stat.mzxid, {results->front().stat.mtime, now()});
+    if (results) {
+      const auto& written = results->at(head_result_).stat;
+      return read_tasks(written.mzxid, {written.mtime, now()});
+    }
     if (results.is(errc::bad_version)) return back_off(is_first_ ? 0 : ++conflicts_);
     if (!results.is(errc::no_node)) return fail_calls(results.error());
-    if (results.error().failed_operation() == 1U) forget_worker();  // another client has deleted the worker's znode
+    if (results.error().failed_operation() == 0U) forget_worker();  // another client has deleted the worker's znode
     step_done();
   }
 
@@ -192,7 +240,7 @@ class worker_machine final : public serving_machine {
     leave_line();
     unread_ = claims_.size();
     for (auto& one : claims_) {
-      one = {std::move(one.name), {}, worker_path_, session_id(), token, clock};
+      one = {std::move(one.name), {}, worker_path_, session_id(), token, clock, attended_};
       read_task(one);
     }
   }
@@ -208,19 +256,20 @@ class worker_machine final : public serving_machine {
         return (void)after(std::chrono::milliseconds(10), [this, &one] { read_task(one); });
       } else {
         report(found.error());
-        fail_unread(std::exchange(one, {}), found.error());
+        end_attempt(one.name, {after_failure::retry, found.error().message()}, one.clock.ms_at(now()));
+        one.name.task.id = 0;
       }
       if (--unread_ == 0) hand_out();
     });
   }
 
-  /// An attempt at a task that this worker cannot read has failed.
-  void fail_unread(const claim_record& one, const error& why) {
+  /// Gives up a claim that has no machine.
+  void end_attempt(const claim_name& claim, const failure& why, std::int64_t now_ms) {
     transaction writes;
-    add_failure(writes, at(), options(), one.name, {after_failure::retry, why.message()}, one.clock.ms_at(now()));
-    ask(commit{std::move(writes)}, [this, one, why](settled<committed> results) {
+    add_failure(writes, at(), options(), claim, why, now_ms);
+    ask(commit{std::move(writes)}, [this, claim, why, now_ms](settled<committed> results) {
       if (!results && !results.is(errc::no_node))
-        after(pause_after_rejection, [this, one, why] { fail_unread(one, why); });
+        after(pause_after_rejection, [this, claim, why, now_ms] { end_attempt(claim, why, now_ms); });
     });
   }
 
@@ -249,6 +298,9 @@ class worker_machine final : public serving_machine {
   std::string worker_path_;
   std::stop_source sweeper_;
   std::uint64_t serial_ = 0;
+  const std::shared_ptr<std::set<std::string>> attended_ = std::make_shared<std::set<std::string>>();
+  bool worker_is_gone_ = false;
+  bool has_reconnected_ = false;
 
   std::string place_;  // The znode in `idle`, if there is one.
   bool is_first_ = false;
@@ -260,6 +312,7 @@ class worker_machine final : public serving_machine {
   std::vector<claim_record> claims_;        // Those of the current step.
   std::shared_ptr<queue_service> service_;  // Keeps the worker alive while these claims have no machines.
   time_point sent_at_;
+  std::size_t head_result_ = 0;  // The index of the head in the results of the current transaction.
   std::size_t unread_ = 0;
 };
 

@@ -37,7 +37,7 @@ transaction& transaction::only_while(const grant& held) {
   }
   const auto& from = held.state_->from();
   if (const auto& core = recipe_access::core(held.state_->client())) {  // null in a forked child
-    conditions_.push_back({operations_.size(), core->chroot(), held.state_->handed_over()});
+    conditions_.push_back({operations_.size(), core->chroot(), held.state_->ended_unnoticed()});
   }
   operations_.emplace_back(check_op{from.check_path, from.check_version, true});
   return *this;
@@ -47,9 +47,8 @@ std::optional<error> detail::grant_access::why_refuse_conditions(const transacti
   const auto quoted = [](const std::string& root) { return '"' + (root.empty() ? "/" : root) + '"'; };
   for (const auto& one : writes.conditions_) {
     const auto& path = std::get<transaction::check_op>(writes.operations_[one.index]).path;
-    // The server cannot detect this release, because the next thread of a cohort takes over the znode.
     if (one.released) {
-      return error(errc::ownership_lost, "commit", path, "only_while: the grant has been released")
+      return error(errc::ownership_lost, "commit", path, "only_while: the grant has been released or lost")
           .set_failed_operation(one.index);
     }
     if (one.chroot != chroot) {

@@ -137,6 +137,13 @@ class shard(tool_test):
         self.assertNotIn("has not answered", tool.err())
         self.assertEqual(self.succeeds("ls", "/g/members"), "")
 
+    def test_a_member_exits_if_its_group_stays_deleted(self):
+        tool = self.member("a", "--restart", count=1, session_ms=2000)
+        self.runs(1)
+        self.succeeds("rm", "/g/config")
+        self.assertEqual(tool.wait(), 1, tool.err())
+        self.assertIn("the partition group was deleted", tool.err())
+
     def test_tables_stay_aligned_with_wide_characters(self):
         self.member("日本日本")
         self.runs(2)

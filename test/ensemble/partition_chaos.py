@@ -7,6 +7,7 @@ checkpoint may be lost, and after each round every partition must have an owner 
 
 ZKR_TEST_PARTITION_SECONDS: play rounds for this long (default: one short round without server faults).
 ZKR_TEST_PARTITION_SEED: the seed of the choices (default: 1); the timing still differs between runs.
+ZKR_TEST_PARTITION_OLDER: the PARTITION_MEMBER of an earlier release, for every other process that is started.
 It runs only with ZKR_TEST_APACHE=1.
 """
 
@@ -29,7 +30,7 @@ import time
 
 from held_leaderships import ZKR, ensemble, now_ns
 
-MEMBER = os.path.abspath(sys.argv[2])
+MEMBERS = [os.path.abspath(one) for one in (sys.argv[2], os.environ.get("ZKR_TEST_PARTITION_OLDER", sys.argv[2]))]
 PATH = "/chaos"
 COUNT = 48
 WEIGHTS = {"a": 1, "b": 1, "c": 2, "d": 1, "e": 3}
@@ -124,14 +125,14 @@ class term:
 class member:
     """One process, and the terms that it has reported."""
 
-    def __init__(self, name, hosts, log):
+    def __init__(self, program, name, hosts, log):
         self.name, self.log = name, log
         self.terms, self.said, self.bytes_read = {}, set(), 0
         # The sessions of the other members have to expire.
         environment = {"ZKR_SERVERS": hosts, "ZKR_SESSION_TIMEOUT": f"{SESSION_S}s",
                        "ZKR_CLOSE_ON_CRASH": "true" if name in "abc" else "false"}
         with log.open("wb") as events, log.with_suffix(".err").open("wb") as errors:
-            self.process = subprocess.Popen([MEMBER, PATH, str(COUNT), "1", "checkpoints"], stdin=subprocess.PIPE, stdout=events,
+            self.process = subprocess.Popen([program, PATH, str(COUNT), "1", "checkpoints"], stdin=subprocess.PIPE, stdout=events,
                                             stderr=errors, bufsize=0, env=ENVIRONMENT | environment)
         self.send(f"join {name} {WEIGHTS[name]} zone-{ord(name) % 2}")
 
@@ -191,7 +192,8 @@ class chaos:
         self.planners = set()
 
     def start(self, name):
-        self.running[name] = member(name, self.relays[name].hosts, self.folder / f"{len(self.everyone)}-{name}.events")
+        self.running[name] = member(MEMBERS[len(self.everyone) % 2], name, self.relays[name].hosts,
+                                    self.folder / f"{len(self.everyone)}-{name}.events")
         self.everyone.append(self.running[name])
 
     def zkr(self, *words):

@@ -9,6 +9,7 @@ In the end the queue must be empty, no task may have two znodes, and each task m
 
 ZKR_TEST_QUEUE_SECONDS: inject faults for this long (default: one of each kind). ZKR_TEST_QUEUE_SEED: the seed of the choices
 (default: 1); the timing still differs between runs. It runs only with ZKR_TEST_APACHE=1.
+ZKR_TEST_QUEUE_OLDER: the QUEUE_WORKER of an earlier release, for two of the four workers.
 """
 
 import collections
@@ -27,6 +28,7 @@ import time
 from held_leaderships import ENVIRONMENT, ZKR, ensemble, run, wait_until
 
 WORKER = sys.argv[2]
+OLDER_WORKER = os.environ.get("ZKR_TEST_QUEUE_OLDER", WORKER)
 PATH = "/queue"
 SESSION_MS = 1500
 WORKERS = 4
@@ -47,7 +49,7 @@ class chaos:
         return subprocess.run([ZKR, "--servers", self.hosts, *words], capture_output=True, text=True, check=False, env=ENVIRONMENT)
 
     def start(self, number):
-        command = [WORKER, self.hosts, PATH, str(SESSION_MS)]
+        command = [OLDER_WORKER if number % 2 else WORKER, self.hosts, PATH, str(SESSION_MS)]
         if number == 0:
             command = [ZKR, "--servers", self.hosts, "--session-timeout", f"{SESSION_MS}ms", "queue", "work", PATH, "--attempts",
                        "1000", "--retry-delay", "0s", "--", "sh", "-c", f'echo "$(cat)" >> {self.log}']

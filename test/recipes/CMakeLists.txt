@@ -99,6 +99,7 @@ zkr_add_test(
   ONE_THREAD
   barrier/barrier_sim_test.cpp
   change_notifications/change_sim_test.cpp
+  common/conditions_sim_test.cpp
   shared_value/value_sim_test.cpp
   work_queue/work_queue_sim_test.cpp
   LIBS

@@ -71,8 +71,6 @@ class shared_value {
   ///   another client deleted the marker znode.
   /// - `no_node`: the value's znode was deleted.
   /// - `too_large`: the value does not fit in a request.
-  /// - `unsupported`: after 2^32 writes, the znode's version has wrapped around to -1, which ZooKeeper cannot compare.
-  ///   Delete the znode and start again.
   /// @par Cancellation
   /// You can cancel at any time, but the outcome may then be unknown.
   [[nodiscard]] result<std::optional<stat_t>> try_set(std::string value, const stat_t& seen, call_options wait = {});

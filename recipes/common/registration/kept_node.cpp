@@ -4,6 +4,8 @@
 #include <charconv>
 #include <limits>
 
+#include "zkrecipes/recipes/kit/conditions.hpp"
+
 namespace zkr::recipes {
 namespace {
 
@@ -56,8 +58,8 @@ operation kept_node::creation(const std::string& data, std::int64_t session, std
   const create_options options{.mode = settings_.mode, .acl = settings_.acl};
   if (!guarded()) return create_node{settings_.path, data, options};
   transaction writes;
-  writes.set(settings_.generation_path, std::to_string(*generation_ + 1), generation_version_);
-  if (replaced) writes.remove(settings_.path, *replaced);
+  written_at_ = set_at(writes, settings_.generation_path, std::to_string(*generation_ + 1), generation_version_);
+  if (replaced) remove_at(writes, settings_.path, *replaced);
   writes.create(settings_.path, data, options);
   return commit{std::move(writes)};
 }
@@ -67,7 +69,7 @@ void kept_node::on_created(const reply_value& answer, std::int64_t session) {
     claim(plain->stat, session);
     return;
   }
-  const auto& counted = std::get<committed>(answer).at(0).stat;
+  const auto& counted = std::get<committed>(answer).at(written_at_).stat;
   ++*generation_;
   generation_version_ = counted.version;
   stat_t own;  // all of a transaction has one zxid
@@ -76,23 +78,24 @@ void kept_node::on_created(const reply_value& answer, std::int64_t session) {
   claim(own, session);
 }
 
-operation kept_node::change(const std::string& data) const {
-  if (!generation_) return set_data{settings_.path, data, version_};
+operation kept_node::change(const std::string& data) {
+  if (!generation_) return set_at(settings_.path, data, version_);
   transaction writes;
-  writes.check(settings_.generation_path, generation_version_).set(settings_.path, data, version_);
+  writes.check(settings_.generation_path, generation_version_);
+  written_at_ = set_at(writes, settings_.path, data, version_);
   return commit{std::move(writes)};
 }
 
 void kept_node::on_changed(const reply_value& answer) {
-  const auto* plain = std::get_if<stat_t>(&answer);
-  version_ = (plain != nullptr ? *plain : std::get<committed>(answer).at(1).stat).version;
+  version_ = (generation_ ? std::get<committed>(answer).at(written_at_).stat : stat_after_set(answer)).version;
 }
 
 operation kept_node::removal() const {
   ZKRECIPES_EXPECT(czxid_.has_value());
-  if (!generation_) return remove_node{settings_.path, version_};
+  if (!generation_) return remove_at(settings_.path, version_);
   transaction writes;
-  writes.check(settings_.generation_path, generation_version_).remove(settings_.path, version_);
+  writes.check(settings_.generation_path, generation_version_);
+  remove_at(writes, settings_.path, version_);
   return commit{std::move(writes)};
 }
 

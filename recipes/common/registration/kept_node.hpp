@@ -59,7 +59,7 @@ class kept_node {
   /// @param replaced  the version of a node that has to go first; needs a generation.
   [[nodiscard]] operation creation(const std::string& data, std::int64_t session, std::optional<std::int32_t> replaced);
   void on_created(const reply_value& answer, std::int64_t session);
-  [[nodiscard]] operation change(const std::string& data) const;
+  [[nodiscard]] operation change(const std::string& data);
   void on_changed(const reply_value& answer);
   [[nodiscard]] operation removal() const;
 
@@ -71,6 +71,7 @@ class kept_node {
   std::int32_t version_ = 0;
   std::optional<std::int64_t> generation_;
   std::int32_t generation_version_ = 0;
+  std::size_t written_at_ = 0;          // which result of the latest transaction has the new version
   std::vector<std::int64_t> sessions_;  // in which a node of ours may have been made, the latest last
 };
 

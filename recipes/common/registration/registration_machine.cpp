@@ -32,7 +32,7 @@ void registration_machine::on_cancel() {
   if (removing_) return;
   switch (stage_) {
     case stage::looking: return;  // what is found decides
-    case stage::present: return remove();
+    case stage::present: return unconfirmed_ ? examine() : remove();
     case stage::pausing: return settle();
     case stage::away:
       if (node_.persistent() && (was_present_ || may_have_made_)) return;  // it is removed in the next session
@@ -41,7 +41,9 @@ void registration_machine::on_cancel() {
   }
 }
 
+/// A write that waited for the next connection could hit another owner's node, which has the same name and version.
 void registration_machine::on_suspended() {
+  unconfirmed_ = true;
   if (node_.czxid() && was_present_ && !is_over()) act(emit{.what = emit_suspended});
 }
 
@@ -50,12 +52,14 @@ void registration_machine::on_reconnected() {
   // An election or a restart closes every connection, and gives every session its full timeout again, also the rival's.
   if (wait_.limit > duration::zero()) restart_wait();
   if (node_.czxid() && was_present_ && !is_over()) say_present();
+  // Servers that were restored from a backup may have earlier data, which no watch reports.
+  if (stage_ == stage::present && has_stored_ && !sent_ && !removing_) settle();
 }
 
 void registration_machine::on_told(const std::any& what) {
   if (const auto* data = std::any_cast<new_data>(&what)) {
     wanted_ = *data;
-    if (stage_ == stage::present && !sent_ && !removing_) store();
+    if (stage_ == stage::present && !sent_ && !removing_) unconfirmed_ ? settle() : store();
   }
   if (stage_ != stage::judging) return;
   if (const auto* yield = std::any_cast<give_way>(&what)) {
@@ -232,6 +236,7 @@ void registration_machine::stop_waiting() { stop(std::exchange(wait_, {}).timer)
 // ---- our node -------------------------------------------------------------------------------------------------------
 
 void registration_machine::take(const node& found) {
+  unconfirmed_ = false;
   stop_waiting();
   if (is_over()) {
     // A persistent node has no owner: only what we have made, or may have made, is ours to remove.
@@ -260,6 +265,7 @@ void registration_machine::on_stored(settled<reply_value> stored) {
   auto sent = *std::exchange(sent_, std::nullopt);
   if (stored) {
     node_.on_changed(*stored);
+    has_stored_ = true;
     stored_ = std::move(sent.data);
   } else if (sent.serial == wanted_.serial) {
     wanted_.data = stored_;  // what cannot be stored now could not be stored in the next session either
@@ -294,6 +300,7 @@ void registration_machine::remove() {
 void registration_machine::examine() {
   ZKRECIPES_EXPECT(node_.czxid().has_value());
   enter("examining");
+  removing_ = true;
   fence_off();
   if (node_.guarded())
     ask_behind<operation>(check_exists{settings_.generation_path}, &registration_machine::on_generation);

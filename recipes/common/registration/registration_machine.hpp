@@ -113,6 +113,8 @@ class registration_machine final : public settled_machine {
   bool made_parents_ = false;   // in the flight that is out
   bool may_have_made_ = false;  // the last create was not refused
   bool was_present_ = false;
+  bool has_stored_ = false;   // we have changed the data of a node
+  bool unconfirmed_ = false;  // the node has not been read since a connection was lost
   bool removing_ = false;
   bool reported_ = false;
 };

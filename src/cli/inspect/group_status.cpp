@@ -8,6 +8,7 @@
 #include "cli/inspect/queue_status.hpp"
 #include "cli/partitions/group_text.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/service_instance.hpp"
 
 namespace zkr::cli {
@@ -105,8 +106,9 @@ result<lock_status> of_partition_group(client& with, const std::string& path, co
   std::set<std::int64_t> owners;
   for (const bool is_claim : {true, false}) {
     const auto directory = join_path(path, is_claim ? "owners" : "members");
-    const auto children = with.children(directory, {}, wait);
+    auto children = with.children(directory, {}, wait);
     if (!children) return children.error();
+    if (is_claim) std::erase_if(children->names, recipes::tree_guard::is_guard_name);
     auto nodes = read_members(with, directory, children->names, wait, unreadable);
     if (!nodes) return std::move(nodes).error();
     if (is_claim) {  // in the order of the numbers

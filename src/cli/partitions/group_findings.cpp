@@ -8,6 +8,7 @@
 
 #include "cli/partitions/group_text.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -101,6 +102,7 @@ std::vector<group_finding> examine_partition_groups(client& with, const std::vec
     if (!is_partition_group(with, path)) continue;
     for (const auto& claim : znodes) {
       if (!claim.is_readable || claim.stat.ephemeral_owner != 0 || parent_path(claim.path) != one.path) continue;
+      if (recipes::tree_guard::is_guard_name(node_name(claim.path))) continue;
       found.push_back({finding_level::problem, claim.path, "is persistent, so no member can acquire this partition",
                        "members create only ephemeral znodes here; if a copy or an import has created it, delete it"});
     }

@@ -27,7 +27,8 @@ SIGINT, zkr hands all its partitions over in this way, and exits with status 0. 
 it could not store a checkpoint during this last handover. Earlier failures print only a warning.
 
 If a command exits by itself, zkr hands the partitions over and exits with the command's status,
-unless you give --restart. `zkr partitions PATH` shows the owners.
+unless you give --restart. If the group is deleted, and does not exist again one session timeout
+later, zkr exits with status 1. `zkr partitions PATH` shows the owners.
 
 Examples:
   zkr shard /app/crawlers --count 16 --restart -- sh -c 'exec crawl --shard "$ZKR_PARTITION"'

@@ -23,6 +23,7 @@
 #include "cli/partitions/partition_job.hpp"
 #include "cli/partitions/supervisor_factory.hpp"
 #include "cli/run/crash_options.hpp"
+#include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -72,11 +73,13 @@ class shard_loop {
       while (const auto number = signals_.read()) on_signal(*number);
       take_connection();
       while (auto work = mail_->take()) (*work)();
+      if (boot_clock::now() >= recreated_by_) give_up_group();
       for (auto job = jobs_.begin(); job != jobs_.end();) job = advance(*job) ? jobs_.erase(job) : std::next(job);
     }
     for (const auto& entry : releases_) on_unconfirmed(entry.second, "the server has not answered");
     stop_.request_stop();
     connecting_.reset();
+    config_watch_ = {};
     group_.reset();
     client_.close();
     return *status_;
@@ -102,7 +105,7 @@ class shard_loop {
 
   void wait() {
     int timeout_ms = connecting_ ? connecting_->remind(connection_) : -1;
-    if (!jobs_.empty() || status_) {  // the library does not report renewals
+    if (!jobs_.empty() || status_ || recreated_by_ != no_deadline) {  // the library does not report renewals
       const auto timeout = std::chrono::duration_cast<std::chrono::milliseconds>(client_.session().timeout);
       timeout_ms = static_cast<int>(std::clamp<std::int64_t>(timeout.count() / 40, 10, 100));
     }
@@ -145,11 +148,32 @@ class shard_loop {
   void on_joined(const result<void>& end) {
     if (status_) return;
     is_member_ = end.has_value();
-    if (end) return log("joined {} as {}", printable(settings_.group.path), printable(settings_.group.id));
+    if (end) {
+      watch_group();
+      return log("joined {} as {}", printable(settings_.group.path), printable(settings_.group.id));
+    }
     const auto code = end.error().code();
     leave(complain(end.error(), code == errc::node_exists ? "give each process its own --id, or raise --id-wait"
                                 : code == errc::no_node   ? "give --count to create the group"
                                                           : ""));
+  }
+
+  /// A running member never creates its group again. So that a service manager can restart it, the tool exits instead.
+  void watch_group() {
+    auto on_change = [this, post = poster()](const node_change& config) {
+      post([this, is_gone = !config.node && !config.problem] {
+        recreated_by_ = is_gone ? std::min(recreated_by_, boot_clock::now() + client_.session().timeout) : no_deadline;
+      });
+    };
+    config_watch_ = client_.watch(join_path(settings_.group.path, "config"), std::move(on_change));
+  }
+
+  void give_up_group() {
+    recreated_by_ = no_deadline;
+    if (status_) return;
+    leave(complain(error(errc::no_node, "shard", settings_.group.path,
+                         "the partition group was deleted, or the servers have lost their data"),
+                   "run zkr shard with --count to create the group again"));
   }
 
   void start_job(partition owned) {
@@ -284,6 +308,8 @@ class shard_loop {
   std::optional<background_connect> connecting_;
   client client_;
   std::optional<partition_group> group_;
+  subscription config_watch_;
+  time_point recreated_by_ = no_deadline;  ///< Set while the group does not exist.
   std::list<partition_job> jobs_;
   std::optional<int> status_;  ///< Set as soon as the tool starts to leave.
   bool is_member_ = false;     ///< From the end of the join until the tool stops waiting for the drain.

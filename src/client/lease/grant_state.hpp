@@ -73,8 +73,11 @@ class grant_state {
   /// Gives it back once; later calls give ownership_lost.
   result<void> release(handler<void> done) noexcept;
   [[nodiscard]] bool released() const noexcept { return released_.load(); }
-  /// Returns true if this is a released turn, whose znode can now belong to the next turn.
-  [[nodiscard]] bool handed_over() const noexcept { return base_ && released(); }
+  /// Returns true if the grant is over, but the server may pass its check. The znode of a released turn can belong to the next
+  /// turn. An epoch znode that was recreated or restored can return to the version of an earlier grant.
+  [[nodiscard]] bool ended_unnoticed() const noexcept {
+    return (base_ && released()) || (from().check_version != any_version && !held());
+  }
   /// Records that the holder has been asked to hand the grant off.
   void mark_yielding() noexcept { yielding_.store(true); }
   [[nodiscard]] bool yielding() const noexcept { return yielding_.load() || (base_ && base_->yielding()); }

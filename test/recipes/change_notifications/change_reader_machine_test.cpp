@@ -16,8 +16,10 @@ constexpr std::int64_t directory = 5;
 constexpr std::int64_t minute = 60'000;
 
 /// The directory's children; `creations`: how many there ever were.
-reply_value names(std::vector<std::string> all, std::int32_t creations, std::int64_t of = directory) {
+reply_value names(std::vector<std::string> all, std::int32_t creations, std::int64_t of = directory,
+                  std::int64_t pzxid = 1000) {
   stat_t stat;
+  stat.pzxid = pzxid;
   stat.czxid = of;
   stat.num_children = static_cast<std::int32_t>(all.size());
   stat.cversion = 2 * creations - stat.num_children;
@@ -184,11 +186,25 @@ TEST_F(ChangeReader, lost_requests_are_repeated) {
   EXPECT_EQ(m.answer("exists", errc::connection_loss), lines{"exists /c watch"});
 }
 
-TEST_F(ChangeReader, a_lost_connection_changes_nothing_for_the_watch_survives) {
+TEST_F(ChangeReader, a_name_that_restored_servers_have_used_again_is_read_again) {
   watching();
   EXPECT_EQ(m.tell(suspended{}), lines{});
-  EXPECT_EQ(m.tell(reconnected{}), lines{});
+  EXPECT_EQ(m.tell(reconnected{}), list);
+  EXPECT_EQ(m.answer("list", names({"n_0000000000"}, 1)), lines{"read /c/n_0000000000"});
+  EXPECT_EQ(m.answer("read", notice("b", 20)), told);
+  EXPECT_EQ(heard(), "b missed | ");
+}
+
+TEST_F(ChangeReader, goes_on_with_servers_whose_zxids_have_gone_back) {
+  watching();
+  m.tell(session_over{});
+  EXPECT_EQ(m.begin_session(0x52), list);
+  EXPECT_EQ(m.answer("list", names({}, 0, directory, 5)), (lines{"fence /c", list[0]})) << "the server may only lag";
+  EXPECT_EQ(m.answer("list", names({}, 0, directory, 5)), told);
   listing_again();
+  m.answer("list", names({"n_0000000000"}, 1, directory, 6));
+  m.answer("read", notice("b", 6));
+  EXPECT_EQ(heard(), "missed | b | ");
 }
 
 TEST_F(ChangeReader, a_new_session_reads_all_again_and_reports_what_is_new) {

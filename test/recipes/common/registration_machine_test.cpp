@@ -307,6 +307,29 @@ TEST_F(RegistrationMachine, present_suspended_and_reconnected_are_told) {
   EXPECT_EQ(m.tell(reconnected{}), lines{present});
 }
 
+TEST_F(RegistrationMachine, present_a_node_that_was_replaced_during_an_outage_is_not_removed) {
+  reach_present();
+  m.tell(suspended{});
+  EXPECT_EQ(m.tell(cancel{}), examine);
+  EXPECT_EQ(m.answer("exists", stat_of(others, 600)), ended);
+}
+
+TEST_F(RegistrationMachine, present_a_node_that_was_replaced_during_an_outage_is_not_written) {
+  reach_present();
+  m.tell(suspended{});
+  EXPECT_EQ(m.message(registration_machine::new_data{"a", 1}), settle);
+  EXPECT_EQ(m.answer("read", them(600)), (lines{absent, rival}));
+}
+
+TEST_F(RegistrationMachine, present_data_that_a_restore_has_undone_is_stored_again) {
+  reach_present();
+  m.message(registration_machine::new_data{"a", 1});
+  m.answer("set", stat_of(ours, zxid, 1));
+  m.tell(suspended{});
+  EXPECT_EQ(m.tell(reconnected{}), (lines{present, settle[0], settle[1]}));
+  EXPECT_EQ(m.answer("read", us()), (lines{present, "set /d/n 'a' 0"}));
+}
+
 TEST_F(RegistrationMachine, present_refused_when_made_again_is_reported_once_and_tried_on) {
   reach_present();
   EXPECT_EQ(m.fire("read", watch_event_type::removed), (lines{absent, create, read}));

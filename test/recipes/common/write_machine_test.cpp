@@ -66,9 +66,10 @@ TEST_F(WriteMachine, idle_start_leaves_receipts_of_former_sessions_alone) {
   writing();
 }
 
-TEST_F(WriteMachine, idle_a_version_that_cannot_be_compared_is_refused) {
+TEST_F(WriteMachine, writing_is_beaten_at_the_version_that_means_any_too) {
   m.restart(make(stat_of(0, 20, any_version)));
-  EXPECT_EQ(m.tell(start{}), (lines{"emit failed unsupported", "finish"}));
+  EXPECT_THAT(m.tell(start{}).at(0), ::testing::StartsWith("commit [set /v 'next' -1, check /v 0, "));
+  EXPECT_EQ(m.answer("commit", refused(errc::bad_version, 1)), (lines{"emit 2 0 ''", "finish"}));
 }
 
 TEST_F(WriteMachine, idle_takes_the_acl_of_a_receipt_from_the_settings) {

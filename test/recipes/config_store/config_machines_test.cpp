@@ -50,7 +50,10 @@ struct PublishMachine : ::testing::Test {
   static error refused(errc code, std::size_t at) { return error(code).set_failed_operation(at); }
   static reply_value committed() { return std::vector<transaction_result>(2); }
 
-  void upload() { EXPECT_EQ(m.tell(start{}), (lines{first, second})); }
+  lines upload(std::int64_t czxid = 20) {
+    EXPECT_EQ(m.tell(start{}), (lines{first, "exists /s", second}));
+    return m.answer("exists", stat_of(0, czxid, 3));
+  }
   void switch_over() {
     upload();
     EXPECT_EQ(m.answer("commit", committed()), lines{});
@@ -82,12 +85,12 @@ TEST_F(PublishMachine, idle_start_writes_a_mark_with_the_first_part_and_all_part
 
 TEST_F(PublishMachine, idle_takes_the_acl_of_all_nodes_from_the_settings) {
   m.restart(make(3, {{perms::all, "digest", "user"}}));
-  for (const auto& line : m.tell(start{})) EXPECT_THAT(line, ::testing::HasSubstr(" acl user"));
+  const auto has_acl = ::testing::HasSubstr(" acl user");
+  EXPECT_THAT(m.tell(start{}), ::testing::ElementsAre(has_acl, "exists /s", has_acl));
 }
 
-TEST_F(PublishMachine, idle_a_version_that_cannot_be_compared_is_refused) {
-  m.restart(make(any_version));
-  EXPECT_EQ(m.tell(start{}), (lines{"emit failed unsupported", "finish"}));
+TEST_F(PublishMachine, uploading_to_a_recreated_index_with_the_same_version_is_beaten) {
+  EXPECT_EQ(upload(21), (lines{beaten, clearing[0], clearing[1], clearing[2], clearing[3]}));
 }
 
 TEST_F(PublishMachine, idle_cancel_and_shut_down_end) {

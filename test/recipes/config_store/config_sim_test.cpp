@@ -149,6 +149,7 @@ TEST(ConfigStoresInSimulation, a_running_store_does_not_go_back_where_the_server
   ASSERT_EQ(at.zk.session().state, session_state::connected);
   EXPECT_EQ(at.store.snapshot()->generation, 3U);
   EXPECT_EQ(std::shared_ptr(at.store.snapshot())->content->at("k"), "3");
+  EXPECT_EQ(std::shared_ptr(at.store.snapshot())->problem.value_or(error(errc::ok)).code(), errc::data_inconsistency);
 }
 
 // A load that is cut off at any moment of it: another generation is there, and maybe nothing of this one, when it goes on.

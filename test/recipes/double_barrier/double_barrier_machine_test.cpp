@@ -292,8 +292,8 @@ TEST_F(LeaveMachine, looking_the_lowest_waits_for_the_highest) {
 }
 
 TEST_F(LeaveMachine, looking_the_last_takes_ready_along) {
-  EXPECT_EQ(begins_and_sees({"m", "ready"}), (lines{"remove /b/ready 2", "remove /b/m -1"}));
-  EXPECT_EQ(m.answer("remove /b/ready", reply_value{}), lines{});
+  EXPECT_EQ(begins_and_sees({"m", "ready"}), (lines{"commit [check /b/m -1, remove /b/ready 2]", "remove /b/m -1"}));
+  EXPECT_EQ(m.answer("commit", reply_value{}), lines{});
   EXPECT_EQ(m.answer("remove /b/m", reply_value{}), left);
 }
 
@@ -306,8 +306,8 @@ TEST_F(LeaveMachine, looking_who_entered_since_is_not_waited_for_and_keeps_ready
 TEST_F(LeaveMachine, looking_all_gone_but_ready_removes_it) {
   waiting();
   EXPECT_EQ(m.fire("read", watch_event_type::removed), look);
-  EXPECT_EQ(looks_and_sees({"ready"}), lines{"remove /b/ready 2"});
-  EXPECT_EQ(m.answer("remove /b/ready", errc::no_node), left);
+  EXPECT_EQ(looks_and_sees({"ready"}), lines{"commit [remove /b/ready 2]"});
+  EXPECT_EQ(m.answer("commit", errc::no_node), left);
 }
 
 TEST_F(LeaveMachine, looking_the_directory_gone_is_the_end) {
@@ -345,7 +345,7 @@ TEST_F(LeaveMachine, watching_own_removal_unknown_looks_behind_a_fence) {
 
 TEST_F(LeaveMachine, clearing_unknown_looks_behind_a_fence) {
   begins_and_sees({"m", "ready"});
-  EXPECT_EQ(m.lose("remove /b/ready"), lines{});
+  EXPECT_EQ(m.lose("commit"), lines{});
   EXPECT_EQ(m.lose("remove /b/m"), settled_look);
   EXPECT_EQ(m.answer("fence", errc::connection_loss), settled_look);
   m.answer("fence", reply_value{});
@@ -355,13 +355,13 @@ TEST_F(LeaveMachine, clearing_unknown_looks_behind_a_fence) {
 
 TEST_F(LeaveMachine, clearing_a_ready_that_is_another_rounds_stays) {
   begins_and_sees({"m", "ready"});
-  EXPECT_EQ(m.answer("remove /b/ready", errc::bad_version), lines{});
+  EXPECT_EQ(m.answer("commit", errc::bad_version), lines{});
   EXPECT_EQ(m.answer("remove /b/m", reply_value{}), left);
 }
 
 TEST_F(LeaveMachine, clearing_a_ready_that_may_not_be_removed_is_reported) {
   begins_and_sees({"m", "ready"});
-  EXPECT_EQ(m.answer("remove /b/ready", errc::no_auth), lines{"emit report no_auth"});
+  EXPECT_EQ(m.answer("commit", errc::no_auth), lines{"emit report no_auth"});
   EXPECT_EQ(m.answer("remove /b/m", reply_value{}), left);
 }
 

@@ -95,6 +95,22 @@ struct partitions : ::testing::Test {
   void drain(broker& one) {
     EXPECT_EQ(call([&](auto done) { one.group->async_drain(std::move(done)); }), errc::ok);
   }
+  errc commit(const transaction& writes) {
+    return code_of(wait_for<std::vector<transaction_result>>(
+        world, [&](auto done) { outsider.async_commit(writes, std::move(done)); }));
+  }
+  void delete_group() {
+    transaction writes;
+    const auto all = world.nodes("/g");
+    for (auto path = all.rbegin(); path != all.rend(); ++path) writes.remove(*path);
+    EXPECT_EQ(commit(writes), errc::ok);
+  }
+  void set_acl(const std::string& path, const acl_list& acl) {
+    EXPECT_EQ(call([&](auto done) { outsider.async_set_acl(path, acl, any_version, std::move(done)); }), errc::ok);
+  }
+  [[nodiscard]] std::int64_t czxid_of(const std::string& path) const {
+    return world.find(path).value_or(node()).stat.czxid;
+  }
   partition_map status() {
     world.run_for(300ms);
     return wait_for<partition_map>(world, [&](auto done) { admin.async_status(std::move(done)); }).value();
@@ -287,6 +303,124 @@ TEST_F(partitions, of_a_deleted_group_are_not_created_again_by_a_running_member)
   add({.count = 14});
   world.run_for(1s);
   EXPECT_EQ(loads(), (std::vector{7, 7}));
+}
+
+TEST_F(partitions, of_a_recreated_group_are_not_released_by_a_member_of_the_deleted_one) {
+  count = 1;
+  auto& old = add();
+  old.hangs = true;
+  old.process->pause();
+  delete_group();
+  auto& next = add();
+  next.hangs = true;
+  const auto token = next.owned[0].fencing_token();
+  old.process->resume();
+  world.run_for(3s);
+  EXPECT_FALSE(old.owned[0].held());
+  EXPECT_EQ(commit(transaction().only_while(old.owned[0]).set("/g", "late")), errc::ownership_lost);
+  old.owned.clear();
+  world.run_for(1s);
+  EXPECT_EQ(czxid_of("/g/owners/0"), token);
+  EXPECT_EQ(loads(), (std::vector{0, 1}));
+  drain(old);
+}
+
+TEST_F(partitions, of_a_recreated_group_keep_the_znodes_of_a_new_member_with_the_same_id) {
+  auto& old = add({.id = "a"});
+  old.process->pause();
+  delete_group();
+  add({.id = "a"});
+  const auto before = std::pair(world.find("/g/routes/a").value().stat, world.find("/g/members/a").value().stat);
+  old.owned.clear();
+  old.group.reset();
+  old.process->resume();
+  world.run_for(3s);
+  EXPECT_EQ(std::pair(world.find("/g/routes/a").value().stat, world.find("/g/members/a").value().stat), before);
+  EXPECT_EQ(world.nodes("/g/owners/").size(), 12U + 1) << "the claims and the guard of the new member";
+}
+
+TEST_F(partitions, are_lost_with_the_guard_and_claimed_again) {
+  auto& one = add();
+  const auto token = one.owned[0].fencing_token();
+  EXPECT_EQ(commit(transaction().remove(world.nodes("/g/owners/_guard_").at(0))), errc::ok);
+  world.run_for(4s);
+  EXPECT_EQ(loads(), std::vector{12});
+  EXPECT_GT(one.owned[0].fencing_token(), token);
+}
+
+TEST_F(partitions, have_one_owner_after_a_restore_that_undoes_their_moves) {
+  add();
+  add();
+  EXPECT_EQ(call([&](auto done) { admin.async_drain("b1", std::move(done)); }), errc::ok);
+  EXPECT_TRUE(status().settled());
+  const auto backup = world.take_snapshot();
+  EXPECT_EQ(call([&](auto done) { admin.async_undrain("b1", std::move(done)); }), errc::ok);
+  EXPECT_TRUE(status().settled());
+  EXPECT_EQ(loads(), (std::vector{6, 6}));
+  world.restore_snapshot(backup);
+  world.run_for(5s);
+  EXPECT_EQ(loads(), (std::vector{12, 0}));
+  EXPECT_EQ(call([&](auto done) { admin.async_undrain("b1", std::move(done)); }), errc::ok);
+  EXPECT_TRUE(status().settled());
+  EXPECT_EQ(loads(), (std::vector{6, 6}));
+}
+
+TEST_F(partitions, whose_claims_a_restore_has_undone_are_lost) {
+  auto& one = add();
+  one.owned.erase(0);
+  ASSERT_TRUE(world.run_until([&] { return !world.find("/g/owners/0"); }));
+  const auto backup = world.take_snapshot();
+  ASSERT_TRUE(world.run_until([&] { return one.owned[0].held(); }));
+  world.restore_snapshot(backup);
+  world.run_for(3s);
+  EXPECT_EQ(one.owned[0].fencing_token(), czxid_of("/g/owners/0"));
+}
+
+TEST_F(partitions, are_fenced_while_their_epochs_pass_through_minus_one) {
+  auto& one = add();
+  one.owned.erase(0);
+  ASSERT_TRUE(world.run_until([&] { return !world.find("/g/owners/0"); }));
+  ASSERT_TRUE(world.set_version("/g/epochs/0", -2));
+  ASSERT_TRUE(world.run_until([&] { return one.owned[0].held(); }));
+  transaction late;
+  late.only_while(one.owned[0]).set("/g", "late");
+  drain(one);
+  EXPECT_EQ(commit(late), errc::ownership_lost);
+}
+
+const acl_list private_acl = {{perms::all, "digest", digest_id("other", "secret")}};
+
+TEST_F(partitions, of_an_open_group_are_refused_to_a_member_with_a_private_acl) {
+  add();
+  EXPECT_TRUE(refusal({.acl = private_acl}, errc::invalid_argument).starts_with("the group is open"));
+  EXPECT_EQ(world.nodes("/g/members/").size(), 1U);
+}
+
+TEST_F(partitions, are_planned_again_if_a_former_planner_has_left_inaccessible_plans) {
+  for (const auto& acl : {private_acl, read_acl()}) {
+    auto& former = add({.id = "a"});
+    set_acl("/g/plan/a", acl);
+    former.process->crash();
+    world.run_for(6s);
+    auto& next = add({.id = "a", .weight = 2});
+    world.run_for(2s);
+    EXPECT_EQ(next.owned.size(), 12U);
+    drain(next);
+  }
+}
+
+TEST_F(partitions, with_an_inaccessible_znode_are_reported_and_do_not_hold_up_the_others) {
+  drain(add());
+  set_acl("/g/epochs/1", private_acl);
+  set_acl("/g/epochs/2", read_acl());
+  set_acl("/g/checkpoints/3", private_acl);
+  auto& one = add();
+  world.run_for(12s);
+  EXPECT_EQ(one.owned.size(), 9U);
+  EXPECT_EQ(seen->problems, std::vector(3, errc::no_auth));
+  EXPECT_EQ(commit(transaction().remove("/g/epochs/1").remove("/g/epochs/2").remove("/g/checkpoints/3")), errc::ok);
+  world.run_for(6s);
+  EXPECT_EQ(one.owned.size(), 12U);
 }
 
 TEST_F(partitions, of_a_deleted_group_do_not_keep_a_member_from_leaving) {

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <deque>
 #include <map>
 
@@ -33,9 +34,7 @@ struct queue_world : one_client {
     others.push_back(world.add_process().connect({.session_timeout = 4s, .observer = sees}).value());
     return {others.back(), options};
   }
-  result<std::int64_t> put(const std::string& data) {
-    return wait<std::int64_t>([&](auto done) { queue.async_put(data, std::move(done)); });
-  }
+  result<std::int64_t> put(const std::string& data) { return put(queue, data); }
   result<claimed_task> take(work_queue& from, const call_options& how = {}) {
     return wait<claimed_task>([&](auto done) { from.async_take(std::move(done), how); });
   }
@@ -48,6 +47,26 @@ struct queue_world : one_client {
   }
   std::vector<dead_letter> dead_letters() {
     return wait<std::vector<dead_letter>>([&](auto done) { queue.async_dead_letters(9, std::move(done)); }).value();
+  }
+
+  /// Takes tasks until none comes for a while.
+  std::string take_all() {
+    std::string all;
+    while (auto task = take(queue, {.timeout = 3s})) {
+      all += task->data();
+      EXPECT_TRUE(finish(*task));
+    }
+    return all;
+  }
+  result<std::int64_t> put(work_queue& into, const std::string& data) {
+    return wait<std::int64_t>([&](auto done) { into.async_put(data, std::move(done)); });
+  }
+  void delete_queue() {
+    transaction writes;
+    const auto all = world.nodes(options.path);
+    for (auto path = all.rbegin(); path != all.rend(); ++path) writes.remove(*path);
+    auto& by = others.emplace_back(world.add_process().connect().value());
+    EXPECT_TRUE(wait<std::vector<transaction_result>>([&](auto done) { by.async_commit(writes, std::move(done)); }));
   }
 
   work_queue_options options;
@@ -270,6 +289,121 @@ TEST(WorkQueue, a_task_that_an_operator_has_deleted_is_skipped) {
   ASSERT_TRUE(at.put("a") && at.put("b"));
   ASSERT_TRUE(at.wait<void>([&](auto done) { at.zk.async_remove("/app/q/tasks/1", any_version, std::move(done)); }));
   EXPECT_EQ(at.take().data(), "b");
+}
+
+TEST(WorkQueue, every_task_runs_once_while_the_versions_of_head_and_tail_pass_through_minus_one) {
+  for (const auto version : {-3, -2, -1}) {
+    queue_world at({.path = "/q"});
+    auto first = at.other_queue();
+    auto second = at.other_queue();
+    ASSERT_TRUE(at.put("0"));
+    ASSERT_TRUE(at.world.set_version("/q/tasks", version) && at.world.set_version("/q/taken", version));
+    ASSERT_TRUE(at.put(first, "a") && at.put(second, "b"));
+    std::vector<claimed_task> taken;
+    const auto keep = [&taken](result<claimed_task> task) { taken.push_back(std::move(task).value()); };
+    for (auto* worker : {&first, &second, &at.queue}) worker->async_take(keep);
+    ASSERT_TRUE(at.world.run_until([&] { return taken.size() == 3; }));
+    for (auto& task : taken) EXPECT_TRUE(at.finish(task)) << version;
+    ASSERT_TRUE(at.put(first, "c"));
+    EXPECT_EQ(at.take_all(), "c") << version;
+  }
+}
+
+TEST(WorkQueue, a_first_put_does_not_take_back_the_tail_of_a_recreated_queue) {
+  for (auto after = 0us; after < 8ms; after += 500us) {
+    queue_world at({.path = "/q"});
+    auto other = at.other_queue();
+    ASSERT_TRUE(at.put(other, "x"));
+    std::optional<result<std::int64_t>> late;
+    at.queue.async_put("c", [&late](result<std::int64_t> id) { late = std::move(id); });
+    at.world.run_for(after);
+    at.process.pause();
+    at.world.run_for(10ms);
+    if (at.world.nodes("/q/tasks/").size() == 2) break;  // the put was applied
+    at.delete_queue();
+    // The new tail gets the version of the old one, with a higher ID.
+    other.async_put_many({"a", "b"}, {});
+    auto tasks = at.wait<std::vector<claimed_task>>([&](auto done) { other.async_take_many(2, std::move(done)); });
+    for (auto& task : tasks.value()) ASSERT_TRUE(at.finish(task));
+    at.process.resume();
+    ASSERT_TRUE(at.world.run_until([&] { return late.has_value(); }));
+    EXPECT_EQ(at.take_all(), "c") << after.count();
+  }
+}
+
+TEST(WorkQueue, an_idle_worker_sweeps_a_queue_that_was_deleted_and_created_again) {
+  queue_world at({.path = "/q", .retry_delay = 1s});
+  std::optional<result<claimed_task>> taken;
+  at.queue.async_take([&taken](result<claimed_task> task) { taken = std::move(task); });
+  at.world.run_for(1s);
+  at.process.pause();
+  at.delete_queue();
+  auto other = at.other_queue();
+  ASSERT_TRUE(at.put(other, "a"));
+  const auto abandoned = at.take(other);
+  at.others.back().close();
+  at.process.resume();
+  ASSERT_TRUE(at.world.run_until([&] { return taken.has_value(); }, 10s));
+  EXPECT_EQ(taken->value().attempt(), 2);
+}
+
+TEST(WorkQueue, tasks_that_a_restore_brings_back_run_again_in_a_surviving_session) {
+  queue_world at({.path = "/q", .retry_delay = 1s});
+  ASSERT_TRUE(at.put("a") && at.put("b") && at.put("c") && at.put("d"));
+  auto kept = at.take();
+  auto claimed = at.take();
+  at.fail(at.take());
+  const auto backup = at.world.take_snapshot();
+  ASSERT_TRUE(at.finish(claimed));
+  EXPECT_EQ(at.take_all(), "dc");
+  at.world.restore_snapshot(backup);
+  auto again = at.take_all();
+  std::sort(again.begin(), again.end());
+  EXPECT_EQ(again, "bcd");
+  EXPECT_TRUE(at.finish(kept));
+}
+
+TEST(WorkQueue, an_idle_worker_finds_the_task_and_the_line_that_a_restore_brings_back) {
+  for (const bool was_idle : {false, true}) {
+    queue_world at({.path = "/q"});
+    std::vector<claimed_task> taken;
+    const auto wait_in_line = [&] {
+      at.queue.async_take([&taken](result<claimed_task> task) { taken.push_back(std::move(task).value()); });
+      at.world.run_for(100ms);
+    };
+    auto other = at.other_queue();
+    ASSERT_TRUE(at.put(other, "0"));
+    EXPECT_EQ(at.take_all(), "0");
+    if (was_idle) wait_in_line();
+    at.process.pause();
+    ASSERT_TRUE(at.put(other, "a"));
+    const auto backup = at.world.take_snapshot();
+    at.process.resume();
+    if (!was_idle) wait_in_line();
+    ASSERT_TRUE(at.world.run_until([&] { return taken.size() == 1; }) && at.finish(taken[0]));
+    wait_in_line();
+    at.world.restore_snapshot(backup);
+    EXPECT_TRUE(at.world.run_until([&] { return taken.size() == 2; }, 5s));
+    at.world.run_for(1s);
+    EXPECT_THAT(at.world.nodes("/q/idle/"), IsEmpty());
+  }
+}
+
+TEST(WorkQueue, a_retry_whose_reply_is_lost_leaves_the_next_dead_letter_alone) {
+  for (std::size_t skip = 0; skip < 3; ++skip) {
+    queue_world at({.path = "/q"});
+    auto worker = at.other_queue();
+    ASSERT_TRUE(at.put("a"));
+    at.fail(at.take(worker).value(), after_failure::dead_letter);
+    at.world.lose_next_reply(at.process, skip);
+    at.queue.async_retry(1, {});
+    ASSERT_TRUE(at.world.run_until([&] { return !at.world.find("/q/dead/1"); }));
+    at.process.pause();
+    at.fail(at.take(worker).value(), after_failure::dead_letter);
+    at.process.resume();
+    at.world.run_for(2s);
+    EXPECT_TRUE(at.world.find("/q/dead/1").has_value()) << skip;
+  }
 }
 
 }  // namespace

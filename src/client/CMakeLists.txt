@@ -20,9 +20,11 @@ target_sources(
     core/core_calls.cpp
     core/core_chroot.cpp
     core/core_crash.cpp
+    core/core_earlier_session.cpp
     core/core_ephemerals.cpp
     core/core_polls.cpp
     core/core_session.cpp
+    core/core_strays.cpp
     core/core_support.cpp
     core/core_trees.cpp
     core/core_watches.cpp
@@ -45,9 +47,11 @@ target_sources(
     session/ephemeral_budget.cpp
     session/followed_servers.cpp
     session/host_list.cpp
+    session/recipe_znodes.cpp
     session/server_support.cpp
     session/session_machine.cpp
     session/session_ticket.cpp
+    session/stray_search.cpp
     watch/root_audit.cpp
     watch/subscription.cpp
     watch/watch_budget.cpp

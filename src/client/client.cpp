@@ -107,6 +107,14 @@ void await_first_session(const std::shared_ptr<detail::client_core>& core, handl
   auto answered = [core, done = std::move(done), deadline, stop = wait.stop,
                    is_retry](const result<stat_t>& root) mutable {
     if (root) return done({});
+    auto& clock = core->runtime().clock();
+    const auto retry_at = clock.now() + detail::pause_after_throttled_start;
+    if (root.error().code() == errc::throttled && retry_at + detail::pause_after_throttled_start < deadline) {
+      clock.schedule(retry_at, [core, done = std::move(done), left = deadline - retry_at, stop, is_retry]() mutable {
+        await_first_session(core, std::move(done), {.timeout = left, .stop = stop}, is_retry);
+      });
+      return;
+    }
     const auto& options = core->options();
     const bool saved_session_is_over = !is_retry && options.resume && root.error().code() == errc::session_lost;
     if (!saved_session_is_over || options.on_session_loss != session_loss::reopen) {

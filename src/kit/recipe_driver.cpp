@@ -6,7 +6,6 @@
 #include "client/fence.hpp"
 #include "client/multi_read.hpp"
 #include "client/recursive_watch.hpp"
-#include "client/uuid.hpp"
 #include "kit/read_queue.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
@@ -181,7 +180,7 @@ class machine_driver final : public driver,
   template <typename Run>
   void step(Run run) {
     if (finished_) return;
-    unique_function<std::string()> make_uuid = [this] { return detail::make_uuid(core_->runtime()); };
+    unique_function<std::string()> make_uuid = [this] { return core_->make_recipe_uuid(); };
     context around{.session_id = session_id_, .make_uuid = &make_uuid};
     actions wanted;
     step_has_reads_ = false;

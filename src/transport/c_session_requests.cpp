@@ -4,6 +4,7 @@
 
 #include "transport/c_session.hpp"
 #include "transport/request_check.hpp"
+#include "wire/keeper.hpp"
 
 // What goes through a session: requests, replies, events.
 namespace zkr::transport {
@@ -297,6 +298,8 @@ void c_session::report_session(c_handle& handle, zhandle_t* zh, const session_no
     const std::scoped_lock delivering(delivery_);
     {
       const std::scoped_lock lock(mutex_);
+      // The library takes Keeper's rejection for a session. The handshake's deadline replaces the handle.
+      if (notice.session_id == wire::keeper_rejection_session && !settled_) handle.retired = true;
       if (handle.retired || over_) return;
       // Left before it could be told of: the next one will be.
       if (notice.what == kind::connected && zoo_state(zh) == ZOO_NOTCONNECTED_STATE) return;

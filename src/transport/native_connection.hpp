@@ -21,15 +21,16 @@ struct native_session::connection {
   std::atomic<bool> many_came = false;  ///< With the last read: as many requests are likely to follow.
 
   // Guarded by the session's mutex.
-  std::string out;          ///< What the stream was not given yet.
-  std::thread::id last_by;  ///< Who submitted the last request,
-  time_point last_at;       ///< when,
-  int row = 0;              ///< and how many in a row before it.
-  bool flushing = false;    ///< Somebody gives it to the stream, and will come back for more.
-  bool full = false;        ///< The stream takes no more; the scheduler's thread goes on when it does.
-  bool due = false;         ///< The scheduler's thread will give it to the stream soon, with all that comes until then.
-  bool held = false;        ///< So will a batch of handlers at its end,
-  bool timed = false;       ///< and a timer.
+  bool has_handshake = false;  ///< The handshake has been sent.
+  std::string out;             ///< What the stream was not given yet.
+  std::thread::id last_by;     ///< Who submitted the last request,
+  time_point last_at;          ///< when,
+  int row = 0;                 ///< and how many in a row before it.
+  bool flushing = false;       ///< Somebody gives it to the stream, and will come back for more.
+  bool full = false;           ///< The stream takes no more; the scheduler's thread goes on when it does.
+  bool due = false;    ///< The scheduler's thread will give it to the stream soon, with all that comes until then.
+  bool held = false;   ///< So will a batch of handlers at its end,
+  bool timed = false;  ///< and a timer.
 };
 
 /// How another thread hands something to the scheduler, which may go while that thread is busy.

@@ -131,7 +131,8 @@ void native_session::begin_closing(unique_function<void()> done) {
     over_ = closing_ = true;
     connected = link_ && protocol_.connected();
     unanswered = protocol_.forget();
-    if (connected) {
+    // If only the replies are dropped, a request that follows an unanswered handshake still closes the session.
+    if (connected || (was_open_ && link_ && link_->has_handshake)) {
       (void)protocol_.ask(link_->out, 0, wire::close_session_request{}, here_.clock.now());
       flush(link_, std::move(lock));
     }

@@ -125,6 +125,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   connect_failures failures_;  // since the last connection
   std::shared_ptr<wire::sasl_login> login_;
   session_event greeting_;    // not told before the login is done
+  bool was_open_ = false;     // the sink has been told of a connection
   std::size_t refusals_ = 0;  // of servers in a row, for reasons that stay
   std::vector<server_address> refused_by_;
   std::string refusal_;  // the last of those reasons

@@ -30,6 +30,7 @@ void native_session::on_connected() {
   {
     std::unique_lock lock(mutex_);
     protocol_.handshake(link_->out, here_.clock.now());
+    link_->has_handshake = true;
     flush(link_, std::move(lock));
   }
   wait_readable();

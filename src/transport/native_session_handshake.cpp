@@ -15,6 +15,9 @@ void native_session::on_handshake(std::string_view frame) {
     event = protocol_.greeted(frame, here_.clock.now());
   }
   if (!event) return lose_connection("the server sent an invalid handshake response");
+  if (event->what == session_event::kind::disconnected) {
+    return lose_connection("ClickHouse Keeper rejected the connection; it may have no leader, or be overloaded");
+  }
   if (event->what == session_event::kind::expired) return end(*event);
   // TLS and Kerberos need the server's name. The address is better otherwise, because a name can stand for several servers.
   const bool by_name = (options_.tls || options_.kerberos) && !link_->to.name.empty();
@@ -46,6 +49,7 @@ void native_session::send_token(std::string_view token) {
 
 void native_session::on_login_answer(const protocol::arrival& what) {
   if (closing_ || what.what != protocol::arrival::kind::reply) return;  // to a ping
+  if (what.header.code == errc::throttled) return lose_connection("the server throttled the SASL authentication");
   std::optional<std::string_view> token;
   if (what.header.code == errc::ok) {
     const auto reply = wire::decode_reply(what.body, wire::opcode::sasl);
@@ -79,7 +83,7 @@ void native_session::log_in_aside(unique_function<wire::sasl_step(wire::sasl_log
 void native_session::on_login_step(const wire::sasl_step& next) {
   using kind = wire::sasl_step::kind;
   // Who has a session may have a ticket again before it ends. Who has none yet is told at once.
-  const bool gives_up = next.is == kind::refused || (next.is == kind::unready && !greeting_.resumed);
+  const bool gives_up = next.is == kind::refused || (next.is == kind::unready && !was_open_);
   if (gives_up) return end({.what = session_event::kind::auth_failed, .reason = next.text});
   switch (next.is) {
     case kind::send: return send_token(next.text);
@@ -93,6 +97,7 @@ void native_session::greet(const session_event& event) {
     const std::scoped_lock lock(mutex_);
     open_ = true;
   }
+  was_open_ = true;
   to_sink([&](sink& to) { to.on_session_event(event); });
 }
 

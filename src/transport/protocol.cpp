@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "transport/chroot.hpp"
+#include "wire/keeper.hpp"
 
 namespace zkr::transport {
 namespace {
@@ -35,9 +36,12 @@ void protocol::handshake(std::string& out, time_point now) {
 }
 
 std::optional<session_event> protocol::greeted(std::string_view frame, time_point now) {
-  last_answer_ = now;
   const auto reply = wire::decode_connect_reply(frame);
   if (!reply) return std::nullopt;
+  if (reply->protocol_version == wire::keeper_rejection_version) {
+    return session_event{.what = session_event::kind::disconnected, .connection = connection_, .at = now};
+  }
+  last_answer_ = now;
   const bool another = session_id_ != 0 && reply->session_id != session_id_;
   if (reply->session_id == 0 || reply->timeout_ms <= 0 || another) {
     return session_event{.what = session_event::kind::expired, .connection = connection_, .at = now};

@@ -54,7 +54,7 @@ class protocol {
   /// The request that opens a connection: for a new session, or for the one that there is.
   void handshake(std::string& out, time_point now);
   /// Takes its answer: `connected`; or `expired`, also where the server has begun another session instead of the one that was
-  /// asked for (ClickHouse Keeper does). Nothing: it is no answer.
+  /// asked for (ClickHouse Keeper does); or `disconnected` if the server cannot serve now. Nothing: it is no answer.
   [[nodiscard]] std::optional<session_event> greeted(std::string_view frame, time_point now);
 
   /// Notes a request and appends its frame; not where that is larger than the options allow (`too_large`). xids grow over the

@@ -4,8 +4,13 @@
 #include <cstdint>
 #include <string_view>
 
-// ClickHouse Keeper's extension of the protocol that tells a client which requests it accepts.
+// ClickHouse Keeper's extensions of the protocol, which tell a client whether it serves and which requests it accepts.
 namespace zkr::wire {
+
+/// The protocol version and the session ID in the handshake response of a Keeper that cannot serve, for example because it has
+/// no leader (`KEEPER_PROTOCOL_VERSION_CONNECTION_REJECT`).
+inline constexpr std::int32_t keeper_rejection_version = 42;
+inline constexpr std::int64_t keeper_rejection_session = -1;
 
 /// The znode whose data has one bit for each optional feature, starting with the highest bit of the first byte.
 inline constexpr std::string_view keeper_feature_flags_path = "/keeper/feature_flags";

@@ -163,6 +163,22 @@ class companions(application_test):
         self.kill(process)
         until_exited(companion)
 
+    def test_closes_the_session_without_a_login_if_the_login_fails(self):
+        users = self.folder / "users"
+        users.write_text('user_bob="secret"\n', encoding="utf-8")
+        data = ("--data", f"{self.folder}/data", "--max-session-timeout", "60s", "--sasl-users", str(users))
+        server = self.start(TOOL, "server", "--port", "0", *data)
+        servers = wait_until(lambda: re.search(r"(\S+:\d+)\n", server.out()), "the address")[1]
+        process = self.holder("&transport=native&login_user=bob&login_password=secret", servers=servers)
+        process.send(signal.SIGSTOP)
+        wait_until(lambda: stopped(process.pid), "the holder to stop")
+        self.kill(server)
+        users.write_text('user_bob="changed"\n', encoding="utf-8")
+        server = self.start(TOOL, "server", "--port", servers.rpartition(":")[2], *data)
+        wait_until(lambda: server.out().endswith("\n"), "the server to restart")
+        self.env = {"ZKR_SERVERS": servers}
+        self.assert_closed_after_kill(process)
+
     def test_exits_when_the_client_closes(self):
         process = self.holder()
         companion = companion_of(process.pid)
@@ -239,6 +255,17 @@ class session_files(application_test):
             self.kill(self.holder(query))
             self.assertTrue(self.held())
         self.assertEqual(stat.S_IMODE(self.file.stat().st_mode), 0o600)
+
+    def test_successors_that_cannot_log_in_do_not_keep_the_session_alive(self):
+        (self.folder / "users").write_text('user_bob="secret"\n', encoding="utf-8")
+        server = self.start(TOOL, "server", "--port", "0", "--require-sasl", "--max-session-timeout", "60s",
+                            "--sasl-users", f"{self.folder}/users")
+        servers = wait_until(lambda: re.search(r"(\S+:\d+)\n", server.out()), "the address")[1]
+        login = "&transport=native&login_user=bob&login_password="
+        self.kill(self.holder(f"{login}secret", servers=servers))
+        dead = self.file.read_bytes()
+        self.assertIn("auth_failed", self.launch(f"{login}wrong", servers=servers).first)
+        self.assertNotEqual(self.file.read_bytes(), dead, "the next successor would renew the session again")
 
     def test_delay_applies_only_after_a_crash(self):
         self.kill(self.holder())

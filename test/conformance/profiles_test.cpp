@@ -92,6 +92,12 @@ TEST_P(profile_conformance, exists_needs_read_on_newer_servers) {
   EXPECT_EQ(zk.exists("/a").code(), is({apache_3_8_4, apache_3_9, keeper}) ? errc::no_auth : errc::ok);
 }
 
+TEST_P(profile_conformance, create2_in_a_transaction_returns_a_stat_since_3_8_2) {
+  if (is_keeper()) return;
+  const auto results = zk.multi({wire::create_request{opcode::create2, "/a", "", open_acl(), 0}});
+  EXPECT_EQ(std::get<wire::create_reply>(results.at(0)).stat.has_value(), is({apache_3_8_4, apache_3_9}));
+}
+
 TEST_P(profile_conformance, events_need_read_on_patched_apache_servers) {
   zk.exists("/a", true);
   create("/a", unreadable);

@@ -73,6 +73,7 @@ zkr_add_test(
 # It replaces getaddrinfo.
 zkr_add_test(
   faults_network
+  busy_server_test.cpp
   ephemeral_limit_test.cpp
   names_test.cpp
   ../unit/transport/scripted_server.cpp

@@ -47,6 +47,7 @@ class call : public std::enable_shared_from_this<call> {
   bool blocking = false;         ///< Waits for room instead of failing with `overloaded`.
   bool asks_support = false;     ///< It only asks what the server supports (core_support.cpp).
   std::uint64_t generation = 0;  ///< The only session that it may be sent in; 0: any.
+  std::uint64_t only_connection = 0;    ///< On any other connection, it is dropped without an answer; 0: any.
   std::shared_ptr<strand> where;        ///< Where it is delivered; unset: at once, on the thread that has the answer.
   std::shared_ptr<strand> watch_where;  ///< Where the watch's handler runs.
   std::optional<error> refused;         ///< Found wrong before it was sent.

@@ -104,6 +104,11 @@ client_core::client_core(client_options options, transport::factory make_transpo
   step_executor_ = std::make_shared<zkr::detail::inner_executor>(options_.runtime);
   step_strand_ = strand_of(step_executor_.get());
   own_strand_ = strand_of(nullptr);
+  if (options_.resume) {
+    const session_identity saved{options_.resume->id(), client_access::secret(*options_.resume)};
+    machine_.earlier().emplace(saved, earlier_session::aim::resume);
+    machine_.earlier()->allow_attempts(runtime().clock().now(), options_.session_timeout);
+  }
 }
 
 client_core::~client_core() = default;
@@ -124,7 +129,7 @@ result<std::shared_ptr<client_core>> client_core::create(client_options options,
 
 bool client_core::forked() const noexcept { return process_number() != process_; }
 
-// Asks for the next session; before that, for the one that was given up, to end it.
+// Asks for the next session; before that, for an earlier one that is to be closed or resumed.
 result<void> client_core::start() {
   transport::transport_options how;
   how.chroot = chroot_;
@@ -139,16 +144,14 @@ result<void> client_core::start() {
   {
     const std::scoped_lock lock(mutex_);
     how.hosts = hosts_;
-    ends_another = machine_.unended().has_value();
-    if (ends_another) {
-      how.session_id = machine_.unended()->id;
-      how.password = machine_.unended()->password;
-    } else if (options_.resume && machine_.info().generation == 0) {
-      how.session_id = options_.resume->id();
-      how.password = client_access::secret(*options_.resume);
+    if (machine_.earlier()) {
+      ends_another = !machine_.earlier()->is_to_resume();
+      aim_at_earlier_session(how);
     }
   }
-  if (ends_another) log(log_level::info, "closing the abandoned session in case the servers still have it");
+  if (ends_another && how.session_id != 0) {
+    log(log_level::info, "closing the abandoned session in case the servers still have it");
+  }
   const auto link = std::make_shared<session_link>(shared_from_this(), make_transport_, how, runtime().clock());
   {
     section held(*this);
@@ -162,6 +165,7 @@ result<void> client_core::start() {
     queue_.transport_changed();
     link_ = link;
     can_ = link->wire().what_it_can();
+    if (how.session_id != 0 && machine_.earlier()) limit_attempt();
     const bool another_follows =
         !ends_another || options_.on_session_loss == session_loss::reopen || machine_.info().generation == 0;
     if (another_follows && machine_.begin()) announce(held, errc::ok);

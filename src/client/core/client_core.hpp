@@ -11,6 +11,7 @@
 #include "client/lease/lease_keeper.hpp"
 #include "client/session/ephemeral_budget.hpp"
 #include "client/session/session_machine.hpp"
+#include "client/session/stray_search.hpp"
 #include "client/watch/root_audit.hpp"
 #include "client/watch/watch_budget.hpp"
 #include "client/watch/watch_table.hpp"
@@ -21,9 +22,13 @@ namespace zkr::detail {
 
 class gate;
 class inner_call;
+class question_call;
 class session_link;
 class set_watches_call;
 class stat_call;
+
+/// How long the client waits before it retries one of the requests that precede the use of a session.
+inline constexpr duration pause_after_throttled_start = std::chrono::milliseconds(100);
 
 /// Told of every change of the session, in order, on the inner strand.
 struct session_listener {
@@ -82,10 +87,10 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void on_looked(const stat_call& one);
   void on_watch_restored(const stat_call& one);
   void on_root_audited(const stat_call& one);
-  /// A read that recounts the session's ephemeral znodes has finished.
-  void on_recount_answer(std::uint64_t generation, const ephemeral_budget::question& asked,
-                         const ephemeral_budget::answer& found);
   void on_grant_read(const lease_keeper::znode_read& asked, const result<node>& found);
+
+  /// A random UUID by which the client recognizes the names of its recipes' znodes (recipe_znodes).
+  [[nodiscard]] std::string make_recipe_uuid();
 
   void take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who);
   void drop_grant(const grant_state& grant);
@@ -192,11 +197,11 @@ class client_core : public std::enable_shared_from_this<client_core> {
   // With the lock held:
   void session_over(section& held, errc cause);
   void take_session_event(section& held, const transport::session_event& event);
-  void on_given_up_session(section& held, const transport::session_event& event);
   void go_on(duration after);
   [[nodiscard]] bool needs_chroot(const transport::session_event& event) const noexcept;
   void look_for_chroot(section& held, const transport::session_event& greeting);
   void on_chroot_looked_for(section& held, errc code);
+  void look_for_chroot_later();
   void make_chroot();
   void on_chroot_made(const session_link* for_whom, const result<void>& outcome);
   void fail_pinned(section& held, errc code);
@@ -237,6 +242,11 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] bool has_to_send() const noexcept;
   [[nodiscard]] std::shared_ptr<call> next_to_send(std::vector<std::shared_ptr<call>>& dropped);
   void reject(const std::shared_ptr<call>& one, error why, std::unique_lock<spinning_mutex>& lock);
+  // core_earlier_session.cpp
+  void aim_at_earlier_session(transport::transport_options& how);
+  void limit_attempt();
+  [[nodiscard]] bool take_earlier_session_event(section& held, const transport::session_event& event);
+  void end_attempt(section& held);
   // core_support.cpp
   [[nodiscard]] bool admit_supported(std::shared_ptr<call>& one, std::unique_lock<spinning_mutex>& lock);
   [[nodiscard]] static error unsupported_error(const call& one);
@@ -247,7 +257,20 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] std::size_t ephemeral_limit() const noexcept;
   [[nodiscard]] bool admit_ephemerals(const std::shared_ptr<call>& one, std::unique_lock<spinning_mutex>& lock);
   void count_ephemerals(call& one, errc code, bool outcome_unknown, const wire::reply& body);
+  void count_create(const call& by, const wire::create_request& create, const wire::create_reply* made);
+  void name_ephemeral(std::string_view path);
+  void count_deletion(const call& by, std::string_view path, errc code);
+  void count_read(const call& one, errc code, const wire::reply& body);
   void continue_recount();
+  void hold_queue_if_needed() noexcept { queue_.hold(ephemerals_.recounting() || strays_.needs_silence()); }
+  // core_strays.cpp, with the lock held:
+  void search_for_strays();
+  void search_for_strays_later();
+  void continue_stray_search();
+
+  // The receivers of question_call.
+  void on_recount_answer(const question_call& one);
+  void on_stray_answer(const question_call& one);
 
   void pump(std::unique_lock<spinning_mutex> from);
   void perform(effects& todo);
@@ -304,6 +327,9 @@ class client_core : public std::enable_shared_from_this<client_core> {
   std::vector<auth_entry> auth_;
   std::int64_t last_zxid_ = 0;
   ephemeral_budget ephemerals_{ephemeral_limit(), chroot_.size()};
+  bool creates_in_doubt_ = false;  ///< An ephemeral create whose reply was lost may still be applied.
+  recipe_znodes recipe_znodes_;
+  stray_search strays_{ephemerals_, recipe_znodes_};
   lease_keeper keeper_;
   std::map<executor*, std::shared_ptr<strand>> strands_;
   std::vector<listening> listeners_;

@@ -97,7 +97,8 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
   if (pumping_) return;
   pumping_ = true;
   while (auto one = next_to_send(dropped)) {
-    if (!admit_supported(one, lock) || !admit_ephemerals(one, lock)) {
+    if (one->only_connection != 0 && one->only_connection != machine_.info().connection) one->at = call::stage::done;
+    if (one->at == call::stage::done || !admit_supported(one, lock) || !admit_ephemerals(one, lock)) {
       dropped.push_back(std::move(one));
       continue;
     }
@@ -107,6 +108,7 @@ void client_core::pump(std::unique_lock<spinning_mutex> from) {
     const auto epoch = queue_.epoch();
     one->at = call::stage::in_flight;
     one->sent = true;
+    machine_.request_sent();
     const auto id = in_flight_.add(one);
     const auto watch = watch_left_by(*one);
     lock.unlock();
@@ -254,6 +256,7 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
       machine_.reply_seen(info.received);
       last_zxid_ = std::max(last_zxid_, info.zxid);
     }
+    if (proof == lease_proof::commit) creates_in_doubt_ = false;  // any transaction is a fence
     if (proof != lease_proof::nothing) {
       const auto until = keeper_.valid_until();
       keeper_.acked(info, proof == lease_proof::commit);

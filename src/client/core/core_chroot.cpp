@@ -17,6 +17,13 @@ class chroot_maker : public std::enable_shared_from_this<chroot_maker> {
 
   void begin() {
     if (auto started = core_->start(); !started) return end(started);
+    gives_up_at_ = deadline_after(core_->runtime().clock().now(), core_->options().operation_timeout);
+    create_all();
+  }
+
+ private:
+  void create_all() {
+    outcome_ = {};
     operations steps(core_, core_->inner_executor(), 0);
     // Known before the first is sent: its answer may come before the next is.
     waited_for_ = static_cast<std::size_t>(std::count(chroot_.begin(), chroot_.end(), '/'));
@@ -27,8 +34,6 @@ class chroot_maker : public std::enable_shared_from_this<chroot_maker> {
                          {.timeout = core_->options().operation_timeout});
     }
   }
-
- private:
   void on_made(const result<created>& made) {
     // Who may not create above it may find it there all the same: then the last answer is a good one.
     if (made || made.error().code() == errc::node_exists) {
@@ -36,7 +41,10 @@ class chroot_maker : public std::enable_shared_from_this<chroot_maker> {
     } else if (outcome_) {
       outcome_ = made.error();
     }
-    if (--waited_for_ == 0) end(outcome_);
+    if (--waited_for_ != 0) return;
+    auto& clock = core_->runtime().clock();
+    if (outcome_ || outcome_.error().code() != errc::throttled || clock.now() >= gives_up_at_) return end(outcome_);
+    clock.schedule(clock.now() + pause_after_throttled_start, [self = shared_from_this()] { self->create_all(); });
   }
   void end(const result<void>& outcome) {
     (void)core_->begin_close();
@@ -47,6 +55,7 @@ class chroot_maker : public std::enable_shared_from_this<chroot_maker> {
   const std::string chroot_;
   handler<void> done_;
   std::size_t waited_for_ = 0;
+  time_point gives_up_at_;
   result<void> outcome_;
 };
 
@@ -71,8 +80,20 @@ void client_core::look_for_chroot(section& held, const transport::session_event&
 
 void client_core::on_chroot_looked_for(section& held, errc code) {
   if (code == errc::connection_loss || code == errc::closing) return;  // which is told, too
+  if (code == errc::throttled) return look_for_chroot_later();
   if (code != errc::no_node) return take_session_event(held, *std::exchange(greeting_, std::nullopt));
   runtime().reaper().execute([self = shared_from_this()] { self->make_chroot(); });  // names may have to be looked up
+}
+
+void client_core::look_for_chroot_later() {
+  auto& clock = runtime().clock();
+  clock.schedule(clock.now() + pause_after_throttled_start, [weak = weak_from_this(), of = std::weak_ptr(link_)] {
+    const auto self = weak.lock();
+    const auto link = of.lock();
+    if (!self || !link) return;
+    section held(*self);
+    if (self->link_ == link && self->greeting_) held.todo.greeted = link;
+  });
 }
 
 void client_core::make_chroot() {

@@ -13,7 +13,8 @@ result<void> client_core::start_guarded(crash_guard guard) {
   if (!predecessor) return start();
   {
     section held(*this);
-    machine_.inherit_unended({predecessor->id(), client_access::secret(*predecessor)});
+    const session_identity recorded{predecessor->id(), client_access::secret(*predecessor)};
+    machine_.earlier().emplace(recorded, earlier_session::aim::close);
     // The time of the predecessor's death is unknown, so the whole delay applies.
     if (options_.close_on_crash_delay > duration::zero()) {
       if (machine_.begin()) announce(held, errc::ok);
@@ -30,7 +31,9 @@ void client_core::record_session(const session_link& from, const transport::sess
   if (!guard_.companion && !guard_.record) return;
   {
     const std::scoped_lock lock(mutex_);
-    if (&from != link_.get() || machine_.unended()) return;
+    // A probe replaces the earlier session in the record. Otherwise a process that is restarted again and again could keep
+    // that session alive.
+    if (&from != link_.get() || (machine_.earlier() && !machine_.earlier()->probing())) return;
   }
   if (guard_.companion && !guard_.companion->set_session(connected)) {
     log(log_level::warning,

@@ -3,10 +3,11 @@
 #include <variant>
 
 #include "client/core/core_section.hpp"
-#include "client/core/inner_calls.hpp"
+#include "client/core/question_call.hpp"
 
-// Keeps the paths of a session's ephemeral znodes within max_ephemeral_bytes. Apache ZooKeeper 3.6 and later log the end of a
-// session as one transaction with all of these paths, and cannot read that transaction if it is too large (ZOOKEEPER-4306).
+// Follows which ephemeral znodes a session owns, and keeps their paths within max_ephemeral_bytes. Apache ZooKeeper 3.6 and
+// later log the end of a session as one transaction with all of these paths, and cannot read that transaction if it is too large
+// (ZOOKEEPER-4306). The only internal calls that create znodes are those of recipes.
 namespace zkr::detail {
 namespace {
 
@@ -33,52 +34,6 @@ std::size_t ephemeral_cost(const wire::request& request, const ephemeral_budget&
   for (const auto& operation : multi->operations) sum += cost_of(operation);
   return sum;
 }
-
-/// Counts a create that has been applied, or may have been. `made` is null if there was no reply.
-void count_create(ephemeral_budget& budget, const wire::create_request& create, const wire::create_reply* made) {
-  if (!is_ephemeral_create(create)) return;
-  if (!is_ephemeral_sequential(create)) return budget.add(create.path);
-  made != nullptr ? budget.add(made->path) : budget.add_unnamed(create.path);
-}
-
-class recount_call final : public inner_call {
- public:
-  using kind = ephemeral_budget::question::kind;
-
-  recount_call(std::weak_ptr<client_core> from, ephemeral_budget::question asked, std::int64_t session)
-      : inner_call(std::move(from)), asked_(std::move(asked)), session_(session) {
-    name = "count_ephemerals";
-    path = asked_.path;
-    type = wire::type_of(recount_call::encode());
-  }
-  [[nodiscard]] wire::request encode() const override {
-    switch (asked_.what) {
-      case kind::sync: return wire::sync_request{.path = path};
-      case kind::ephemerals: return wire::get_ephemerals_request{.prefix = path};
-      case kind::children: return wire::get_children_request{.path = path};
-      case kind::exists: break;
-    }
-    return wire::exists_request{.path = path};
-  }
-  void succeed(const wire::reply& body) override {
-    if (const auto* node = std::get_if<wire::stat_reply>(&body)) {
-      found_.is_ours = node->stat.ephemeral_owner == session_;
-    } else if (const auto* listing = std::get_if<wire::get_children_reply>(&body)) {
-      found_.names.assign(listing->children.begin(), listing->children.end());
-    } else if (const auto* owned = std::get_if<wire::get_ephemerals_reply>(&body)) {
-      found_.names.assign(owned->paths.begin(), owned->paths.end());
-    }
-  }
-  void fail(error why) override { found_.code = why.code(); }
-  void deliver() override {
-    if (const auto to = core()) to->on_recount_answer(generation, asked_, found_);
-  }
-
- private:
-  const ephemeral_budget::question asked_;
-  const std::int64_t session_;
-  ephemeral_budget::answer found_;
-};
 
 }  // namespace
 
@@ -117,42 +72,86 @@ void client_core::count_ephemerals(call& one, errc code, bool outcome_unknown, c
   const auto reserved = std::exchange(one.ephemeral_bytes, 0);
   ephemerals_.release(reserved);
   if (reserved == 0 && !ephemerals_.has_paths()) return;
-  if (one.type == wire::opcode::remove && (code == errc::ok || code == errc::no_node)) {
-    return ephemerals_.remove(one.path);
+  if (one.type == wire::opcode::exists || one.type == wire::opcode::get_data) return count_read(one, code, body);
+  if (one.type == wire::opcode::remove) {
+    if (outcome_unknown) return strays_.deletion_in_doubt(one.path);
+    return count_deletion(one, one.path, code);
   }
   if ((reserved == 0 && !is_writing_transaction(one)) || (code != errc::ok && !outcome_unknown)) return;
   const auto request = one.encode();
   if (const auto* create = std::get_if<wire::create_request>(&request)) {
-    return count_create(ephemerals_, *create, code == errc::ok ? std::get_if<wire::create_reply>(&body) : nullptr);
+    return count_create(one, *create, code == errc::ok ? std::get_if<wire::create_reply>(&body) : nullptr);
   }
   const auto& operations = std::get<wire::multi_request>(request).operations;
   const auto* reply = code == errc::ok ? std::get_if<wire::multi_reply>(&body) : nullptr;
   for (std::size_t i = 0; i < operations.size(); ++i) {
     const auto* outcome = reply != nullptr && i < reply->results.size() ? &reply->results[i] : nullptr;
     if (const auto* create = std::get_if<wire::create_request>(&operations[i])) {
-      count_create(ephemerals_, *create, std::get_if<wire::create_reply>(outcome));
-    } else if (const auto* removal = std::get_if<wire::remove_request>(&operations[i]); removal && outcome) {
-      ephemerals_.remove(removal->path);
+      count_create(one, *create, std::get_if<wire::create_reply>(outcome));
+    } else if (const auto* removal = std::get_if<wire::remove_request>(&operations[i])) {
+      outcome != nullptr ? count_deletion(one, removal->path, errc::ok) : strays_.deletion_in_doubt(removal->path);
     }
   }
 }
 
+// Counts a create that has been applied, or may have been. `made` is null if there was no reply. `last_zxid_` does not include
+// the reply yet.
+void client_core::count_create(const call& by, const wire::create_request& create, const wire::create_reply* made) {
+  if (!is_ephemeral_create(create)) return;
+  creates_in_doubt_ = creates_in_doubt_ || made == nullptr;
+  const bool sequential = is_ephemeral_sequential(create);
+  if (sequential && made == nullptr) {
+    if (by.internal) recipe_znodes_.created(create.path, 0);  // for name_ephemeral()
+    return ephemerals_.add_unnamed(create.path);
+  }
+  // A recipe's prefix is unique, and the recipe uses it again only after a fence has shown that the first create failed.
+  if (sequential && by.internal) ephemerals_.remove_unnamed(create.path);
+  const auto path = sequential ? made->path : create.path;
+  if (!by.internal) {
+    recipe_znodes_.disown(path);
+  } else if (made != nullptr ||
+             !ephemerals_.may_own(path)) {  // otherwise it may have failed on the znode that is in use
+    recipe_znodes_.created(path, last_zxid_);
+  }
+  ephemerals_.add(path);
+}
+
+void client_core::name_ephemeral(std::string_view path) {
+  const auto prefix = ephemerals_.name(path);
+  if (prefix && recipe_znodes_.is_of_a_recipe(*prefix)) recipe_znodes_.created(path, 0);
+}
+
+void client_core::count_deletion(const call& by, std::string_view path, errc code) {
+  if (code != errc::ok && code != errc::no_node) return;
+  if (code == errc::ok && by.internal) name_ephemeral(path);
+  if (ephemerals_.remove(path)) recipe_znodes_.deleted(path);
+}
+
+// A read is how a recipe learns the outcome of a write whose reply was lost, or that another client has deleted its znode.
+void client_core::count_read(const call& one, errc code, const wire::reply& body) {
+  if (!one.internal || creates_in_doubt_ || (code != errc::ok && code != errc::no_node)) return;
+  std::int64_t owner = 0;
+  if (const auto* found = std::get_if<wire::stat_reply>(&body)) owner = found->stat.ephemeral_owner;
+  if (const auto* found = std::get_if<wire::get_data_reply>(&body)) owner = found->stat.ephemeral_owner;
+  if (code == errc::no_node || owner != machine_.info().id) return count_deletion(one, one.path, errc::no_node);
+  name_ephemeral(one.path);
+}
+
 void client_core::continue_recount() {
   while (auto asked = ephemerals_.next_question()) {
-    auto read = std::make_shared<recount_call>(weak_from_this(), *std::move(asked), machine_.info().id);
-    read->generation = machine_.info().generation;
+    auto read = std::make_shared<question_call>(weak_from_this(), &client_core::on_recount_answer, *std::move(asked),
+                                                machine_.info());
     read->submitted = runtime().clock().now();
     queue_.add(std::move(read));
   }
-  queue_.hold(ephemerals_.recounting());
+  hold_queue_if_needed();
 }
 
-void client_core::on_recount_answer(std::uint64_t generation, const ephemeral_budget::question& asked,
-                                    const ephemeral_budget::answer& found) {
+void client_core::on_recount_answer(const question_call& one) {
   const section held(*this);
   const auto& info = machine_.info();
-  if (generation != info.generation || info.state == session_state::closed || !ephemerals_.recounting()) return;
-  ephemerals_.take_answer(asked, found);
+  if (one.generation != info.generation || info.state == session_state::closed || !ephemerals_.recounting()) return;
+  ephemerals_.take_answer(one.asked(), one.found());
   continue_recount();
 }
 

@@ -11,7 +11,7 @@ void client_core::on_session_event(const session_link& from, const transport::se
   if (event.what == transport::session_event::kind::connected) record_session(from, event);
   section held(*this);
   if (&from != link_.get()) return;
-  if (machine_.unended()) return on_given_up_session(held, event);
+  if (machine_.earlier() && take_earlier_session_event(held, event)) return;
   if (needs_chroot(event)) return look_for_chroot(held, event);
   take_session_event(held, event);
 }
@@ -81,6 +81,7 @@ void client_core::take_session_event(section& held, const transport::session_eve
         for (const auto& entry : auth_) submit_auth(entry);
       }
       if (event.resumed && !can.rearms_watches) rearm_watches();
+      if (event.resumed) search_for_strays();
       break;
     }
     case kind::disconnected:
@@ -88,6 +89,8 @@ void client_core::take_session_event(section& held, const transport::session_eve
       machine_.disconnected(event.at);
       keeper_.disconnected();
       drop_trees(held);
+      strays_.stop();
+      hold_queue_if_needed();
       cause = errc::connection_loss;
       break;
     case kind::expired: return session_over(held, errc::session_lost);
@@ -124,6 +127,9 @@ void client_core::session_over(section& held, errc cause) {
   keeper_.session_over(error(errc::session_lost, "lease"));
   last_zxid_ = 0;
   ephemerals_.session_over();
+  creates_in_doubt_ = false;
+  recipe_znodes_.session_over();
+  strays_.session_over();
   queue_.hold(false);
   const auto code = cause == errc::auth_failed ? errc::auth_failed : errc::session_lost;
   // What was on its way or waiting belonged to this session. Nothing of it is repeated on the next.
@@ -139,29 +145,12 @@ void client_core::session_over(section& held, errc cause) {
 /// Begins what is next, where anything is: the next session, or the end of one that was given up.
 void client_core::go_on(duration after) {
   const bool first_is_pending = machine_.info().state == session_state::connecting;  // after a predecessor's session
-  if (options_.on_session_loss == session_loss::stay_closed && !machine_.unended() && !first_is_pending) return;
+  if (options_.on_session_loss == session_loss::stay_closed && !machine_.earlier() && !first_is_pending) return;
   reopen_timer_ = runtime().clock().schedule(runtime().clock().now() + after, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) {
       if (auto started = self->start(); !started) self->log(log_level::error, started.error().message());
     }
   });
-}
-
-/// The servers have answered for a session that was given up: they have it still, or no more.
-void client_core::on_given_up_session(section& held, const transport::session_event& event) {
-  held.todo.retire = std::move(link_);
-  if (event.what != transport::session_event::kind::connected) {
-    machine_.unended_is_over();
-    return go_on({});
-  }
-  // Few servers want to know who ends it, and bad credentials would end the connection first.
-  if (machine_.unended_lives() % 2 == 0) held.todo.credentials = auth_;
-  held.todo.retired = [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    const section later(*self);
-    if (self->machine_.info().state != session_state::closed) self->go_on({});
-  };
 }
 
 // Ends the calls that were meant for this session and no other; none has been sent.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 namespace zkr::detail {
@@ -14,6 +15,10 @@ constexpr std::size_t recount_reads_in_flight = 256;
 /// A program that keeps hitting the limit causes a few recounts at once, and after that one per interval.
 constexpr auto recount_interval = std::chrono::seconds(1);
 constexpr int recount_burst = 3;
+
+std::string_view parent_of_prefix(std::string_view prefix) {
+  return prefix.substr(0, std::max<std::size_t>(prefix.rfind('/'), 1));
+}
 
 std::string path_of_child(const std::string& parent, std::string_view name) {
   return std::string(parent == "/" ? "" : parent).append("/").append(name);
@@ -36,14 +41,39 @@ void ephemeral_budget::add(std::string_view path) {
 }
 
 void ephemeral_budget::add_unnamed(std::string_view prefix) {
-  const auto slash = prefix.rfind('/');
-  const std::string parent(prefix.substr(0, std::max<std::size_t>(slash, 1)));
-  ++state_.unnamed[parent][std::string(prefix.substr(slash + 1))];
+  ++state_.unnamed[std::string(prefix)];
   state_.counted += cost(prefix, true);
 }
 
-void ephemeral_budget::remove(std::string_view path) {
-  if (state_.paths.erase(path)) state_.counted -= cost(path);
+std::optional<std::string_view> ephemeral_budget::unnamed_prefix(std::string_view path) const {
+  for (const auto suffix : {sequence_digits, sequence_digits + 1}) {
+    const auto prefix = path.substr(0, path.size() - std::min(suffix, path.size()));
+    if (state_.unnamed.contains(prefix)) return prefix;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string_view> ephemeral_budget::name(std::string_view path) {
+  const auto prefix = unnamed_prefix(path);
+  if (!prefix || state_.paths.contains(path)) return std::nullopt;
+  const auto entry = state_.unnamed.find(*prefix);
+  if (--entry->second == 0) state_.unnamed.erase(entry);
+  state_.counted -= cost(*prefix, true);
+  add(path);
+  return prefix;
+}
+
+void ephemeral_budget::remove_unnamed(std::string_view prefix) {
+  const auto entry = state_.unnamed.find(prefix);
+  if (entry == state_.unnamed.end()) return;
+  state_.counted -= entry->second * cost(prefix, true);
+  state_.unnamed.erase(entry);
+}
+
+bool ephemeral_budget::remove(std::string_view path) {
+  if (!state_.paths.erase(path)) return false;
+  state_.counted -= cost(path);
+  return true;
 }
 
 bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, time_point now) {
@@ -55,9 +85,11 @@ bool ephemeral_budget::begin_recount(std::size_t bytes, time_point submitted, ti
   state_.recounted_at = now;
   state_.freed = 0;
   using kind = question::kind;
-  state_.to_ask.push_back({kind::sync, "/"});  // so that a follower shows the deletes of other clients
+  state_.to_ask.push_back({kind::fence, "/"});  // so that the reads show other clients' deletes, and our late creates
   if (std::exchange(state_.inherited, false)) state_.to_ask.push_back({kind::ephemerals, "/"});
-  for (const auto& [parent, prefixes] : state_.unnamed) state_.to_ask.push_back({kind::children, parent});
+  std::set<std::string_view> parents;
+  for (const auto& entry : state_.unnamed) parents.insert(parent_of_prefix(entry.first));
+  for (const auto parent : parents) state_.to_ask.push_back({kind::children, std::string(parent)});
   state_.paths.for_each([this](std::string_view path) { state_.to_ask.push_back({kind::exists, std::string(path)}); });
   return true;
 }
@@ -74,7 +106,8 @@ void ephemeral_budget::take_answer(const question& asked, const answer& found) {
   --state_.asked;
   if (found.code != errc::ok && found.code != errc::no_node) return;  // What cannot be checked still counts.
   switch (asked.what) {
-    case question::kind::sync: return;
+    case question::kind::fence:
+    case question::kind::remove: return;
     case question::kind::ephemerals:
       for (const auto& path : found.names) add(path);
       return;
@@ -82,26 +115,23 @@ void ephemeral_budget::take_answer(const question& asked, const answer& found) {
     case question::kind::exists:
       if (found.is_ours) return;
       state_.freed += cost(asked.path);
-      return remove(asked.path);
+      remove(asked.path);
   }
 }
 
 // Replaces the unnamed znodes of a parent with the children that could be them, and asks who owns those children.
 void ephemeral_budget::name_children(const std::string& parent, const std::vector<std::string>& names) {
-  const auto entry = state_.unnamed.extract(parent);
-  if (!entry) return;
-  const auto& prefixes = entry.mapped();
-  for (const auto& [prefix, count] : prefixes) state_.counted -= count * cost(path_of_child(parent, prefix), true);
   for (const std::string_view name : names) {
-    const auto has_prefix = [&](std::size_t suffix) {
-      return name.size() >= suffix && prefixes.contains(name.substr(0, name.size() - suffix));
-    };
-    if (!has_prefix(sequence_digits) && !has_prefix(sequence_digits + 1)) continue;
     auto path = path_of_child(parent, name);
-    if (state_.paths.contains(path)) continue;
+    if (!unnamed_prefix(path) || state_.paths.contains(path)) continue;
     add(path);
     state_.to_ask.push_back({question::kind::exists, std::move(path)});
   }
+  std::erase_if(state_.unnamed, [&](const auto& entry) {
+    const bool is_listed = parent_of_prefix(entry.first) == parent;
+    if (is_listed) state_.counted -= entry.second * cost(entry.first, true);
+    return is_listed;
+  });
 }
 
 }  // namespace zkr::detail

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/session/ephemeral_question.hpp"
 #include "client/session/path_set.hpp"
 #include "zkrecipes/clock.hpp"
 #include "zkrecipes/errc.hpp"
@@ -29,7 +30,11 @@ class ephemeral_budget {
   /// The size of a path in the server's log, including the number that a sequential create appends.
   [[nodiscard]] std::size_t cost(std::string_view path, bool sequential = false) const noexcept;
   [[nodiscard]] std::size_t used() const noexcept { return state_.counted + state_.reserved; }
-  [[nodiscard]] bool has_paths() const noexcept { return !state_.paths.empty(); }
+  [[nodiscard]] bool has_paths() const noexcept { return state_.counted != 0; }
+  /// False if the client knows that the session does not own the znode, unless the session comes from another process.
+  [[nodiscard]] bool may_own(std::string_view path) const {
+    return state_.paths.contains(path) || unnamed_prefix(path);
+  }
 
   /// Reserves room for a request that is about to be sent. Returns false if there is none, or if that is not known yet.
   [[nodiscard]] bool reserve(std::size_t bytes) noexcept;
@@ -39,7 +44,12 @@ class ephemeral_budget {
   void add(std::string_view path);
   /// The reply to a sequential create was lost, so the znode's name is unknown.
   void add_unnamed(std::string_view prefix);
-  void remove(std::string_view path);
+  /// The session owns the znode. If that gives an unnamed znode its name, it returns the prefix.
+  std::optional<std::string_view> name(std::string_view path);
+  /// None of the creates with this prefix whose replies were lost has been applied.
+  void remove_unnamed(std::string_view prefix);
+  /// Returns false if the znode was not counted.
+  bool remove(std::string_view path);
 
   /// The session comes from another process, and may already own znodes.
   void session_resumed() noexcept { state_.inherited = true; }
@@ -47,16 +57,8 @@ class ephemeral_budget {
 
   // ---- recounts ----
 
-  struct question {
-    enum class kind : std::uint8_t { sync, ephemerals, children, exists };
-    kind what = kind::sync;
-    std::string path;
-  };
-  struct answer {
-    errc code = errc::ok;
-    bool is_ours = false;                 ///< For `exists`: whether this session owns the znode.
-    std::vector<std::string> names = {};  ///< For `children` and `ephemerals`.
-  };
+  using question = ephemeral_question;
+  using answer = ephemeral_answer;
 
   /// Starts a recount for a request of `bytes`. Returns false if a recount cannot help, if one has begun since the request
   /// was submitted, or if there have been too many.
@@ -67,12 +69,14 @@ class ephemeral_budget {
   void take_answer(const question& asked, const answer& found);
 
  private:
+  /// The prefix of the unnamed znode that could have this path, if any.
+  [[nodiscard]] std::optional<std::string_view> unnamed_prefix(std::string_view path) const;
   void name_children(const std::string& parent, const std::vector<std::string>& names);
 
   struct session_state {
     path_set paths;
-    /// For each parent and each name prefix, the number of sequential creates whose replies were lost.
-    std::map<std::string, std::map<std::string, std::size_t, std::less<>>> unnamed;
+    /// For each prefix, the number of sequential creates whose replies were lost.
+    std::map<std::string, std::size_t, std::less<>> unnamed;
     std::size_t counted = 0;   ///< The cost of `paths` and `unnamed`.
     std::size_t reserved = 0;  ///< The cost of the creates in flight.
     bool inherited = false;

@@ -143,7 +143,7 @@ bool server_support::answered(wire::opcode type, support_role role, errc code, s
   const bool disabled = (type == wire::opcode::add_watch && code == errc::marshalling_error) ||
                         (type == wire::opcode::create_ttl && code == errc::unimplemented);
   if (disabled || code != errc::unimplemented) {
-    features_[index] = {.state = disabled ? knowledge::disabled : knowledge::proven};
+    features_[index] = {.state = disabled ? knowledge::disabled : knowledge::proven, .was_answered = true};
     return disabled;
   }
   closing_ = provoked_ = true;
@@ -168,7 +168,7 @@ bool server_support::lost(wire::opcode type, support_role role, bool promptly, t
   }
   const auto index = feature_index(type);
   auto& one = features_[index];
-  if (one.state != knowledge::unknown || one.counted || !promptly) return false;
+  if (one.state != knowledge::unknown || one.was_answered || one.counted || !promptly) return false;
   one.counted = provoked_ = true;
   if (one.losses < suspicious_losses(index)) ++one.losses;
   if (role != support_role::test || ++one.hang_ups < conclusive_hang_ups) return false;

@@ -37,7 +37,7 @@ struct traffic {
 /// - ClickHouse Keeper is recognized by its handshake and publishes feature flags, so it never gets such a request.
 /// - Apache ZooKeeper replies with an error, and closes the connection if it does not know the type at all.
 /// - Any other server may close the connection without a reply. Because a network fault looks the same, the type counts as
-///   missing only after two tests in a row have ended that way.
+///   missing only after two tests in a row have ended that way, and only if no server has ever answered it.
 class server_support {
  public:
   /// The shortest time for which a type stays missing if asking for it costs a connection.
@@ -94,6 +94,7 @@ class server_support {
     bool counted = false;           ///< Whether `losses` includes this connection.
     bool may_have_changed = false;  ///< Whether a connection has ended for another reason since it went missing.
     time_point retry_at = {};
+    bool was_answered = false;  ///< On any connection.
   };
 
   void take_keeper_flags(std::string_view flags) noexcept;

@@ -25,7 +25,8 @@ bool session_machine::begin() noexcept {
   info_ = {};
   info_.generation = generation;
   last_reply_ = time_point::min();
-  lost_at_ = no_deadline;
+  lost_at_ = first_lost_at_ = no_deadline;
+  mute_connections_ = 0;
   return true;
 }
 
@@ -41,7 +42,9 @@ void session_machine::connected(const transport::session_event& event) noexcept 
       info_.timeout == duration::zero() ? event.session_timeout : std::min(info_.timeout, event.session_timeout);
   info_.connection = event.connection;
   lost_at_ = no_deadline;
-  reply_seen(event.at);
+  last_reply_ = std::max(last_reply_, event.at);
+  connected_at_ = event.at;
+  has_asked_ = was_answered_ = false;
 }
 
 void session_machine::disconnected(time_point at) noexcept {
@@ -52,23 +55,26 @@ void session_machine::disconnected(time_point at) noexcept {
   const auto whole = rules_.loss_timeout.value_or(info_.timeout * 4 / 3);
   const auto last_sign = std::max(last_reply_, at - info_.timeout / 3);
   lost_at_ = deadline_after(last_sign, whole);
+  // Each handshake renews the session, so a client that gets no other replies would keep a useless session for ever. A
+  // connection that has lasted for the whole timeout has had replies to its pings.
+  const bool was_mute =
+      has_asked_ && !was_answered_ && at < connected_at_ + info_.timeout && first_lost_at_ != no_deadline;
+  mute_connections_ = was_mute ? mute_connections_ + 1 : 0;
+  if (!was_mute) first_lost_at_ = lost_at_;
+  if (mute_connections_ >= 2) lost_at_ = std::max(first_lost_at_, at);
 }
 
 void session_machine::over(errc cause, time_point now) noexcept {
   const bool useless = info_.state == session_state::connecting || cause == errc::auth_failed;
   fruitless_ = useless ? fruitless_ + 1 : 0;
   if (!useless) short_lived_ = now < began_ + info_.timeout / 3 ? short_lived_ + 1 : 0;
+  if (earlier_ && earlier_->is_to_resume()) earlier_.reset();
   if (info_.id != 0 && cause != errc::session_lost) {
-    unended_ = current_;
-    endings_ = 0;
+    earlier_.emplace(current_, earlier_session::aim::close);
+    if (cause != errc::timed_out) earlier_->allow_attempts(now, info_.timeout);  // a server has just answered
   }
   info_.state = session_state::lost;
   lost_at_ = no_deadline;
-}
-
-unsigned session_machine::unended_lives() noexcept {
-  if (++endings_ == most_endings) unended_.reset();
-  return endings_;
 }
 
 duration session_machine::reopen_delay() const noexcept {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "client/session/earlier_session.hpp"
 #include "transport/transport.hpp"
 #include "zkrecipes/session.hpp"
 
@@ -19,14 +20,9 @@ namespace zkr::detail {
 ///   any          -> closed
 ///
 /// A session that was given up without the server's word may live on there, with its ephemeral nodes: they would stand in the
-/// way of others, and be taken for another process's. So it is ended before the next one begins (unended()).
+/// way of others, and be taken for another process's. So it is ended before the next one begins (earlier()).
 class session_machine {
  public:
-  /// What a session is resumed with.
-  struct identity {
-    std::int64_t id = 0;
-    transport::session_password password{};
-  };
   struct settings {
     std::optional<duration> loss_timeout;  ///< After the last sign of life; unset: 4/3 of the session's time-out.
   };
@@ -41,7 +37,11 @@ class session_machine {
   void over(errc cause, time_point now = no_deadline) noexcept;
   void closed() noexcept { info_.state = session_state::closed; }
   void because(errc cause) noexcept { info_.cause = cause; }
-  void reply_seen(time_point received) noexcept { last_reply_ = std::max(last_reply_, received); }
+  void request_sent() noexcept { has_asked_ = true; }
+  void reply_seen(time_point received) noexcept {
+    last_reply_ = std::max(last_reply_, received);
+    was_answered_ = true;
+  }
 
   [[nodiscard]] const session_info& info() const noexcept { return info_; }
   /// When a suspended session counts as lost; no_deadline in every other state.
@@ -50,21 +50,12 @@ class session_machine {
   /// before they were of use or soon after they began.
   [[nodiscard]] duration reopen_delay() const noexcept;
   /// What the current session is resumed with.
-  [[nodiscard]] const identity& current() const noexcept { return current_; }
+  [[nodiscard]] const session_identity& current() const noexcept { return current_; }
 
-  /// The session that was given up, and is to be ended before the next one is asked for.
-  [[nodiscard]] const std::optional<identity>& unended() const noexcept { return unended_; }
-  /// The servers have it still, and are asked to end it. Whether they did is known when it is asked for once more: no answer
-  /// proves it where the connection is lost meanwhile.
-  /// @return how often they were asked by now.
-  unsigned unended_lives() noexcept;
-  /// Treats the session of a dead process like one that this client has given up.
-  void inherit_unended(const identity& session) noexcept { unended_ = session; }
-  void unended_is_over() noexcept { unended_.reset(); }
+  /// The session that is to be closed or resumed before a new one is asked for, if any.
+  [[nodiscard]] std::optional<earlier_session>& earlier() noexcept { return earlier_; }
 
  private:
-  static constexpr unsigned most_endings = 20;  // a server that ends no session must not keep us from the next
-
   const settings rules_;
   session_info info_;
   time_point last_reply_ = time_point::min();
@@ -72,9 +63,13 @@ class session_machine {
   unsigned fruitless_ = 0;    ///< Sessions in a row that ended before they were of use.
   unsigned short_lived_ = 0;  ///< Sessions in a row that ended within a third of their timeout.
   time_point began_ = {};
-  identity current_;
-  std::optional<identity> unended_;
-  unsigned endings_ = 0;  ///< How often the servers were asked to end it.
+  session_identity current_;
+  std::optional<earlier_session> earlier_;
+  time_point connected_at_ = {};
+  bool has_asked_ = false;                  ///< On the current connection.
+  bool was_answered_ = false;               ///< Likewise.
+  unsigned mute_connections_ = 0;           ///< Reconnects in a row on which only the handshake was answered.
+  time_point first_lost_at_ = no_deadline;  ///< What lost_at() was before the first of them.
 };
 
 }  // namespace zkr::detail

@@ -67,7 +67,7 @@ profile profile_of(compatibility which) noexcept {
     case compatibility::v3_8: break;
     case compatibility::v3_5:
       return {.persistent_watches = false, .multi_read = false, .queries = false, .events_need_read = false};
-    case compatibility::v3_8_4: return {.exists_needs_read = true, .one_mode_per_path = true};
+    case compatibility::v3_8_4: return {.exists_needs_read = true, .stat_in_multi = true, .one_mode_per_path = true};
     case compatibility::v3_9:
       return {.exists_needs_read = true, .events_have_zxid = true, .stat_in_multi = true, .exact_watch_types = true};
     case compatibility::optimized_watches: return {.rejects_add_watch = true};

@@ -6,6 +6,7 @@ zkr_add_test(
   lease_proof_test.cpp
   lease_test.cpp
   path_set_test.cpp
+  recipe_znodes_test.cpp
   refusal_test.cpp
   root_audit_test.cpp
   server_follower_test.cpp

@@ -78,31 +78,39 @@ TEST(session_machine, a_session_that_was_given_up_is_to_be_ended_and_one_that_a_
   one.begin();
   one.connected(connected(0s, 3s, 1));
   one.over(errc::session_lost);
-  EXPECT_FALSE(one.unended());
+  EXPECT_FALSE(one.earlier());
   for (const auto cause : {errc::timed_out, errc::auth_failed}) {
     one.begin();
     one.connected(connected(5s, 3s, 1));
-    one.over(cause);
-    ASSERT_TRUE(one.unended());
-    EXPECT_EQ(one.unended()->id, 7);
+    one.over(cause, at(6s));
+    ASSERT_TRUE(one.earlier());
+    EXPECT_EQ(one.earlier()->identity().id, 7);
+    one.earlier()->begin_transport(at(6s));
+    EXPECT_EQ(one.earlier()->probing(), cause == errc::timed_out) << "otherwise a server has just answered";
     EXPECT_TRUE(one.begin());
-    (void)one.unended_lives();
-    EXPECT_TRUE(one.unended()) << "its end is not known before the servers have said so";
     EXPECT_FALSE(one.begin()) << "the next one has begun already";
     EXPECT_EQ(one.info().generation, cause == errc::timed_out ? 3U : 4U);
-    one.unended_is_over();
-    EXPECT_FALSE(one.unended());
+    one.earlier().reset();
   }
 }
 
-TEST(session_machine, a_server_that_ends_no_session_does_not_keep_it_from_the_next) {
-  session_machine one({});
-  one.begin();
-  one.connected(connected(0s, 3s, 1));
-  one.over(errc::timed_out);
-  one.begin();
-  for (int i = 0; i < 100 && one.unended(); ++i) (void)one.unended_lives();
-  EXPECT_FALSE(one.unended());
+TEST(earlier_session, a_server_that_ends_no_session_does_not_keep_the_client_from_the_next) {
+  earlier_session answered_at_once({}, earlier_session::aim::close);
+  answered_at_once.allow_attempts(at(0s), 4s);
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_FALSE(answered_at_once.exhausted(at(0s)));
+    EXPECT_EQ(answered_at_once.anonymous(), i % 2 == 0);
+    answered_at_once.close_requested();
+  }
+  EXPECT_TRUE(answered_at_once.exhausted(at(0s)));
+
+  earlier_session never_answered({}, earlier_session::aim::close);
+  for (const auto now : {0s, 2s, 4s}) {
+    EXPECT_FALSE(never_answered.exhausted(at(now)));
+    never_answered.allow_attempts(at(now), 4s);
+  }
+  EXPECT_FALSE(never_answered.exhausted(at(5s)));
+  EXPECT_TRUE(never_answered.exhausted(at(6s)));
 }
 
 TEST(session_machine, bad_credentials_are_not_shown_again_at_once) {

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <cstdint>
+
+#include "transport/transport.hpp"
+
+namespace zkr::detail {
+
+/// What a session is resumed with.
+struct session_identity {
+  std::int64_t id = 0;
+  transport::session_password password{};
+};
+
+/// A session that the client has to close or to resume before it goes on: one that it has given up, or that of another
+/// process. The class decides when the client may send this session's ID to a server. It does no I/O.
+///
+/// A server renews a session with every handshake that names it, even if the reply never arrives or the login fails. The
+/// client therefore names the session only for a short period after a server has answered. At other times it *probes*: it
+/// asks for a new session, which it closes at once. See docs/design/sessions.md.
+class earlier_session {
+ public:
+  enum class aim : std::uint8_t { close, resume };
+
+  earlier_session(const session_identity& which, aim what) noexcept : identity_(which), aim_(what) {}
+
+  /// Starts a period of attempts.
+  void allow_attempts(time_point now, duration session_timeout) noexcept {
+    ++periods_;
+    period_ends_ = deadline_after(now, session_timeout / 2);
+  }
+  /// Decides whether the next transport is a probe or an attempt.
+  void begin_transport(time_point now) noexcept { probing_ = now >= period_ends_; }
+  /// The servers still have the session, and are asked to close it. Only the next attempt shows whether they did.
+  void close_requested() noexcept { ++close_requests_; }
+
+  [[nodiscard]] const session_identity& identity() const noexcept { return identity_; }
+  [[nodiscard]] bool is_to_resume() const noexcept { return aim_ == aim::resume; }
+  [[nodiscard]] bool probing() const noexcept { return probing_; }
+  [[nodiscard]] time_point period_ends() const noexcept { return period_ends_; }
+  /// Whether the transport is to do without credentials. Few servers need any to close a session, and bad ones would end the
+  /// connection first, so only every second request carries them.
+  [[nodiscard]] bool anonymous() const noexcept { return aim_ == aim::close && (probing_ || close_requests_ % 2 == 0); }
+  /// Whether the client should leave the session to its timeout.
+  [[nodiscard]] bool exhausted(time_point now) const noexcept {
+    return close_requests_ >= most_close_requests || (periods_ >= most_periods && now >= period_ends_);
+  }
+
+ private:
+  /// Together they last as long as a session that no attempt has reached: its timeout and a tick.
+  static constexpr unsigned most_periods = 3;
+  static constexpr unsigned most_close_requests = 20;
+
+  session_identity identity_;
+  aim aim_;
+  bool probing_ = false;
+  unsigned periods_ = 0;
+  unsigned close_requests_ = 0;
+  time_point period_ends_ = time_point::min();
+};
+
+}  // namespace zkr::detail

@@ -1,0 +1,88 @@
+#include "client/session/recipe_znodes.hpp"
+
+#include <algorithm>
+
+#include "zkrecipes/path.hpp"
+
+namespace zkr::detail {
+
+// The mark is the second and third group with their hyphens. A recipe that shortens a UUID keeps one of its ends.
+void recipe_znodes::mark(std::string& uuid) {
+  constexpr std::size_t mark_at = 8;
+  constexpr std::size_t mark_size = 11;
+  if (mark_.empty()) mark_ = uuid.substr(mark_at, mark_size);
+  uuid.replace(mark_at, mark_size, mark_);
+}
+
+bool recipe_znodes::is_marked(std::string_view path) const noexcept {
+  return !mark_.empty() && node_name(path).find(mark_) != std::string_view::npos;
+}
+
+recipe_znodes::record& recipe_znodes::use(std::string_view key) {
+  auto found = records_.find(key);
+  if (found == records_.end()) {
+    if (records_.size() == most_records) {
+      std::vector<std::uint64_t> uses;
+      uses.reserve(records_.size());
+      for (const auto& entry : records_) uses.push_back(entry.second.used);
+      const auto middle = uses.begin() + most_records / 2;
+      std::nth_element(uses.begin(), middle, uses.end());
+      std::erase_if(records_, [&](const auto& entry) { return entry.second.used < *middle; });
+      has_forgotten_ = true;
+    }
+    found = records_.emplace(key, record{}).first;
+  }
+  found->second.used = ++uses_;
+  return found->second;
+}
+
+void recipe_znodes::created(std::string_view path, std::int64_t zxid) {
+  if (!is_marked(path)) use(path).created_after = zxid;
+}
+
+void recipe_znodes::disown(std::string_view path) {
+  if (const auto found = records_.find(path); found != records_.end()) records_.erase(found);
+}
+
+void recipe_znodes::deleted(std::string_view path) {
+  if (is_marked(path)) {
+    use(path.substr(0, path.rfind('/') + 1)).was_deleted = true;
+  } else if (records_.contains(path)) {
+    use(path).was_deleted = true;
+  }
+}
+
+void recipe_znodes::session_over() {
+  records_.clear();
+  has_forgotten_ = false;
+}
+
+bool recipe_znodes::is_of_a_recipe(std::string_view path) const {
+  return !path.ends_with('/') && (is_marked(path) || records_.contains(path));
+}
+
+bool recipe_znodes::may_return(std::string_view path) const {
+  const auto found = records_.find(path);
+  return found != records_.end() ? found->second.was_deleted : is_marked(path);
+}
+
+bool recipe_znodes::is_superseded(std::string_view path, std::int64_t czxid) const {
+  const auto found = records_.find(path);
+  return found != records_.end() && czxid <= found->second.created_after;
+}
+
+std::vector<ephemeral_question> recipe_znodes::places() const {
+  using kind = ephemeral_question::kind;
+  std::vector<ephemeral_question> all;
+  for (const auto& [key, one] : records_) {
+    if (!one.was_deleted) continue;
+    if (key.ends_with('/')) {
+      all.push_back({kind::children, key.substr(0, std::max<std::size_t>(key.size() - 1, 1))});
+    } else {
+      all.push_back({kind::exists, key});
+    }
+  }
+  return all;
+}
+
+}  // namespace zkr::detail

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "client/session/ephemeral_budget.hpp"
+#include "client/session/recipe_znodes.hpp"
+
+namespace zkr::detail {
+
+/// Finds and deletes *strays*: ephemeral znodes of the session that a recipe has created, that were deleted, and that exist
+/// again because the servers have returned to an earlier state. A search runs after each reconnect, and is valid only on that
+/// connection. The class does no I/O and is not synchronized. See docs/design/sessions.md.
+class stray_search {
+ public:
+  stray_search(const ephemeral_budget& owned, const recipe_znodes& of_recipes) noexcept
+      : owned_(owned), of_recipes_(of_recipes) {}
+
+  /// The reply to the deletion of a znode was lost. The next search reads the znode, which tells the client if it is gone.
+  void deletion_in_doubt(std::string_view path);
+  void session_over();
+
+  /// Starts a search, if there is anything to look for. Answers to the questions of an earlier search must be dropped.
+  void begin();
+  void stop();
+  /// Identifies the current search.
+  [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
+  /// The next request to send, if any. Each must be answered by one call of take_answer(), unless the search is stopped.
+  [[nodiscard]] std::optional<ephemeral_question> next_question();
+  /// Returns false if the search has stopped, and should begin again later.
+  [[nodiscard]] bool take_answer(const ephemeral_question& asked, const ephemeral_answer& found);
+  /// Whether the client must send nothing else. A recipe could otherwise replace a stray between its check and its deletion.
+  [[nodiscard]] bool needs_silence() const noexcept { return stage_ == stage::deleting; }
+
+ private:
+  enum class stage : std::uint8_t { idle, fencing, looking, deleting };
+
+  void look();
+  void consider(std::string path);
+  void judge(const std::string& path, const ephemeral_answer& found);
+
+  const ephemeral_budget& owned_;
+  const recipe_znodes& of_recipes_;
+  std::set<std::string, std::less<>> in_doubt_;
+  stage stage_ = stage::idle;
+  std::uint64_t number_ = 0;
+  std::deque<ephemeral_question> to_ask_;
+  std::size_t asked_ = 0;
+  std::set<std::string> suspects_;
+};
+
+}  // namespace zkr::detail

@@ -3,7 +3,6 @@
 #include <charconv>
 #include <limits>
 
-#include "recipes/common/version_number.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
@@ -113,7 +112,13 @@ void claim_election_machine::make_claim() {
   transaction writes;
   writes.create(path(), options_.id, {.mode = create_mode::ephemeral, .acl = options_.acl});
   writes.set(path(), options_.id, 0);  // for its stat: a create in a transaction gives none
-  writes.set(options_.epoch_path, std::to_string(attempt_.value), attempt_.version);
+  set_at(writes, options_.epoch_path, std::to_string(attempt_.value), attempt_.version);
+  attempt_.guard_index = writes.operations().size();
+  guard_.reset();
+  if (may_guard_) {
+    auto guard = guard_.emplace(options_.epoch_path, uuid()).creation(options_.acl);
+    writes.create(std::move(guard.path), "", std::move(guard.options));
+  }
   write(commit{std::move(writes)}, &claim_election_machine::on_claimed, &claim_election_machine::settle);
 }
 
@@ -121,12 +126,18 @@ void claim_election_machine::on_claimed(settled<committed> results) {
   claiming_ = false;
   if (results) {
     const auto& own = results->at(1).stat;
-    if (own.ephemeral_owner != session_id() || !claims_->take(session_id(), own.czxid)) return look();
-    claim_ = claim{session_id(), own.czxid, results->at(2).stat.version};
+    if (own.ephemeral_owner != session_id()) return look();
+    if (!claims_->take(session_id(), own.czxid)) {
+      if (guard_) discard(guard_->path());
+      return look();
+    }
+    claim_ = claim{session_id(), own.czxid, version_after(attempt_.version)};
     node_version_ = own.version;
     return is_over() ? resign() : lead();
   }
   if (is_over() || results.is(errc::node_exists) || results.is(errc::bad_version)) return look();
+  if (results.error().failed_operation() == attempt_.guard_index && std::exchange(may_guard_, false))
+    return make_claim();
   if (!results.is(errc::no_node)) return fail(results.error());
   if (results.error().failed_operation() == 2) return look();  // the epoch node
   needs_parents_ = true;
@@ -147,9 +158,10 @@ void claim_election_machine::on_settled(settled<node> found) {
   // A node of our session that no campaign has: only a claim that lost its reply can have made it, ours or that of another
   // campaign of this client.
   if (!found || found->stat.ephemeral_owner != session_id() || !claims_->take(session_id(), found->stat.czxid)) {
+    if (found || found.is(errc::no_node)) discard_guard();
     return on_looked(found);
   }
-  claim_ = claim{session_id(), found->stat.czxid, next_version(attempt_.version)};
+  claim_ = claim{session_id(), found->stat.czxid, version_after(attempt_.version)};
   node_version_ = found->stat.version;
   // The claim's second operation took the node to version 1, its third wrote the epoch in the same transaction.
   const bool proven = found->data == options_.id && found->stat.version == 1 && epoch_ &&
@@ -203,7 +215,10 @@ void claim_election_machine::resign() {
   enter("resigning");
   leading_ = false;
   transaction writes;
-  writes.check(options_.epoch_path, claim_->epoch_version).remove(options_.path, node_version_);
+  writes.check(options_.epoch_path, claim_->epoch_version);
+  remove_at(writes, options_.path, node_version_);
+  // Both versions repeat if the znodes are deleted and recreated. The guard's name does not.
+  if (guard_) writes.remove(guard_->path());
   write(commit{std::move(writes)}, &claim_election_machine::on_resigned, [this] {
     maybe_resigned_ = true;
     examine();
@@ -212,6 +227,10 @@ void claim_election_machine::resign() {
 
 void claim_election_machine::on_resigned(settled<committed> results) {
   if (results) return resigned();
+  if (guard_ && results.error().path() == guard_->path()) {
+    guard_.reset();
+    return examine();
+  }
   if (results.is(errc::no_node) || results.is(errc::bad_version)) return examine();
   rest(results.error());
 }
@@ -230,6 +249,7 @@ void claim_election_machine::on_examined(settled<stat_t> found) {
   if (!found || found->czxid != claim_->czxid || found->ephemeral_owner != claim_->session_id) {
     if (was_granted() && !maybe_resigned_)
       blame(own_error(errc::ownership_lost, "another client had already deleted the znode"));
+    discard_guard();
     return resigned();
   }
   if (epoch_error_) return rest(*epoch_error_);
@@ -264,6 +284,12 @@ void claim_election_machine::resigned() {
   drop_claim();
   maybe_resigned_ = false;
   look();
+}
+
+/// For a claim whose leader znode is not ours. If another client has deleted that znode, the guard is still there.
+void claim_election_machine::discard_guard() {
+  if (guard_ && (epoch_error_ || (epoch_ && epoch_->stat.num_children != 0))) discard(guard_->path());
+  guard_.reset();
 }
 
 void claim_election_machine::drop_claim() {

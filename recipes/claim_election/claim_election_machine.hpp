@@ -7,6 +7,7 @@
 
 #include "recipes/common/claim_register.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
 namespace zkr::recipes {
@@ -36,7 +37,8 @@ class claim_election_machine final : public settled_machine {
   /// What the last claim would make of the epoch node.
   struct attempt {
     std::int64_t value = 0;
-    std::int32_t version = 0;  // before it
+    std::int32_t version = 0;     // before it
+    std::size_t guard_index = 0;  // of the operation that creates the guard
   };
   /// A node that is ours.
   struct claim {
@@ -76,6 +78,7 @@ class claim_election_machine final : public settled_machine {
   void repair();
   void rest(const error& refusal);
   void resigned();
+  void discard_guard();
   void drop_claim();
   void make_parents_of(const std::string& node);
 
@@ -87,12 +90,14 @@ class claim_election_machine final : public settled_machine {
   std::optional<error> epoch_error_;  // the last read of the epoch node was refused
   attempt attempt_;
   std::optional<claim> claim_;
-  std::int32_t node_version_ = 0;  // of our node
-  bool claiming_ = false;          // what became of the last claim is not known yet
-  bool leading_ = false;           // a grant was asked for, and the resignation has not begun
-  bool needs_parents_ = false;     // the claim found no parent for the node
-  bool maybe_resigned_ = false;    // a resignation's reply was lost
-  bool reported_ = false;          // a refused resignation
+  std::optional<tree_guard> guard_;  // of the last claim; a child of the epoch node
+  bool may_guard_ = true;            // until the server rejects a guard
+  std::int32_t node_version_ = 0;    // of our node
+  bool claiming_ = false;            // what became of the last claim is not known yet
+  bool leading_ = false;             // a grant was asked for, and the resignation has not begun
+  bool needs_parents_ = false;       // the claim found no parent for the node
+  bool maybe_resigned_ = false;      // a resignation's reply was lost
+  bool reported_ = false;            // a refused resignation
 };
 
 }  // namespace zkr::recipes

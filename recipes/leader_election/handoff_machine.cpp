@@ -1,36 +1,39 @@
 #include "recipes/leader_election/handoff_machine.hpp"
 
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
+namespace {
+
+/// Whether a transaction that deletes the guard and then the request has found only the guard.
+bool lacks_request(settled<committed> gone) { return gone.is(errc::no_node) && gone.error().failed_operation() != 0; }
+
+}  // namespace
 
 handoff_machine::handoff_machine(std::string election, handoff_request wanted, acl_list acl)
     : settled_machine("hand_off", std::move(election)), request_(std::move(wanted)), acl_(std::move(acl)) {}
 
+/// Every requester uses the same path for its request. The guard has a unique name, and is created and deleted in the same
+/// transactions, so it shows whether the request is ours.
 void handoff_machine::begin() {
-  enter("guarding");
-  request_.uuid = uuid();
-  create_once({handoff_guard_path(path(), request_.uuid), {}, {.mode = create_mode::ephemeral, .acl = acl_}},
-              &handoff_machine::on_guard);
-}
-
-void handoff_machine::on_guard(settled<created> made) {
-  if (!made) return fail(made.error());
-  has_guard_ = true;
   enter("requesting");
-  may_have_written();
-  create_once({handoff_path(path()), request_.text(), {.mode = create_mode::ephemeral, .acl = acl_}},
-              &handoff_machine::on_requested);
+  request_.uuid = uuid();
+  has_request_ = true;
+  const create_options ephemeral{.mode = create_mode::ephemeral, .acl = acl_};
+  transaction writes;
+  writes.create(handoff_path(path()), request_.text(), ephemeral).create(guard_path(), "", ephemeral);
+  commit_once(std::move(writes), &handoff_machine::on_requested);
 }
 
-void handoff_machine::on_requested(settled<created> made) {
+void handoff_machine::on_requested(settled<committed> made) {
+  if (!made) has_request_ = made.error().outcome() == outcome::unknown;
   if (made.is(errc::node_exists)) {
     return leave_with(own_error(errc::node_exists,
                                 "another handoff is in progress; try again when it has ended, or when the session of "
                                 "its requester has expired"));
   }
   if (!made) return leave_with(made.error());
-  has_request_ = true;
   const auto overdue = [this] {
     overdue_ = true;
     look();
@@ -52,10 +55,10 @@ void handoff_machine::on_request(settled<node> found) {
   if (!found && !found.is(errc::no_node)) return leave_with(found.error());
   const auto now = found ? handoff_request::parse(found->data) : std::nullopt;
   if (!now || now->uuid != request_.uuid) {
-    has_request_ = found && found->stat.ephemeral_owner == session_id() && !now;
-    auto why = own_error(errc::data_inconsistency, "another client has changed or deleted the handoff request");
-    why.set_sent(outcome::unknown);
-    return leave_with(std::move(why));
+    const bool is_garbled = found && found->stat.ephemeral_owner == session_id() && !now;
+    if (!is_garbled) discard_guard();
+    return leave_with(
+        interruption(errc::data_inconsistency, "another client has changed or deleted the handoff request"));
   }
   if (now->stage == handoff_stage::leading) {
     conclude({.what = 1});
@@ -76,11 +79,15 @@ void handoff_machine::on_request(settled<node> found) {
   if (!overdue_ || accepted) return;
   // The version decides between this deletion and the leader's acceptance.
   enter("withdrawing");
-  remove_once(handoff_path(path()), found->stat, &handoff_machine::on_withdrawn);
+  transaction writes;
+  writes.remove(guard_path());
+  remove_at(writes, handoff_path(path()), found->stat.version);
+  ask(commit{std::move(writes)}, &handoff_machine::on_withdrawn);
 }
 
-void handoff_machine::on_withdrawn(settled<no_data> gone) {
-  if (gone.is(errc::bad_version)) return look();
+/// If the guard is missing, an earlier attempt has been applied.
+void handoff_machine::on_withdrawn(settled<committed> gone) {
+  if (gone.is(errc::bad_version) || lacks_request(gone)) return look();
   if (!gone && !gone.is(errc::no_node)) return leave_with(gone.error());
   has_request_ = false;
   leave_with(
@@ -94,14 +101,37 @@ void handoff_machine::on_withdrawn(settled<no_data> gone) {
 }
 
 void handoff_machine::on_session_over() {
-  has_guard_ = has_request_ = false;
+  has_request_ = false;
   fail(interruption(errc::session_lost));
 }
 
+void handoff_machine::on_cancel() {
+  if (!is_leaving_) leave();
+}
+
 void handoff_machine::leave() {
-  if (std::exchange(has_guard_, false)) discard(handoff_guard_path(path(), request_.uuid));
-  if (std::exchange(has_request_, false)) discard(handoff_path(path()));
-  end();
+  is_leaving_ = true;
+  if (!std::exchange(has_request_, false)) return end();
+  enter("removing");
+  remove_both();
+}
+
+/// This transaction also acts as a write barrier for a creation whose outcome is still unknown.
+void handoff_machine::remove_both() {
+  transaction writes;
+  writes.remove(guard_path()).remove(handoff_path(path()));
+  ask(commit{std::move(writes)}, [this](settled<committed> gone) {
+    if (lacks_request(gone)) discard_guard();
+    if (gone || gone.is(errc::no_node)) return end();
+    if (!std::exchange(reported_, true)) report(gone.error());
+    after(removal_pause, &handoff_machine::remove_both);
+  });
+}
+
+/// For a request that is gone, or is another requester's by now.
+void handoff_machine::discard_guard() {
+  has_request_ = false;
+  discard(guard_path());
 }
 
 void handoff_machine::leave_with(error why) {

@@ -18,22 +18,28 @@ class handoff_machine final : public settled_machine {
   handoff_machine(std::string election, handoff_request wanted, acl_list acl);
 
  private:
+  /// Between two attempts to delete the request, if the server rejects that.
+  static constexpr duration removal_pause = std::chrono::seconds(1);
+
   void begin() override;
-  void on_cancel() override { leave(); }
+  void on_cancel() override;
   void on_session_over() override;
 
-  void on_guard(settled<created> made);
-  void on_requested(settled<created> made);
+  void on_requested(settled<committed> made);
   void look();
   void on_request(settled<node> found);
-  void on_withdrawn(settled<no_data> gone);
+  void on_withdrawn(settled<committed> gone);
   void leave();
   void leave_with(error why);
+  void remove_both();
+  void discard_guard();
+  [[nodiscard]] std::string guard_path() const { return handoff_guard_path(path(), request_.uuid); }
 
   handoff_request request_;
   const acl_list acl_;
-  bool has_guard_ = false;
-  bool has_request_ = false;
+  bool has_request_ = false;  // the request and the guard may exist, and their removal has not begun
+  bool is_leaving_ = false;
+  bool reported_ = false;  // that the server rejects the removal
   bool successor_left_ = false;
   bool overdue_ = false;
 };

@@ -5,7 +5,6 @@
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/mutex/cohort.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
-#include "recipes/mutex/revocation_machine.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {

@@ -1,8 +1,7 @@
 #include "recipes/common/campaign.hpp"
-#include "recipes/mutex/revocation_machine.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
-#include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 namespace {
@@ -16,8 +15,7 @@ void ask(const operations& client, const mutex_options& at, const lock_contender
   }
   if (client.session().state == session_state::closed) return done(error(errc::closed, name, whom.path));
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
-  recipes::run_machine(client, std::make_unique<recipes::revocation_machine>(whom.path, whom.fencing_token),
-                       std::move(done), std::move(wait));
+  detail::async_request_revocation(client, whom.path, whom.fencing_token, std::move(done), std::move(wait));
 }
 
 }  // namespace
@@ -33,7 +31,7 @@ void mutex::async_request_revocation(const lock_contender& whom, handler<void> d
 
 subscription mutex::on_revocation_request(const held_lock& lock, unique_function<void()> handler) {
   auto tell = [held = recipes::whether_held(lock), handler = std::move(handler)](const node_change& now) mutable {
-    if (!handler || !held() || !now.node || now.node->data != recipes::revocation_message) return;
+    if (!handler || !held() || !now.node || detail::payload_of(*now.node) != detail::revocation_request) return;
     auto once = std::exchange(handler, nullptr);
     once();
   };

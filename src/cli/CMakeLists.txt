@@ -22,6 +22,11 @@ target_sources(
     manual.cpp
     manual_command.cpp
     tool.cpp
+    breaking/break_runner.cpp
+    breaking/takeover.cpp
+    breaking/tree_deletion.cpp
+    breaking/tree_removal.cpp
+    breaking/tree_scan.cpp
     common/acl_check.cpp
     common/acl_text.cpp
     common/command_line.cpp

@@ -92,6 +92,7 @@ zkr_public_headers(
   recipes/kit/actions.hpp
   recipes/kit/conditions.hpp
   recipes/kit/driver.hpp
+  recipes/kit/contender_data.hpp
   recipes/kit/events.hpp
   recipes/kit/helpers.hpp
   recipes/kit/sequence.hpp

@@ -4,6 +4,8 @@ target_sources(
   PRIVATE
     commit_traces.cpp
     conditions.cpp
+    contender_data.cpp
+    contender_write.cpp
     idempotent.cpp
     idempotent_commit.cpp
     lock_break.cpp

@@ -4,8 +4,9 @@
 #include <utility>
 
 #include "client/core/access.hpp"
-#include "client/lease/break_marker.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 
 namespace zkr::detail {
 namespace {
@@ -29,7 +30,17 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   }
 
  private:
+  using results = std::vector<transaction_result>;
+
+  /// A version at which the holder's znode had the mark. While the znode keeps that version, it keeps the mark.
+  struct standing_mark {
+    std::int32_t version = 0;
+    time_point since;
+  };
+
   static constexpr duration poll_interval = std::chrono::milliseconds(100);
+  /// For a znode whose mark has been erased, so that the holder is likely to find the next one.
+  static constexpr duration short_poll_interval = std::chrono::milliseconds(10);
 
   template <typename T, typename Step>
   handler<T> then(Step step) {
@@ -39,42 +50,82 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   [[nodiscard]] bool is_claim() const noexcept { return !request_.epoch_path.empty(); }
 
   void read_holder() {
-    client_.async_get(request_.path, then<node>([this](result<node> found) {
-                        if (found && holder_ && found->stat.czxid != holder_->stat.czxid) return on_gone();
-                        if (found) {
-                          holder_ = *std::move(found);
-                          // Another break may have restored the ACL. (A super user can read the znode in any case.)
-                          if (stage_ == break_stage::blocked && holder_->stat.aversion != blocked_aversion_)
-                            return block();
-                        } else if (found.error().code() == errc::no_node) {
-                          return on_gone();
-                        } else if (found.error().code() != errc::no_auth || is_claim()) {
-                          return retry_or_fail(found.error());
-                        }
-                        take_step();
-                      }));
+    client_.async_get(request_.path, then<node>([this](result<node> found) { on_holder(std::move(found)); }));
+  }
+
+  void on_holder(result<node> found) {
+    is_readable_ = found.has_value();
+    if (!found) {
+      if (found.error().code() == errc::no_node) return on_gone();
+      if (found.error().code() != errc::no_auth || is_claim()) return retry_or_fail(found.error());
+      // An earlier break may have left the znode unreadable. A deletion needs a mark, even at the cost of the payload.
+      if (request_.lease && !mark_) return write_mark(holder_ ? payload_of(*holder_) : "", std::nullopt);
+      return take_step();
+    }
+    if (request_.czxid != 0 && found->stat.czxid != request_.czxid) return on_gone();
+    request_.czxid = found->stat.czxid;
+    holder_ = *std::move(found);
+    // A persistent znode belongs to no session, so no lease rests on it.
+    if (holder_->stat.ephemeral_owner == 0) return delete_znode();
+    if (is_claim()) return stage_ ? take_step() : rewrite_epoch();
+    if (!is_marked(*holder_)) return write_mark(payload_of(*holder_), holder_->stat.version);
+    saw_mark(*holder_);
+    take_step();
   }
 
   void take_step() {
-    // A persistent znode belongs to no session, so no lease rests on it.
-    if (holder_ && holder_->stat.ephemeral_owner == 0) return delete_znode();
-    if (!stage_) return holder_ ? ask() : block();  // an earlier break may have left it unreadable
-    // A session expires up to a tick after its timeout, and a running holder lets go within its timeout.
-    const auto timeout = request_.lease ? *request_.lease : request_.longest_session();
-    if (recipes::clock_now(client_) - since_ < timeout + timeout / 10) return wait();
+    if (!stage_) return holder_ ? reach(break_stage::asked) : block();
+    // Another break may have restored the ACL. (A super user can read the znode in any case.)
+    if (stage_ == break_stage::blocked && is_readable_ && holder_->stat.aversion != blocked_aversion_) return block();
+    const auto now = recipes::clock_now(client_);
+    if (now - since_ < patience()) return wait();
     if (stage_ == break_stage::asked && !is_claim() && request_.may_block) return block();
-    if (request_.lease) return delete_znode();
-    finish(break_result::unanswered);
+    if (!request_.lease) return finish(break_result::unanswered);
+    // The ACL does not stop a super user, so only the mark is certain to have ended the lease.
+    if (is_claim() || (mark_ && now - mark_->since >= patience())) return delete_znode();
+    (now - since_) / 2 < patience() ? wait() : finish(break_result::overwritten);
   }
 
-  void ask() {
-    const auto asked = [this](const result<stat_t>& written) {
-      written ? reach(break_stage::asked) : retry_or_fail(written.error());
-    };
-    if (is_claim())
-      return client_.async_set(request_.epoch_path, epoch_.data, epoch_.stat.version, then<stat_t>(asked));
-    client_.async_set(request_.path, std::string(break_marker) + unmarked_data(), holder_->stat.version,
-                      then<stat_t>(asked));
+  /// A session expires up to a tick after its timeout, and a running holder lets go within its timeout.
+  [[nodiscard]] duration patience() const {
+    const auto timeout = request_.lease ? *request_.lease : request_.longest_session();
+    return timeout + timeout / 10;
+  }
+
+  /// Without a version, the write is unconditional.
+  void write_mark(std::string_view payload, std::optional<std::int32_t> version) {
+    was_erased_ = was_erased_ || stage_.has_value();
+    mark_.reset();
+    transaction writes;
+    std::size_t at = 0;
+    auto data = with_mark(payload);
+    if (version) {
+      at = recipes::set_at(writes, request_.path, data, *version);
+    } else {
+      writes.set(request_.path, data);
+    }
+    client_.async_commit(std::move(writes), then<results>([this, at, data](const result<results>& written) {
+                           // A client that writes all the time must not keep the break from its next step.
+                           if (!written && written.error().code() == errc::bad_version) return take_step();
+                           if (!written) return retry_or_fail(written.error());
+                           const node marked{data, written->at(at).stat};
+                           if (holder_) holder_ = marked;
+                           saw_mark(marked);
+                           take_step();
+                         }));
+  }
+
+  void saw_mark(const node& znode) {
+    if (!is_marked(znode) || (mark_ && mark_->version == znode.stat.version)) return;
+    mark_ = standing_mark{znode.stat.version, recipes::clock_now(client_)};
+  }
+
+  void rewrite_epoch() {
+    transaction writes;
+    recipes::set_at(writes, request_.epoch_path, epoch_.data, epoch_.stat.version);
+    client_.async_commit(std::move(writes), then<results>([this](const result<results>& written) {
+                           written ? reach(break_stage::asked) : retry_or_fail(written.error());
+                         }));
   }
 
   void block() {
@@ -102,13 +153,19 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   /// Servers since 3.8.4 notify only clients that may read a znode, so the ACL is restored first.
   void delete_znode() {
     transaction removal;
-    if (is_claim())
-      removal.check(request_.epoch_path, epoch_.stat.version);  // the path may be the next leader's by now
-    removal.remove(request_.path);
+    // The path of a claim may be the next leader's by now.
+    if (is_claim()) recipes::set_at(removal, request_.epoch_path, epoch_.data, epoch_.stat.version);
+    if (mark_) {
+      recipes::remove_at(removal, request_.path, mark_->version);
+    } else {
+      removal.remove(request_.path);
+    }
     restore_acl([this, removal = std::move(removal)]() mutable {
-      using results = std::vector<transaction_result>;
       client_.async_commit(std::move(removal), then<results>([this](const result<results>& removed) {
-                             removed ? finish(break_result::deleted) : retry_or_fail(removed.error());
+                             if (removed) return finish(break_result::deleted);
+                             if (mark_ && removed.error().code() == errc::bad_version)
+                               return finish(break_result::overwritten);
+                             retry_or_fail(removed.error());
                            }));
     });
   }
@@ -119,7 +176,9 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
     const auto marker = node_name(request_.path).rfind(writer);
     if (marker == std::string_view::npos) return done_(break_result::gone);
     request_.path.replace(request_.path.rfind(writer), writer.size(), "__READ__");
+    request_.czxid = 0;
     holder_.reset();
+    mark_.reset();
     acl_.reset();
     stage_.reset();
     poll();
@@ -135,7 +194,7 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   void wait() {
     const auto& core = recipe_access::core(client_);
     auto& clock = core->runtime().clock();
-    clock.schedule(clock.now() + poll_interval,
+    clock.schedule(clock.now() + (was_erased_ ? short_poll_interval : poll_interval),
                    [self = shared_from_this()] { recipes::run_handler(self->client_, [self] { self->poll(); }); });
   }
 
@@ -148,11 +207,6 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   void retry_or_fail(const error& why) {
     const bool holder_left = why.code() == errc::no_node && why.path() != request_.epoch_path;
     is_transient(why) || holder_left ? wait() : finish(why);
-  }
-
-  [[nodiscard]] std::string unmarked_data() const {
-    const auto& data = holder_->data;
-    return data.starts_with(break_marker) ? data.substr(break_marker.size()) : data;
   }
 
   void restore_acl(unique_function<void()> next) {
@@ -173,9 +227,11 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   void finish(result<break_result> outcome) {
     restore_acl([this, outcome = std::move(outcome)] {
       const bool stands = outcome ? *outcome == break_result::deleted : outcome.error().code() == errc::cancelled;
-      if (stands || !holder_ || !holder_->data.starts_with(break_marker)) return done_(outcome);
-      client_.async_set(request_.path, unmarked_data(), holder_->stat.version,
-                        then<stat_t>([this, outcome](const result<stat_t>&) { done_(outcome); }));
+      if (stands || !holder_ || !is_marked(*holder_)) return done_(outcome);
+      transaction writes;
+      recipes::set_at(writes, request_.path, std::string(payload_of(*holder_)), holder_->stat.version);
+      client_.async_commit(std::move(writes),
+                           then<results>([this, outcome](const result<results>&) { done_(outcome); }));
     });
   }
 
@@ -183,6 +239,9 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   break_request request_;
   handler<break_result> done_;
   std::optional<node> holder_;  ///< As it was last read.
+  bool is_readable_ = false;
+  std::optional<standing_mark> mark_;
+  bool was_erased_ = false;
   node epoch_;
   std::optional<acl_list> acl_;  ///< The ACL to restore, while the znode may be unreadable.
   std::int64_t blocked_aversion_ = -1;

@@ -19,6 +19,8 @@ enum class break_result {
   gone,        ///< The holder has deleted its znode, or its session has expired.
   deleted,     ///< The break has deleted the znode.
   unanswered,  ///< The holder's session is alive and has not responded. The znode has its former data and ACL again.
+  /// As `unanswered`, but `lease` was given. Another client has written the znode, so the mark may not have reached the holder.
+  overwritten,
 };
 
 struct break_request {
@@ -34,6 +36,8 @@ struct break_request {
   bool may_block = true;
   std::function<void(break_stage)> on_stage = {};
   std::stop_token stop = {};
+  /// The czxid of the holder's znode, which tells it from a later one with the same path. With 0, the first read decides.
+  std::int64_t czxid = 0;
 };
 
 /// Takes a lock, a permit or a leadership from its holder. `done` and the request's functions run where the handlers of

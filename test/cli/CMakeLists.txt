@@ -87,6 +87,7 @@ if(TARGET zkr)
   add_test(NAME cli.break COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/break_test.py" $<TARGET_FILE:zkr>
                                   $<TARGET_FILE:lock_holder>)
   set_tests_properties(cli.break PROPERTIES LABELS cli COST 10 TIMEOUT 600 ENVIRONMENT "${environment}")
+  add_python_test(rm_holders rm_holders_test.py $<TARGET_FILE:zkr> $<TARGET_FILE:lock_holder>)
   foreach(class IN ITEMS check sessions top doctor ensemble_files apache)
     add_python_test(operators.${class} operators_test.py $<TARGET_FILE:zkr> ${class})
   endforeach()

@@ -15,7 +15,7 @@ PRIVATE = ("--acl", "auth::cdrwa")
 OPEN = ["world:anyone:cdrwa"]
 
 # The commands that hold a znode while COMMAND runs, without their PATH, and how many znodes they create with /app/sub.
-HOLDERS = {("lock",): 4, ("lock", "--shared"): 4, ("lock", "--permits", "2"): 6, ("elect",): 4, ("elect", "--claim"): 4,
+HOLDERS = {("lock",): 4, ("lock", "--shared"): 4, ("lock", "--permits", "2"): 6, ("elect",): 4, ("elect", "--claim"): 5,
            ("register",): 3, ("register", "--service", "shop"): 5}
 
 

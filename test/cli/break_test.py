@@ -7,6 +7,7 @@ import sys
 import unittest
 
 from kazoo.client import KazooClient
+from kazoo.exceptions import NoAuthError
 from kazoo.security import make_acl
 from tool import FACTOR, SESSION_MS, TICK_MS, TOOL, tool_test, wait_until
 
@@ -66,18 +67,33 @@ class breaking(tool_test):
         self.assertIn("interrupted", run.err())
         self.assert_handed_over_safely(holder, waiter)
 
-    def test_the_renewals_of_a_holder_that_misses_the_mark_are_blocked(self):
+    def test_the_renewals_of_a_holder_that_ignores_the_mark_are_blocked(self):
         client = self.kazoo()
-        holder, waiter = self.holder_and_waiter("mutex", "/m")
-        znode = self.contenders("/m")[0]["node"]
-        holder.send(signal.SIGSTOP)
+        znode = client.create("/m/_c_0-lock-", b"earlier release", ephemeral=True, sequence=True, makepath=True)
+        waiter = self.library("mutex", "/m")
+        wait_until(lambda: len(self.contenders("/m")) == 2, "the waiter")
         run = self.start(TOOL, "break", "/m", env=self.env)
-        wait_until(lambda: "asking" in run.err(), "the mark")
-        client.set(znode, b"__REVOKE__")
-        holder.send(signal.SIGCONT)
+
+        def renewal_fails():
+            renewal = client.transaction()
+            renewal.check(znode, -1)
+            return isinstance(renewal.commit()[0], NoAuthError)
+
+        wait_until(renewal_fails, "the znode to be unreadable")
+        self.assertEqual(waiter.out(), "")
+        client.delete(znode)
         self.assertEqual(run.wait(), 0, run.err())
         self.assertIn("If the next waiter uses Curator or kazoo, restart it", run.err())
-        self.assert_handed_over_safely(holder, waiter)
+        wait_until(waiter.out, "the waiter to get the lock")
+
+    def test_lease_does_not_delete_a_znode_whose_mark_keeps_being_erased(self):
+        client = self.kazoo()
+        znode = client.create("/m/_c_0-lock-", ephemeral=True, sequence=True, makepath=True)
+        run = self.start(TOOL, "break", "/m", "--lease", f"{500 * FACTOR}ms", env=self.env)
+        wait_until(lambda: client.set(znode, b"status") and not run.running(), "the end of the break")
+        self.assertEqual(run.wait(), 1)
+        self.assertIn("may have missed the mark", run.err())
+        self.assertIsNotNone(client.exists(znode))
 
     def test_without_permissions_it_says_what_it_needs(self):
         _, waiter = self.holder_and_waiter("mutex", "/m")

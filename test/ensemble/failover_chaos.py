@@ -7,6 +7,8 @@ failbacks. No two terms may overlap, and the fencing token must rise from term t
 
 ZKR_TEST_FAILOVER_SECONDS: play further rounds for this long (default: one round). ZKR_TEST_FAILOVER_SEED: the seed of the
 scenarios' choices (default: 1); the timing still differs between runs. It runs only with ZKR_TEST_APACHE=1.
+ZKR_TEST_FAILOVER_OLDER: the `zkr` of an earlier release that has handoffs. Half of the candidates and of the handoffs then use it,
+and each round also kills and restarts a server.
 """
 
 import collections
@@ -31,6 +33,7 @@ PATIENCE_S = 30 * float(os.environ.get("ZKR_TEST_TIME_FACTOR", "1"))
 # As text, these priorities sort differently than as numbers.
 PRIORITIES = {"best": 100, "good": 20, "equal": 20, "worst": 3}
 WITH_COMMAND = ("good", "worst")
+OLDER_ZKR = os.environ.get("ZKR_TEST_FAILOVER_OLDER")
 BOOT_MINUS_MONOTONIC_NS = now_ns() - time.monotonic_ns()
 
 
@@ -48,6 +51,7 @@ class term:
     name: str
     granted: int
     token: int | None
+    is_older: bool = False
     valid_until: float = float("inf")  # Curator has no lease.
     ended: float = float("inf")
     reason: str = ""
@@ -76,7 +80,7 @@ class candidate:
         for event in map(json.loads, lines):
             at = event["at_ns"] + BOOT_MINUS_MONOTONIC_NS * self.is_curator
             if event["event"] == "granted":
-                self.terms.append(term(self.name, at, event.get("token")))
+                self.terms.append(term(self.name, at, event.get("token"), self.process.args[0] == OLDER_ZKR))
             elif event["event"] == "token":
                 self.terms[-1].token = event["token"]
             elif event["event"] == "ended":
@@ -122,11 +126,17 @@ class election:
         self.folder, self.servers = folder, ",".join(hosts)
         self.running = {}
         self.everyone = []
+        self.uses = collections.Counter()
+
+    def next_zkr(self, role):
+        """Each role alternates between the releases."""
+        self.uses[role] += 1
+        return OLDER_ZKR if OLDER_ZKR and self.uses[role] % 2 == 0 else ZKR
 
     def start(self, name):
         if name in PRIORITIES:
-            command = [ZKR, "--servers", self.servers, "--session-timeout", f"{SESSION_MS}ms", "elect", PATH, "--id", name,
-                       "--events", "--priority", str(PRIORITIES[name]), "--failback", "300ms",
+            command = [self.next_zkr("candidate"), "--servers", self.servers, "--session-timeout", f"{SESSION_MS}ms", "elect", PATH,
+                       "--id", name, "--events", "--priority", str(PRIORITIES[name]), "--failback", "300ms",
                        "--check", f"test ! -e '{self.sick_file(name)}'", "--check-interval", "100ms", "--check-failures", "2",
                        *(["--restart", "--", "sleep", "100000"] if name in WITH_COMMAND else [])]
         else:
@@ -164,7 +174,7 @@ class election:
                           "a leader" if other_than is None else f"a successor of {other_than.name}")
 
     def hand_off(self, name):
-        return subprocess.Popen([ZKR, "--servers", self.servers, "--timeout", "3s", "handoff", PATH, "--to", name],
+        return subprocess.Popen([self.next_zkr("handoff"), "--servers", self.servers, "--timeout", "3s", "handoff", PATH, "--to", name],
                                 stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
 
     def settle(self):
@@ -186,14 +196,14 @@ class election:
 class scenarios:
     """Each `play_` method starts with a settled election, and receives its leader."""
 
-    def __init__(self, candidates, seed):
-        self.election = candidates
+    def __init__(self, candidates, servers, seed):
+        self.election, self.servers = candidates, servers
         self.random = random.Random(seed)
         self.counts = collections.Counter()
         self.current = "the start"
 
     def run_round(self):
-        names = [name for name in dir(self) if name.startswith("play_")]
+        names = [name for name in dir(self) if name.startswith("play_")] + (["restart_server"] if OLDER_ZKR else [])
         for name in self.random.sample(names, len(names)):
             leader = self.election.settle()
             self.current = name
@@ -273,6 +283,17 @@ class scenarios:
             curator.send("leave")
         self.election.leader(other_than=curator)
 
+    def restart_server(self, _):
+        """Kills a server in the middle of a handoff."""
+        member = self.random.randint(1, 3)
+        request = self.election.hand_off(self.random.choice(("good", "equal", "worst")))
+        time.sleep(self.random.uniform(0, 0.1))  # This places the fault; it does not wait for anything.
+        self.servers.signal(member, signal.SIGKILL)
+        request.communicate(timeout=PATIENCE_S)
+        self.election.leader()
+        self.servers.start(member)
+        self.counts["servers killed and restarted"] += 1
+
     def play_burst(self, _):
         """Faults and handoffs in quick succession, so that they hit handoffs and failbacks in progress."""
         if self.counts["rounds"] and self.random.random() < 0.5:
@@ -327,9 +348,9 @@ def print_diagnosis(candidates):
         print(f"--- {one.log.stem}\n{one.log.with_suffix('.err').read_text()[-1000:]}", end="")
 
 
-def play(candidates, seed, seconds):
+def play(candidates, servers, seed, seconds):
     """Returns what is wrong."""
-    script = scenarios(candidates, seed)
+    script = scenarios(candidates, servers, seed)
     for name in (*PRIORITIES, "curator-1"):
         candidates.start(name)
     candidates.running["curator-1"].participants()
@@ -344,9 +365,11 @@ def play(candidates, seed, seconds):
         print_diagnosis(candidates)
     terms = candidates.terms()
     script.counts.update(f"terms of {'zkr' if held.name in PRIORITIES else 'Curator'}" for held in terms)
+    script.counts.update("terms of the older zkr" for held in terms if held.is_older)
     for what, count in sorted(script.counts.items()):
         print(f"{count:6} {what}")
-    missing = [what for what in ("fast failovers", "failbacks", "handoffs", "terms of Curator") if not script.counts[what]]
+    expected = ["fast failovers", "failbacks", "handoffs", "terms of Curator", *(["terms of the older zkr"] if OLDER_ZKR else [])]
+    missing = [what for what in expected if not script.counts[what]]
     return problems + list(violations(terms)) + [f"there were no {what}" for what in missing]
 
 
@@ -367,7 +390,7 @@ def main():
                 servers.start()
             assert compiler.returncode == 0, f"{source} does not compile"
             run("--servers", candidates.servers, "create", PATH)
-            problems = play(candidates, seed, float(os.environ.get("ZKR_TEST_FAILOVER_SECONDS", "0")))
+            problems = play(candidates, servers, seed, float(os.environ.get("ZKR_TEST_FAILOVER_SECONDS", "0")))
         finally:
             for one in candidates.everyone:
                 one.process.kill()

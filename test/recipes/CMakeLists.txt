@@ -129,6 +129,7 @@ zkr_add_test(
 zkr_add_test(
   recipes_failover_sim
   ONE_THREAD
+  common/contender_data_sim_test.cpp
   leader_election/failover_sim_test.cpp
   mutex/long_queue_sim_test.cpp
   partition_group/partition_sim_test.cpp

@@ -32,14 +32,13 @@ class [[nodiscard]] leadership : public grant {
   /// znode when the leadership ends.
   ///
   /// The write is a transaction that is conditional on this leadership, so a deposed leader cannot change anything. It
-  /// is not retried if its outcome is unknown. You can retry it safely as long as you have not set different data
-  /// since.
+  /// is retried after a lost reply, and it keeps the mark of `zkr break`. Calls on one leadership are applied in order.
   ///
   /// @param data The new data.
   /// @param wait Timeout (default: client_options::operation_timeout) and stop token.
   /// @par Errors
-  /// - `ownership_lost`: the leadership has ended, and nothing was changed.
-  /// - `no_auth`: the candidates' ACL does not give this client the write permission.
+  /// - `ownership_lost`: the leadership has ended.
+  /// - `no_auth`: the candidates' ACL does not give this client the read and write permissions.
   /// - The other errors of operations::commit(), possibly with outcome::unknown.
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking

@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <poll.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -7,19 +6,16 @@
 #include <memory>
 #include <vector>
 
+#include "cli/breaking/break_runner.hpp"
 #include "cli/common/command_line.hpp"
-#include "cli/common/contender_names.hpp"
 #include "cli/common/exit_status.hpp"
-#include "cli/common/future_handler.hpp"
 #include "cli/common/signals.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/lock_status.hpp"
 #include "cli/partitions/group_text.hpp"
-#include "client/lease/break_marker.hpp"
-#include "client/session/host_list.hpp"
-#include "kit/lock_break.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/machine.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 
 // `zkr break`: finds the holder that the operator means, and reports how kit/lock_break.hpp takes its lock away.
 namespace zkr::cli {
@@ -89,42 +85,6 @@ std::optional<std::string> newer_permit(const lock_status& found, const contende
   return newest;
 }
 
-std::string holder_name(const contender_status& holder) {
-  std::string_view id = holder.node.data;
-  if (id.starts_with(detail::break_marker)) id.remove_prefix(detail::break_marker.size());
-  return printable(id.empty() ? node_name(holder.path) : id);
-}
-
-bool is_kazoos(const contender_status& one) {
-  const auto name = node_name(one.path);
-  return recipes::parse_sequence(name, contender_names::kazoos_lock) ||
-         recipes::parse_sequence(name, contender_names::kazoos_reader);
-}
-
-/// A client of each server, if there are several. Each negotiates the longest session timeout that its server allows.
-std::vector<client> connect_to_each_server(const connection_settings& settings) {
-  auto options = make_client_options(settings);
-  const auto hosts = detail::read_hosts(options);
-  std::vector<client> all;
-  if (!hosts || hosts->servers.find(',') == std::string::npos) return all;
-  options.start = start_mode::background;
-  options.follow_servers = false;
-  options.observer = nullptr;
-  for (std::size_t from = 0; from < hosts->servers.size(); from += options.hosts.size() + 1) {
-    options.hosts = hosts->servers.substr(from, hosts->servers.find(',', from) - from);
-    if (auto one = client::connect(options)) all.push_back(*std::move(one));
-  }
-  return all;
-}
-
-/// Waits for a signal, but no longer than `limit`.
-bool is_interrupted(signal_source& signals, duration limit) {
-  pollfd polled{signals.fd(), POLLIN, 0};
-  poll(&polled, 1,
-       static_cast<int>(std::min<duration>(limit, std::chrono::hours(1)) / std::chrono::milliseconds(1)) + 1);
-  return signals.read().has_value();
-}
-
 /// For an ephemeral znode at a fixed path whose renewals cannot be made to fail: takes its place until the lease is over.
 int occupy(client& with, const contender_status& holder, duration lease, signal_source& signals) {
   const auto path = printable(holder.path);
@@ -133,14 +93,14 @@ int occupy(client& with, const contender_status& holder, duration lease, signal_
                         format_duration(with.session().timeout), path);
   }
   transaction instead;
-  instead.remove(holder.path, holder.node.stat.version);
-  instead.create(holder.path, std::string(detail::break_marker), create_options{.mode = create_mode::ephemeral});
+  recipes::remove_at(instead, holder.path, holder.node.stat.version);
+  instead.create(holder.path, detail::with_mark(""), create_options{.mode = create_mode::ephemeral});
   if (const auto taken = with.commit(std::move(instead)); !taken) {
     complain(taken.error());
     std::_Exit(exit_status::failure);  // the write may have been applied, and then our session has to outlast the lease
   }
   const auto until = deadline_after(boot_clock::now(), lease);
-  fmt::print(stderr, "zkr: {} is taken from {}; it becomes free in {}\n", path, holder_name(holder),
+  fmt::print(stderr, "zkr: {} is taken from {}; it becomes free in {}\n", path, holder_name(holder.path, holder.node),
              format_duration(lease));
   while (boot_clock::now() < until) {
     if (is_interrupted(signals, until - boot_clock::now())) std::_Exit(exit_status::failure);  // likewise
@@ -148,29 +108,10 @@ int occupy(client& with, const contender_status& holder, duration lease, signal_
   return exit_status::ok;
 }
 
-result<detail::break_result> run_break(const connection_settings& settings, client& with, detail::break_request request,
-                                       signal_source& signals) {
-  const auto others = request.lease ? std::vector<client>() : connect_to_each_server(settings);
-  request.longest_session = [&others, longest = with.session().timeout]() mutable {
-    for (const auto& one : others) {
-      if (one.session().id != 0) longest = std::max(longest, one.session().timeout);
-    }
-    return longest;
-  };
-  std::stop_source stop;
-  request.stop = stop.get_token();
-  std::future<result<detail::break_result>> outcome;
-  detail::async_break(with, std::move(request), future_handler(outcome));
-  while (outcome.wait_for(duration::zero()) != std::future_status::ready) {
-    if (is_interrupted(signals, std::chrono::milliseconds(20))) stop.request_stop();
-  }
-  return outcome.get();
-}
-
 int break_lock(const connection_settings& given_settings, const break_arguments& given) {
   signal_source signals({SIGTERM, SIGINT, SIGHUP});
   auto settings = given_settings;
-  settings.session_timeout = std::chrono::hours(24);  // each server cuts this to the longest that it allows
+  settings.session_timeout = longest_session_request;
   auto with = connect_or_complain(settings);
   if (!with) return exit_status::failure;
   // The lease of a partition does not depend on its znode, so deleting that znode would allow two owners.
@@ -187,17 +128,19 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   const auto holder = find_holder(*found, given);
   if (!holder) return exit_status::failure;
   const auto path = printable(given.path);
-  const auto name = holder_name(*holder);
+  const auto name = holder_name(holder->path, holder->node);
 
   if (holder->readable && holder->node.stat.ephemeral_owner == 0 && given.node.empty()) {
     return refuse_break("the first znode in {} is persistent, so it may be ordinary data; to delete it, name it: {}",
                         path, printable(node_name(holder->path)));
   }
 
-  // An unreadable znode does not stop a holder of kazoo, and a waiter of kazoo would never learn of its deletion.
-  const bool kazoo_contends = std::any_of(found->contenders.begin(), found->contenders.end(), is_kazoos);
-  detail::break_request request{
-      .path = holder->path, .lease = given.lease, .may_block = given.lease ? !is_kazoos(*holder) : !kazoo_contends};
+  const auto uses_kazoo = [](const contender_status& one) { return is_kazoos(node_name(one.path)); };
+  const bool kazoo_contends = std::any_of(found->contenders.begin(), found->contenders.end(), uses_kazoo);
+  detail::break_request request{.path = holder->path,
+                                .lease = given.lease,
+                                .may_block = given.lease ? !uses_kazoo(*holder) : !kazoo_contends,
+                                .czxid = holder->node.stat.czxid};
   if (holder->path == given.path) {
     request.epoch_path = given.epoch_path.empty() ? given.path + "_epoch" : given.epoch_path;
     const auto epoch = with->exists(request.epoch_path);
@@ -232,7 +175,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
       fmt::print(stderr, "zkr: blocking the lease renewals of {} by making its znode unreadable\n", name);
     }
   };
-  const auto outcome = run_break(settings, *with, std::move(request), signals);
+  const auto outcome = run_breaks(settings, *with, {std::move(request)}, signals).front();
   if (!outcome && outcome.error().code() == errc::cancelled) {
     return refuse_break("interrupted; {} may still hold {}, or may give it up later", name, path);
   }
@@ -244,6 +187,12 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
         name, path, printable(outcome.error().path()));
   }
   if (!outcome) return complain(outcome.error());
+  if (*outcome == detail::break_result::overwritten) {
+    return refuse_break(
+        "{} may still hold {}: another client has written its znode, so the holder may have missed the mark. Run the "
+        "command again, or stop the holder's process",
+        name, path);
+  }
   if (*outcome == detail::break_result::unanswered) {
     return refuse_break(
         "{} still holds {}: its session {} is alive and has not responded. It may be a client without leases, "

@@ -11,8 +11,8 @@
 #include "cli/common/text.hpp"
 #include "cli/common/text_table.hpp"
 #include "cli/inspect/group_status.hpp"
-#include "client/lease/break_marker.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr::cli {
@@ -174,7 +174,7 @@ bool is_being_broken(const lock_status& all, const contender_status& one) {
 
 }  // namespace
 
-bool has_break_mark(const zkr::node& holder) { return holder.data.starts_with(detail::break_marker); }
+bool has_break_mark(const zkr::node& holder) { return holder.data.starts_with(detail::break_mark); }
 
 bool may_be_hidden_by_break(const stat_t& stat) { return stat.czxid == 0 || stat.aversion != 0; }
 

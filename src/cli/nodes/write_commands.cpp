@@ -6,6 +6,7 @@
 #include <future>
 #include <memory>
 
+#include "cli/breaking/tree_removal.hpp"
 #include "cli/common/acl_check.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
@@ -157,6 +158,12 @@ void add_set_data(CLI::App& app, command_line& line) {
   });
 }
 
+constexpr const char* rm_footer =
+    R"(With --recursive, the command first takes the locks, permits, leaderships and partitions in the tree from their
+holders, as safely as `zkr break` does, and waits for that. If it cannot ask a holder, or the holder does not respond,
+it prints a warning and deletes the tree anyway. Without --recursive, it deletes a holder's znode at once, so two
+processes can hold the lock at the same time.)";
+
 struct removal_arguments {
   std::vector<std::string> paths;
   std::int32_t version = any_version;
@@ -172,7 +179,7 @@ std::string check(const removal_arguments& given) {
 }
 
 /// Children before their parents, however they are named, and each that can be removed.
-int remove(client& with, removal_arguments given) {
+int remove(const connection_settings& settings, client& with, removal_arguments given) {
   std::sort(given.paths.begin(), given.paths.end(), [](const auto& a, const auto& b) { return comes_before(b, a); });
   int status = exit_status::ok;
   std::deque<std::future<result<void>>> asked;
@@ -183,10 +190,11 @@ int remove(client& with, removal_arguments given) {
     }
     asked.pop_front();
   };
+  tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
-    if (given.recursive) {  // however long it takes: the session's end ends it
-      const auto removed = remove_tree(with, path, {}, {.timeout = duration::max()});
-      if (!removed) status = complain(removed.error());
+    if (given.recursive) {
+      if (const auto removed = trees.remove(path); !removed) status = complain(removed.error());
+      if (status != exit_status::ok && trees.was_interrupted()) break;
       continue;
     }
     if (asked.size() == 1000) take();
@@ -204,6 +212,7 @@ void add_rm(CLI::App& app, command_line& line) {
                       ->check(CLI::Range(0, 0x7FFFFFFF).description(""))
                       ->type_name("N");
   command->add_flag("-r,--recursive", given->recursive, "Also delete all descendants")->excludes(version);
+  command->footer(rm_footer);
   command->callback([&line, given] {
     line.run = [&line, given] {
       if (const auto problem = check(*given); !problem.empty()) {
@@ -211,7 +220,7 @@ void add_rm(CLI::App& app, command_line& line) {
         return exit_status::usage;
       }
       auto with = connect_or_complain(line.with);
-      return with ? remove(*with, *given) : exit_status::failure;
+      return with ? remove(line.with, *with, *given) : exit_status::failure;
     };
   });
 }

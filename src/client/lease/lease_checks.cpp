@@ -1,7 +1,7 @@
 #include <algorithm>
 
-#include "client/lease/break_marker.hpp"
 #include "client/lease/lease_keeper.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 
 // How the lease keeper verifies the znodes that grants rest on. Heartbeats check all of them in rounds. A transaction stops
 // at its first failed check, so the znodes after that one are read instead, many at a time.
@@ -103,10 +103,11 @@ void lease_keeper::read_done(const znode_read& asked, const result<node>& found)
     one->check = holder::stage::due;
   } else if (from.check_version != any_version) {
     if (found->stat.version != from.check_version) return revoke(grant, false, replaced_text);
-  } else if (found->stat.version != 0 && found->data.starts_with(break_marker)) {
+  } else if (is_marked(*found)) {
     return revoke(grant, false, broken_text);
   } else {
-    grant.saw_version(found->stat.version);
+    // A check of the version -1 accepts every version. Another number fails, so each renewal then reads the znode.
+    grant.saw_version(found->stat.version == any_version ? any_version - 1 : found->stat.version);
   }
   if (!one->given) lease_may_have_grown();
 }

@@ -11,10 +11,19 @@ namespace {
 constexpr std::int64_t token = 500;  // czxid of our node
 
 const lines look = {"read /epoch", "read /c watch"};
-const std::string claim_4 = "commit [create /c ephemeral 'me', set /c 'me' 0, set /epoch '5' 3]";
+/// @param guard  which of the machine's claims it is.
+std::string claim_of(int value, int version, int guard = 1) {
+  return fmt::format(
+      "commit [create /c ephemeral 'me', set /c 'me' 0, set /epoch '{}' {}, create /epoch/_guard_u{} ephemeral '']",
+      value, version, guard);
+}
+std::string resignation_at(int epoch_version, int version) {
+  return fmt::format("commit [check /epoch {}, remove /c {}, remove /epoch/_guard_u1 -1]", epoch_version, version);
+}
+const std::string claim_4 = claim_of(5, 3);
 const lines settle = {"fence /c", "read /epoch", "read /c watch"};
 const lines examine = {"fence /c", "exists /epoch", "exists /c"};
-const std::string resignation = "commit [check /epoch 4, remove /c 1]";
+const std::string resignation = resignation_at(4, 1);
 const lines prepare = {"create /epoch persistent '0'"};
 const lines ask = {"grant /c 500 check /epoch 4", "exists /c watch"};
 const lines ended_cancelled = {"cold", "emit failed cancelled", "finish"};
@@ -206,8 +215,7 @@ TEST_F(ClaimElectionMachine, preparing_makes_all_parents_in_the_same_flight) {
 
 TEST_F(ClaimElectionMachine, preparing_made_claims_at_once) {
   preparing();
-  EXPECT_EQ(m.answer("create", created{"/epoch", stat_of(0, 10)}),
-            (lines{"warm", "commit [create /c ephemeral 'me', set /c 'me' 0, set /epoch '1' 0]"}));
+  EXPECT_EQ(m.answer("create", created{"/epoch", stat_of(0, 10)}), (lines{"warm", claim_of(1, 0)}));
 }
 
 TEST_F(ClaimElectionMachine, preparing_made_by_another_looks_again) {
@@ -292,15 +300,23 @@ TEST_F(ClaimElectionMachine, claiming_takes_the_acl_from_the_options) {
   auto claim = claim_4;
   const std::string_view creation = "create /c ephemeral 'me'";
   claim.insert(claim.find(creation) + creation.size(), " acl of-node");
+  claim.insert(claim.size() - 1, " acl of-node");
   EXPECT_EQ(m.answer("read /c", errc::no_node), (lines{"warm", claim}));
+}
+
+TEST_F(ClaimElectionMachine, claiming_with_a_rejected_guard_claims_without_one) {
+  claiming();
+  EXPECT_EQ(m.answer("commit", refused(errc::no_auth, 3)),
+            lines{"commit [create /c ephemeral 'me', set /c 'me' 0, set /epoch '5' 3]"});
+  EXPECT_EQ(m.answer("commit", claimed()), ask);
+  EXPECT_EQ(m.tell(cancel{}), (lines{"end_grant", "commit [check /epoch 4, remove /c 1]"}));
 }
 
 TEST_F(ClaimElectionMachine, claiming_lost_reply_settles) { settling(); }
 
 TEST_F(ClaimElectionMachine, claiming_not_applied_is_sent_again) {
   claiming();
-  EXPECT_EQ(m.answer("commit", errc::connection_loss),
-            lines{"commit [create /c ephemeral 'me', set /c 'me' 0, set /epoch '5' 3]"});
+  EXPECT_EQ(m.answer("commit", errc::connection_loss), lines{claim_of(5, 3)});
 }
 
 TEST_F(ClaimElectionMachine, claiming_refused_fails) {
@@ -377,7 +393,7 @@ TEST_F(ClaimElectionMachine, settling_ours_without_proof_is_removed_under_guard_
     EXPECT_EQ(m.answer("read /c", us()), examine);
     m.answer("fence", reply_value{});
     m.answer("exists /epoch", stat_of(0, 10, 9));
-    EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 1)), (lines{"commit [check /epoch 9, remove /c 1]"}));
+    EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 1)), (lines{resignation_at(9, 1)}));
     EXPECT_EQ(m.answer("commit [check", committed()), look);
   }
 }
@@ -394,8 +410,7 @@ TEST_F(ClaimElectionMachine, settling_a_node_of_our_session_that_nobody_has_is_r
 TEST_F(ClaimElectionMachine, settling_not_applied_claims_again) {
   settling();
   m.answer("read /epoch", epoch("6", 5));
-  EXPECT_EQ(m.answer("read /c", errc::no_node),
-            (lines{"commit [create /c ephemeral 'me', set /c 'me' 0, set /epoch '7' 5]"}));
+  EXPECT_EQ(m.answer("read /c", errc::no_node), (lines{claim_of(7, 5, 2)}));
 }
 
 TEST_F(ClaimElectionMachine, settling_interrupted_settles_again) {
@@ -551,7 +566,7 @@ TEST_F(ClaimElectionMachine, held_data_that_the_leader_has_set_are_resigned_by_t
   held();
   EXPECT_EQ(m.fire("exists /c", watch_event_type::data_changed), (lines{"exists /c watch"}));
   EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 2)), lines{});
-  EXPECT_EQ(m.tell(release{}), (lines{"end_grant", "commit [check /epoch 4, remove /c 2]"}));
+  EXPECT_EQ(m.tell(release{}), (lines{"end_grant", resignation_at(4, 2)}));
 }
 
 TEST_F(ClaimElectionMachine, held_ended_resigns_and_ends) {
@@ -584,6 +599,13 @@ TEST_F(ClaimElectionMachine, resigning_checked_in_vain_examines) {
     resigning();
     EXPECT_EQ(m.answer("commit [check", why), examine);
   }
+}
+
+TEST_F(ClaimElectionMachine, resigning_without_its_guard_examines) {
+  resigning();
+  EXPECT_EQ(m.answer("commit", error(errc::no_node, "commit", "/epoch/_guard_u1")), examine);
+  m.answer("exists /epoch", stat_of(0, 10, 4));
+  EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 1)), lines{"commit [check /epoch 4, remove /c 1]"});
 }
 
 TEST_F(ClaimElectionMachine, resigning_refused_is_reported_once_and_tried_again) {
@@ -619,7 +641,7 @@ TEST_F(ClaimElectionMachine, examining_gone_without_our_doing_is_a_lost_leadersh
 TEST_F(ClaimElectionMachine, examining_still_ours_resigns_with_what_it_saw) {
   examining();
   m.answer("exists /epoch", stat_of(0, 10, 8));
-  EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 2)), (lines{"commit [check /epoch 8, remove /c 2]"}));
+  EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 2)), (lines{resignation_at(8, 2)}));
 }
 
 TEST_F(ClaimElectionMachine, examining_our_sessions_next_node_is_not_ours) {
@@ -649,7 +671,7 @@ TEST_F(ClaimElectionMachine, repairing_makes_the_missing_epoch_at_its_last_value
   repairing();
   EXPECT_EQ(m.answer("create", created{"/epoch", stat_of(0, 950)}), examine);
   m.answer("exists /epoch", stat_of(0, 950, 0));
-  EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 1)), (lines{"commit [check /epoch 0, remove /c 1]"}));
+  EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 1)), (lines{resignation_at(0, 1)}));
 }
 
 TEST_F(ClaimElectionMachine, repairing_made_by_another_or_in_doubt_examines) {

@@ -292,7 +292,7 @@ faults<campaign_world> all_faults() {
       in.world.server.erase_all("/k");
     });
   });
-  all.emplace_back("epoch deleted", [](campaign_world& in) { tamper(in, [&] { in.world.server.erase("/k/e"); }); });
+  all.emplace_back("epoch deleted", [](campaign_world& in) { tamper(in, [&] { in.world.server.erase_all("/k/e"); }); });
   all.emplace_back("epoch written", [](campaign_world& in) {
     if (in.world.server.nodes().count("/k") != 0) tamper(in, [&] { in.world.server.put("/k/e", "41"); });
   });

@@ -9,6 +9,7 @@
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
+#include "zkrecipes/tree.hpp"
 
 // Both elections with the bundled server, real threads and libzookeeper.
 namespace zkr::testing {
@@ -402,7 +403,8 @@ TEST_F(ClaimElections, a_removed_or_garbled_epoch_ends_the_leadership_and_is_a_c
   two.remove("/controller_epoch").value();
   auto again = election(one).campaign().value();
   const auto lost_again = again.lost();
-  two.remove("/controller_epoch").value();
+  EXPECT_EQ(code_of(two.remove("/controller_epoch")), errc::not_empty) << "the leader's guard protects it";
+  remove_tree(two, "/controller_epoch").value();
   EXPECT_TRUE(eventually([&] { return lost_again.stop_requested(); }));
   EXPECT_TRUE(eventually([&] { return !two.exists("/controller"); }));
   EXPECT_EQ(two.get("/controller_epoch").value().data, "1") << "never behind the last leader's";

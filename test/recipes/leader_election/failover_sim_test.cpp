@@ -34,7 +34,7 @@ struct candidate {
   }
 };
 
-struct failover : ::testing::Test {
+struct failover_world {
   simulation world{{.tick_time = 1s}};
   std::list<candidate> all;
   candidate& outsider = connect("operator");
@@ -87,6 +87,8 @@ struct failover : ::testing::Test {
   [[nodiscard]] std::size_t candidates() const { return world.nodes("/e/").size(); }
   [[nodiscard]] bool has_request() const { return !world.nodes("/e_handoff").empty(); }
 };
+
+struct failover : ::testing::Test, failover_world {};
 
 // ---- priorities ----
 
@@ -279,6 +281,78 @@ TEST_F(failover, a_leader_that_ignores_a_handoff_loses_it_after_the_grace) {
   EXPECT_EQ(leaders(), "");
   ASSERT_TRUE(world.run_until([this] { return leaders() == "b"; }, 20s));
   EXPECT_GE(world.now(), promised) << "the work may rely on an earlier valid_until()";
+}
+
+/// Runs `story` for each request that the operator sends after `fault()`: once with the request lost and once with its reply, and
+/// each with a fast and with a slow reconnect.
+template <typename Story>
+void at_every_fault(Story story) {
+  for (const int kind : {0, 1, 2, 3}) {
+    const bool reply = kind % 2 == 0;
+    const bool slow = kind >= 2;
+    bool hit = true;
+    for (std::size_t step = 0; hit; ++step) {
+      SCOPED_TRACE((reply ? "reply " : "request ") + std::to_string(step) + (slow ? ", slow" : ""));
+      failover_world at;
+      auto& process = at.outsider.process;
+      story(at, [&](duration span, const std::function<void()>& start) {
+        reply ? at.world.lose_next_reply(process, step) : at.world.lose_next_request(process, step);
+        process.refuse(0, slow);
+        start();
+        hit = at.world.run_until([&] { return at.outsider.zk.session().state != session_state::connected; }, span);
+        at.run(500ms);
+        process.refuse(0, false);
+        at.run(span);
+      });
+    }
+  }
+}
+
+TEST(failover_faults, a_handoff_survives_the_loss_of_any_request_or_reply) {
+  at_every_fault([](failover_world& at, const auto& with_fault) {
+    auto& a = at.join("a", 0);
+    at.join("b", 0);
+    with_fault(2s, [&] { leader_election(at.outsider.zk, at.outsider.options).async_hand_off("b", at.note()); });
+    EXPECT_TRUE(a.lead.at_risk().stop_requested());
+    at.resign(a);
+    at.run(2s);
+    EXPECT_EQ(at.outcome(), "b");
+    EXPECT_FALSE(at.has_request());
+  });
+}
+
+TEST(failover_faults, a_requester_never_deletes_the_request_of_the_next) {
+  for (const bool withdraws : {false, true}) {
+    failover_world at;
+    auto& a = at.join("a", 0);
+    at.join("b", 0);
+    a.process.pause();
+    std::stop_source stop;
+    at.hand_off("b", {.stop = stop.get_token()});
+    if (!withdraws) stop.request_stop();
+    // The deletion is applied, but the requester does not hear of it before the next request exists.
+    ASSERT_TRUE(at.world.run_until([&] { return !at.has_request(); }, 6s));
+    at.outsider.process.refuse(0, true);
+    at.world.drop_connections(at.outsider.process);
+    auto& next = at.connect("next");
+    leader_election(next.zk, next.options).async_hand_off("b", [](const result<participant>&) {});
+    at.settle();
+    at.outsider.process.refuse(0, false);
+    at.run(3s);
+    EXPECT_EQ(at.world.nodes("/e_handoff").size(), 2U);
+    EXPECT_THAT(at.outcome(), HasSubstr(withdraws ? "the leader did not respond" : "cancelled"));
+  }
+}
+
+TEST(failover_faults, a_handoff_that_is_cancelled_at_any_moment_leaves_nothing) {
+  for (duration delay{}; delay < 15ms; delay += 1ms) {
+    failover_world at;
+    at.join("a", 0);
+    at.join("b", 0);
+    at.hand_off("b", {.timeout = delay});
+    EXPECT_THAT(at.outcome(), HasSubstr("timed_out"));
+    EXPECT_FALSE(at.has_request()) << delay.count();
+  }
 }
 
 // ---- failback ----

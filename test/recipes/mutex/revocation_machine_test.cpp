@@ -1,8 +1,7 @@
-#include "recipes/mutex/revocation_machine.hpp"
-
+#include "kit/contender_write.hpp"
 #include "recipes/support/machine_script.hpp"
 
-// The table in revocation_machine.hpp.
+// The revocation request of recipes/mutex/PROTOCOL.md.
 namespace zkr::recipes::testing {
 namespace {
 
@@ -14,7 +13,9 @@ struct RevocationMachine : ::testing::Test {
   const lines asked = {"emit 1 0 ''", "finish"};
   machine_script m{make()};
 
-  static std::unique_ptr<machine> make() { return std::make_unique<revocation_machine>(path, 70); }
+  static std::unique_ptr<machine> make() {
+    return std::make_unique<contender_write_machine>(contender_write{"request_revocation", path, 70, "__REVOKE__"});
+  }
   static reply_value with(const std::string& data, std::int32_t version = 0, std::int64_t czxid = 70) {
     return node{data, stat_of(owner, czxid, version)};
   }

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <future>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/common/connection.hpp"
+#include "cli/common/signals.hpp"
+#include "kit/lock_break.hpp"
+
+// What `zkr break` and `zkr rm -r` share to run the procedure of kit/lock_break.hpp.
+namespace zkr::cli {
+
+/// Each server cuts this session timeout to the longest that it allows.
+inline constexpr duration longest_session_request = std::chrono::hours(24);
+
+/// Returns a holder's ID for messages, or the name of its znode if it has no ID.
+[[nodiscard]] std::string holder_name(std::string_view path, const node& holder);
+/// Whether a contender has a name of kazoo's. An unreadable znode does not stop a holder of kazoo, and a waiter of kazoo would
+/// never learn of its deletion.
+[[nodiscard]] bool is_kazoos(std::string_view name);
+
+/// Finds out the longest session timeout that any of the servers allows, with a session on each.
+class session_limit {
+ public:
+  session_limit(const connection_settings& settings, const client& with);
+  /// The limit grows as servers answer.
+  [[nodiscard]] duration known();
+
+ private:
+  std::vector<client> probes_;
+  duration longest_;
+};
+
+/// Waits for a signal, but no longer than `limit`.
+[[nodiscard]] bool is_interrupted(signal_source& signals, duration limit);
+
+/// Waits for the result of an operation, and asks `stop` to end the operation if a signal arrives.
+template <typename T>
+[[nodiscard]] T await_or_stop(std::future<T>& outcome, signal_source& signals, std::stop_source& stop) {
+  while (outcome.wait_for(std::chrono::milliseconds(20)) != std::future_status::ready) {
+    if (signals.read()) stop.request_stop();
+  }
+  return outcome.get();
+}
+
+/// Runs the breaks at the same time, and returns their results in order. It fills in `longest_session` and `stop`. After a
+/// signal, it requests `stop`, and the remaining breaks fail with `cancelled`.
+[[nodiscard]] std::vector<result<detail::break_result>> run_breaks(const connection_settings& settings,
+                                                                   const client& with,
+                                                                   std::vector<detail::break_request> requests,
+                                                                   signal_source& signals, std::stop_source stop = {});
+
+}  // namespace zkr::cli

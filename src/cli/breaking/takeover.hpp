@@ -1,0 +1,64 @@
+#pragma once
+
+#include <set>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "cli/breaking/break_runner.hpp"
+#include "cli/breaking/tree_scan.hpp"
+
+namespace zkr::cli {
+
+/// Makes this client the holder of the locks, semaphores, elections and partitions in a tree, so that it can delete them without allowing
+/// two holders. It reports on standard error. docs/design/break.md describes the procedure.
+class takeover {
+ public:
+  /// `on` is pinned to the current session of `with`.
+  takeover(const connection_settings& settings, client& with, operations on, signal_source& signals,
+           std::stop_source stop);
+  takeover(const takeover&) = delete;
+  takeover& operator=(const takeover&) = delete;
+  ~takeover() { over_.request_stop(); }
+
+  /// Takes the next step for each lock in the tree, and waits for the holders that it asks.
+  ///
+  /// @return False if no step was due. The znodes of the scan may then be deleted.
+  [[nodiscard]] bool advance(const scanned_tree& tree);
+  /// Warns of the ephemeral znodes whose owners cannot be asked.
+  void warn_of_others(const scanned_tree& tree);
+
+ private:
+  void take_queue(const std::string& directory, bool is_of_semaphore);
+  [[nodiscard]] bool add_blockers(const std::string& directory, const std::vector<std::string>& queue);
+  void send_back(const std::vector<std::string>& ahead, std::size_t holders);
+  void take_claims(const scanned_tree& tree);
+  void take_partitions(const scanned_tree& tree);
+  void empty_group(const std::string& group);
+  [[nodiscard]] bool can_ask(const std::string& lock, const std::string& holder);
+  void ask(const std::string& lock, detail::break_request request);
+  void await_answers();
+  void give_up(const std::string& lock, const std::string& name, std::string_view reason);
+
+  [[nodiscard]] bool is_blocker(std::string_view path) const;
+  [[nodiscard]] std::string name_of(const std::string& holder);
+
+  const connection_settings& settings_;
+  client& with_;
+  operations on_;
+  signal_source& signals_;
+  std::stop_source stop_;
+  std::stop_source over_;  // ends the watches that wait for the end of a claim
+  const std::int64_t session_;
+  const std::string blocker_prefix_;
+
+  // A lock is named by the directory of its holders, by the znode of its claim, or by its group.
+  std::set<std::string, std::less<>> given_up_;
+  std::set<std::string, std::less<>> groups_;  // the partition groups that have been found
+  std::vector<detail::break_request> requests_;
+  std::vector<std::string> locks_;  // of `requests_`
+  bool has_acted_ = false;
+  bool has_warned_of_others_ = false;
+};
+
+}  // namespace zkr::cli

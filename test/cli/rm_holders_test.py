@@ -1,0 +1,153 @@
+#!/usr/bin/env python3
+"""Tests of `zkr rm -r` on trees that have live holders. Usage: rm_holders_test.py ZKR LOCK_HOLDER"""
+
+import signal
+import sys
+import unittest
+
+from kazoo.client import KazooClient
+from kazoo.security import make_acl
+from tool import FACTOR, SESSION_MS, TICK_MS, TOOL, tool_test, wait_until
+
+HOLDER = sys.argv.pop(1)
+KINDS = ("mutex", "shared_mutex", "semaphore", "leader_election", "claim_election")
+
+
+class removing(tool_test):
+    def setUp(self):
+        super().setUp()
+        server = self.start(TOOL, "server", "--port", "0", "--tick-time", f"{TICK_MS * FACTOR}ms", "--max-session-timeout",
+                            f"{SESSION_MS}ms")
+        self.servers = wait_until(lambda: server.out().endswith("\n") and server.out(), "the server's address").split()[-1]
+        self.env = {"ZKR_SERVERS": self.servers}
+        self.client = KazooClient(self.servers)
+        self.client.start()
+        self.addCleanup(self.client.stop)
+        self.client.create("/app/data", b"old", makepath=True)
+        self.old_czxid = self.client.exists("/app").czxid
+
+    def contenders(self, kind, count):
+        """Starts a holder and its waiters, one after another."""
+        path = f"/app/{kind}"
+        started = [self.start(HOLDER, self.servers, kind, path, str(SESSION_MS))]
+        wait_until(started[0].out, "the holder")
+        queue = f"{path}/locks" if kind == "semaphore" else path
+        while len(started) < count:
+            started.append(self.start(HOLDER, self.servers, kind, path, str(SESSION_MS)))
+            length = len(started) - (kind == "semaphore")
+            wait_until(lambda: kind == "claim_election" or len(self.client.get_children(queue)) == length, "a waiter")
+        return started
+
+    def assert_deleted(self):
+        """Clients may have created /app again."""
+        now = self.client.exists("/app")
+        self.assertTrue(now is None or now.czxid != self.old_czxid)
+        self.assertIsNone(self.client.exists("/app/data"))
+
+    def assert_one_holder_at_a_time(self, processes):
+        wait_until(processes[-1].out, "the last waiter to get the lock")
+        terms = sorted((int(one.out().split()[0]), int(one.out().split()[-1])) for one in processes if one.out())
+        for (_, valid_until), (next_start, _) in zip(terms, terms[1:]):
+            self.assertGreater(next_start, valid_until)
+
+    def remove(self):
+        run = self.zkr("rm", "-r", "/app")
+        self.assertEqual(run.returncode, 0, run.stderr)
+        self.assert_deleted()
+        return run.stderr.decode()
+
+    def test_every_kind_of_lock_is_taken_from_its_holder_first(self):
+        locks = {kind: self.contenders(kind, 2 if kind == "claim_election" else 3) for kind in KINDS}
+        said = self.remove()
+        self.assertNotIn("warning", said)
+        for kind, processes in locks.items():
+            with self.subTest(kind):
+                self.assertIn(f"to give up /app/{kind};", said)
+                self.assert_one_holder_at_a_time(processes)
+
+    def test_candidates_that_campaign_again_do_not_keep_the_tree_alive(self):
+        words = {"queue": [], "claim": ["--claim"]}
+        candidates = {name: [self.elect(f"/app/{name}", "--events", *more) for _ in range(2)] for name, more in words.items()}
+        wait_until(lambda: all(any(one.events("granted") for one in both) for both in candidates.values()), "the leaders")
+        wait_until(lambda: len(self.client.get_children("/app/queue")) == 2, "the waiter")
+        self.assertNotIn("warning", self.remove())
+        for both in candidates.values():
+            wait_until(lambda: sum(len(one.events("granted")) for one in both) > 1, "the next leader")
+            events = sorted((event["at_ns"], event["event"]) for one in both for event in one.events()
+                            if event["event"] in ("granted", "ended"))
+            self.assertEqual([kind for _, kind in events[:3]], ["granted", "ended", "granted"])
+
+    def test_a_claim_is_recognized_by_the_transaction_that_wrote_its_epoch(self):
+        self.client.create("/app/terms", b"0")
+        claim = self.client.transaction()
+        claim.create("/app/leader", ephemeral=True)
+        claim.set_data("/app/leader", b"a")
+        claim.set_data("/app/terms", b"1")
+        claim.commit()
+        run = self.start(TOOL, "rm", "-r", "/app", env=self.env)
+        wait_until(lambda: self.client.exists("/app/terms").version == 2, "the request to resign")
+        self.client.delete("/app/leader")
+        self.assertEqual(run.wait(), 0)
+        self.assertNotIn("warning", run.err())
+        self.assert_deleted()
+
+    def test_partitions_are_released_first(self):
+        # When it is stopped, the command notes whether the tree is still there.
+        script = f"""trap "'{TOOL}' get /app/data >>'{self.folder}/seen'; exit" TERM; echo up; sleep 600 & wait"""
+        member = self.elect("/app/group", "--count", "2", "--", "sh", "-c", script, verb="shard")
+        wait_until(lambda: member.out().count("up") == 2, "the commands of both partitions")
+        said = self.remove()
+        self.assertIn("asking the members of /app/group to release", said)
+        self.assertNotIn("warning", said)
+        self.assertEqual((self.folder / "seen").read_text().count("old"), 2)
+
+    def test_an_interrupted_command_deletes_nothing_and_leaves_nothing(self):
+        holder, = self.contenders("mutex", 1)
+        holder.send(signal.SIGSTOP)
+        run = self.start(TOOL, "rm", "-r", "/app", env=self.env)
+        wait_until(lambda: "asking" in run.err(), "the request")
+        run.send(signal.SIGINT)
+        self.assertEqual(run.wait(), 1)
+        self.assertIn("interrupted", run.err())
+        self.assertEqual(self.client.get("/app/data")[0], b"old")
+        self.assertNotIn("zkr rm", self.zkr("who", "/app/mutex").stdout.decode())
+
+    def test_it_warns_of_holders_that_it_cannot_ask(self):
+        self.assertTrue(self.client.Lock("/app/kazoo", "python").acquire())
+        self.client.create("/app/private/_c_0-lock-", b"hidden", ephemeral=True, sequence=True, makepath=True)
+        self.client.set_acls("/app/private/_c_0-lock-0000000000", [make_acl("world", "anyone", read=True)])
+        self.client.create("/app/queue/workers/0", ephemeral=True, makepath=True)
+        said = self.remove()
+        self.assertIn("deleting /app/kazoo although python holds it: it is not a client of zkrecipes", said)
+        self.assertRegex(said, "deleting /app/private although hidden holds it: .*no_auth")
+        self.assertIn("deleting the ephemeral znode /app/queue/workers/0,", said)
+
+    def test_it_warns_of_a_holder_that_does_not_respond(self):
+        self.client.create("/app/curator/_c_0-lock-", b"java", ephemeral=True, sequence=True, makepath=True)
+        self.assertIn("although java holds it: its session is alive and has not responded", self.remove())
+
+    def test_a_command_that_runs_under_a_lock_in_the_tree_finishes_its_job(self):
+        run = self.elect("/app/job", "-c", f"'{TOOL}' rm -r /app; sleep 600", verb="lock")
+        self.assertEqual(run.wait(), 111)
+        self.assertIn("this command runs under that holder", run.err())
+        self.assert_deleted()
+
+    def test_a_large_tree_takes_few_transactions(self):
+        for directory in range(5):
+            batch = self.client.transaction()
+            for name in ["", *(f"/{number}" for number in range(1000))]:
+                batch.create(f"/app/{directory}{name}")
+            batch.commit()
+        before = self.client.exists("/app/4").czxid
+        self.assertEqual(self.remove(), "")
+        self.assertLess(self.client.exists("/").pzxid - before, 20)
+
+    def test_a_znode_that_may_not_be_deleted_is_named(self):
+        self.client.create("/app/sealed/child", makepath=True)
+        self.client.set_acls("/app/sealed", [make_acl("world", "anyone", read=True)])
+        self.fails(1, "/app/sealed/child: no_auth", "rm", "-r", "/app")
+        self.fails(1, "reserved", "rm", "-r", "/zookeeper")
+
+
+if __name__ == "__main__":
+    unittest.main()

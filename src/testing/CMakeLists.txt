@@ -12,6 +12,8 @@ target_sources(
     exploration/participant.cpp
     exploration/picture.cpp
     exploration/play.cpp
+    exploration/rare_events.cpp
+    exploration/rare_schedule.cpp
     exploration/referee.cpp
     exploration/schedule.cpp
     exploration/server_faults.cpp

@@ -35,6 +35,7 @@ zkr_add_test(
   ONE_THREAD
   exploration_test.cpp
   exploration_work_test.cpp
+  rare_events_test.cpp
   regression_seeds_test.cpp
   TIMEOUT
   180

@@ -41,7 +41,8 @@ TEST_P(ExplorationOf, keeps_every_promise) {
   EXPECT_GT(overlaps, 0U) << "outside of the assumptions two hold now and then";
   EXPECT_EQ(together > 100, static_cast<bool>(GetParam().acquire_shared)) << together << " times";
   for (std::size_t i = 0; i < step_kinds; ++i) {
-    EXPECT_GT(done[i], 20U) << to_string(static_cast<step_kind>(i));
+    const auto kind = static_cast<step_kind>(i);
+    EXPECT_TRUE(is_rare(kind) ? done[i] == 0 : done[i] > 20) << to_string(kind) << ' ' << done[i];
   }
 }
 

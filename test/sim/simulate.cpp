@@ -37,6 +37,7 @@ struct wishes {
   schedule_limits limits = {};
   /// Each seed runs once on each of these. Without a value, the seed chooses the profile.
   std::vector<std::optional<server_compatibility>> profiles = {std::nullopt};
+  std::string events = {};  ///< "all", "none" or one kind of rare event. If it is empty, the seed decides.
   unsigned threads = 2;
   std::size_t failures = 20;
 };
@@ -53,8 +54,20 @@ std::vector<exploration_subject> known_subjects() {
   return all;
 }
 
-exploration_schedule schedule_for(const exploration_subject& recipe, std::uint64_t seed, schedule_limits limits,
+/// The seeds that test/mutants/README.md and the regression tests name are not among these.
+constexpr bool has_rare_events(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 0; }
+
+std::vector<step_kind> events_for(const exploration_subject& recipe, std::uint64_t seed, std::string_view wanted) {
+  if (wanted == "all" || (wanted.empty() && has_rare_events(seed))) return recipe.rare_events;
+  auto named = all_rare_events();
+  std::erase_if(named, [wanted](step_kind one) { return to_string(one) != wanted; });
+  return named;
+}
+
+exploration_schedule schedule_for(const exploration_subject& recipe, std::uint64_t seed, const wishes& what,
                                   std::optional<server_compatibility> profile) {
+  auto limits = what.limits;
+  limits.rare_events = events_for(recipe, seed, what.events);
   limits.compatibility = profile;
   limits.operated = recipe.name.ends_with(operated_suffix);
   return draw_schedule(seed, limits);
@@ -108,7 +121,10 @@ struct totals {
     recovery = std::max(recovery, run.recovery);
     for (std::size_t i = 0; i < step_kinds; ++i) done[i] += run.done[i];
     covered |= run.covered;
-    transitions[recipe].add(run.transitions);
+    // test/sim/coverage.md describes the runs without rare events.
+    const auto& steps = run.schedule.steps;
+    const bool eventful = std::any_of(steps.begin(), steps.end(), [](const step& one) { return is_rare(one.kind); });
+    transitions[eventful ? recipe + "_with_events" : recipe].add(run.transitions);
     histories += mixed(digest(run) ^ mixed(run.schedule.world.seed));
   }
 };
@@ -140,7 +156,7 @@ class expedition {
       for (const auto& one : recipes_) {
         for (const auto profile : what_.profiles) {
           playing = name_of_run(one.name, seed, profile) + ": a check has failed\n";
-          const auto run = play(one, schedule_for(one, seed, what_.limits, profile));
+          const auto run = play(one, schedule_for(one, seed, what_, profile));
           const std::scoped_lock lock(mutex_);
           sum_.add(run, one.name, profile);
           report();
@@ -201,7 +217,7 @@ bool write_transitions(const std::string& path, const totals& sum) {
 int replay(const std::vector<exploration_subject>& recipes, const wishes& what) {
   std::size_t failed = 0;
   for (const auto& one : recipes) {
-    const auto run = play(one, schedule_for(one, *what.replay, what.limits, what.profiles.front()));
+    const auto run = play(one, schedule_for(one, *what.replay, what, what.profiles.front()));
     failed += run.violated ? 1 : 0;
     fmt::print("{}: {}", one.name, timeline(run));
     if (!what.svg.empty() && !write_svg(what.svg, run)) return 2;
@@ -211,7 +227,7 @@ int replay(const std::vector<exploration_subject>& recipes, const wishes& what) 
 }
 
 void explain(const exploration_subject& recipe, const failure& what, const wishes& asked) {
-  const auto whole = schedule_for(recipe, what.seed, asked.limits, what.profile);
+  const auto whole = schedule_for(recipe, what.seed, asked, what.profile);
   const auto least = shrink(recipe, whole, what.what.invariant);
   const auto run = play(recipe, least);
   fmt::print("\n{}, {} of {} steps are enough: {}\n", recipe.name, least.steps.size(), whole.steps.size(),
@@ -298,6 +314,12 @@ int run(int argc, char** argv) {
   app.add_option("--compat", profile,
                  "Server profile in every run, or all to run each seed on every profile (default: chosen by the seed)")
       ->check(CLI::IsMember(profiles));
+  std::vector<std::string> events{"all", "none"};
+  for (const auto one : all_rare_events()) events.emplace_back(to_string(one));
+  app.add_option("--events", what.events,
+                 "Rare events in every run: all that the recipe asks for, none, or this one kind (default: all, in the "
+                 "seeds above 10000 that are multiples of 7)")
+      ->check(CLI::IsMember(events));
   app.add_option("--threads", what.threads, "Number of threads (default: 2)")->check(CLI::Range(1, 1024));
   app.add_option("--failures", what.failures, "Stop after this many failures (default: 20)")
       ->check(CLI::Range(1, 1'000'000));

@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,6 +35,7 @@ enum class grant_mode : std::uint8_t {
 
 class exploration_work;
 struct exploration_schedule;
+enum class step_kind : std::uint8_t;
 
 /// Describes the recipe under test. Set `acquire` for a recipe that hands out grants, or `work` for any other recipe.
 struct exploration_subject {
@@ -57,6 +59,12 @@ struct exploration_subject {
   std::function<std::unique_ptr<exploration_work>(const simulation& world, const exploration_schedule& in)> work = {};
   /// If true, the session of a crashed contender ends at once, as with client_options::close_on_crash.
   bool closes_on_crash = false;
+  /// The rare events that the recipe is expected to survive. Pass them as schedule_limits::rare_events.
+  std::vector<step_kind> rare_events = {};
+  /// The top-level znodes that hold all of the recipe's data, for step_kind::delete_tree and step_kind::age_versions.
+  std::vector<std::string> trees = {};
+  /// Optionally starts an operation that changes the data of a grant's znode, for step_kind::rewrite.
+  std::function<void(const operations& client, grant& held)> rewrite = {};
 };
 
 /// Whether the faults of a schedule respect the assumptions in docs/promises.md.
@@ -96,15 +104,33 @@ enum class step_kind : std::uint8_t {
   lag_server,  ///< Server fault: for `span`, the server applies commits `count` milliseconds late.
   expire,      ///< Fault in regime::outside only: the server expires the contender's sessions early.
   wipe,        ///< Fault in regime::outside only: a standalone server restarts without any data.
+  /// Rare event: an operator deletes exploration_subject::trees. If `count` is not 0, the operator then creates the
+  /// first of them again, as an empty znode.
+  delete_tree,
+  /// Rare event: the servers take a snapshot, and return to it after `span`. See simulation::restore_snapshot().
+  restore,
+  /// Rare event: the contender's connections are closed, and for `span` its logins are interrupted (`count` is 0) or
+  /// rejected. It needs simulation_options::users.
+  fail_login,
+  drop_replies,  ///< Rare event: for `span`, the contender's requests arrive, but no reply does.
+  throttle,      ///< Rare event: after `count` requests, the server rejects the next one with `throttled`.
+  /// Rare event: each persistent znode of exploration_subject::trees that has been rewritten gets the version that is
+  /// `count` writes before -1. It stands for a long time, so it needs all clients to be closed.
+  age_versions,
+  rewrite,  ///< Rare event: the contender calls exploration_subject::rewrite for its grant.
 };
 /// The number of values of step_kind.
-inline constexpr std::size_t step_kinds = 20;
+inline constexpr std::size_t step_kinds = 27;
 /// Returns the name of a kind of step.
 [[nodiscard]] std::string_view to_string(step_kind which) noexcept;
 /// Returns true for a fault, and false for a contender's own action.
 [[nodiscard]] bool is_fault(step_kind which) noexcept;
 /// Returns true for a server fault.
 [[nodiscard]] bool is_of_server(step_kind which) noexcept;
+/// Returns true for a rare event, which draw_schedule() uses only if schedule_limits::rare_events names it.
+[[nodiscard]] bool is_rare(step_kind which) noexcept;
+/// Returns all kinds of rare events.
+[[nodiscard]] std::vector<step_kind> all_rare_events();
 /// Returns true if the step's effect lasts for its `span`.
 [[nodiscard]] bool lasts(step_kind which) noexcept;
 
@@ -146,7 +172,8 @@ struct exploration_schedule {
   std::size_t contenders = 3;     ///< The number of contenders, from 1 to 26.
   /// The clients' session timeout.
   duration session_timeout = std::chrono::seconds(4);
-  simulation_options world = {};  ///< The servers, the network and the seed.
+  /// The servers, the network and the seed. The contenders log in as the first of its `users` and as its `super_user`.
+  simulation_options world = {};
   /// Whether the first contender is also a spectator, which watches all writes through two subscriptions.
   bool spectator = false;
   /// The speed of each contender's clock. Contenders without an entry have the speed 1.
@@ -168,6 +195,8 @@ struct schedule_limits {
   bool operated = false;
   /// The server profile. If it is not set, the seed chooses one. The rest of the schedule does not depend on it.
   std::optional<server_compatibility> compatibility = std::nullopt;
+  /// If it is not empty, the schedule has one or two of these rare events, and only a part of its usual steps.
+  std::vector<step_kind> rare_events = {};
 };
 
 /// Generates a random schedule of about thirty steps within 12 s, from a randomly weighted subset of the fault types.
@@ -216,6 +245,19 @@ struct history_entry {
 struct violation {
   std::string_view invariant;  ///< The invariant's name, as listed in docs/simulation.md.
   std::string text;            ///< A description of what happened.
+};
+
+/// What the rare events of a run have done so far, and which checks they therefore relax.
+struct event_aftermath {
+  /// The last zxid before the latest deletion or restore was over, or 0 if the run has lost no data. A grant whose
+  /// fencing token is not larger may rest on a znode that has vanished or returned.
+  std::int64_t lost_up_to = 0;
+  bool leases_pending = false;  ///< True while such a grant may still be held.
+  bool restored = false;        ///< True if the servers have returned to a snapshot.
+  std::set<errc> errors = {};   ///< The errors that name the events, with which a call may fail.
+
+  /// Returns true if the grant with this token may be held together with another.
+  [[nodiscard]] bool excuses(std::int64_t token) const noexcept { return leases_pending && token <= lost_up_to; }
 };
 
 /// The result of one run.

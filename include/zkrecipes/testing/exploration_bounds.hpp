@@ -44,6 +44,10 @@ struct exploration_bounds {
   /// listing and a read take six messages of up to 82 ms each on a slow network, and an earlier change may still be in
   /// progress.
   duration convergence = std::chrono::seconds(1);
+  /// How soon the ephemeral znodes of a client that cannot log in or gets no replies must be gone, as a multiple of T.
+  /// The client gives its session up after at most 5/3 T, and its last handshake renews the session for T plus a tick.
+  /// The rest is for its attempts to close the session.
+  double abandoned_timeouts = 4;
 };
 
 }  // namespace zkr::testing

@@ -69,22 +69,40 @@ class exploration_work {
 
   /// Returns the first violation that the workload recorded, if any.
   [[nodiscard]] const std::optional<violation>& violated() const noexcept { return violated_; }
+  /// Called by the exploration before join(). `events` outlives the workload's calls.
+  void follow(const event_aftermath& events) noexcept { aftermath_ = &events; }
 
  protected:
-  /// Records a violation, with the invariant's name (a string literal) and a description.
+  /// Records a violation, with the invariant's name (a string literal) and a description. It does nothing once
+  /// data_lost() is true, because most invariants compare the servers' data with earlier results.
   void broken(std::string_view invariant, std::string text) {
+    if (!data_lost()) broken_in_any_case(invariant, std::move(text));
+  }
+  /// Like broken(), for an invariant that holds even after a deletion or a restore.
+  void broken_in_any_case(std::string_view invariant, std::string text) {
     if (!violated_) violated_ = violation{invariant, std::move(text)};
   }
+  /// Returns true if an operator has deleted the recipe's znodes, or the servers have returned to a snapshot.
+  [[nodiscard]] bool data_lost() const noexcept { return aftermath_ != nullptr && aftermath_->lost_up_to != 0; }
+  /// Returns true if the servers have returned to a snapshot.
+  [[nodiscard]] bool restored() const noexcept { return aftermath_ != nullptr && aftermath_->restored; }
+  /// Returns true if a grant is held, and no recent deletion or restore excuses a second holder.
+  [[nodiscard]] bool excludes_others(const grant& one) const noexcept {
+    return one.held() && (aftermath_ == nullptr || !aftermath_->excuses(one.fencing_token()));
+  }
   /// Checks the error of a failed call. It records a violation unless the code is `session_lost`, `closed`,
-  /// `timed_out`, `cancelled` or one of `besides`.
+  /// `timed_out`, `cancelled`, one of `besides`, or one that names a rare event of this run.
   void failed(const error& why, std::initializer_list<errc> besides = {}) {
     const auto is = [&](errc code) { return why.code() == code; };
     const bool of_a_fault = is(errc::session_lost) || is(errc::closed) || is(errc::timed_out) || is(errc::cancelled);
-    if (!of_a_fault && std::none_of(besides.begin(), besides.end(), is)) broken("known errors", why.message());
+    const bool of_an_event = aftermath_ != nullptr && aftermath_->errors.contains(why.code());
+    if (of_a_fault || of_an_event || std::any_of(besides.begin(), besides.end(), is)) return;
+    broken_in_any_case("known errors", why.message());
   }
 
  private:
   std::optional<violation> violated_;
+  const event_aftermath* aftermath_ = nullptr;
 };
 
 }  // namespace zkr::testing

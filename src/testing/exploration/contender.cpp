@@ -147,6 +147,12 @@ bool contender::write() {
   return true;
 }
 
+bool contender::rewrite() {
+  if (!able() || !recipe_.rewrite || !grant_.valid()) return false;
+  recipe_.rewrite(client(), grant_);
+  return true;
+}
+
 void contender::hurry() {
   if (acquiring_) due_ = std::min(due_, into().now());
 }

@@ -24,6 +24,7 @@ class contender final : public participant {
   bool withdraw();
   bool release();
   bool write();
+  bool rewrite();
   void observe();
   /// From now on it watches the writes, twice.
   void watch_writes();

@@ -12,6 +12,13 @@ auto token_of(std::function<void(std::int64_t)> report) {
   };
 }
 
+void set_leader_data(const operations& /*client*/, grant& held) {
+  leadership lead(std::move(held));
+  lead.async_set_data("ready", [](const result<void>&) {});
+  grant& back = lead;
+  held = std::move(back);
+}
+
 /// @param of  makes the election of a client and an id.
 /// @param most_watchers  see exploration_subject.
 template <typename Make>
@@ -26,7 +33,10 @@ exploration_subject election_subject(const char* name, Make of, std::size_t most
               [of](const operations& client, std::function<void(std::int64_t)> report) {
                 return of(client, {}).observe(token_of(std::move(report)));
               },
-          .most_watchers = most_watchers};
+          .most_watchers = most_watchers,
+          .rare_events = holder_events(),
+          .trees = {"/e"},
+          .rewrite = set_leader_data};
 }
 
 }  // namespace
@@ -39,12 +49,14 @@ exploration_subject leader_election_subject() {
 }
 
 exploration_subject claim_election_subject() {
-  return election_subject(
+  auto subject = election_subject(
       "claim_election",
       [](const operations& client, const std::string& id) {
         return claim_election(client, {.path = "/e/c", .id = id, .epoch_path = "/epoch"});
       },
       0);  // all who wait watch the one node
+  subject.trees = {"/e", "/epoch"};
+  return subject;
 }
 
 }  // namespace zkr::testing

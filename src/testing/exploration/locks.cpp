@@ -3,6 +3,7 @@
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "testing/exploration/subjects.hpp"
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/semaphore.hpp"
@@ -26,6 +27,12 @@ void share(const operations& client, shared_mutex& mutex, held_lock lock, handle
       std::move(wait));
 }
 
+void request_revocation(const operations& client, grant& held) {
+  mutex(client, {.path = std::string(parent_path(held.path()))})
+      .async_request_revocation({.id = {}, .path = held.path(), .fencing_token = held.fencing_token()},
+                                [](const result<void>&) {});
+}
+
 }  // namespace
 
 exploration_subject mutex_subject() {
@@ -36,7 +43,10 @@ exploration_subject mutex_subject() {
                     .async_acquire(as_grant<held_lock>(std::move(done)), std::move(wait));
               },
           .own_nodes = {"/m/"},
-          .most_watchers = 1};
+          .most_watchers = 1,
+          .rare_events = holder_events(),
+          .trees = {"/m"},
+          .rewrite = request_revocation};
 }
 
 exploration_subject mutex_long_queue_subject() {
@@ -63,7 +73,10 @@ exploration_subject shared_mutex_subject() {
               [](const operations& client, const std::string& id, handler<grant> done, call_options wait) {
                 shared_mutex(client, {.path = "/s", .id = id})
                     .async_acquire_shared(as_grant<held_lock>(std::move(done)), std::move(wait));
-              }};
+              },
+          .rare_events = holder_events(),
+          .trees = {"/s"},
+          .rewrite = request_revocation};
 }
 
 exploration_subject shared_mutex_downgrade_subject() {
@@ -94,7 +107,9 @@ exploration_subject semaphore_subject() {
                     .async_acquire(as_grant<permit>(std::move(done)), std::move(wait));
               },
           .own_nodes = {"/s/locks/", "/s/leases/"},
-          .permits = permits};
+          .permits = permits,
+          .rare_events = common_events(),
+          .trees = {"/s"}};
 }
 
 }  // namespace zkr::testing

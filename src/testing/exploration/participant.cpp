@@ -47,7 +47,10 @@ time_point participant::end_of(duration wait) const {
 
 bool participant::open() {
   if (dead_ || !closed_) return false;
-  client_ = process_.connect({.session_timeout = schedule_.session_timeout, .observer = listener_}).value();
+  client_options options{.session_timeout = schedule_.session_timeout, .observer = listener_};
+  if (!schedule_.world.users.empty()) options.login = schedule_.world.users.front();
+  if (!schedule_.world.super_user.empty()) options.auth = {{"digest", schedule_.world.super_user}};
+  client_ = process_.connect(std::move(options)).value();
   closed_ = false;
   return true;
 }

@@ -43,7 +43,7 @@ using kind = history_entry::kind;
 class player final : public stage {
  public:
   player(const exploration_subject& recipe, const exploration_schedule& schedule, const exploration_bounds& bounds)
-      : stage(schedule, bounds, recipe.permits), recipe_(recipe), in_peace_(in_peace(schedule)) {}
+      : stage(recipe, schedule, bounds), recipe_(recipe), in_peace_(in_peace(schedule)) {}
 
   exploration_run play() {
     for (std::size_t i = 0; i < schedule_.contenders; ++i) add(i);
@@ -77,6 +77,7 @@ class player final : public stage {
       case step_kind::withdraw: return whom.withdraw();
       case step_kind::release: return whom.release();
       case step_kind::write: return whom.write();
+      case step_kind::rewrite: return whom.rewrite();
       case step_kind::cancel_watch: return whom.cancel_watch();
       default: return false;
     }
@@ -101,7 +102,8 @@ class player final : public stage {
     const bool ended = std::exchange(expirations_, world_.expirations()) != expirations_;
     for (const auto& one : here_) {
       if (ended) one->look_for_session();
-      if (one->look()) ++(one->mode() == grant_mode::exclusive ? exclusive : shared);
+      if (one->look() && !judge_.aftermath().excuses(one->token()))
+        ++(one->mode() == grant_mode::exclusive ? exclusive : shared);
       if (one->due() != no_deadline && world_.now() > one->due() + bounds_.answer) {
         judge_.broken("answers on time",
                       "an acquisition was still pending after it timed out, was cancelled or its client was closed");

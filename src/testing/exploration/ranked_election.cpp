@@ -81,6 +81,7 @@ exploration_subject ranked_election_subject() {
   };
   subject.own_nodes = {"/e/", "/e_handoff"};
   subject.most_watchers = 0;  // all candidates watch the handoff request
+  subject.trees = {"/e", "/e_handoff"};
   subject.closes_on_crash = true;
   return subject;
 }

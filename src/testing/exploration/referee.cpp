@@ -16,6 +16,10 @@ void referee::answered(std::size_t task) {
 void referee::given(std::size_t task, std::int64_t token, bool held, grant_mode mode) {
   const auto& from = calls_[task];
   if (from.world != world_) return;  // what it saw may be of the world before
+  if (predates_loss(token)) {
+    tokens_.emplace(token, mode);
+    return;
+  }
   // The node of an acquisition that began after another grant was handed out is younger than that grant's, whatever
   // anybody believes. Grants themselves may be handed out in another order only where the assumptions do not hold.
   const auto floor = (held && where_ == regime::inside ? given_ : from.before).floor_of(mode);
@@ -41,6 +45,7 @@ void referee::ended_grant(std::int64_t token, bool held) {
 }
 
 void referee::used(std::int64_t token) {
+  if (predates_loss(token)) return;
   const auto mode = mode_of(token);
   const auto floor = used_.floor_of(mode);
   if (ordered() && token < floor && where_ == regime::inside) {
@@ -51,7 +56,7 @@ void referee::used(std::int64_t token) {
 }
 
 void referee::outlived() {
-  if (where_ == regime::inside)
+  if (where_ == regime::inside && !(aftermath_.restored && aftermath_.leases_pending))
     broken("leases", "a session ended on the servers while its client still considered the lease valid");
 }
 
@@ -62,9 +67,15 @@ void referee::wiped() {
   used_ = {};
 }
 
+void referee::restored() {
+  aftermath_.restored = true;
+  for (auto& one : calls_) one.may_be_undone = true;
+}
+
 void referee::landed(const std::vector<landed_write>& writes) {
   marks before;
   for (const auto& [token, task] : writes) {
+    if (aftermath_.restored && predates_loss(token)) continue;  // the znode of a former holder may have returned
     const auto mode = mode_of(token);
     const auto floor = before.floor_of(mode);
     if (ordered() && token < floor) {
@@ -78,7 +89,8 @@ void referee::landed(const std::vector<landed_write>& writes) {
     if (one.task < times.size()) ++times[one.task];
   }
   for (std::size_t i = 0; i < calls_.size(); ++i) {
-    const bool lasts = calls_[i].world == world_;  // what was written to a world before is gone
+    const bool lasts =
+        calls_[i].world == world_ && !calls_[i].may_be_undone;  // what was written to a world before is gone
     const auto wrong = [&](std::string_view what) {
       broken("writes as told", "write " + std::to_string(i) + " " + std::string(what));
     };

@@ -34,8 +34,12 @@ class referee {
   void outlived();
   /// The run has broken an assumption, so from now on it is judged as a run outside of them.
   void leave_assumptions() noexcept { where_ = regime::outside; }
+  /// What rare events excuse.
+  [[nodiscard]] event_aftermath& aftermath() noexcept { return aftermath_; }
   /// The server lost everything: tokens begin anew.
   void wiped();
+  /// The servers return to a snapshot, which may lack any write that has begun.
+  void restored();
   /// A guarded write ends, and its caller is told what became of it.
   enum class told : std::uint8_t { nothing, applied, not_applied };
   void written(std::size_t task, told what) { calls_[task].told = what; }
@@ -79,9 +83,14 @@ class referee {
     marks before = {};      ///< Of the tokens handed out before it began.
     std::size_t world = 0;  ///< Times that the server had been wiped.
     referee::told told = referee::told::nothing;
+    bool may_be_undone = false;  ///< By a restore.
   };
 
   [[nodiscard]] bool ordered() const noexcept { return permits_ == 1; }
+  /// Whether the znode of a grant may have vanished or returned, which takes its token out of the order.
+  [[nodiscard]] bool predates_loss(std::int64_t token) const noexcept {
+    return aftermath_.lost_up_to != 0 && token <= aftermath_.lost_up_to;
+  }
 
   regime where_;
   const std::size_t permits_;
@@ -91,6 +100,7 @@ class referee {
   marks used_;
   std::size_t world_ = 0;
   std::size_t held_ = 0;
+  event_aftermath aftermath_;
   std::optional<violation> first_;
 };
 

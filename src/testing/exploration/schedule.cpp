@@ -3,6 +3,7 @@
 #include "testing/exploration/dice.hpp"
 #include "testing/exploration/meeting_faults.hpp"
 #include "testing/exploration/operator.hpp"
+#include "testing/exploration/rare_schedule.hpp"
 
 namespace zkr::testing {
 namespace {
@@ -84,6 +85,11 @@ exploration_schedule in_order(exploration_schedule drawn, std::uint64_t seed) {
 }  // namespace
 
 exploration_schedule draw_schedule(std::uint64_t seed, const schedule_limits& within) {
+  if (!within.rare_events.empty()) {
+    auto usual = within;
+    usual.rare_events.clear();
+    return with_rare_events(draw_schedule(seed, usual), within.rare_events);
+  }
   if (within.operated) {
     auto plain = within;
     plain.operated = false;
@@ -147,9 +153,12 @@ bool is_of_server(step_kind which) noexcept {
   return which >= step_kind::kill_server && which <= step_kind::lag_server;
 }
 
+bool is_rare(step_kind which) noexcept { return which >= step_kind::delete_tree; }
+
 bool lasts(step_kind which) noexcept {
   return which == step_kind::close || which == step_kind::cut || which == step_kind::crash ||
-         which == step_kind::pause || which == step_kind::strand || is_of_server(which);
+         which == step_kind::pause || which == step_kind::strand || is_of_server(which) ||
+         which == step_kind::restore || which == step_kind::fail_login || which == step_kind::drop_replies;
 }
 
 std::string_view to_string(step_kind which) noexcept {
@@ -174,6 +183,13 @@ std::string_view to_string(step_kind which) noexcept {
     case step_kind::lag_server: return "lag_server";
     case step_kind::expire: return "expire";
     case step_kind::wipe: return "wipe";
+    case step_kind::delete_tree: return "delete_tree";
+    case step_kind::restore: return "restore";
+    case step_kind::fail_login: return "fail_login";
+    case step_kind::drop_replies: return "drop_replies";
+    case step_kind::throttle: return "throttle";
+    case step_kind::age_versions: return "age_versions";
+    case step_kind::rewrite: return "rewrite";
   }
   return "?";
 }

@@ -27,6 +27,7 @@ exploration_schedule shrink(const exploration_subject& recipe, exploration_sched
   simplify([](exploration_schedule& one) { one.world.first_server_id = 1; });
   simplify([](exploration_schedule& one) { one.world.first_sequence = 0; });
   simplify([](exploration_schedule& one) { one.longest_sessions.clear(); });
+  if (!failing.world.super_user.empty()) simplify([](exploration_schedule& one) { one.world.super_user.clear(); });
   for (auto at = std::ssize(failing.breaks); at-- > 0;) {
     simplify([at](exploration_schedule& one) { one.breaks.erase(one.breaks.begin() + at); });
   }

@@ -7,8 +7,12 @@ namespace zkr::testing {
 
 using kind = history_entry::kind;
 
-stage::stage(const exploration_schedule& schedule, const exploration_bounds& bounds, std::size_t permits)
-    : schedule_(schedule), bounds_(bounds), judge_(schedule.where, permits), world_(schedule.world) {
+stage::stage(const exploration_subject& recipe, const exploration_schedule& schedule, const exploration_bounds& bounds)
+    : schedule_(schedule),
+      bounds_(bounds),
+      judge_(schedule.where, recipe.permits),
+      world_(schedule.world),
+      events_(recipe.trees, schedule, {recovery(), timeouts(bounds.abandoned_timeouts)}, world_, record_) {
   run_.schedule = schedule;
   record_.history.reserve(256);
   for (std::size_t i = 0; i < std::min(schedule.longest_sessions.size(), world_.server_count()); ++i) {
@@ -66,9 +70,11 @@ void stage::play_steps() {
   }
 }
 
-/// The participant that a step is about; nobody where it is about a server.
+/// The participant that a step is about; nobody where it is about a server or the servers' data.
 std::size_t stage::target(const step& one, std::size_t place) const {
-  if (is_of_server(one.kind)) return history_entry::nobody;
+  const bool of_data =
+      one.kind == step_kind::delete_tree || one.kind == step_kind::restore || one.kind == step_kind::age_versions;
+  if (of_data || is_of_server(one.kind)) return history_entry::nobody;
   if (one.whom != step::holder) return one.whom % all_.size();
   for (std::size_t i = 0; i < all_.size(); ++i) {
     if (all_[i]->now() == participant::state::holding) return i;
@@ -103,7 +109,7 @@ std::size_t stage::home() const {
 bool stage::start(const step& one, std::size_t place, std::size_t number) {
   if (number == history_entry::nobody) {
     record_.note(kind::step, number, static_cast<std::int64_t>(place));
-    if (servers_.start(place, with_server(one))) {
+    if (start_on_servers(one, place)) {
       ++run_.done[static_cast<std::size_t>(one.kind)];
       return true;
     }
@@ -116,7 +122,7 @@ bool stage::start(const step& one, std::size_t place, std::size_t number) {
   const auto which = static_cast<std::size_t>(one.kind);
   // Before it is done, so that what it causes at once comes after it; taken back where it does nothing.
   record_.note(kind::step, number, static_cast<std::int64_t>(place));
-  if (!perform(one, whom)) {
+  if (!perform(one, place, whom)) {
     record_.history.pop_back();
     return false;
   }
@@ -126,7 +132,15 @@ bool stage::start(const step& one, std::size_t place, std::size_t number) {
   return true;
 }
 
-bool stage::perform(const step& one, participant& whom) {
+bool stage::start_on_servers(const step& one, std::size_t place) {
+  if (!is_rare(one.kind)) return servers_.start(place, with_server(one));
+  // A client that remembers a version would meet it again after a few writes, instead of after 2^32.
+  const auto is_closed = [](const auto& who) { return who->now() == participant::state::closed; };
+  if (one.kind == step_kind::age_versions && !std::all_of(all_.begin(), all_.end(), is_closed)) return false;
+  return events_.start(place);
+}
+
+bool stage::perform(const step& one, std::size_t place, participant& whom) {
   switch (one.kind) {
     case step_kind::close: return whom.close();
     case step_kind::crash: return whom.crash();
@@ -137,8 +151,9 @@ bool stage::perform(const step& one, participant& whom) {
       return true;
     default: break;
   }
-  if (!is_fault(one.kind)) return act(one, whom);
-  return whom.now() != participant::state::dead && disturb(one, whom);
+  if (!is_fault(one.kind) || one.kind == step_kind::rewrite) return act(one, whom);
+  if (whom.now() == participant::state::dead) return false;
+  return is_rare(one.kind) ? events_.start(place, whom) : disturb(one, whom);
 }
 
 /// A fault of the network of a process that lives.
@@ -167,6 +182,7 @@ void stage::finish(const lasting& fault) {
   const auto& one = schedule_.steps[fault.place];
   const auto number = fault.whom;
   record_.note(kind::over, number, static_cast<std::int64_t>(fault.place));
+  if (is_rare(one.kind)) return events_.finish(fault.place);
   if (number == history_entry::nobody) return servers_.finish(fault.place);
   auto& whom = *all_[number];
   if (one.kind == step_kind::cut && cuts_[&whom] > 0 && --cuts_[&whom] == 0) whom.process().heal();
@@ -186,12 +202,19 @@ void stage::calm_down() {
   for (const auto& one : all_) {
     world_.lose_next_request(one->process(), never);
     world_.lose_next_reply(one->process(), never);
+    world_.throttle_requests(one->process(), 0);
   }
   for (const auto& one : schedule_.steps) {
     if (one.kind != step_kind::lag_server) continue;
     caught_up_ = std::max(caught_up_, world_.now() + std::chrono::milliseconds(one.count));
   }
+  if (events_.is_deleting() && !until([this] { return !events_.is_deleting(); }, std::chrono::minutes(1))) {
+    return judge_.broken("one answer", "the operator could not delete the recipe's znodes");
+  }
   record_.note(kind::calm, history_entry::nobody);
+  // The holders keep their grants meanwhile, so that one that never notices the loss of its znode is found.
+  const auto& after = judge_.aftermath();
+  if (after.leases_pending) (void)until([&] { return !after.leases_pending; }, 2 * recovery());
 }
 
 void stage::no_recovery(const std::string& what) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "testing/exploration/participant.hpp"
+#include "testing/exploration/rare_events.hpp"
 #include "testing/exploration/server_faults.hpp"
 
 namespace zkr::testing {
@@ -13,7 +14,7 @@ namespace zkr::testing {
 /// is judged, is added by those who derive from it.
 class stage {
  public:
-  stage(const exploration_schedule& schedule, const exploration_bounds& bounds, std::size_t permits);
+  stage(const exploration_subject& recipe, const exploration_schedule& schedule, const exploration_bounds& bounds);
   stage(const stage&) = delete;
   stage& operator=(const stage&) = delete;
   virtual ~stage() = default;
@@ -34,7 +35,7 @@ class stage {
 
   void add(std::size_t number);
   void play_steps();
-  /// Ends all faults.
+  /// Ends all faults, and waits until rare events excuse no holder any more.
   void calm_down();
   /// All are closed: every call ends, and nothing of the recipe is left.
   void clean_up(const std::vector<std::string>& own_nodes);
@@ -44,6 +45,7 @@ class stage {
     const auto end = world_.now() + limit;
     const bool met = world_.run_until(
         [&] {
+          events_.look();
           look();
           return failed() || condition();
         },
@@ -80,11 +82,13 @@ class stage {
   [[nodiscard]] step with_server(step one) const;
   [[nodiscard]] std::size_t home() const;
   bool start(const step& one, std::size_t place, std::size_t number);
-  bool perform(const step& one, participant& whom);
+  bool start_on_servers(const step& one, std::size_t place);
+  bool perform(const step& one, std::size_t place, participant& whom);
   bool disturb(const step& one, participant& whom);
   void finish(const lasting& fault);
 
   server_faults servers_{world_};
+  rare_events events_;
   std::map<const participant*, std::size_t> cuts_;  ///< That last now.
   std::vector<std::unique_ptr<participant>> graves_;
   std::vector<std::unique_ptr<participant>> all_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <initializer_list>
 #include <vector>
 
 #include "zkrecipes/testing/exploration_work.hpp"
@@ -43,6 +44,13 @@ namespace zkr::testing {
 [[nodiscard]] std::vector<exploration_subject> work_subjects();
 /// All.
 [[nodiscard]] std::vector<exploration_subject> own_subjects();
+
+/// The rare events that apply to every recipe, which are all but step_kind::rewrite.
+///
+/// @param but  events to leave out, each with a reason at the call.
+[[nodiscard]] std::vector<step_kind> common_events(std::initializer_list<step_kind> but = {});
+/// Likewise, with step_kind::rewrite.
+[[nodiscard]] std::vector<step_kind> holder_events(std::initializer_list<step_kind> but = {});
 
 /// How a subject begins a work of this kind.
 template <typename Work>

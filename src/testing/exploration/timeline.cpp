@@ -47,6 +47,15 @@ std::string describe(const step& one) {
     case step_kind::lag_server: return fmt::format("{} lags by {} ms for {}", server_name(one.whom), one.count, span);
     case step_kind::expire: return "the server expires its sessions";
     case step_kind::wipe: return "the server loses all its data";
+    case step_kind::delete_tree:
+      return one.count == 0 ? "an operator deletes the tree" : "an operator deletes and recreates the tree";
+    case step_kind::restore: return "the servers take a snapshot, and return to it after " + span;
+    case step_kind::fail_login:
+      return fmt::format("logins are {} for {}", one.count == 0 ? "interrupted" : "rejected", span);
+    case step_kind::drop_replies: return "no replies for " + span;
+    case step_kind::throttle: return fmt::format("throttle a request after {} others", one.count);
+    case step_kind::age_versions: return fmt::format("versions jump to {} writes before -1", one.count);
+    case step_kind::rewrite: return "rewrite the znode of the grant";
   }
   return {};
 }
@@ -94,6 +103,7 @@ std::string timeline(const exploration_run& of) {
   if (const auto first = of.schedule.world.first_sequence; first != 0) {
     text += fmt::format("sequence counters start at {}\n", first);
   }
+  if (!of.schedule.world.super_user.empty()) text += "the contenders are super users\n";
   for (std::size_t i = 0; i < of.schedule.longest_sessions.size(); ++i) {
     text += fmt::format("server {} has maxSessionTimeout {} s\n", i, in_seconds(of.schedule.longest_sessions[i]));
   }

@@ -11,7 +11,9 @@ namespace {
 class work_player final : public stage {
  public:
   work_player(const exploration_subject& recipe, const exploration_schedule& schedule, const exploration_bounds& bounds)
-      : stage(schedule, bounds, 1), recipe_(recipe), work_(recipe.work(world_, schedule_)) {}
+      : stage(recipe, schedule, bounds), recipe_(recipe), work_(recipe.work(world_, schedule_)) {
+    work_->follow(judge_.aftermath());
+  }
 
   exploration_run play() {
     for (std::size_t i = 0; i < schedule_.contenders; ++i) add(i);

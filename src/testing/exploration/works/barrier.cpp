@@ -101,7 +101,11 @@ class barrier_work final : public exploration_work {
 }  // namespace
 
 exploration_subject barrier_subject() {
-  return {.name = "barrier", .own_nodes = {"/gate/"}, .work = begin_work<barrier_work>};
+  return {.name = "barrier",
+          .own_nodes = {"/gate/"},
+          .work = begin_work<barrier_work>,
+          .rare_events = common_events(),
+          .trees = {"/gate"}};
 }
 
 }  // namespace zkr::testing

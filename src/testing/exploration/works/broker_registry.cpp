@@ -123,7 +123,11 @@ class broker_registry_work final : public exploration_work {
 }  // namespace
 
 exploration_subject broker_registry_subject() {
-  return {.name = "broker_registry", .own_nodes = {"/brokers/ids/"}, .work = begin_work<broker_registry_work>};
+  return {.name = "broker_registry",
+          .own_nodes = {"/brokers/ids/"},
+          .work = begin_work<broker_registry_work>,
+          .rare_events = common_events(),
+          .trees = {"/brokers"}};
 }
 
 }  // namespace zkr::testing

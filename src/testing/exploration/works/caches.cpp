@@ -170,7 +170,7 @@ class cache_work final : public exploration_work {
     one.neighbour->async_start({});
   }
 
-  void stale(std::string what) { broken(freshness_referee::invariant, std::move(what)); }
+  void stale(std::string what) { broken_in_any_case(freshness_referee::invariant, std::move(what)); }
 
   void start(reader<Kind>& one) {
     one.busy = true;
@@ -226,7 +226,15 @@ class cache_work final : public exploration_work {
 
 }  // namespace
 
-exploration_subject node_cache_subject() { return {.name = "node_cache", .work = begin_work<cache_work<one_node>>}; }
-exploration_subject tree_cache_subject() { return {.name = "tree_cache", .work = begin_work<cache_work<whole_tree>>}; }
+exploration_subject node_cache_subject() {
+  return {
+      .name = "node_cache", .work = begin_work<cache_work<one_node>>, .rare_events = common_events(), .trees = {root}};
+}
+exploration_subject tree_cache_subject() {
+  return {.name = "tree_cache",
+          .work = begin_work<cache_work<whole_tree>>,
+          .rare_events = common_events(),
+          .trees = {root}};
+}
 
 }  // namespace zkr::testing

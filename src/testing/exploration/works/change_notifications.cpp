@@ -33,7 +33,7 @@ class change_notifications_work final : public exploration_work {
     change_notifications_options options{.path = "/changes"};
     options.retention = removes_ ? std::optional<duration>(std::chrono::milliseconds(500)) : std::nullopt;
     auto& one = all_.join(at, std::move(options));
-    one.reading = one.changes.observe([this, &one](const change_report& report) { hear(one, report); });
+    subscribe(one);
     publish(one, {});
   }
 
@@ -44,7 +44,10 @@ class change_notifications_work final : public exploration_work {
   }
 
   void calm() override {
-    for (auto* const one : all_) one->published = false;
+    for (auto* const one : all_) {
+      one->published = false;
+      if (restored()) subscribe(*one);  // as docs/change_notifications.md demands
+    }
   }
 
   /// Each has published once more, and all have heard of all that they were not told to have missed.
@@ -63,6 +66,10 @@ class change_notifications_work final : public exploration_work {
   }
 
  private:
+  void subscribe(announcer& one) {
+    one.reading = one.changes.observe([this, &one](const change_report& report) { hear(one, report); });
+  }
+
   void publish(announcer& one, const call_options& wait) {
     one.busy = true;
     const auto name = names_.begin();
@@ -113,7 +120,9 @@ class change_notifications_work final : public exploration_work {
 exploration_subject change_notifications_subject() {
   return {.name = "change_notifications",
           .own_nodes = {"/changes-receipts/"},
-          .work = begin_work<change_notifications_work>};
+          .work = begin_work<change_notifications_work>,
+          .rare_events = common_events(),
+          .trees = {"/changes", "/changes-receipts"}};
 }
 
 }  // namespace zkr::testing

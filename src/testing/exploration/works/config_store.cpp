@@ -75,6 +75,8 @@ class config_store_work final : public exploration_work {
   void calm() override {
     for (auto* const one : all_) one->published = false;
     freshness_.calm();
+    read_index();
+    if (restored() && !contents_.empty()) outdated_ = contents_.rbegin()->first;
   }
 
   /// Each has published once more, and sees the last one.
@@ -84,7 +86,12 @@ class config_store_work final : public exploration_work {
     }
     if (!all_.all([](const publisher& one) { return one.published && !one.busy; })) return false;
     read_index();
-    const auto last = contents_.rbegin()->first;
+    const auto last = data_lost() ? newest_ : contents_.rbegin()->first;
+    // docs/config_store.md: after a restore, a reader keeps its configuration until the servers have a later one.
+    if (last <= outdated_) {
+      all_[0].published = false;
+      return false;
+    }
     if (!all_.all([&](const publisher& one) {
           return one.last == last && one.store.snapshot()->state == freshness::fresh;
         })) {
@@ -116,12 +123,14 @@ class config_store_work final : public exploration_work {
     std::istringstream lines(index->data);
     std::string line;
     std::getline(lines, line);
+    newest_ = 0;
     while (std::getline(lines, line)) {
       std::istringstream words(line);
       std::uint64_t number = 0;
       std::string uuid;
       std::size_t pieces = 0;
       words >> number >> uuid >> pieces;
+      newest_ = std::max(newest_, number);
       if (contents_.contains(number)) continue;
       const auto name_of_piece = (path + "/data-").append(uuid).append("-");
       std::string text;
@@ -202,12 +211,18 @@ class config_store_work final : public exploration_work {
   std::map<std::string, std::size_t> copies_;      ///< By roll-backs, at most.
   std::int64_t changed_ = 0;                       ///< The index, at the last look.
   std::map<std::uint64_t, std::string> contents_;  ///< Of each generation.
+  std::uint64_t newest_ = 0;                       ///< The last generation in the index.
+  std::uint64_t outdated_ = 0;  ///< The last generation that a reader may have seen before a restore.
 };
 
 }  // namespace
 
 exploration_subject config_store_subject() {
-  return {.name = "config_store", .own_nodes = {path + "/publisher-"}, .work = begin_work<config_store_work>};
+  return {.name = "config_store",
+          .own_nodes = {path + "/publisher-"},
+          .work = begin_work<config_store_work>,
+          .rare_events = common_events(),
+          .trees = {path}};
 }
 
 }  // namespace zkr::testing

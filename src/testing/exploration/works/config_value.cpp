@@ -118,23 +118,28 @@ class config_value_work final : public exploration_work {
 
   void see(configured& one, const config_snapshot<int>& now) {
     if (now.value == nullptr && one.last >= 0)
-      broken("the last good value stays", "the value disappeared after " + std::to_string(one.last));
+      broken_in_any_case("the last good value stays", "the value disappeared after " + std::to_string(one.last));
     if (now.value == nullptr) return;
     one.last = *now.value;
     if (one.last < 1 || one.last > numbers_)
-      broken("no value that nobody wrote", "the reader sees the value " + std::to_string(one.last));
+      broken_in_any_case("no value that nobody wrote", "the reader sees the value " + std::to_string(one.last));
   }
 
   const simulation& world_;
   crew<configured> all_;
   /// The longest chain follows a delete and a create: a request in flight, a failed read, an exists and another read.
-  freshness_referee freshness_{world_, 4,
-                               [this](std::string what) { broken(freshness_referee::invariant, std::move(what)); }};
+  freshness_referee freshness_{
+      world_, 4, [this](std::string what) { broken_in_any_case(freshness_referee::invariant, std::move(what)); }};
   int numbers_ = 0;
 };
 
 }  // namespace
 
-exploration_subject config_value_subject() { return {.name = "config_value", .work = begin_work<config_value_work>}; }
+exploration_subject config_value_subject() {
+  return {.name = "config_value",
+          .work = begin_work<config_value_work>,
+          .rare_events = common_events(),
+          .trees = {"/limit"}};
+}
 
 }  // namespace zkr::testing

@@ -102,7 +102,11 @@ class counter_work final : public exploration_work {
 }  // namespace
 
 exploration_subject counter_subject() {
-  return {.name = "counter", .own_nodes = {"/c/sum/", "/c/ids/"}, .work = begin_work<counter_work>};
+  return {.name = "counter",
+          .own_nodes = {"/c/sum/", "/c/ids/"},
+          .work = begin_work<counter_work>,
+          .rare_events = common_events(),
+          .trees = {"/c"}};
 }
 
 }  // namespace zkr::testing

@@ -133,7 +133,10 @@ class double_barrier_work final : public exploration_work {
 }  // namespace
 
 exploration_subject double_barrier_subject() {
-  return {.name = "double_barrier", .work = begin_work<double_barrier_work>};
+  return {.name = "double_barrier",
+          .work = begin_work<double_barrier_work>,
+          .rare_events = common_events(),
+          .trees = {directory}};
 }
 
 }  // namespace zkr::testing

@@ -91,8 +91,9 @@ class partition_work final : public exploration_work {
     std::array<bool, last_partition_count> held = {};
     for (const auto* const one : all_) {
       for (const auto& each : one->owned) {
-        if (each.held() && std::exchange(held.at(index_of(each)), true) && where_ == regime::inside) {
-          broken("one owner", "two owners of partition " + std::to_string(each.number()) + " at the same time");
+        if (excludes_others(each) && std::exchange(held.at(index_of(each)), true) && where_ == regime::inside) {
+          broken_in_any_case("one owner",
+                             "two owners of partition " + std::to_string(each.number()) + " at the same time");
         }
       }
     }
@@ -105,6 +106,10 @@ class partition_work final : public exploration_work {
     }
     if (!all_.all([](const partition_worker& one) { return one.joined && one.calls == 0; })) return false;
     auto& first = all_[0];
+    if (data_lost() && !world_.find("/g/config")) {
+      first.group.reset();  // docs/partition_group.md: a joining member creates a deleted group again
+      return false;
+    }
     if (!first.routes) first.routes.emplace(first.at.client, "/g").async_start({});
     const auto map = first.routes->snapshot();
     if (map->paused) admin_of(first).async_resume(answer_for(first), {});
@@ -200,7 +205,8 @@ class partition_work final : public exploration_work {
 
   void take(partition_worker& one, partition given) {
     auto& past = histories_.at(index_of(given));
-    if (std::exchange(one.assigned.at(index_of(given)), true)) broken("callbacks alternate", "on_assigned came twice");
+    if (std::exchange(one.assigned.at(index_of(given)), true))
+      broken_in_any_case("callbacks alternate", "on_assigned came twice");
     if (given.held() && where_ == regime::inside &&
         std::exchange(past.last_token, given.fencing_token()) >= given.fencing_token()) {
       broken("tokens rise", "the token of partition " + std::to_string(given.number()) + " did not rise");
@@ -217,7 +223,7 @@ class partition_work final : public exploration_work {
   /// Some owners hang, and keep the partition until the drain timeout or the end of the lease takes it away.
   void give_up(partition_worker& one, int number) {
     if (!std::exchange(one.assigned.at(static_cast<std::size_t>(number)), false)) {
-      broken("callbacks alternate", "on_revoked came without on_assigned");
+      broken_in_any_case("callbacks alternate", "on_revoked came without on_assigned");
     }
     const auto last = std::find_if(one.owned.rbegin(), one.owned.rend(),
                                    [number](const partition& each) { return each.number() == number; });
@@ -273,7 +279,9 @@ class partition_work final : public exploration_work {
 exploration_subject partition_group_subject() {
   return {.name = "partition_group",
           .own_nodes = {"/g/owners/", "/g/members/", "/g/routes/", "/g/planner/"},
-          .work = begin_work<partition_work>};
+          .work = begin_work<partition_work>,
+          .rare_events = common_events(),
+          .trees = {"/g"}};
 }
 
 }  // namespace zkr::testing

@@ -87,7 +87,7 @@ class persistent_node_work final : public registration_work {
 
   void join(const work_place& at) override {
     auto& one = all_.join(at);
-    keep(one, one.own, group_path + "/" + std::to_string(at.number), {});
+    keep_own(one);
     keep(one, one.common, group_path + "/all", {});
   }
 
@@ -114,6 +114,7 @@ class persistent_node_work final : public registration_work {
       bool rest = true;
       int present = 0;
       for (auto* const one : all_) {
+        if (one->own.idle() && !one->own.here.valid()) keep_own(*one);
         rest = rests(one->at, one->own) && rest;
         present += one->common.present() ? 1 : 0;
         wanted = wanted || one->common.starts || one->common.here.valid();
@@ -130,6 +131,8 @@ class persistent_node_work final : public registration_work {
   }
 
  private:
+  void keep_own(keeper& who) { keep(who, who.own, group_path + "/" + std::to_string(who.at.number), {}); }
+
   void keep(keeper& who, kept_node& one, const std::string& path, const call_options& wait) {
     begin(who.at, one, [&](handler<registration> done) {
       persistent_node(who.at.client, {.path = path, .data = std::to_string(one.number)})
@@ -238,19 +241,27 @@ class membership_work final : public registration_work {
 
   lives lives_;
   crew<joined> all_;
-  freshness_referee freshness_{world(), 3,
-                               [this](std::string what) { broken(freshness_referee::invariant, std::move(what)); }};
+  freshness_referee freshness_{
+      world(), 3, [this](std::string what) { broken_in_any_case(freshness_referee::invariant, std::move(what)); }};
   bool going_ = false;
 };
 
 }  // namespace
 
 exploration_subject persistent_node_subject() {
-  return {.name = "persistent_node", .own_nodes = {"/g/"}, .work = begin_work<persistent_node_work>};
+  return {.name = "persistent_node",
+          .own_nodes = {"/g/"},
+          .work = begin_work<persistent_node_work>,
+          .rare_events = common_events(),
+          .trees = {group_path}};
 }
 
 exploration_subject membership_subject() {
-  return {.name = "membership", .own_nodes = {"/g/"}, .work = begin_work<membership_work>};
+  return {.name = "membership",
+          .own_nodes = {"/g/"},
+          .work = begin_work<membership_work>,
+          .rare_events = common_events(),
+          .trees = {group_path}};
 }
 
 }  // namespace zkr::testing

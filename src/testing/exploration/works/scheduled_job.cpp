@@ -61,8 +61,9 @@ class job_work final : public exploration_work {
   }
 
   void look() override {
-    const auto running = std::count_if(all_.begin(), all_.end(), [](const job_host* one) { return one->run.held(); });
-    if (running > 1 && where_ == regime::inside) broken("one holder", "two runs at the same time");
+    const auto running =
+        std::count_if(all_.begin(), all_.end(), [this](const job_host* one) { return excludes_others(one->run); });
+    if (running > 1 && where_ == regime::inside) broken_in_any_case("one holder", "two runs at the same time");
   }
 
   void calm() override { calm_ = true; }
@@ -78,7 +79,7 @@ class job_work final : public exploration_work {
     }
     // Hosts that wait for a firing keep waiting, because each firing would end only one of their calls.
     if (!all_done() || !all_.all([](const job_host& one) { return !one.finishing; })) return false;
-    check_history();
+    if (!data_lost()) check_history();
     return true;
   }
 
@@ -150,7 +151,11 @@ class job_work final : public exploration_work {
 }  // namespace
 
 exploration_subject scheduled_job_subject() {
-  return {.name = "scheduled_job", .own_nodes = {"/job/"}, .work = begin_work<job_work>};
+  return {.name = "scheduled_job",
+          .own_nodes = {"/job/"},
+          .work = begin_work<job_work>,
+          .rare_events = common_events(),
+          .trees = {"/job", "/job-runs"}};
 }
 
 }  // namespace zkr::testing

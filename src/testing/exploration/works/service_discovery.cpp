@@ -150,15 +150,19 @@ class service_discovery_work final : public exploration_work {
   const simulation& world_;
   lives lives_;
   crew<shop> all_;
-  freshness_referee freshness_{world_, 3,
-                               [this](std::string what) { broken(freshness_referee::invariant, std::move(what)); }};
+  freshness_referee freshness_{
+      world_, 3, [this](std::string what) { broken_in_any_case(freshness_referee::invariant, std::move(what)); }};
   bool going_ = false;
 };
 
 }  // namespace
 
 exploration_subject service_discovery_subject() {
-  return {.name = "service_discovery", .own_nodes = {service_path + "/"}, .work = begin_work<service_discovery_work>};
+  return {.name = "service_discovery",
+          .own_nodes = {service_path + "/"},
+          .work = begin_work<service_discovery_work>,
+          .rare_events = common_events(),
+          .trees = {"/s"}};
 }
 
 }  // namespace zkr::testing

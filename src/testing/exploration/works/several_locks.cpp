@@ -24,9 +24,7 @@ class holders {
  public:
   explicit holders(regime where) : where_(where) {}
 
-  void add(const grant& one, std::size_t of) {
-    if (one.held()) ++held_[of];
-  }
+  void add(std::size_t of) { ++held_[of]; }
   /// @return what is wrong.
   std::optional<std::string> count() {
     for (std::size_t i = 0; i < held_.size(); ++i) {
@@ -68,9 +66,11 @@ class multi_lock_work final : public exploration_work {
 
   void look() override {
     for (const auto* const one : all_) {
-      for (const auto& each : one->locks.grants()) holders_.add(each, place_of(each.path()));
+      for (const auto& each : one->locks.grants()) {
+        if (excludes_others(each)) holders_.add(place_of(each.path()));
+      }
     }
-    if (auto wrong = holders_.count()) broken("one holder", *std::move(wrong));
+    if (auto wrong = holders_.count()) broken_in_any_case("one holder", *std::move(wrong));
   }
 
   /// Each gets what it wants once more.
@@ -144,9 +144,11 @@ class cohort_work final : public exploration_work {
 
   void look() override {
     for (const auto* const one : all_) {
-      for (const auto& each : one->threads) holders_.add(each.locks, 0);
+      for (const auto& each : one->threads) {
+        if (excludes_others(each.locks)) holders_.add(0);
+      }
     }
-    if (auto wrong = holders_.count()) broken("one holder", *std::move(wrong));
+    if (auto wrong = holders_.count()) broken_in_any_case("one holder", *std::move(wrong));
   }
 
   bool settled() override {
@@ -184,11 +186,19 @@ class cohort_work final : public exploration_work {
 }  // namespace
 
 exploration_subject multi_lock_subject() {
-  return {.name = "multi_lock", .own_nodes = {"/l/a/", "/l/b/", "/l/c/"}, .work = begin_work<multi_lock_work>};
+  return {.name = "multi_lock",
+          .own_nodes = {"/l/a/", "/l/b/", "/l/c/"},
+          .work = begin_work<multi_lock_work>,
+          .rare_events = common_events(),
+          .trees = {"/l"}};
 }
 
 exploration_subject mutex_cohort_subject() {
-  return {.name = "mutex_cohort", .own_nodes = {"/l/a/"}, .work = begin_work<cohort_work>};
+  return {.name = "mutex_cohort",
+          .own_nodes = {"/l/a/"},
+          .work = begin_work<cohort_work>,
+          .rare_events = common_events(),
+          .trees = {"/l"}};
 }
 
 }  // namespace zkr::testing

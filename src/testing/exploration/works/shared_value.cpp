@@ -74,7 +74,11 @@ class shared_value_work final : public exploration_work {
 }  // namespace
 
 exploration_subject shared_value_subject() {
-  return {.name = "shared_value", .own_nodes = {"/v/"}, .work = begin_work<shared_value_work>};
+  return {.name = "shared_value",
+          .own_nodes = {"/v/"},
+          .work = begin_work<shared_value_work>,
+          .rare_events = common_events(),
+          .trees = {"/v"}};
 }
 
 }  // namespace zkr::testing

@@ -22,6 +22,7 @@ struct queue_member {
   std::vector<claimed_task> tasks;
   bool takes = false;
   int calls = 0;  ///< The pending calls other than takes.
+  bool owes_a_put = false;
 };
 
 /// Each finish creates a znode /done-DATA-N, so the servers' tree shows how often a task was finished.
@@ -56,12 +57,17 @@ class work_queue_work final : public exploration_work {
     std::set<std::int64_t> held;
     for (const auto* const one : all_) {
       for (const auto& task : one->tasks) {
-        if (task.held() && !held.insert(task.id()).second && where_ == regime::inside)
-          broken("one holder", "two workers hold task " + std::to_string(task.id()));
+        if (excludes_others(task) && !held.insert(task.id()).second && where_ == regime::inside)
+          broken_in_any_case("one holder", "two workers hold task " + std::to_string(task.id()));
       }
     }
     // The first idle worker and the sweeper watch the head. Every take consumes those watches.
     if (in_peace_ && world_.most_watchers("/q/taken") > 2) broken("no herd", "more than two clients watch the head");
+  }
+
+  /// A queue that has lost its tasks is empty, so only new tasks show that it works.
+  void calm() override {
+    for (auto* const one : all_) one->owes_a_put = data_lost();
   }
 
   /// Works until the queue is empty, including its dead letters.
@@ -69,6 +75,7 @@ class work_queue_work final : public exploration_work {
     for (auto* const one : all_) {
       while (!one->tasks.empty()) end_task(*one, finishes, {});
       if (!one->takes) take(*one, {});
+      if (one->owes_a_put && one->calls == 0) put(*one, {});
     }
     if (auto& first = all_[0]; first.calls == 0) {
       for (const auto& path : world_.nodes("/q/dead/")) retry(first, std::stoll(path.substr(path.rfind('/') + 1)));
@@ -109,7 +116,8 @@ class work_queue_work final : public exploration_work {
   void put(queue_member& one, const call_options& wait) {
     std::vector<std::string> data(1 + random_.below(2));
     for (auto& each : data) each = std::to_string(++names_);
-    const auto judge = [this, data](const result<std::int64_t>& first) {
+    const auto judge = [this, &one, data, owed = one.owes_a_put](const result<std::int64_t>& first) {
+      if (first && owed) one.owes_a_put = false;
       if (!first) failed(first.error(), {errc::overloaded});
       for (std::size_t i = 0; i < data.size(); ++i) {
         if (first || first.error().outcome() == outcome::not_applied) expected_[data[i]] = first ? 1 : 0;
@@ -227,7 +235,9 @@ class work_queue_work final : public exploration_work {
 exploration_subject work_queue_subject() {
   return {.name = "work_queue",
           .own_nodes = {"/q/workers/", "/q/idle/", "/q/producers/"},
-          .work = begin_work<work_queue_work>};
+          .work = begin_work<work_queue_work>,
+          .rare_events = common_events(),
+          .trees = {"/q"}};
 }
 
 }  // namespace zkr::testing

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "testing/exploration/participant.hpp"
+
+namespace zkr::testing {
+
+/// Carries out the rare events of a schedule, and tells the referee what they excuse and for how long.
+class rare_events {
+ public:
+  struct limits {
+    duration recovery;   ///< After this time, all leases have passed and all clients know what has happened.
+    duration abandoned;  ///< How long a session may outlive the last reply that its client got.
+  };
+
+  rare_events(const std::vector<std::string>& trees, const exploration_schedule& schedule, limits within,
+              simulation& world, recorder& into)
+      : trees_(trees), schedule_(schedule), limits_(within), world_(world), into_(into) {}
+
+  /// Starts the step at `place`, which concerns the servers' data. @return whether it does something.
+  bool start(std::size_t place);
+  /// Starts the step at `place`, which concerns a live process. @return whether it does something.
+  bool start(std::size_t place, participant& whom);
+  /// Ends a step that lasts.
+  void finish(std::size_t place);
+  /// To be called after every event of the simulation.
+  void look() {
+    if (world_.now() >= leases_pass_at_) end_excuse();
+  }
+  /// Whether the operator is still deleting.
+  [[nodiscard]] bool is_deleting() const noexcept { return deleting_.has_value(); }
+
+ private:
+  /// A process that cannot log in or gets no replies.
+  struct outage {
+    simulation::process* process;
+    std::int64_t session;
+  };
+
+  bool delete_trees(std::size_t place);
+  void delete_from(std::size_t tree);
+  void delete_at_once(std::size_t tree);
+  void recreate();
+  void end_deletion();
+  bool age_versions(std::size_t writes_left);
+  void begin_loss();
+  void end_loss();
+  void end_excuse();
+  void end_outage(const step& one, const outage& of);
+  [[nodiscard]] bool is_overdue(const step& outage_step) const;
+
+  const std::vector<std::string>& trees_;
+  const exploration_schedule& schedule_;
+  const limits limits_;
+  simulation& world_;
+  recorder& into_;
+  std::map<std::size_t, std::size_t> snapshots_;  ///< By the place of their step.
+  std::map<std::size_t, outage> outages_;         ///< Likewise.
+  std::optional<std::size_t> deleting_;           ///< The place of the step that the operator is carrying out.
+  client operator_;
+  time_point leases_pass_at_ = no_deadline;
+};
+
+}  // namespace zkr::testing

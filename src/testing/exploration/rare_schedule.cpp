@@ -1,0 +1,163 @@
+#include "testing/exploration/rare_schedule.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/requests/profile.hpp"
+#include "testing/exploration/dice.hpp"
+
+namespace zkr::testing {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+class event_author {
+ public:
+  explicit event_author(exploration_schedule& into)
+      : random_(into.world.seed ^ 0x5eed'0f'e7e975U), into_(into), timeout_(into.session_timeout) {}
+
+  void write(const std::vector<step_kind>& allowed) {
+    thin_out();
+    const auto first = choose(allowed);
+    const auto second = random_.one_in(4) ? choose(allowed) : first;
+    add(first);
+    if (second != first) add(second);
+    // This one moves the steps after it, so it comes last.
+    if (first == step_kind::age_versions || second == step_kind::age_versions) age_versions();
+    std::stable_sort(into_.steps.begin(), into_.steps.end(), [](const step& a, const step& b) { return a.at < b.at; });
+    std::stable_sort(into_.breaks.begin(), into_.breaks.end(),
+                     [](const auto& a, const auto& b) { return a.at < b.at; });
+  }
+
+ private:
+  /// A lost session repairs most of the damage that an event does, so the other faults must often leave it alone.
+  void thin_out() {
+    auto& steps = into_.steps;
+    steps.resize(std::min<std::size_t>(steps.size(), into_.contenders + 4 + random_.below(20)));
+    const auto share = 1 + random_.below(4);
+    std::vector<step> kept;
+    for (const auto& one : steps) {
+      const bool disturbs = is_fault(one.kind) || one.kind == step_kind::close;
+      // After a wipe, zxids no longer tell which grants are older than an event.
+      if (!disturbs || (one.kind != step_kind::wipe && random_.one_in(share))) kept.push_back(one);
+    }
+    steps = std::move(kept);
+    for (const auto& one : steps) moments_.push_back(one.at);
+  }
+
+  /// A seed keeps its event if another kind is allowed or forbidden.
+  step_kind choose(const std::vector<step_kind>& allowed) {
+    const auto all = all_rare_events();
+    dice own(random_.below(std::uint64_t{1} << 32U));
+    for (;;) {
+      const auto kind = all[own.below(all.size())];
+      if (std::find(allowed.begin(), allowed.end(), kind) != allowed.end()) return kind;
+    }
+  }
+
+  duration some_step() { return moments_[random_.below(moments_.size())]; }
+  /// Half of these times lie so closely after a step that its requests are in flight.
+  duration some_time() {
+    const auto after = random_.until(random_.one_in(2) ? 4 * into_.world.most_latency : duration(seconds(1)));
+    return some_step() + after;
+  }
+  std::size_t somebody() { return random_.one_in(2) ? step::holder : random_.below(into_.contenders); }
+
+  /// The contenders go on with their work after an event, even if it comes at the end of the schedule.
+  void go_on_after(duration at) {
+    constexpr std::array kinds = {step_kind::acquire, step_kind::acquire, step_kind::release, step_kind::write};
+    for (auto left = random_.below(10); left > 0; --left) {
+      at += random_.of_any_size(timeout_);
+      const auto kind = kinds.at(random_.below(kinds.size()));
+      into_.steps.push_back({.at = at, .kind = kind, .whom = random_.below(into_.contenders)});
+    }
+  }
+
+  void add(step_kind kind) {
+    step one{.at = some_time(), .kind = kind};
+    switch (kind) {
+      case step_kind::delete_tree: one.count = random_.below(2); break;
+      case step_kind::restore: one.span = random_.until(random_.one_in(2) ? timeout_ : 2 * timeout_); break;
+      case step_kind::fail_login:
+        into_.world.users = {{"contender", "secret"}};
+        one.count = random_.one_in(3) ? 1 : 0;
+        [[fallthrough]];
+      case step_kind::drop_replies:
+        one.whom = somebody();
+        one.span = random_.one_in(2) ? random_.until(2 * timeout_) : 9 * timeout_ / 2 + random_.until(timeout_);
+        into_.steps.push_back(one);
+        return;
+      case step_kind::throttle: return throttle();
+      case step_kind::rewrite: return rewrite(one.at);
+      default: return;
+    }
+    into_.steps.push_back(one);
+    go_on_after(one.at + one.span);
+  }
+
+  void throttle() {
+    for (auto left = 2 + random_.below(12); left > 0; --left) {
+      const auto at = random_.one_in(6) ? duration::zero() : std::max(duration::zero(), some_step() - milliseconds(1));
+      const auto whom = somebody();
+      into_.steps.push_back({.at = at, .kind = step_kind::throttle, .whom = whom, .count = random_.below(8)});
+    }
+  }
+
+  /// The holder's znode is rewritten again and again, and an operator breaks the lock meanwhile.
+  void rewrite(duration at) {
+    if (random_.one_in(2)) {
+      into_.world.super_user = "super:secret";
+      // Nothing but its mark can stop a super user, so `--lease` is not safe with one of an earlier release.
+      for (auto& one : into_.breaks) one.ignored = false;
+    }
+    const auto length = timeout_ / 4 + random_.until(timeout_);
+    const auto broken_at = at + random_.until(length);
+    into_.breaks.push_back({.at = broken_at, .whom = random_.below(into_.contenders), .forced = random_.one_in(2)});
+    for (const auto end = at + length; at < end;) {
+      at += timeout_ / 50 + random_.until(timeout_ / 8);
+      into_.steps.push_back({.at = at, .kind = step_kind::rewrite, .whom = step::holder});
+    }
+  }
+
+  /// The contenders work without faults, and close their clients. Their successors find znodes that are much older.
+  void age_versions() {
+    const auto closed_at = milliseconds(1500) + random_.until(milliseconds(1500));
+    const auto delay = closed_at + seconds(2);
+    for (auto& one : into_.steps) {
+      if (one.at >= closed_at || one.kind >= step_kind::close) one.at += delay;
+    }
+    for (auto& one : into_.breaks) one.at += delay;
+    for (std::size_t i = 0; i < into_.contenders; ++i) {
+      into_.steps.push_back({.at = closed_at, .kind = step_kind::close, .whom = i, .span = milliseconds(1500)});
+    }
+    const std::size_t to_the_largest = random_.one_in(5) ? std::size_t{1} << 31U : 0;
+    into_.steps.push_back(
+        {.at = closed_at + seconds(1), .kind = step_kind::age_versions, .count = to_the_largest + random_.below(5)});
+    go_on_after(delay);
+  }
+
+  dice random_;
+  exploration_schedule& into_;
+  const duration timeout_;
+  std::vector<duration> moments_ = {duration::zero()};  ///< When the ordinary steps happen.
+};
+
+}  // namespace
+
+std::vector<step_kind> all_rare_events() {
+  std::vector<step_kind> all;
+  for (std::size_t i = 0; i < step_kinds; ++i) {
+    if (is_rare(static_cast<step_kind>(i))) all.push_back(static_cast<step_kind>(i));
+  }
+  return all;
+}
+
+exploration_schedule with_rare_events(exploration_schedule drawn, std::vector<step_kind> allowed) {
+  const bool has_logins = backend::profile_of(backend::to_backend(drawn.world.compatibility)).knows(wire::opcode::sasl);
+  std::erase_if(allowed, [&](step_kind one) { return !is_rare(one) || (one == step_kind::fail_login && !has_logins); });
+  if (!allowed.empty()) event_author(drawn).write(allowed);
+  return drawn;
+}
+
+}  // namespace zkr::testing

@@ -1,0 +1,80 @@
+#include <gtest/gtest.h>
+
+#include "testing/exploration/subjects.hpp"
+
+// Explorations with rare events: the recipes survive them, and the checks that remain still find faults.
+namespace zkr::testing::rare_events_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class RareEventsOf : public ::testing::TestWithParam<exploration_subject> {};
+
+TEST_P(RareEventsOf, every_kind_is_survived) {
+  std::size_t runs = 0;
+  for (const auto kind : GetParam().rare_events) {
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+      const auto profile = server_compatibilities.at(runs++ % server_compatibilities.size());
+      const auto run = play(GetParam(), draw_schedule(seed, {.compatibility = profile, .rare_events = {kind}}));
+      ASSERT_FALSE(run.violated) << timeline(run);
+    }
+  }
+  EXPECT_GT(runs, 0U);
+}
+
+INSTANTIATE_TEST_SUITE_P(Recipes, RareEventsOf, ::testing::ValuesIn(own_subjects()),
+                         [](const auto& of) { return of.param.name; });
+
+TEST(RareEvents, every_kind_takes_effect_in_random_schedules) {
+  for (const auto kind : all_rare_events()) {
+    std::size_t done = 0;
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+      done += play(claim_election_subject(), draw_schedule(seed, {.rare_events = {kind}}))
+                  .done.at(static_cast<std::size_t>(kind));
+    }
+    EXPECT_GT(done, 0U) << to_string(kind);
+  }
+}
+
+TEST(RareEvents, a_schedule_has_only_those_that_it_asks_for) {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    for (const auto& one : draw_schedule(seed, {.rare_events = {step_kind::throttle}}).steps) {
+      EXPECT_TRUE(!is_rare(one.kind) || one.kind == step_kind::throttle);
+    }
+  }
+}
+
+std::string_view wrong_with(const exploration_subject& recipe, std::vector<step> steps,
+                            const exploration_bounds& bounds = {}) {
+  const auto run = play(recipe, {.contenders = 2, .steps = std::move(steps)}, bounds);
+  return run.violated ? run.violated->invariant : "nothing";
+}
+
+TEST(RareEvents, a_holder_whose_znode_was_deleted_may_overlap_only_until_its_lease_has_passed) {
+  const std::vector<step> steps{{.at = 0ms, .kind = step_kind::acquire, .whom = 0},
+                                {.at = 1000ms, .kind = step_kind::pause, .whom = 0, .span = 2s},
+                                {.at = 1010ms, .kind = step_kind::delete_tree},
+                                {.at = 1100ms, .kind = step_kind::acquire, .whom = 1}};
+  EXPECT_EQ(wrong_with(mutex_subject(), steps), "nothing");
+  EXPECT_EQ(wrong_with(mutex_subject(), steps, {.recovery_timeouts = 0.1}), "one holder");
+}
+
+TEST(RareEvents, holders_whose_znodes_are_younger_than_the_deletion_never_overlap) {
+  auto lax = semaphore_subject();
+  lax.permits = 1;
+  EXPECT_EQ(wrong_with(lax, {{.at = 0ms, .kind = step_kind::delete_tree},
+                             {.at = 100ms, .kind = step_kind::acquire, .whom = 0},
+                             {.at = 100ms, .kind = step_kind::acquire, .whom = 1},
+                             {.at = 500ms, .kind = step_kind::release, .whom = 1}}),
+            "one holder");
+}
+
+TEST(RareEvents, a_session_that_outlives_the_limit_is_reported) {
+  const std::vector<step> steps{{.at = 0ms, .kind = step_kind::acquire, .whom = 0},
+                                {.at = 1s, .kind = step_kind::drop_replies, .whom = 0, .span = 3s}};
+  EXPECT_EQ(wrong_with(mutex_subject(), steps), "nothing");
+  EXPECT_EQ(wrong_with(mutex_subject(), steps, {.abandoned_timeouts = 0.5}), "abandoned sessions end");
+}
+
+}  // namespace
+}  // namespace zkr::testing::rare_events_test

@@ -25,7 +25,7 @@ void enter_machine::begin() {
 
 void enter_machine::create() {
   enter("joining");
-  is_in_ = false;
+  is_in_ = waiting_ = false;
   create_once({own_->path, options_.id, {.mode = create_mode::ephemeral, .acl = options_.acl}},
               &enter_machine::on_created,
               directory_options{.mode = create_mode::container, .acl = options_.parent_acl});
@@ -44,22 +44,23 @@ void enter_machine::on_created(settled<created> made) {
 
 void enter_machine::look() {
   enter("looking");
-  ask(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_ready_changed);
+  waiting_ = false;
+  ask(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_change);
   ask_behind(list_children{path()}, &enter_machine::on_listed);
 }
 
 void enter_machine::look_behind() {
-  ask_behind(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_ready_changed);
+  ask_behind(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_change);
   ask_behind(list_children{path()}, &enter_machine::on_listed);
 }
 
 void enter_machine::on_ready(settled<stat_t> ready) {
   if (!ready && !ready.is(errc::no_node)) return give_up(ready.error());
   ready_ = ready ? std::optional(*ready) : std::nullopt;
-  waiting_ = look_again_ = false;
+  look_again_ = false;
 }
 
-void enter_machine::on_ready_changed() {
+void enter_machine::on_change() {
   look_again_ = true;
   if (waiting_) look();
 }
@@ -82,6 +83,10 @@ void enter_machine::wait() {
   if (look_again_) return look();
   go_on("waiting");
   waiting_ = true;
+  const auto on_own = [this](settled<node> own) {
+    if (own.is(errc::no_node)) on_change();
+  };
+  ask(read_node{own_->path, true}, on_own, &enter_machine::on_change);
 }
 
 /// There was a ready before us, and we are too few for another: is it of a round that goes on?
@@ -136,6 +141,7 @@ void enter_machine::give_up(const error& why) {
 }
 
 void enter_machine::on_cancel() {
+  waiting_ = false;
   if (is_in_) discard(own_->path);
   end();
 }

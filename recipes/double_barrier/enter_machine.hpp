@@ -29,10 +29,11 @@ class enter_machine final : public settled_machine {
  private:
   void begin() override;
   void on_cancel() override;
+  void on_reconnected() override { on_change(); }  // no watch reports what a restore has changed
 
   void on_created(settled<created> made);
   void on_ready(settled<stat_t> ready);
-  void on_ready_changed();
+  void on_change();
   void on_listed(settled<child_list> children);
   void on_opened(settled<committed> opened);
   void on_other(settled<stat_t> other);
@@ -49,8 +50,8 @@ class enter_machine final : public settled_machine {
   const double_barrier_options options_;
   const std::shared_ptr<member_node> own_;
   bool is_in_ = false;           // our node may be there, and it is for this class to remove it
-  bool waiting_ = false;         // for the watch on ready alone
-  bool look_again_ = false;      // ready has changed since it was looked at
+  bool waiting_ = false;         // for the watches alone
+  bool look_again_ = false;      // something has changed since the last look
   std::optional<stat_t> ready_;  // as the last look saw it
   std::size_t unjudged_ = 0;     // other members
 };

@@ -65,8 +65,9 @@ void handoff_machine::on_request(settled<node> found) {
     return leave();
   }
   if (now->stage == handoff_stage::busy) {
+    // The candidates may already have made way for our successor.
     return leave_with(
-        own_error(errc::node_exists, "another handoff is in progress, and the leader is finishing its work"));
+        interruption(errc::node_exists, "another handoff is in progress, and the leader is finishing its work"));
   }
   const bool accepted = now->stage == handoff_stage::accepted;
   if (successor_left_) {

@@ -39,11 +39,6 @@ void ranked_machine::on_session_over() {
 
 bool ranked_machine::is_own(const std::string& name) const { return own_ && node_name(own_->path) == name; }
 
-/// In any other state before the grant, a listing is already on its way.
-void ranked_machine::list_if_waiting() {
-  if (state_name() == "arming" || state_name() == "waiting") list();
-}
-
 // ---- the position in the queue --------------------------------------------------------------------------------------
 
 void ranked_machine::take_turn(const std::vector<contender>& turns) {

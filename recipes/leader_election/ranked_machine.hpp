@@ -28,7 +28,6 @@ class ranked_machine final : public queue_machine {
 
   [[nodiscard]] bool steps_aside(const std::vector<contender>& turns, std::size_t own) const;
   [[nodiscard]] bool is_own(const std::string& name) const;
-  void list_if_waiting();
 
   void follow_request();
   void on_request_stat(settled<stat_t> found);

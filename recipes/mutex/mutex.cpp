@@ -5,6 +5,7 @@
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/mutex/cohort.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -37,7 +38,7 @@ void read_mutex_contenders(const operations& client, const mutex_options& option
                            handler<std::vector<lock_contender>> done, call_options wait) {
   const auto mark_revoked = [](std::vector<lock_contender> all) {
     for (auto& one : all) {
-      one.asked_to_leave = one.id == recipes::revocation_message;
+      one.asked_to_leave = one.id == detail::revocation_request;
       if (one.asked_to_leave) one.id.clear();
     }
     return all;

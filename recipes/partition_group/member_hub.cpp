@@ -72,19 +72,21 @@ void member_hub::join(handler<void> done, call_options wait) {
   };
   limit(client_, "join", std::move(answered), wait, [this, &wait](handler<void> answer) {
     joining_ = std::move(answer);
-    if (is_open_to_members(options_.acl)) return start(options_.acl);
-    auto on_read = [self = shared_from_this()](const result<acl_list>& found) { self->start(found); };
-    zkr::detail::read_acl_of(client_, group_paths{options_.path} / "config", std::move(on_read), wait);
+    if (is_open_to_members(options_.acl)) return start(false);
+    auto on_read = [self = shared_from_this()](const result<acl_list>& found) {
+      self->start(found && is_open_to_members(*found));
+    };
+    zkr::detail::read_acl_of_a_child(client_, group_paths{options_.path} / "members", std::move(on_read), wait);
   });
 }
 
-/// The epochs and checkpoints that a member creates outlive it, so its ACL must not shut out the members of an open group.
-void member_hub::start(const result<acl_list>& of_group) {
-  if (of_group && is_open_to_members(*of_group) && !is_open_to_members(options_.acl)) {
+/// The epochs and checkpoints that a member creates outlive it, so its ACL must not shut out the members that are running.
+void member_hub::start(bool shuts_others_out) {
+  if (shuts_others_out) {
     return std::exchange(joining_, nullptr)(
         error(errc::invalid_argument, group_recipe, options_.path,
-              "the group is open to world:anyone, but acl is not, so other members could not use this member's znodes; "
-              "leave acl unset, or set the ACL on all znodes of the group first"));
+              "the group is open to world:anyone, but acl is not, so the running members could not use this member's "
+              "znodes; leave acl unset, or set the ACL on all znodes of the group first"));
   }
   driver::run(client_, std::make_unique<member_machine>(options_, shared_from_this()), shared_from_this());
 }

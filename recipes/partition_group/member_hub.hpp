@@ -40,7 +40,7 @@ class member_hub final : public driver::listener,
   void on_claim_over(const std::shared_ptr<claim>& one) override;
   void on_checkpoint_lost(const error& why) override;
 
-  void start(const result<acl_list>& of_group);
+  void start(bool shuts_others_out);
   void hand_out(const std::shared_ptr<const grant>& lease, const std::shared_ptr<claim>& one);
   void report_standby(int number, bool is_standby);
 

@@ -154,8 +154,15 @@ class dead_letter_removal final : public task_machine {
   void on_session_over() override { in_doubt_ = czxid_.has_value(); }
 
   void on_gone() {
-    if (in_doubt_) return succeed();
-    fail(own_error(errc::no_node, "task " + std::to_string(id_) + " is not a dead letter of this queue"));
+    auto why = own_error(errc::no_node, "task " + std::to_string(id_) + " is not a dead letter of this queue");
+    if (!in_doubt_) return fail(std::move(why));
+    // Another client may have done the opposite. A retried task that is gone may also have been finished already.
+    ask(check_exists{at().task(id_)}, [this, why](settled<stat_t> task) {
+      if (!task && !task.is(errc::no_node)) return fail(interruption(task.error().code()));
+      const bool retries = fate_ == dead_letter_fate::retry;
+      if (retries == static_cast<bool>(task)) return succeed();
+      fail(retries ? interruption(errc::no_node, why.detail()) : why);
+    });
   }
 
   void on_written(settled<committed> results) {

@@ -153,10 +153,10 @@ std::string configuration(const ensemble_plan& plan, std::size_t which, const fs
   return text;
 }
 
-/// Fields 3 and 22 of /proc/PID/stat: the state, and when it started. A pid alone may be another process's by now.
+/// What /proc/PID/stat says about a process.
 struct process_facts {
-  char state = 'X';
-  std::string started;
+  bool exited = false;
+  std::string started;  ///< A pid alone may be another process's by now.
 };
 
 std::optional<process_facts> facts_of(pid_t pid) {
@@ -164,8 +164,14 @@ std::optional<process_facts> facts_of(pid_t pid) {
   if (!text || text->rfind(')') == std::string::npos) return std::nullopt;
   std::istringstream fields(text->substr(text->rfind(')') + 1));
   process_facts facts;
-  fields >> facts.state;
-  for (int field = 4; field <= 22; ++field) fields >> facts.started;
+  char state = 'X';
+  int threads = 0;
+  std::string skipped;
+  fields >> state;
+  for (int field = 4; field < 20; ++field) fields >> skipped;
+  fields >> threads >> skipped >> facts.started;
+  // The state is that of the main thread. The ports stay open until the last thread has exited.
+  facts.exited = state == 'Z' && threads <= 1;
   return fields ? std::optional(facts) : std::nullopt;
 }
 
@@ -380,7 +386,7 @@ std::optional<pid_t> ensemble_member::process() const {
   if (!(fields >> pid >> started) || pid <= 1) return std::nullopt;
   const auto facts = facts_of(pid);
   if (!facts || facts->started != started) return std::nullopt;
-  if (facts->state != 'Z') return pid;
+  if (!facts->exited) return pid;
   ::waitpid(pid, nullptr, WNOHANG);  // where it is a child of ours
   return std::nullopt;
 }
@@ -425,7 +431,7 @@ void ensemble_member::stop_stray(std::chrono::milliseconds timeout) const {
   const auto gone = [pid = *stray] {
     ::waitpid(pid, nullptr, WNOHANG);  // where it is a child of ours
     const auto facts = facts_of(pid);
-    return !facts || facts->state == 'Z';
+    return !facts || facts->exited;
   };
   ::kill(*stray, SIGTERM);
   ::kill(*stray, SIGCONT);

@@ -38,6 +38,8 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
     time_point since;
   };
 
+  /// For writes that are repeated without a pause.
+  static constexpr int most_attempts = 5;
   static constexpr duration poll_interval = std::chrono::milliseconds(100);
   /// For a znode whose mark has been erased, so that the holder is likely to find the next one.
   static constexpr duration short_poll_interval = std::chrono::milliseconds(10);
@@ -106,7 +108,8 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
     }
     client_.async_commit(std::move(writes), then<results>([this, at, data](const result<results>& written) {
                            // A client that writes all the time must not keep the break from its next step.
-                           if (!written && written.error().code() == errc::bad_version) return take_step();
+                           if (!written && written.error().code() == errc::bad_version)
+                             return !stage_ && ++conflicts_ < most_attempts ? poll() : take_step();
                            if (!written) return retry_or_fail(written.error());
                            const node marked{data, written->at(at).stat};
                            if (holder_) holder_ = marked;
@@ -224,14 +227,17 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   }
 
   /// A stopped break leaves its request in place. One that has failed takes it back.
-  void finish(result<break_result> outcome) {
-    restore_acl([this, outcome = std::move(outcome)] {
+  void finish(result<break_result> outcome, int attempt = 1) {
+    restore_acl([this, attempt, outcome = std::move(outcome)] {
       const bool stands = outcome ? *outcome == break_result::deleted : outcome.error().code() == errc::cancelled;
       if (stands || !holder_ || !is_marked(*holder_)) return done_(outcome);
       transaction writes;
       recipes::set_at(writes, request_.path, std::string(payload_of(*holder_)), holder_->stat.version);
-      client_.async_commit(std::move(writes),
-                           then<results>([this, outcome](const result<results>&) { done_(outcome); }));
+      client_.async_commit(std::move(writes), then<results>([this, attempt, outcome](const result<results>& written) {
+                             const bool tries_again =
+                                 !written && is_transient(written.error()) && attempt < most_attempts;
+                             tries_again ? finish(outcome, attempt + 1) : done_(outcome);
+                           }));
     });
   }
 
@@ -242,6 +248,7 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
   bool is_readable_ = false;
   std::optional<standing_mark> mark_;
   bool was_erased_ = false;
+  int conflicts_ = 0;  ///< Of the first mark with other writes.
   node epoch_;
   std::optional<acl_list> acl_;  ///< The ACL to restore, while the znode may be unreadable.
   std::int64_t blocked_aversion_ = -1;

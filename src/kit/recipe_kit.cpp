@@ -7,6 +7,7 @@
 #include "client/uuid.hpp"
 #include "client/watch/subscription_state.hpp"
 #include "kit/settled_write.hpp"
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -22,10 +23,16 @@ void start_here(unique_function<void()> start) {
   start();
 }
 
-void read_acl_of(const operations& client, std::string path, handler<acl_list> done, call_options wait) {
+void read_acl_of_a_child(const operations& client, const std::string& path, handler<acl_list> done, call_options wait) {
   const auto& core = recipe_access::core(client);
-  if (!core) return done(error(errc::closed, "get_acl", std::move(path)));
-  operations(core, core->inner_executor(), 0).async_get_acl(std::move(path), std::move(done), std::move(wait));
+  if (!core) return done(error(errc::closed, "get_acl", path));
+  operations inner(core, core->inner_executor(), 0);
+  auto on_listed = [inner, path, wait, done = std::move(done)](const result<child_list>& found) mutable {
+    if (!found) return done(found.error());
+    if (found->names.empty()) return done(error(errc::no_node, "get_acl", path));
+    inner.async_get_acl(join_path(path, found->names.front()), std::move(done), wait);
+  };
+  inner.async_children(path, std::move(on_listed), {}, std::move(wait));
 }
 
 }  // namespace detail

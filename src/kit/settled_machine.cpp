@@ -104,7 +104,9 @@ void settled_machine::begin_session() {
 
 void settled_machine::end_session() {
   if (release_is_unconfirmed()) {
-    blame(own_error(errc::ownership_lost, "the session ended before the server confirmed a release"));
+    auto why = own_error(errc::ownership_lost, "the session ended before the server confirmed a release");
+    if (!has_grant_) why.set_sent(outcome::unknown);  // A release can write something, such as a dead letter.
+    blame(std::move(why));
   }
   if (!was_granted_) drop_grant();
   has_grant_ = has_session_ = false;

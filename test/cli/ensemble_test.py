@@ -7,6 +7,7 @@ import re
 import shutil
 import socket
 import subprocess
+import sys
 import threading
 import unittest
 from pathlib import Path
@@ -193,6 +194,19 @@ class files(ensemble_test):
         self.assertEqual(self.ensemble("stop", "--member", "3").returncode, 2)
         self.assertEqual(self.ensemble("stop", "--member", "2").returncode, 0)
         self.assertFalse((self.folder / "member-3").exists())
+
+    def test_stop_waits_for_the_threads_that_outlive_the_main_thread(self):
+        self.ensemble("init", "1")
+        program = ("import ctypes, threading; "
+                   "threading.Thread(target=threading.Event().wait).start(); ctypes.CDLL(None).pthread_exit(None)")
+        server = subprocess.Popen([sys.executable, "-c", program])
+        self.addCleanup(server.wait)
+        self.addCleanup(server.kill)
+        stat = Path(f"/proc/{server.pid}/stat")
+        wait_until(lambda: stat.read_text().split()[2] == "Z", "the end of the main thread")
+        (self.folder / "member-1/pid").write_text(f"{server.pid} {stat.read_text().split()[21]}\n")
+        self.assertEqual(self.ensemble("stop").returncode, 0)
+        self.assertEqual(server.poll(), -signal.SIGTERM)
 
     def test_a_pid_that_is_somebody_elses_is_left_alone(self):
         self.ensemble("init", "1", "--client-port", str(free_ports(1)))

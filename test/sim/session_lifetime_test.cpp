@@ -70,6 +70,15 @@ TEST_P(session_lifetime, a_client_without_replies_does_not_renew_a_session_that_
   EXPECT_TRUE(ends_within(timeout + 2 * tick));
 }
 
+TEST_P(session_lifetime, a_session_whose_first_login_was_interrupted_is_not_taken_for_that_of_a_ticket) {
+  world.fail_logins(process, login_failure::interrupted);
+  zk = process.connect(options).value();
+  world.run_for(tick);
+  world.fail_logins(process, login_failure::none);
+  ASSERT_TRUE(connects());
+  EXPECT_FALSE(zk.session().resumed);
+}
+
 TEST_P(session_lifetime, a_client_that_cannot_log_in_closes_the_session_that_it_gives_up) {
   for (const auto how : {login_failure::interrupted, login_failure::rejected}) {
     first = zk.session().id;

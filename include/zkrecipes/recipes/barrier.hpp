@@ -38,6 +38,7 @@ class barrier {
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @par Errors
   /// - `timed_out`, `cancelled`, `session_lost`, `closed`: the outcome is unknown if the barrier may have been set.
+  /// - `connection_loss`: the outcome is unknown. The call does not retry, because that could undo another client's call.
   /// - `invalid_path`, or an error from the server such as `no_auth`.
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking

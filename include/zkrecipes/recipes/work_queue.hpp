@@ -229,7 +229,7 @@ class work_queue {
   /// Returns a dead letter to the queue, with its ID and a new set of attempts.
   ///
   /// @par Errors
-  /// - `no_node`: there is no such dead letter.
+  /// - `no_node`: there is no such dead letter. The outcome is unknown if a reply was lost and the task is gone by now.
   /// - `timed_out`, `cancelled`, `closed`: the outcome is unknown, and you can call the function again.
   /// @par Blocking
   /// The call blocks for at most `wait.timeout` (default: 15 s) plus 100 ms.

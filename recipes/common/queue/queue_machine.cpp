@@ -88,6 +88,11 @@ void queue_machine::list() {
   ask(list_children{settings_.path}, &queue_machine::on_listed);
 }
 
+/// In any other state before the grant, a listing is already on its way.
+void queue_machine::list_if_waiting() {
+  if (state_name() == "arming" || state_name() == "waiting") list();
+}
+
 void queue_machine::on_listed(settled<child_list> children) {
   if (children.is(errc::no_node)) return begin_anew();
   if (!children) return leave_with(children.error());
@@ -172,6 +177,11 @@ void queue_machine::on_predecessor(settled<reply_value> found) {
 void queue_machine::on_change(watch_event_type change) {
   if (change == watch_event_type::removed) return move_up();
   arm();  // the one-shot watch is spent on something else
+}
+
+/// Restored servers may have lost our znode, and the next in line would get the grant without another look.
+void queue_machine::on_reconnected() {
+  if (predecessor_is_first_ && !settings_.list_when_woken) list_if_waiting();
 }
 
 /// The predecessor is gone.

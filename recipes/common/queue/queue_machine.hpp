@@ -68,6 +68,7 @@ class queue_machine : public settled_machine {
 
   void begin() override;
   void on_session_over() override;
+  void on_reconnected() override;
   /// The part of our name between the UUID and the number. It ends with the first of queue_settings::markers.
   [[nodiscard]] virtual std::string own_marker() const { return settings_.markers.front(); }
   /// Acts on a listing of the queue.
@@ -86,6 +87,7 @@ class queue_machine : public settled_machine {
   [[nodiscard]] error counter_exhausted(const std::string& directory) const;
   void begin_anew();
   void list();
+  void list_if_waiting();
   void leave();
   void leave_with(error why);
   void decline();

@@ -41,7 +41,7 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
       locks->warn_of_others(*tree);
     }
     const auto deleted = delete_scanned(on, *tree, with_.session().id, [this] { return was_interrupted(); });
-    if (!deleted) return deleted.error();
+    if (!deleted.has_value()) return deleted.error();
     if (*deleted) return {};
   }
   if (locks) {

@@ -121,9 +121,11 @@ std::optional<process_info> read_process(pid_t pid) {
   std::istringstream fields(text.substr(close + 1));
   std::string field;
   fields >> field >> process.parent >> process.group;
-  process.zombie = field == "Z";
-  for (int number = 6; number < 22; ++number) fields >> field;
-  fields >> process.start_time;
+  const bool main_thread_exited = field == "Z";
+  int threads = 0;
+  for (int number = 6; number < 20; ++number) fields >> field;
+  fields >> threads >> field >> process.start_time;
+  process.zombie = main_thread_exited && threads <= 1;
   return fields ? std::optional(process) : std::nullopt;
 }
 

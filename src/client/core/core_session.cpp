@@ -64,12 +64,16 @@ void client_core::take_session_event(section& held, const transport::session_eve
       queue_.transport_changed();
       trouble_.clear();
       refusal_.clear();
-      if (event.resumed && machine_.info().id == 0) ephemerals_.session_resumed();
-      machine_.connected(event);
-      if (event.resumed) {
-        keeper_.reattached(event);
+      // A new session is resumed before its first use if the connection was lost during the login.
+      const bool is_first = machine_.info().id == 0;
+      auto greeting = event;
+      if (is_first && !(options_.resume && machine_.info().generation == 1)) greeting.resumed = false;
+      if (greeting.resumed && is_first) ephemerals_.session_resumed();
+      machine_.connected(greeting);
+      if (greeting.resumed) {
+        keeper_.reattached(greeting);
       } else {
-        keeper_.session_began(event);
+        keeper_.session_began(greeting);
       }
       const auto can = link_->wire().what_it_can();
       // ClickHouse Keeper cannot resume a session, so leaving a slow server would lose all grants at once.
@@ -77,11 +81,11 @@ void client_core::take_session_event(section& held, const transport::session_eve
       support_.connected(event.clickhouse_keeper, can.exact_zxid);
       // A transport sends again what it was told, and on its first connection it was told nothing: the session may be another
       // process's.
-      if (!event.resumed || event.connection == 1 || !can.resends_auth) {
+      if (is_first || !can.resends_auth) {
         for (const auto& entry : auth_) submit_auth(entry);
       }
-      if (event.resumed && !can.rearms_watches) rearm_watches();
-      if (event.resumed) search_for_strays();
+      if (greeting.resumed && !can.rearms_watches) rearm_watches();
+      if (greeting.resumed) search_for_strays();
       break;
     }
     case kind::disconnected:

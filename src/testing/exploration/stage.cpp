@@ -217,6 +217,13 @@ void stage::calm_down() {
   if (after.leases_pending) (void)until([&] { return !after.leases_pending; }, 2 * recovery());
 }
 
+/// No time limit would end a run in which calls fail at once and are repeated at once.
+void stage::look_for_livelock() {
+  constexpr std::size_t most_in_one_instant = 20'000;
+  if (std::exchange(instant_, world_.now()) != instant_) events_in_instant_ = 0;
+  if (++events_in_instant_ > most_in_one_instant) judge_.broken("recovery", "events follow each other without end");
+}
+
 void stage::no_recovery(const std::string& what) {
   for (std::size_t i = 1; i < world_.server_count(); ++i) {
     if (world_.nodes_of(i) != world_.nodes_of(0)) {

@@ -46,6 +46,7 @@ class stage {
     const bool met = world_.run_until(
         [&] {
           events_.look();
+          look_for_livelock();
           look();
           return failed() || condition();
         },
@@ -86,9 +87,12 @@ class stage {
   bool perform(const step& one, std::size_t place, participant& whom);
   bool disturb(const step& one, participant& whom);
   void finish(const lasting& fault);
+  void look_for_livelock();
 
   server_faults servers_{world_};
   rare_events events_;
+  time_point instant_ = {};
+  std::size_t events_in_instant_ = 0;
   std::map<const participant*, std::size_t> cuts_;  ///< That last now.
   std::vector<std::unique_ptr<participant>> graves_;
   std::vector<std::unique_ptr<participant>> all_;

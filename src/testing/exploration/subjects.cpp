@@ -3,7 +3,7 @@
 namespace zkr::testing {
 
 std::vector<step_kind> holder_events(std::initializer_list<step_kind> but) {
-  std::vector<step_kind> all{step_kind::throttle};  // The other events expose faults that are not fixed yet.
+  auto all = all_rare_events();
   for (const auto one : but) std::erase(all, one);
   return all;
 }

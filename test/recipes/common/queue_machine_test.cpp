@@ -494,6 +494,14 @@ TEST_P(QueueMachine, waiting_stays_in_line_over_a_reconnect) {
   EXPECT_EQ(m.fire("read", watch_event_type::removed), (lines{"list /e"}));
 }
 
+TEST_P(QueueMachine, waiting_next_in_line_looks_for_its_znode_after_a_reconnect) {
+  waiting_next_in_line();
+  EXPECT_EQ(m.tell(suspended{}), lines{});
+  auto sent = m.tell(reconnected{});
+  if (sent.empty()) sent = m.fire("read", watch_event_type::removed);  // for the recipes that always list
+  EXPECT_EQ(sent, lines{"list /e"});
+}
+
 TEST_P(QueueMachine, waiting_cancel_removes) {
   waiting_next_in_line();
   EXPECT_EQ(m.tell(cancel{}), (lines{"remove " + own_path + " -1", "cold"}));

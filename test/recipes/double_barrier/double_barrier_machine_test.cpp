@@ -15,6 +15,7 @@ struct EnterMachine : ::testing::Test {
   const lines look = {"exists /b/ready watch", "list /b"};
   const lines settled_look = {"fence /b", "exists /b/ready watch", "list /b"};
   const lines settle = {"fence /b", "read /b/u1", "exists /b/ready watch", "list /b"};
+  const lines watch_own = {"read /b/u1 watch"};
   const lines entered = {"emit 1 0 ''", "finish"};
 
   std::shared_ptr<member_node> own = std::make_shared<member_node>();
@@ -34,7 +35,7 @@ struct EnterMachine : ::testing::Test {
   void waiting() {
     looking();
     EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-    EXPECT_EQ(m.answer("list", names({"u1", "a"})), lines{});
+    EXPECT_EQ(m.answer("list", names({"u1", "a"})), watch_own);
   }
   void opening() {
     looking();
@@ -129,7 +130,8 @@ TEST_F(EnterMachine, looking_enough_opens) { opening(); }
 TEST_F(EnterMachine, looking_ready_does_not_count_as_a_member) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("list", names({"u1", "a", "ready"})), lines{}) << "it was made in between, and the watch says so";
+  EXPECT_EQ(m.answer("list", names({"u1", "a", "ready"})), watch_own)
+      << "it was made in between, and the watch says so";
 }
 
 TEST_F(EnterMachine, looking_enough_with_a_forgotten_ready_writes_it) {
@@ -144,7 +146,7 @@ TEST_F(EnterMachine, looking_enough_with_a_forgotten_ready_writes_it) {
 TEST_F(EnterMachine, looking_alone_with_a_forgotten_ready_waits) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", stat_of(0, 50)), lines{});
-  EXPECT_EQ(m.answer("list", names({"ready", "u1"})), lines{});
+  EXPECT_EQ(m.answer("list", names({"ready", "u1"})), watch_own);
   EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::removed), look);
 }
 
@@ -178,11 +180,11 @@ TEST_F(EnterMachine, judging_a_round_that_goes_on_enters) {
 
 TEST_F(EnterMachine, judging_nobody_of_the_old_round_waits) {
   judging();
-  EXPECT_EQ(m.answer("exists /b/a", stat_of(0x99, 60)), lines{});
+  EXPECT_EQ(m.answer("exists /b/a", stat_of(0x99, 60)), watch_own);
   EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::data_changed), look);
   m.restart(make());
   judging();
-  EXPECT_EQ(m.answer("exists /b/a", errc::no_node), lines{});
+  EXPECT_EQ(m.answer("exists /b/a", errc::no_node), watch_own);
 }
 
 TEST_F(EnterMachine, judging_a_change_of_ready_looks_again) {
@@ -218,6 +220,18 @@ TEST_F(EnterMachine, opening_refused_ends) {
 TEST_F(EnterMachine, waiting_a_change_of_ready_looks) {
   waiting();
   EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::created), look);
+}
+
+TEST_F(EnterMachine, waiting_looks_after_the_loss_of_its_znode_and_after_a_reconnect) {
+  waiting();
+  EXPECT_EQ(m.answer("read /b/u1", errc::no_node), look);
+  m.restart(make());
+  waiting();
+  EXPECT_EQ(m.answer("read /b/u1", node{"me", stat_of(ours, 70)}), lines{});
+  EXPECT_EQ(m.fire("read /b/u1", watch_event_type::removed), look);
+  m.restart(make());
+  waiting();
+  EXPECT_EQ(m.tell(reconnected{}), look);
 }
 
 TEST_F(EnterMachine, waiting_cancel_removes_the_node) {

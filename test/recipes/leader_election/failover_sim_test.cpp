@@ -291,7 +291,7 @@ void at_every_fault(Story story) {
     const bool reply = kind % 2 == 0;
     const bool slow = kind >= 2;
     bool hit = true;
-    for (std::size_t step = 0; hit; ++step) {
+    for (std::size_t step = 0; std::exchange(hit, false); ++step) {
       SCOPED_TRACE((reply ? "reply " : "request ") + std::to_string(step) + (slow ? ", slow" : ""));
       failover_world at;
       auto& process = at.outsider.process;

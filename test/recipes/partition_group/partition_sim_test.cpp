@@ -396,6 +396,14 @@ TEST_F(partitions, of_an_open_group_are_refused_to_a_member_with_a_private_acl) 
   EXPECT_EQ(world.nodes("/g/members/").size(), 1U);
 }
 
+TEST_F(partitions, of_a_group_that_was_created_open_go_to_members_that_all_have_another_acl) {
+  drain(add());
+  const acl_list by_address = {{perms::all, "ip", "0.0.0.0/0"}};
+  EXPECT_EQ(code_of(*add({.acl = by_address}).joined), errc::ok);
+  EXPECT_EQ(code_of(*add({.acl = by_address}).joined), errc::ok);
+  EXPECT_EQ(loads(), (std::vector{0, 6, 6}));
+}
+
 TEST_F(partitions, are_planned_again_if_a_former_planner_has_left_inaccessible_plans) {
   for (const auto& acl : {private_acl, read_acl()}) {
     auto& former = add({.id = "a"});

@@ -15,8 +15,9 @@
 #include "zkrecipes/recipes/kit/events.hpp"
 
 namespace zkr::detail {
-/// Reads a znode's ACL for a recipe. `done` runs where the client's machines run, and not on the user's executor.
-void read_acl_of(const operations& client, std::string path, handler<acl_list> done, call_options wait);
+/// Reads the ACL of any one child of a znode, or fails with `no_node`. `done` runs where the client's machines run, and not
+/// on the user's executor.
+void read_acl_of_a_child(const operations& client, const std::string& path, handler<acl_list> done, call_options wait);
 }  // namespace zkr::detail
 
 namespace zkr::recipes {

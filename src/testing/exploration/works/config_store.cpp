@@ -93,7 +93,10 @@ class config_store_work final : public exploration_work {
       return false;
     }
     if (!all_.all([&](const publisher& one) {
-          return one.last == last && one.store.snapshot()->state == freshness::fresh;
+          const auto now = one.store.snapshot();
+          // A reader that has followed a recreated store says that the restored one is older, and asks for a restart.
+          if (restored() && now->problem && now->problem->code() == errc::data_inconsistency) return true;
+          return one.last == last && now->state == freshness::fresh;
         })) {
       return false;
     }

@@ -1,0 +1,21 @@
+#pragma once
+
+#include "sweep/scene.hpp"
+
+namespace zkr::sweep {
+
+/// A column of the table: something that goes wrong at one request of the victim.
+struct fault {
+  std::string name;
+  /// Runs before the call. It receives the number of requests that are to pass first.
+  std::function<void(scene&, std::size_t)> arm = {};
+  /// Runs when the request has reached the server, and returns when the fault is over.
+  std::function<void(scene&)> strike = {};
+  /// The errors that the fault explains, for any operation.
+  std::vector<errc> errors = {};
+  std::size_t servers = 1;
+};
+
+[[nodiscard]] const std::vector<fault>& all_faults();
+
+}  // namespace zkr::sweep

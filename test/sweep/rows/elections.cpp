@@ -1,0 +1,216 @@
+// leader_election and claim_election, and `zkr handoff` and `zkr break` on them.
+
+#include <algorithm>
+
+#include "sweep/rows/rows.hpp"
+#include "zkrecipes/recipes/claim_election.hpp"
+#include "zkrecipes/recipes/leader_election.hpp"
+
+namespace zkr::sweep {
+namespace of_elections {
+namespace {
+
+leader_election_options ranked(const party& p) {
+  return {.path = lock_path, .id = p.name, .priority = 0, .handoff_grace = 100ms};
+}
+leader_election& queue_of(party& p) { return p.object<leader_election>(ranked(p)); }
+claim_election& claim_of(party& p) { return p.object<claim_election>(claim_election_options{lock_path, p.name}); }
+
+/// Ends a loop of run() when the party lets go.
+struct running {
+  std::shared_ptr<std::stop_source> stop = {new std::stop_source, [](std::stop_source* source) {
+                                              source->request_stop();
+                                              delete source;
+                                            }};
+};
+
+/// The operations that both elections have.
+template <typename Election>
+struct verbs {
+  std::string name;
+  Election& (*of)(party&);
+
+  [[nodiscard]] operation campaign() const {
+    const auto start = [of = of](party& p) { of(p).async_campaign(acquires<leadership>(p), p.wait); };
+    return {.name = name + ".campaign", .start = start, .waits = true};
+  }
+
+  /// The first term completes the call.
+  [[nodiscard]] operation run() const {
+    const auto start = [of = of](party& p) {
+      const auto stop = p.keep(running{}).stop->get_token();
+      const auto lead = [&p, stop](leadership term) {
+        if (stop.stop_requested()) return;
+        p.hold(p.keep(std::move(term)), lock_path);
+        p.succeed();
+      };
+      const auto ended = [&p, stop](const result<void>&) { p.expect(stop.stop_requested(), "run() goes on"); };
+      of(p).async_run(lead, ended, {.stop = stop});
+    };
+    return {.name = name + ".run", .start = start, .waits = true};
+  }
+
+  [[nodiscard]] operation leader() const {
+    return reading("leader", [of = of](party& p) {
+      of(p).async_leader(p.done<participant>([&p](participant& one) { expect_leader(p, one); }), p.wait);
+    });
+  }
+
+  [[nodiscard]] operation participants() const {
+    return reading("participants", [of = of](party& p) {
+      using list = std::vector<participant>;
+      of(p).async_participants(p.done<list>([&p](list& all) {
+        p.expect(!all.empty(), "there is a leader");
+        if (!all.empty()) expect_leader(p, all.front());
+      }),
+                               p.wait);
+    });
+  }
+
+  [[nodiscard]] operation observe() const {
+    return reading("observe", [of = of](party& p) {
+      const auto see = reports(p, [&p] {
+        const auto* const holder = p.world.holder(lock_path);
+        return holder == nullptr ? "" : holder->name;
+      });
+      p.keep(of(p).observe([see](const leader_change& now) { see(now.leader ? now.leader->id : ""); }));
+    });
+  }
+
+  [[nodiscard]] operation resign() const {
+    auto made = named("leadership.resign/" + name, release({}, campaign()));
+    made.start = [](party& p) { p.get<leadership>().async_resign(p.done(), p.wait); };
+    return made;
+  }
+
+  [[nodiscard]] operation set_data() const {
+    return {.name = "leadership.set_data/" + name,
+            .prepare = resign().prepare,
+            .start = [](party& p) { p.get<leadership>().async_set_data(p.token(), p.done(), p.wait); },
+            .applied = [](party& p) { return contains(p.world.data(p.target), p.token()); },
+            .errors = {errc::connection_loss, errc::ownership_lost}};
+  }
+
+ private:
+  [[nodiscard]] operation reading(const std::string& verb, step start) const {
+    return {name + "." + verb, [acquire = campaign()](party& p) { aim_at_holder(p, acquire); }, std::move(start)};
+  }
+  static void expect_leader(party& p, const participant& one) {
+    p.expect(one.leads && one.id == "x" && one.fencing_token == p.number, "x leads");
+  }
+};
+
+const verbs<leader_election>& queue() {
+  static const verbs<leader_election> all{"leader_election", queue_of};
+  return all;
+}
+
+void become_leader(party& p) {
+  using claim = claim_election::claim;
+  claim_of(p).async_get_or_become_leader(p.done<claim>([&p](claim& end) {
+    if (end.ours) return p.hold(*end.ours, lock_path);
+    p.expect(end.other->id != p.name, "the other leader is another party");
+    p.decline();
+  }),
+                                         p.wait);
+}
+
+// ---- Handoffs ----
+
+/// Lets the parties x, y and z run for the leadership, and returns the IDs of all candidates in queue order.
+std::vector<std::string> candidates(scene& world) {
+  for (const auto* name : {"x", "y", "z"}) {
+    auto& one = world.who(name);
+    if (one.has<running>()) continue;
+    one.start(queue().run());
+    world.pass(scene::moment);
+  }
+  auto paths = world.below(lock_path);
+  std::sort(paths.begin(), paths.end(), [&](const std::string& one, const std::string& other) {
+    return world.sim.find(one)->stat.czxid < world.sim.find(other)->stat.czxid;
+  });
+  for (auto& one : paths) one = world.data(one);
+  return paths;
+}
+
+/// The victim chooses the last candidate, so that others have to step aside. Its rival chooses another one.
+void choose_successor(party& p) {
+  const auto all = candidates(p.world);
+  p.target = p.name == "a" ? all.back() : all.at(1);
+}
+
+handler<participant> successor_leads(party& p) {
+  return p.done<participant>([&p](participant& one) { p.expect(one.id == p.target, "the successor is reported"); });
+}
+
+operation hand_off() {
+  return {.name = "leader_election.hand_off",
+          .prepare = choose_successor,
+          .start = [](party& p) { queue_of(p).async_hand_off(p.target, successor_leads(p), p.wait); },
+          .achieved = [](party& p) { return p.world.holder(lock_path) == &p.world.who(p.target); },
+          // The rival's handoff may have changed the leader, or sent the successor to the end of the queue.
+          .errors = {errc::node_exists, errc::invalid_state, errc::no_node}};
+}
+
+void stop_candidates(scene& world) {
+  for (const auto* name : {"x", "y", "z"}) world.who(name).let_go();
+}
+
+operation hand_off_own() {
+  auto made = named("leader_election.hand_off/own", hand_off());
+  made.prepare = [](party& p) {
+    stop_candidates(p.world);
+    p.run(queue().campaign());
+    choose_successor(p);
+  };
+  made.start = [](party& p) { queue_of(p).async_hand_off(p.get<leadership>(), p.target, successor_leads(p), p.wait); };
+  made.errors.push_back(errc::ownership_lost);
+  return made;
+}
+
+/// Nobody resigns for this candidate, so it leads only through the handoff that it requests.
+void fail_back(party& p) {
+  auto options = ranked(p);
+  options.priority = 9;
+  options.failback_after = leader_election_options::min_failback_after;
+  p.object<leader_election>(options).async_campaign(acquires<leadership>(p), p.wait);
+}
+
+}  // namespace
+}  // namespace of_elections
+
+table election_rows() {
+  using namespace of_elections;
+  const recipe on{.remains = {lock_path, "/lock_epoch"}};
+  const auto& fair = queue();
+  const verbs<claim_election> claim{"claim_election", claim_of};
+  const auto breaks = break_lock("leader_election", fair.campaign());
+  const auto breaks_claim = break_lock("claim_election", claim.campaign(), "/lock_epoch");
+  const operation failback{"leader_election.campaign/failback", [](party& p) { candidates(p.world); }, fail_back};
+  const operation become{"claim_election.get_or_become_leader", {}, become_leader};
+  return {
+      {on, fair.campaign(), {fair.campaign(), breaks}},
+      {on, fair.run(), {fair.campaign()}},
+      {on, fair.leader(), {fair.campaign()}},
+      {on, fair.participants(), {fair.campaign()}},
+      {on, fair.observe(), {breaks}},
+      {on, fair.resign(), {fair.campaign(), breaks}},
+      {on, fair.set_data(), {fair.campaign(), breaks}},
+      {on, breaks, {fair.campaign()}},
+      {on, hand_off(), {hand_off()}},
+      {on, hand_off_own(), {hand_off()}},
+      {on, failback, {hand_off()}},
+
+      {on, claim.campaign(), {claim.campaign(), breaks_claim}},
+      {on, claim.run(), {claim.campaign()}},
+      {on, become, {become}},
+      {on, claim.leader(), {claim.campaign()}},
+      {on, claim.participants(), {claim.campaign()}},
+      {on, claim.observe(), {breaks_claim}},
+      {on, claim.resign(), {claim.campaign(), breaks_claim}},
+      {on, claim.set_data(), {claim.campaign(), breaks_claim}},
+      {on, breaks_claim, {claim.campaign(), breaks_claim}},
+  };
+}
+
+}  // namespace zkr::sweep

@@ -1,0 +1,107 @@
+// scheduled_job.
+
+#include <algorithm>
+
+#include "recipes/scheduled_job/job_history.hpp"
+#include "sweep/rows/rows.hpp"
+
+namespace zkr::sweep {
+namespace of_jobs {
+namespace {
+
+constexpr std::chrono::seconds period{2};
+
+scheduled_job& job_of(party& p) {
+  // This is the wall clock of the simulated servers.
+  const auto clock = [&world = p.world] {
+    return job_time(1'700'000'000s) + std::chrono::floor<std::chrono::milliseconds>(world.elapsed());
+  };
+  return p.object<scheduled_job>(scheduled_job_options{.path = lock_path,
+                                                       .schedule = job_schedule::every(period).value(),
+                                                       .id = p.name,
+                                                       .retry_delay = 50ms,
+                                                       .clock = clock});
+}
+
+int successes(party& p, const std::function<bool(const job_record&)>& is_meant) {
+  const auto text = p.world.data("/lock-runs");
+  if (text.empty()) return 0;
+  const auto all = recipes::parse_job_history(text).value().records;
+  return static_cast<int>(std::count_if(all.begin(), all.end(), [&](const job_record& one) {
+    return one.outcome == job_outcome::succeeded && is_meant(one);
+  }));
+}
+
+void hold_run(party& p, job_run& run) {
+  p.hold(run, lock_path);
+  if (!run.held()) return;
+  if (successes(p, [&](const job_record& one) { return one.scheduled == run.scheduled(); }) > 0) {
+    p.world.fail(check::guarantee, "a firing that has succeeded runs again");
+  }
+}
+
+operation start_next() {
+  return {.name = "scheduled_job.start_next",
+          .start =
+              [](party& p) {
+                job_of(p).async_start_next(p.done<job_run>([&p](job_run& run) { hold_run(p, run); }), p.wait);
+              },
+          .waits = true};
+}
+
+operation start_due() {
+  using maybe = std::optional<job_run>;
+  return {.name = "scheduled_job.start_due",
+          .prepare = [](party& p) { p.world.pass(period); },
+          .start =
+              [](party& p) {
+                job_of(p).async_start_due(p.done<maybe>([&p](maybe& run) { run ? hold_run(p, *run) : p.decline(); }),
+                                          p.wait);
+              },
+          .waits = true};
+}
+
+/// Parsing the history after every event would take most of the time.
+int own_successes(party& p) {
+  auto text = p.world.data("/lock-runs");
+  if (text == p.target) return 0;
+  p.target = std::move(text);
+  return successes(p, [&p](const job_record& one) { return one.fencing_token == p.number; });
+}
+
+operation finish() {
+  return {.name = "job_run.finish",
+          .prepare =
+              [](party& p) {
+                p.run(start_next());
+                aim_at(p, p);
+              },
+          .start = [](party& p) { p.get<job_run>().async_finish(0, p.done<job_outcome>(), p.wait); },
+          .applied = own_successes};
+}
+
+operation history() {
+  using list = std::vector<job_record>;
+  return {.name = "scheduled_job.history",
+          .prepare = [](party& p) { p.world.who("x").run(finish()); },
+          .start =
+              [](party& p) {
+                job_of(p).async_history(
+                    p.done<list>([&p](list& all) { p.expect(!all.empty(), "the run of x is listed"); }), p.wait);
+              }};
+}
+
+}  // namespace
+}  // namespace of_jobs
+
+table job_rows() {
+  using namespace of_jobs;
+  const recipe on{.remains = {lock_path, "/lock-runs"}};
+  return {
+      {on, start_next(), {start_next()}}, {on, start_due(), {start_next()}},
+      {on, finish(), {start_next()}},     {on, release("scheduled_job", start_next()), {start_next()}},
+      {on, history(), {start_next()}},
+  };
+}
+
+}  // namespace zkr::sweep

@@ -1,0 +1,206 @@
+#include "sweep/sweep.hpp"
+
+#include <fmt/format.h>
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <array>
+
+namespace zkr::sweep {
+namespace {
+
+/// The time after which nothing more happens without a new cause.
+constexpr duration quiet = 200ms;
+
+/// Plays one case, in the phases that README.md describes.
+class player {
+ public:
+  player(const test_case& what, scene& world) : case_(what), row_(*what.of), world_(world) {}
+
+  void prepare() {
+    world_.victim();
+    world_.who("b");
+    if (row_.on.set_up) row_.on.set_up(world_);
+    if (row_.call.prepare) row_.call.prepare(world_.victim());
+    if (case_.rival->prepare) case_.rival->prepare(world_.who("b"));
+  }
+
+  /// Returns the number of the victim's requests.
+  std::size_t call_with_fault() {
+    if (case_.when == timing::before) {
+      start_rival();
+      world_.pass(scene::moment);
+    }
+    world_.count_requests();
+    if (case_.with != nullptr && case_.with->arm) case_.with->arm(world_, case_.request - 1);
+    world_.victim().start(row_.call, case_.with == nullptr ? std::vector<errc>() : case_.with->errors);
+    if (case_.when == timing::together) start_rival();
+
+    const auto give_up = world_.sim.now() + scene::patience;
+    // The last round of this loop covers the requests that follow the results, such as a cleanup.
+    for (bool was_pending = true; was_pending;) {
+      was_pending = !rival_started_ || first_pending() != nullptr;
+      const bool is_due = world_.pass_until([this] { return fault_is_due(); }, quiet);
+      const bool rival_is_new = !rival_started_;
+      start_rival();
+      if (is_due) {
+        strike();
+        was_pending = true;
+      } else if (!rival_is_new) {
+        unblock();
+      }
+      if (const auto* stuck = first_pending(); stuck != nullptr && world_.sim.now() > give_up) {
+        world_.fail(check::completion, "the call of " + stuck->name + " does not complete");
+      }
+    }
+    if (case_.with != nullptr && !struck_) world_.fail(check::completion, "the request was never sent");
+    const auto sent = world_.requests();
+    world_.stop_counting();
+    return sent;
+  }
+
+  void come_to_rest() {
+    const auto unmet = [this]() -> std::string {
+      for (const auto& one : world_.parties()) {
+        if (const auto* what = one.unmet()) return *what + " (" + one.name + ")";
+      }
+      return {};
+    };
+    if (world_.pass_until([&] { return unmet().empty(); }, scene::patience)) return;
+    world_.fail(check::recovery, "waited in vain until " + unmet());
+    throw scene::ended{};
+  }
+
+  /// The victim keeps its client and its recipe objects, so that a state in which they are stuck shows.
+  void repeat() {
+    auto& victim = world_.victim();
+    for (auto* one : {&victim, &world_.who("b")}) {
+      one->forget_call();
+      one->let_go();
+    }
+    repeating = true;
+    if (!victim.is_alive() || victim.client.session().state == session_state::closed) victim.connect();
+    world_.pass(quiet);
+    victim.index = 2;
+    victim.run(row_.call);
+    come_to_rest();
+    repeating = false;
+  }
+
+  /// All sessions stay open, so that an ephemeral znode that its client has forgotten shows.
+  void look_for_leftovers() {
+    for (auto& one : world_.parties()) one.forget_all();
+    if (row_.on.wind_up) row_.on.wind_up(world_);
+    for (auto& one : world_.parties()) one.forget_all();
+    for (const auto give_up = world_.sim.now() + scene::patience;;) {
+      world_.pass(quiet);
+      const auto all = world_.sim.nodes();
+      const auto left = std::find_if(all.begin(), all.end(), [this](const auto& path) { return !may_remain(path); });
+      if (left == all.end()) return;
+      if (world_.sim.now() > give_up) return world_.fail(check::leftover, *left + " is left behind");
+    }
+  }
+
+  bool repeating = false;
+
+ private:
+  void start_rival() {
+    if (!std::exchange(rival_started_, true)) world_.who("b").start(*case_.rival);
+  }
+
+  bool fault_is_due() { return case_.with != nullptr && !struck_ && world_.requests() >= case_.request; }
+
+  void strike() {
+    struck_ = true;
+    world_.note("fault", case_.with->name);
+    if (case_.with->strike) case_.with->strike(world_);
+    world_.pass(scene::moment);
+    auto& victim = world_.victim();
+    world_.require(check::recovery, "a reconnects", [&] {
+      const auto state = victim.client.session().state;
+      return !victim.is_alive() || state == session_state::connected || state == session_state::closed;
+    });
+  }
+
+  party* first_pending() {
+    for (auto* one : {&world_.victim(), &world_.who("b")}) {
+      if (one->is_pending()) return one;
+    }
+    return nullptr;
+  }
+
+  /// If the remaining calls wait for a release, the parties that are not calling release what they have.
+  void unblock() {
+    const auto is_busy = [](const party& one) { return one.is_pending() && !one.waits(); };
+    if (first_pending() == nullptr || is_busy(world_.victim()) || is_busy(world_.who("b"))) return;
+    for (auto& one : world_.parties()) {
+      if (one.is_alive() && !one.is_pending()) one.let_go();
+    }
+  }
+
+  [[nodiscard]] bool may_remain(const std::string& path) const {
+    if (path == "/" || path.starts_with("/zookeeper")) return true;
+    if (world_.sim.find(path)->stat.ephemeral_owner != 0) return false;
+    return std::any_of(row_.on.remains.begin(), row_.on.remains.end(), [&](const std::string& pattern) {
+      return matches(pattern, path) || pattern.starts_with(path + "/");
+    });
+  }
+
+  const test_case& case_;
+  const row& row_;
+  scene& world_;
+  bool rival_started_ = false;
+  bool struck_ = false;
+};
+
+}  // namespace
+
+bool matches(const std::string& pattern, const std::string& text) {
+  return fnmatch(pattern.c_str(), text.c_str(), 0) == 0;
+}
+
+std::string test_case::name() const {
+  constexpr std::array timings = {"before", "together", "during"};
+  const auto column = with == nullptr ? fmt::format("none-{}", servers) : with->name;
+  return fmt::format("{},{},{},{},{},{}", of->call.name, rival->name, timings.at(static_cast<std::size_t>(when)),
+                     column, request, seed);
+}
+
+case_result play(const test_case& what, std::string* events) {
+  scene world({.seed = what.seed, .servers = what.servers}, events);
+  player game(what, world);
+  std::size_t requests = 0;
+  try {
+    game.prepare();
+    requests = game.call_with_fault();
+    game.come_to_rest();
+    game.repeat();
+    game.look_for_leftovers();
+  } catch (const scene::ended&) {
+    if (game.repeating && world.failed->what != check::guarantee) world.failed->what = check::repetition;
+  }
+  return {world.failed, requests};
+}
+
+void sweep_row(const row& of, std::uint64_t seed, const std::string& pattern,
+               const std::function<void(const test_case&, const case_result&)>& report) {
+  for (const auto& rival : of.rivals) {
+    for (const auto when : {timing::before, timing::together, timing::during}) {
+      std::map<std::size_t, std::size_t> requests;  // by the number of servers
+      for (const auto& column : all_faults()) {
+        test_case one{&of, &rival, when, seed, column.servers};
+        if (!requests.contains(one.servers)) {
+          const auto plain = play(one);
+          requests[one.servers] = plain.requests;
+          if (matches(pattern, one.name())) report(one, plain);
+        }
+        one.with = &column;
+        for (one.request = 1; one.request <= requests[one.servers]; ++one.request) {
+          if (matches(pattern, one.name())) report(one, play(one));
+        }
+      }
+    }
+  }
+}
+
+}  // namespace zkr::sweep

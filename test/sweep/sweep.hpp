@@ -1,0 +1,67 @@
+#pragma once
+
+#include "sweep/faults.hpp"
+
+namespace zkr::sweep {
+
+/// What the rows of one recipe share.
+struct recipe {
+  /// The persistent znodes that may remain, as patterns of fnmatch(3). Their parents may remain too.
+  std::vector<std::string> remains = {};
+  /// Runs before the operations are prepared.
+  std::function<void(scene&)> set_up = {};
+  /// Runs before the search for leftovers, for example to work off a queue.
+  std::function<void(scene&)> wind_up = {};
+};
+
+/// A fault of the product that is not fixed yet. At least one matching case has to fail.
+struct known_failure {
+  std::string cases;  ///< A pattern of fnmatch(3) for the names of the cases.
+  check what;
+  std::string reason;
+};
+
+/// A row of the table.
+struct row {
+  recipe on;
+  operation call;
+  /// What the second client does meanwhile. Each is swept separately.
+  std::vector<operation> rivals;
+  std::vector<known_failure> known = {};
+};
+
+/// When the rival starts.
+enum class timing {
+  before,    ///< A moment before the call.
+  together,  ///< At the same instant.
+  during,    ///< When the fault strikes.
+};
+
+/// One run of a simulation.
+struct test_case {
+  const row* of;
+  const operation* rival;
+  timing when;
+  std::uint64_t seed;
+  std::size_t servers;
+  const fault* with = nullptr;
+  std::size_t request = 0;  ///< Counted from 1.
+
+  [[nodiscard]] std::string name() const;
+};
+
+struct case_result {
+  std::optional<failure> failed;
+  std::size_t requests = 0;  ///< Of a case without a fault: how many requests the victim has sent.
+};
+
+/// @param events If it is not null, it receives a line for everything that happens.
+[[nodiscard]] case_result play(const test_case& what, std::string* events = nullptr);
+
+/// Plays the cases of a row whose names match `pattern`, and passes each to `report`.
+void sweep_row(const row& of, std::uint64_t seed, const std::string& pattern,
+               const std::function<void(const test_case&, const case_result&)>& report);
+
+[[nodiscard]] bool matches(const std::string& pattern, const std::string& text);
+
+}  // namespace zkr::sweep

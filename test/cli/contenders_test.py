@@ -257,10 +257,19 @@ class counters(contenders_test):
         self.set_counter(LAST_NUMBER)
         problem, = self.doctor("/jobs")["problems"]
         self.assertIn("its sequence counter is exhausted", problem["problem"])
-        self.assertRegex(problem["advice"], "has no children, run zkr rm /jobs/nightly .*its data and its ACL")
+        self.assertRegex(problem["advice"], "has no children, run zkr rm /jobs/nightly .*its ACL")
         self.succeeds("rm", "/jobs/nightly")
         self.succeeds("lock", "/jobs/nightly", "--", "true")
         self.assertEqual(self.findings(), [])
+
+    def test_the_remedy_keeps_the_data_of_the_znode(self):
+        self.set_counter(LAST_NUMBER)
+        self.succeeds("set", "/jobs/nightly", "next=7")
+        problem, = self.doctor("/jobs")["problems"]
+        commands = problem["advice"].split(", run ")[1].replace("saved.jsonl", str(self.folder / "saved.jsonl"))
+        for command in commands.split(" && "):
+            self.assertEqual(self.zkr(*command.split()[1:]).returncode, 0)
+        self.assertEqual((self.succeeds("get", "/jobs/nightly"), self.findings()), ("next=7", []))
 
     def test_a_counter_that_has_wrapped_around(self):
         self.set_counter(-2**31)

@@ -109,11 +109,12 @@ class logs(folder_test):
         self.assertIn("CRC check failed", refusal(self.copy(last)))
         log = last / "version-2" / "log.1"
         before = log.read_bytes()
-        advice = re.search(r"truncate -s (\d+) \S+log\.1", self.refused(last))
+        advice = re.search(r"zkr data restore DIR --to (\w+) -o NEW_DIR", self.refused(last))
+        restored = Path(tempfile.mkdtemp(dir=self.top))
+        subprocess.run([TOOL, "data", "restore", last, "--to", advice[1], "-o", restored], capture_output=True, check=True)
         self.assertEqual(log.read_bytes(), before)
-        os.truncate(log, int(advice[1]))
-        self.assertEqual(self.found_by_ours(last), list(range(NODES - 1)))
-        self.assertEqual(self.found_by_apache(last), list(range(NODES - 1)))
+        self.assertEqual(self.found_by_ours(restored), list(range(NODES - 1)))
+        self.assertEqual(self.found_by_apache(restored), list(range(NODES - 1)))
 
     def test_an_end_that_is_cut(self):
         """Anywhere in the last entry, with and without the zeros of room made in advance behind it."""

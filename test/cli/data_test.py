@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
 import tempfile
@@ -151,6 +152,17 @@ class explaining(folder_test):
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stderr, r"^zkr: data: \S+log\.1: damaged at byte \d+: [^\n]*\n$")
         self.assertTrue(done.stdout.startswith("0x1 "))
+
+    def test_the_advice_for_a_damaged_log_changes_no_file(self):
+        self.flip("log.1", os.path.getsize(self.path("log.1")) - 10)
+        live = self.data("check")
+        self.assertEqual(live.returncode, 1)
+        self.assertIn("change no file, and save its znodes with zkr export", live.stdout)
+        self.server.kill()
+        zxid = re.search(r"zkr data restore DIR --to (\w+) -o NEW_DIR", self.data("check").stdout)[1]
+        with tempfile.TemporaryDirectory() as restored:
+            self.assertEqual(self.data("restore", "--to", zxid, "-o", restored).returncode, 0)
+            self.assertIn("/bytes", zkr("data", "dump", restored).stdout)
 
     def test_a_damaged_snapshot(self):
         self.server.kill()

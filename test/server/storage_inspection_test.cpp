@@ -56,6 +56,21 @@ class inspection : public ::testing::Test {
   std::vector<std::string> history;
 };
 
+TEST_F(inspection, a_log_that_grows_while_it_is_read_is_not_damaged) {
+  const std::string whole = disk.read(log(20));
+  std::string padded = std::string(log_header()) + entries_of(part(20, 25));
+  const std::size_t written = padded.size();
+  padded.resize(whole.size());  // as Apache preallocates it
+  disk.write(log(20), padded);
+  const auto opened = disk.files.open(log(20), open_mode::write).value();
+  log_reader entries(*opened, log(20));
+  entries.start().value();
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(entries.next().value().has_value());
+  opened->write(written, whole.substr(written)).value();
+  ASSERT_FALSE(entries.next().value().has_value());
+  EXPECT_EQ(entries.tail().value().is, log_tail::kind::growing);
+}
+
 TEST_F(inspection, of_a_sound_folder) {
   const folder_report report = look();
   EXPECT_TRUE(report.is_sound());

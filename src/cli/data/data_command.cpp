@@ -60,6 +60,7 @@ class output {
 std::string condition_of(const file_report& one) {
   switch (one.state) {
     case file_report::condition::sound: break;
+    case file_report::condition::unfinished: return "being written";
     case file_report::condition::torn: return "torn end " + one.problem;
     case file_report::condition::damaged: return "damaged " + one.problem;
   }
@@ -90,7 +91,7 @@ std::string name_of(const data_file& file) { return printable(file.path.substr(f
 
 int check(const folder_request& asked) {
   const looked_at at(asked);
-  const auto report = inspect(at.folder());
+  const auto report = inspect(at.folder(), at.probe());
   if (!report) return complain(report.error());
   std::vector<row> rows{{"file", "first zxid", "last zxid", "records", "sessions", "nodes", "bytes", "state"}};
   for (const file_report& one : report->snapshots) {
@@ -114,11 +115,12 @@ int check(const folder_request& asked) {
                         name_of({0, start.snapshot}), start.transactions, hex(report->state.last_zxid()),
                         report->state.sessions().size(), report->state.nodes().size());
     // The first half of that is what Apache's server says to itself when it starts.
-    if (start.digest && *start.digest != digest_of(report->state.nodes())) {
+    if (!start.incomplete_until && start.digest && *start.digest != digest_of(report->state.nodes())) {
       text +=
           "the loaded tree does not match the digest in the log; either a snapshot or a transaction comes from another "
           "data directory, or the server that wrote the log did not use UTF-8\n";
     }
+    if (const std::string warning = fuzzy_warning(start); !warning.empty()) text += warning + '\n';
     for (const std::string& note : start.notes) text += fmt::format("it would report: {}\n", printable(note));
   }
   if (const int printed = print_raw(text); printed != exit_status::ok) return printed;
@@ -129,11 +131,10 @@ int check(const folder_request& asked) {
 
 int dump(const folder_request& asked) {
   const looked_at at(asked);
-  const auto report = inspect(at.folder());
-  if (!report) return complain(report.error());
-  if (!report->start) return complain(report->start.error());
-  for (const std::string& note : report->start->notes) fmt::print(stderr, "zkr: data: {}\n", printable(note));
-  const database& state = report->state;
+  database state;
+  const auto start = foresee(at.folder(), state, {.may_be_written = at.probe()});
+  if (!start) return complain(start.error());
+  looked_at::print_notes(*start);
   output out(asked.json_text);
   std::vector<std::int64_t> sessions;
   for (const auto& [id, timeout] : state.sessions()) sessions.push_back(id);
@@ -153,14 +154,17 @@ int dump(const folder_request& asked) {
 int log(const folder_request& asked) {
   const looked_at at(asked);
   output out(asked.json_text);
-  const auto logs = visit_log(at.folder(), [&](const backend::transaction& what) {
-    if (what.header.zxid < asked.from || what.header.zxid > asked.to) return;
-    if (asked.path == "/" || concerns(what, asked.path)) out.add(transaction_json(what));
-  });
-  if (!logs) return complain(logs.error());
+  const auto logs = visit_log(
+      at.folder(),
+      [&](const backend::transaction& what) {
+        if (what.header.zxid < asked.from || what.header.zxid > asked.to) return;
+        if (asked.path == "/" || concerns(what, asked.path)) out.add(transaction_json(what));
+      },
+      at.probe());
   int status = out.flush();
+  if (!logs) return complain(logs.error());
   for (const file_report& one : *logs) {
-    if (one.state == file_report::condition::sound) continue;
+    if (one.state == file_report::condition::sound || one.state == file_report::condition::unfinished) continue;
     fmt::print(stderr, "zkr: data: {}: {}\n", printable(one.file.path), printable(condition_of(one)));
     if (one.state == file_report::condition::damaged) status = exit_status::failure;
   }

@@ -39,13 +39,13 @@ exported_node exported(const backend::database& of, const backend::node& which) 
 int export_folder(const folder_request& asked) {
   const looked_at at(asked);
   backend::database state;
-  const auto start = backend::foresee(at.folder(), state);
+  const auto start = backend::foresee(at.folder(), state, {.may_be_written = at.probe()});
   if (!start) return complain(start.error());
   if (start->fresh) {
     return complain(error(errc::io_error, "export", at.folder().snapshots(),
                           "the directory contains no snapshot and no transaction log"));
   }
-  for (const std::string& note : start->notes) fmt::print(stderr, "zkr: data: {}\n", printable(note));
+  looked_at::print_notes(*start);
   if (state.nodes().find(asked.path) == nullptr) return complain(error(errc::no_node, "export", asked.path));
 
   std::vector<const backend::node*> nodes;

@@ -4,29 +4,112 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include <algorithm>
+#include <array>
 #include <charconv>
+#include <chrono>
 #include <cstdio>
 #include <ctime>
+#include <thread>
+#include <vector>
 
 #include "cli/common/read_file.hpp"
+#include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 
 namespace zkr::cli {
+namespace {
+
+/// Returns as much of a directory as can be read.
+std::vector<std::filesystem::path> entries_of(const std::filesystem::path& directory) {
+  std::vector<std::filesystem::path> paths;
+  std::error_code failed;
+  for (std::filesystem::directory_iterator at(directory, failed), end; !failed && at != end; at.increment(failed)) {
+    paths.push_back(at->path());
+  }
+  return paths;
+}
+
+}  // namespace
 
 looked_at::looked_at(const folder_request& asked)
     : files_(backend::make_posix_file_system()),
-      folder_(backend::data_folder::at(*files_, asked.data_dir, asked.log_dir)) {
-  if (!is_in_use()) return;
+      folder_(backend::data_folder::at(*files_, asked.data_dir, asked.log_dir)),
+      first_times_(read_times()) {
+  if (!is_locked() && !is_open_for_writing()) return;
+  is_in_use_ = true;
   fmt::print(stderr, "zkr: data: a server is using {}; the output may not include its latest changes\n",
              printable(asked.data_dir));
 }
 
+void looked_at::print_notes(const backend::recovered& loaded) {
+  for (const std::string& note : loaded.notes) {
+    fmt::print(stderr, "zkr: data: a server would report: {}\n", printable(note));
+  }
+  if (const std::string warning = fuzzy_warning(loaded); !warning.empty()) {
+    fmt::print(stderr, "zkr: data: warning: {}\n", warning);
+  }
+}
+
 bool looked_at::is_in_use() const {
+  if (!is_in_use_) is_in_use_ = is_changing() || is_open_for_writing();
+  return *is_in_use_;
+}
+
+bool looked_at::is_locked() const {
   struct ::stat lock {};
   if (::stat(folder_.lock_path().c_str(), &lock) != 0) return false;
   const std::string inode = fmt::format(" {:02x}:{:02x}:{} ", major(lock.st_dev), minor(lock.st_dev), lock.st_ino);
   const auto locks = read_file("/proc/locks");
   return locks && locks->find(inode) != std::string::npos;
+}
+
+// Apache ZooKeeper takes no lock, but it keeps its log open. The processes of other users and containers are not visible.
+bool looked_at::is_open_for_writing() const {
+  namespace fs = std::filesystem;
+  std::error_code ignored;
+  const std::array directories{fs::canonical(folder_.snapshots(), ignored), fs::canonical(folder_.logs(), ignored)};
+  for (const fs::path& process : entries_of("/proc")) {
+    for (const fs::path& link : entries_of(process / "fd")) {
+      const fs::path directory = fs::read_symlink(link, ignored).parent_path();
+      if (directory.empty() || (directory != directories[0] && directory != directories[1])) continue;
+      const fs::perms mode = fs::symlink_status(link, ignored).permissions();
+      if (!ignored && (mode & fs::perms::owner_write) != fs::perms::none) return true;
+    }
+  }
+  return false;
+}
+
+// A server that is in the middle of a file writes again soon.
+bool looked_at::is_changing() const {
+  using namespace std::chrono_literals;
+  auto newest = std::filesystem::file_time_type::min();
+  for (const auto& [name, time] : first_times_) newest = std::max(newest, time);
+  const auto now = std::filesystem::file_time_type::clock::now;
+  const auto deadline = std::min(now(), newest) + 2s;
+  while (read_times() == first_times_) {
+    if (now() >= deadline) return false;
+    std::this_thread::sleep_for(20ms);
+  }
+  return true;
+}
+
+looked_at::file_times looked_at::read_times() const {
+  file_times times;
+  std::error_code ignored;
+  for (const std::string& directory : {folder_.snapshots(), folder_.logs()}) {
+    for (const auto& path : entries_of(directory)) times[path] = std::filesystem::last_write_time(path, ignored);
+  }
+  return times;
+}
+
+std::string fuzzy_warning(const backend::recovered& loaded) {
+  if (!loaded.incomplete_until) return {};
+  return fmt::format(
+      "the snapshot holds parts of the transactions up to {}, but the logs end earlier, so the state is not that of "
+      "one "
+      "moment; the files may have been copied from a running server",
+      hex(*loaded.incomplete_until));
 }
 
 std::optional<std::int64_t> parse_zxid(std::string_view text) {

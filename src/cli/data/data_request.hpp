@@ -1,13 +1,16 @@
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
 #include <limits>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "server/storage/data_folder.hpp"
+#include "server/storage/recovery.hpp"
 
 namespace zkr::cli {
 
@@ -24,18 +27,35 @@ struct folder_request {
   std::string moment;  ///< To which a folder is restored.
 };
 
-/// A folder, and what the kernel says of its lock: to take it would keep a server from starting.
+/// A data directory that a server may be using. The class takes no lock, because that would keep a server from starting.
 class looked_at {
  public:
   explicit looked_at(const folder_request& asked);
   [[nodiscard]] const backend::data_folder& folder() const noexcept { return folder_; }
+  /// Returns a function that tells whether a server may be writing to the directory. It is valid as long as this object.
+  [[nodiscard]] backend::writer_probe probe() const {
+    return [this] { return is_in_use(); };
+  }
+  /// Prints what an operator should know about a loaded state on standard error.
+  static void print_notes(const backend::recovered& loaded);
 
  private:
+  using file_times = std::map<std::string, std::filesystem::file_time_type>;
+
   [[nodiscard]] bool is_in_use() const;
+  [[nodiscard]] bool is_locked() const;
+  [[nodiscard]] bool is_open_for_writing() const;
+  [[nodiscard]] bool is_changing() const;
+  [[nodiscard]] file_times read_times() const;
 
   std::unique_ptr<backend::file_system> files_;
   backend::data_folder folder_;
+  file_times first_times_;
+  mutable std::optional<bool> is_in_use_;
 };
+
+/// Returns a warning if the snapshot holds parts of transactions that the logs lack, and otherwise "".
+[[nodiscard]] std::string fuzzy_warning(const backend::recovered& loaded);
 
 // Commands with a file of their own. @return the exit status.
 

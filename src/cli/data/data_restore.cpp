@@ -74,8 +74,11 @@ constexpr const char* unfinished_restore = "/unfinished-restore";
 
 int refuse_output_in_use(const std::string& output) {
   std::error_code unreadable;
+  // A restore that was killed in its last step leaves a directory that a server may have used since.
+  const bool is_unfinished = std::filesystem::exists(output + unfinished_restore, unreadable) &&
+                             !std::filesystem::is_directory(output + "/version-2", unreadable);
   return refuse_restore(printable(output) +
-                        (std::filesystem::exists(output + unfinished_restore, unreadable)
+                        (is_unfinished
                              ? " contains a restore that was interrupted or is still running; remove the directory, or "
                                "give --output a new one"
                              : " already exists and is not empty; give --output a new directory"));

@@ -17,17 +17,25 @@ constexpr std::int64_t warning_percent = 50;
 /// From here on the exit status reports the counter too, so that monitoring notices it in time.
 constexpr std::int64_t problem_percent = 90;
 
-std::string counter_remedy(const std::string& path) {
+std::string counter_remedy(const tree_node& znode) {
+  const std::string& path = znode.path;
   if (path == "/") {
     return "the root cannot be deleted; stop all clients that create sequential znodes in it, then restart them with "
            "another parent znode";
   }
+  const std::string word = shell_word(path);
   // Without -r, the server rejects the delete if a contender has joined in the meantime.
+  if (znode.stat.data_length == 0) {
+    return fmt::format(
+        "if it is a lock or an election, reset the counter: while the znode has no children, run zkr rm {} (never with "
+        "-r); this also deletes its ACL; do not reset it if a client stores its sequence numbers",
+        word);
+  }
   return fmt::format(
-      "reset the counter: while the znode has no children, run zkr rm {} (never with -r); this also deletes its data "
-      "and "
-      "its ACL",
-      shell_word(path));
+      "the znode has data, so reset the counter only if its clients need new sequence numbers and store no old ones: "
+      "stop them, and while the znode has no children, run zkr export {0} -o saved.jsonl && zkr rm {0} && zkr import "
+      "saved.jsonl --counters skip",
+      word);
 }
 
 }  // namespace
@@ -43,13 +51,13 @@ void examine_counters(const std::vector<tree_node>& znodes, diagnosis& found) {
     const auto percent = next * 100 / counter_end;
     if (next == counter_end || wrapped.contains(one.path)) {
       found.add(one.path, "its sequence counter is exhausted, so locks and elections can no longer queue here",
-                counter_remedy(one.path));
+                counter_remedy(one));
     } else if (percent >= warning_percent) {
       auto text = fmt::format("its sequence counter has used {}% of its range ({} of {})", percent, next, counter_end);
       if (percent >= problem_percent) {
-        found.add(one.path, std::move(text), counter_remedy(one.path));
+        found.add(one.path, std::move(text), counter_remedy(one));
       } else {
-        found.warn(one.path, std::move(text), counter_remedy(one.path));
+        found.warn(one.path, std::move(text), counter_remedy(one));
       }
     }
   }

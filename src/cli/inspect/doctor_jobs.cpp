@@ -20,9 +20,10 @@ void examine_jobs(client& connection, const std::string& root, const std::vector
       if (code != errc::no_node && code != errc::data_inconsistency) found.skip(health.error().message());
       continue;
     }
-    auto advice =
-        fmt::format("see zkr history {}, and the logs of the job's hosts; if the job is retired, run zkr rm {}",
-                    shell_word(job), shell_word(recipes::job_history_path(job)));
+    auto advice = fmt::format(
+        "see zkr history {}, and the logs of the job's hosts; if the job is retired and stopped on all "
+        "hosts, run zkr rm {}, which deletes the record of its finished firings",
+        shell_word(job), shell_word(recipes::job_history_path(job)));
     if (health->state == job_health::level::critical) {
       found.add(job, health->text, std::move(advice));
     } else if (health->state == job_health::level::warning) {

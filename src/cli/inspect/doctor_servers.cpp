@@ -20,6 +20,10 @@ using testing::member_status;
 constexpr double slow_fsync_ms = 1000;          // Apache's server itself warns from there on
 constexpr std::int64_t many_outstanding = 100;  // it takes no more at 1000
 constexpr double most_descriptors = 0.8;
+constexpr const char* stray_server_advice =
+    "stop its clients, whose locks the other servers do not see, and remove it from the server list; keep its data, "
+    "which "
+    "has the only copy of what they wrote there";
 
 /// Reports how the server list is wrong about `one`.
 void examine_entry(const ensemble_survey& survey, const surveyed_server& one, diagnosis& found) {
@@ -39,7 +43,7 @@ void examine_entry(const ensemble_survey& survey, const surveyed_server& one, di
   if (one.relation == server_relation::removed)
     advice = "remove it from the server list of every client, and then stop it";
   if (one.relation == server_relation::foreign) {
-    advice = "stop its clients, whose locks the other servers do not see, and remove it from the server list";
+    advice = stray_server_advice;
   }
   found.add(name, note.substr(name.size() + 1), advice);
 }
@@ -92,7 +96,9 @@ bool covers_ensemble(const ensemble_survey& survey) {
 void examine_answer(const server_info& one, diagnosis& found) {
   const auto& status = one.state.status;
   if (one.state.silent) {
-    found.add(status.address, status.problem, "the server is stalled or overloaded; check its host, and restart it");
+    found.add(status.address, status.problem,
+              "the server is stalled or overloaded; check its host, and restart it only if it has a data directory, "
+              "because a zkr server without --data loses its znodes");
   } else if (status.role == member_role::unreachable) {
     found.add(status.address, status.problem, "start the server, or check whether a firewall blocks its port");
   } else if (status.role == member_role::not_serving) {
@@ -117,9 +123,12 @@ void examine_quorum(const ensemble_survey& survey, diagnosis& found) {
   const auto together = testing::judge(members);
   if (const auto* const stray = stray_standalone(members)) {
     found.add(stray->address, "is a standalone server, so its data is separate from that of the others",
-              "stop its clients, whose locks the other servers do not see, and remove it from the server list");
+              stray_server_advice);
   } else if (survey.quorum() == quorum_state::lost && members.size() > 1) {
-    found.add("ensemble", survey.verdict(), "start the servers that are down");
+    found.add("ensemble", survey.verdict(),
+              "start the servers that are down, each with its own data directory; a quorum that includes an emptied "
+              "server can "
+              "lose committed writes");
   } else if (survey.quorum() == quorum_state::unknown && members.size() > 1) {
     found.skip(survey.verdict());
   } else if (together.leaders > 1) {
@@ -181,10 +190,12 @@ void examine_figures(const server_info& one, diagnosis& found) {
   const auto number = [&one](std::string_view name) { return value_of(one.figures, name).value_or(0); };
   const auto& name = one.server.name;
   if (const auto longest = number("zk_max_fsynctime"); longest > slow_fsync_ms) {
-    found.add(name,
-              fmt::format("its slowest fsync took {:.1f} s; the average since it started is {:.1f} ms", longest / 1000,
-                          number("zk_avg_fsynctime")),
-              "put its dataLogDir on a dedicated disk");
+    found.add(
+        name,
+        fmt::format("its slowest fsync took {:.1f} s; the average since it started is {:.1f} ms", longest / 1000,
+                    number("zk_avg_fsynctime")),
+        "put its dataLogDir on a dedicated disk: stop the server, and move its log.* files to version-2 in the new "
+        "directory before you start it, or it loses their transactions");
   }
   const auto open = number("zk_open_file_descriptor_count");
   if (const auto most = number("zk_max_file_descriptor_count"); most > 0 && open > most * most_descriptors) {

@@ -63,9 +63,9 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
   const bool has_members =
       std::any_of(now.members.begin(), now.members.end(), [](const auto& one) { return one.present; });
   if (!has_members) {
-    return found.push_back({finding_level::problem, path,
-                            "the partition group has no members, so no partition has an owner",
-                            "start a member, or delete the group if it is no longer used"});
+    return found.push_back(
+        {finding_level::problem, path, "the partition group has no members, so no partition has an owner",
+         "start a member; delete the group only if it is retired, because that deletes its checkpoints"});
   }
   for (const auto& [target, numbers] : awaited) {
     const auto what = fmt::format("the partitions {} have no owner", number_ranges(numbers));

@@ -55,8 +55,11 @@ result<data_folder> data_folder::open_existing(file_system& files, const std::st
   data_folder folder = at(files, data_dir, log_dir);
   for (const std::string& one : {folder.snapshots_, folder.logs_}) {
     if (auto found = files.list(one); !found) {
-      return error(errc::io_error, "open", one,
-                   "the directory is missing; create it, or enable datadir.autocreate: " + found.error().detail());
+      return error(
+          errc::io_error, "open", one,
+          "the directory is missing; check that its disk is mounted, and only for a new server create it or enable "
+          "datadir.autocreate: " +
+              found.error().detail());
     }
   }
   return folder;

@@ -13,11 +13,16 @@ namespace {
 using condition = file_report::condition;
 using visitor = unique_function<void(const transaction&)>;
 
-constexpr int most_attempts = 5;
-
 void spoil(file_report& report, condition how, std::string problem) {
   report.state = how;
   report.problem = std::move(problem);
+}
+
+/// Whether a file that was listed is gone, as after a running server's purge.
+bool was_purged(const data_folder& folder, const std::string& path) {
+  const std::size_t slash = path.rfind('/');
+  const auto names = folder.files().list(path.substr(0, slash));
+  return names && !std::binary_search(names->begin(), names->end(), path.substr(slash + 1));
 }
 
 result<std::unique_ptr<file>> open(const data_folder& folder, file_report& report) {
@@ -30,15 +35,9 @@ result<std::unique_ptr<file>> open(const data_folder& folder, file_report& repor
 }
 
 result<void> read(const data_folder& folder, file_report& snapshot) {
-  const auto opened = open(folder, snapshot);
-  if (!opened) return opened.error();
-  const auto complete = looks_complete(**opened, snapshot.file.path);
-  if (!complete.has_value()) return complete.error();
-  if (!*complete) return error(errc::io_error, "read", snapshot.file.path, "the snapshot is incomplete");
+  if (const auto opened = open(folder, snapshot); !opened) return opened.error();
   database held;
-  if (auto failed = read_snapshot(**opened, snapshot.file.path, snapshot.file.zxid, held); !failed) {
-    return failed.error();
-  }
+  if (const auto loaded = load_snapshot_file(folder, snapshot.file, held); !loaded) return loaded.error();
   snapshot.sessions = held.sessions().size();
   snapshot.nodes = held.nodes().size();
   return {};
@@ -46,10 +45,8 @@ result<void> read(const data_folder& folder, file_report& snapshot) {
 
 enum class place { last, before_others };
 
-result<void> read(const data_folder& folder, file_report& log, place where, visitor& visit) {
-  const auto opened = open(folder, log);
-  if (!opened) return opened.error();
-  log_reader entries(**opened, log.file.path);
+result<void> read(file& opened, file_report& log, place where, visitor& visit) {
+  log_reader entries(opened, log.file.path);
   if (auto failed = entries.start(); !failed) {
     if (where == place::before_others || log.bytes >= log_header_bytes) return failed;
     spoil(log, condition::torn, failed.error().detail());
@@ -70,56 +67,49 @@ result<void> read(const data_folder& folder, file_report& log, place where, visi
   if (tail->is == log_tail::kind::clean) return {};
   auto end = damage(log.file.path, entries.offset(), tail->problem);
   if (tail->is == log_tail::kind::damaged) return end;
-  spoil(log, condition::torn, end.detail());
+  spoil(log, tail->is == log_tail::kind::growing ? condition::unfinished : condition::torn, end.detail());
   return {};
 }
 
 }  // namespace
 
-result<std::vector<file_report>> visit_log(const data_folder& folder, visitor visit) {
+result<std::vector<file_report>> visit_log(const data_folder& folder, visitor visit,
+                                           const writer_probe& may_be_written) {
+  // A server purges the oldest logs, and an open file survives that.
+  constexpr std::size_t most_open_logs = 200;
   const auto files = folder.list_logs();
   if (!files) return files.error();
   std::vector<file_report> logs;
+  std::vector<std::unique_ptr<file>> held;
   for (const data_file& one : *files) {
     logs.emplace_back().file = one;
     // What is wrong with the file itself comes up when it is read.
-    static_cast<void>(open(folder, logs.back()));
+    auto opened = open(folder, logs.back());
+    held.push_back(opened && logs.size() <= most_open_logs ? *std::move(opened) : nullptr);
+    if (!opened && was_purged(folder, one.path)) {
+      logs.clear();
+      held.clear();
+    }
   }
   // A start removes last logs without a header; the one before them is the last then.
   auto last = logs.size();
   while (last > 1 && logs[last - 1].bytes < log_header_bytes) --last;
   for (std::size_t i = 0; i < logs.size(); ++i) {
+    file_report& log = logs[i];
     const auto where = i + 1 >= last ? place::last : place::before_others;
-    if (auto failed = read(folder, logs[i], where, visit); !failed) {
-      spoil(logs[i], condition::damaged, failed.error().detail());
+    const auto opened = held[i] ? result<std::unique_ptr<file>>(std::move(held[i])) : open(folder, log);
+    if (!opened && was_purged(folder, log.file.path)) {
+      return error(errc::io_error, "read", log.file.path,
+                   "a server has purged this log meanwhile; run the command again");
+    }
+    if (const auto done = opened ? read(**opened, log, where, visit) : opened.error(); !done) {
+      spoil(log, condition::damaged, done.error().detail());
+    } else if (log.state == condition::torn && where == place::last && may_be_written && may_be_written()) {
+      log.state = condition::unfinished;
     }
   }
   return logs;
 }
-
-namespace {
-
-result<folder_report> inspect_once(const data_folder& folder) {
-  folder_report report;
-  const auto snapshots = folder.list_snapshots();
-  if (!snapshots) return snapshots.error();
-  for (const data_file& one : *snapshots) {
-    file_report& snapshot = report.snapshots.emplace_back();
-    snapshot.file = one;
-    if (auto failed = read(folder, snapshot); !failed) {
-      spoil(snapshot, condition::damaged, failed.error().detail());
-    }
-  }
-  auto logs = visit_log(folder, [](const transaction&) {});
-  if (!logs) return std::move(logs).error();
-  report.logs = *std::move(logs);
-  load_options options;
-  options.at_ends = load_options::ends::foresee;
-  report.start = load(folder, report.state, options);
-  return report;
-}
-
-}  // namespace
 
 bool folder_report::is_sound() const {
   const auto damaged = [](const file_report& one) { return one.state == condition::damaged; };
@@ -127,37 +117,49 @@ bool folder_report::is_sound() const {
          std::none_of(logs.begin(), logs.end(), damaged);
 }
 
-namespace {
-
-// Where a server works on the folder, files come and go meanwhile: what does not succeed is tried again then.
-template <typename Look, typename Succeeded>
-std::invoke_result_t<Look> look_again(const data_folder& folder, Look look, Succeeded succeeded) {
-  for (int attempt = 1;; ++attempt) {
-    const auto before = folder.files().list(folder.snapshots());
-    if (!before) return before.error();
-    auto found = look();
-    if (succeeded(found) || attempt == most_attempts) return found;
-    const auto after = folder.files().list(folder.snapshots());
-    if (!after) return after.error();
-    if (*before == *after) return found;
+result<folder_report> inspect(const data_folder& folder, const writer_probe& may_be_written) {
+  folder_report report;
+  const auto snapshots = folder.list_snapshots();
+  if (!snapshots) return snapshots.error();
+  for (const data_file& one : *snapshots) {
+    file_report snapshot;
+    snapshot.file = one;
+    if (const auto done = read(folder, snapshot); !done) {
+      if (was_purged(folder, one.path)) continue;
+      const bool is_being_written =
+          &one == &snapshots->back() && is_unfinished_snapshot(done.error()) && may_be_written && may_be_written();
+      spoil(snapshot, is_being_written ? condition::unfinished : condition::damaged, done.error().detail());
+    }
+    report.snapshots.push_back(std::move(snapshot));
   }
+  auto logs = visit_log(
+      folder, [](const transaction&) {}, may_be_written);
+  if (!logs) return std::move(logs).error();
+  report.logs = *std::move(logs);
+  report.start = foresee(folder, report.state, {.may_be_written = may_be_written});
+  return report;
 }
 
-}  // namespace
-
-result<folder_report> inspect(const data_folder& folder) {
-  return look_again(
-      folder, [&] { return inspect_once(folder); },
-      [](const result<folder_report>& report) { return report && report->is_sound(); });
-}
-
+// A running server creates and purges files during a load, so a load with any finding is repeated if the names have changed.
 result<recovered> foresee(const data_folder& folder, database& into, load_options options) {
+  constexpr int most_attempts = 20;
   options.at_ends = load_options::ends::foresee;
-  const auto look = [&] {
-    into = database();
-    return load(folder, into, options);
+  const auto list_names = [&folder] {
+    const auto in = [&folder](const std::string& directory) {
+      return folder.files().list(directory).value_or(std::vector<std::string>());
+    };
+    return std::pair(in(folder.snapshots()), in(folder.logs()));
   };
-  return look_again(folder, look, [](const result<recovered>& found) { return found.has_value(); });
+  for (int attempt = 1;; ++attempt) {
+    const auto before = list_names();
+    into = database();
+    auto found = load(folder, into, options);
+    const bool is_plain = found && found->notes.empty() && !found->incomplete_until;
+    if (is_plain || attempt == most_attempts) return found;
+    // A follower can apply a transaction before it has logged it.
+    const bool lags = found && found->incomplete_until && options.may_be_written && options.may_be_written();
+    if (!lags && before == list_names()) return found;
+  }
 }
 
 }  // namespace zkr::backend

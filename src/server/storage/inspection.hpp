@@ -15,7 +15,8 @@ namespace zkr::backend {
 struct file_report {
   enum class condition {
     sound,
-    torn,  ///< A log that ends in the middle of an entry, as after a loss of power: a start reads over it.
+    unfinished,  ///< The newest snapshot or log, which a running server has not completed yet.
+    torn,        ///< A log that ends in the middle of an entry, as after a loss of power: a start reads over it.
     damaged,
   };
   data_file file;
@@ -42,9 +43,9 @@ struct folder_report {
   [[nodiscard]] bool is_sound() const;
 };
 
-/// Reads every file to its end. Where a server works on the folder, files come and go meanwhile: then it looks again.
+/// Reads every file to its end. A file that a running server purges meanwhile is left out.
 /// @par Errors  io_error: the folder cannot be read.
-result<folder_report> inspect(const data_folder& folder);
+result<folder_report> inspect(const data_folder& folder, const writer_probe& may_be_written = {});
 
 /// Loads what a start would come to, and reads no more than that does; beside a server, as `inspect`. No file is changed.
 /// @par Errors  io_error, as `load`.
@@ -53,7 +54,8 @@ result<recovered> foresee(const data_folder& folder, database& into, load_option
 /// Calls `visit` for every transaction of the logs, in the order of the files, whatever snapshots there are. What is
 /// visited is valid during the call only.
 /// @return  the logs; those that are not sound were read up to the place that is named.
-/// @par Errors  io_error: the folder cannot be read.
-result<std::vector<file_report>> visit_log(const data_folder& folder, unique_function<void(const transaction&)> visit);
+/// @par Errors  io_error: the folder cannot be read, or a server has purged a log between two that could be read.
+result<std::vector<file_report>> visit_log(const data_folder& folder, unique_function<void(const transaction&)> visit,
+                                           const writer_probe& may_be_written = {});
 
 }  // namespace zkr::backend

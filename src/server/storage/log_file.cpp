@@ -80,4 +80,18 @@ result<std::optional<std::string_view>> log_reader::next() {
   return std::optional(payload);
 }
 
+// A server writes from front to back. If the examination has seen a later entry, a second read finds this one complete.
+result<log_tail> log_reader::tail() {
+  for (bool is_repeated = false;; is_repeated = true) {
+    auto found = examine_tail(from_, offset_);
+    if (!found || found->is == log_tail::kind::clean) return found;
+    window_.clear();
+    const auto entry = next();
+    if (!entry.has_value()) return entry.error();
+    if (*entry) return log_tail{log_tail::kind::growing, "a running server is writing to this log", found->end};
+    // A read that overlaps a write can see any mixture of old and new bytes, so damage has to show twice.
+    if (found->is == log_tail::kind::torn || is_repeated) return found;
+  }
+}
+
 }  // namespace zkr::backend

@@ -43,7 +43,7 @@ class log_reader {
   /// Where the entry that `next` gave begins, or where the entries end.
   [[nodiscard]] std::uint64_t offset() const noexcept { return offset_; }
   /// At the end: what stands there.
-  result<log_tail> tail() { return examine_tail(from_, offset_); }
+  result<log_tail> tail();
 
  private:
   result<std::string_view> view(std::uint64_t offset, std::size_t size);

@@ -12,6 +12,7 @@ struct log_tail {
   enum class kind {
     clean,    ///< Nothing, or zeros.
     torn,     ///< An entry as a crash can leave it: the server, its machine or the power ended while it was written.
+    growing,  ///< An entry that a running server has completed since it was read. Only `log_reader` reports it.
     damaged,  ///< Anything else. It may be, or hide, a transaction that a client was told of.
   };
   kind is = kind::clean;

@@ -9,6 +9,7 @@
 #include "server/storage/log_file.hpp"
 #include "server/storage/record_codec.hpp"
 #include "server/storage/snapshot.hpp"
+#include "server/storage/snapshot_source.hpp"
 
 namespace zkr::backend {
 
@@ -24,12 +25,13 @@ std::int64_t epoch_of(std::int64_t zxid) noexcept { return zxid >> 32U; }
 
 class loader {
  public:
-  loader(const data_folder& from, database& into, load_options options) : from_(from), into_(into), options_(options) {}
+  loader(const data_folder& from, database& into, load_options options)
+      : from_(from), into_(into), options_(std::move(options)) {}
 
   result<recovered> run() {
     auto snapshots = from_.list_snapshots();
     if (!snapshots) return std::move(snapshots).error();
-    const auto logs = from_.list_logs();
+    auto logs = from_.list_logs();
     if (!logs) return logs.error();
     if (snapshots->empty() && logs->empty()) {
       report_.fresh = true;
@@ -42,7 +44,11 @@ class loader {
     while (true) {
       if (auto failed = load_snapshot(*snapshots); !failed) return std::move(failed).error();
       report_.lacked_acls = !node_without_acl(into_).empty();
+      // A running server may have started another log, whose transactions the snapshot holds in parts.
+      logs = from_.list_logs();
+      if (!logs) return logs.error();
       if (auto failed = replay(*logs); !failed) return std::move(failed).error();
+      if (into_.last_zxid() >= report_.incomplete_until) report_.incomplete_until.reset();
       const std::string open = node_without_acl(into_);
       if (open.empty()) return report_;
       error why(errc::io_error, "read", report_.snapshot,
@@ -61,28 +67,21 @@ class loader {
     for (auto one = all.rbegin(); one != all.rend(); ++one) {
       if (one->zxid > options_.up_to) continue;
       database attempt;
-      auto loaded = load_one(*one, attempt);
+      auto loaded = load_snapshot_file(from_, *one, attempt);
       if (loaded && options_.exactly && *loaded > options_.up_to) continue;
       if (loaded) {
         into_ = std::move(attempt);
         report_.snapshot = one->path;
         report_.snapshot_zxid = one->zxid;
+        report_.incomplete_until = *loaded;
         return {};
       }
-      report_.notes.push_back("skipped a snapshot: " + loaded.error().message());
+      const bool is_being_written = one == all.rbegin() && is_unfinished_snapshot(loaded.error()) && may_be_written();
+      if (!is_being_written) report_.notes.push_back("skipped a snapshot: " + loaded.error().message());
       last = std::move(loaded).error();
     }
     if (last) return *last;
     return error(errc::io_error, "open", from_.snapshots(), "no snapshot is old enough");
-  }
-
-  result<std::int64_t> load_one(const data_file& which, database& into) {
-    const auto opened = from_.files().open(which.path, open_mode::read);
-    if (!opened) return opened.error();
-    const auto complete = looks_complete(**opened, which.path);
-    if (!complete.has_value()) return complete.error();
-    if (!*complete) return error(errc::io_error, "read", which.path, "the snapshot is incomplete");
-    return read_snapshot(**opened, which.path, which.zxid, into);
   }
 
   // All that begin behind the snapshot, and the one before them, in which the first of those may stand.
@@ -100,6 +99,7 @@ class loader {
 
   // What stands behind may be damaged, and is of no interest.
   bool is_there() const noexcept { return options_.exactly && into_.last_zxid() == options_.up_to; }
+  bool may_be_written() const { return options_.may_be_written && options_.may_be_written(); }
   bool repairs() const noexcept { return options_.at_ends == load_options::ends::repair; }
   bool reads_over(bool last) const noexcept { return last && options_.at_ends != load_options::ends::keep; }
 
@@ -144,11 +144,15 @@ class loader {
     const auto tail = entries.tail();
     if (!tail) return tail.error();
     if (tail->is == log_tail::kind::clean) return {};
+    if (tail->is == log_tail::kind::growing) {
+      if (options_.at_ends == load_options::ends::foresee) return {};
+      return damage(log.path, entries.offset(), tail->problem);
+    }
     if (tail->is == log_tail::kind::damaged) {
-      return damage(log.path, entries.offset(), tail->problem + (last ? way_on(log, entries.offset()) : ""));
+      return damage(log.path, entries.offset(), tail->problem + (last ? way_on() : ""));
     }
     // Apache leaves a torn entry at the end of a file and goes on in the next: nothing is missing if that one fits on.
-    if (!last) return {};
+    if (!last || may_be_written()) return {};
     if (!reads_over(last)) return damage(log.path, entries.offset(), tail->problem);
     const auto aside = from_.name_aside(fmt::format("{}.from-byte-{}", log.path, entries.offset()));
     if (!aside) return aside.error();
@@ -161,11 +165,18 @@ class loader {
     return {};
   }
 
-  static std::string way_on(const data_file& log, std::uint64_t offset) {
+  // No advice may change the folder: the log can hold later transactions, and a server may be writing to it.
+  std::string way_on() const {
+    if (may_be_written()) {
+      return "; a server may be using this directory, and its memory may hold the only intact copy; change no file, "
+             "and "
+             "save its znodes with zkr export before you stop it";
+    }
     return fmt::format(
         "; a crash cannot cause this damage, so a transaction may be lost. No file was changed. Use another copy of "
-        "the file. To discard everything from that byte on, keep a copy and run: truncate -s {} {}",
-        offset, log.path);
+        "the file. If there is none, keep this directory, and create a new one with the transactions before the "
+        "damage: zkr data restore DIR --to {:#x} -o NEW_DIR",
+        into_.last_zxid());
   }
 
   // The copy is on the disk before anything goes. The zeros behind `end` are not worth one.
@@ -200,8 +211,10 @@ class loader {
         if (auto failed = from_.files().rename(path, *aside); !failed) return failed;
         if (auto failed = from_.files().sync_directory(from_.logs()); !failed) return failed;
       }
-      report_.notes.push_back(
-          fmt::format("moved {} to {}: its {} bytes hold no transaction", path, *aside, begin->size()));
+      if (!may_be_written()) {
+        report_.notes.push_back(
+            fmt::format("moved {} to {}: its {} bytes hold no transaction", path, *aside, begin->size()));
+      }
       logs.pop_back();
     }
     return {};
@@ -213,7 +226,23 @@ class loader {
   recovered report_;
 };
 
+constexpr std::string_view snapshot_is_incomplete = "the snapshot is incomplete";
+
 }  // namespace
+
+result<std::int64_t> load_snapshot_file(const data_folder& from, const data_file& which, database& into) {
+  const auto opened = from.files().open(which.path, open_mode::read);
+  if (!opened) return opened.error();
+  const auto complete = looks_complete(**opened, which.path);
+  if (!complete.has_value()) return complete.error();
+  if (!*complete) return error(errc::io_error, "read", which.path, std::string(snapshot_is_incomplete));
+  return read_snapshot(**opened, which.path, which.zxid, into);
+}
+
+bool is_unfinished_snapshot(const error& why) {
+  const std::string_view text = why.detail();
+  return text == snapshot_is_incomplete || text.ends_with(snapshot_ends_early);
+}
 
 std::string node_without_acl(const database& in) {
   bool any = false;
@@ -227,7 +256,7 @@ std::string node_without_acl(const database& in) {
 }
 
 result<recovered> load(const data_folder& from, database& into, load_options options) {
-  return loader(from, into, options).run();
+  return loader(from, into, std::move(options)).run();
 }
 
 }  // namespace zkr::backend

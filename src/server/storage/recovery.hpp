@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <string>
@@ -20,8 +21,14 @@ struct recovered {
   bool lacked_acls = false;        ///< The snapshot did, and the logs have them. Apache's 3.8 may not start on that.
   /// Of the tree, as the log has it behind the last transaction; unset where it has none.
   std::optional<std::uint64_t> digest;
+  /// Set if the snapshot holds parts of the transactions up to this one, and the logs end earlier.
+  std::optional<std::int64_t> incomplete_until;
   std::vector<std::string> notes;  ///< What an operator should know: snapshots skipped, torn ends.
 };
+
+/// Tells whether a server may be writing to a folder. It may be slow, so it is called only for a file that is unfinished.
+/// An empty function means that no server is.
+using writer_probe = std::function<bool()>;
 
 struct load_options {
   /// Logs that begin later are not looked at.
@@ -35,6 +42,8 @@ struct load_options {
     foresee,  ///< Loaded as with `repair`, but no file is changed.
   };
   ends at_ends = ends::keep;
+  /// For `ends::foresee`. If it returns true, an unfinished newest snapshot or log entry is left out without a note.
+  writer_probe may_be_written = {};
 };
 
 /// Loads the newest snapshot that can be read, and applies what the logs hold beyond it. `into` must be new.
@@ -45,6 +54,11 @@ struct load_options {
 ///
 /// @par Errors  io_error: names the file and the place.
 result<recovered> load(const data_folder& from, database& into, load_options options = {});
+
+/// Reads a snapshot into an empty database. @return and @par Errors  as `read_snapshot`.
+result<std::int64_t> load_snapshot_file(const data_folder& from, const data_file& which, database& into);
+/// Whether `load_snapshot_file` has failed because the file ends too early, as one does that Apache is still writing.
+[[nodiscard]] bool is_unfinished_snapshot(const error& why);
 
 /// A node whose access list stood in none of what was read; "": there is none.
 [[nodiscard]] std::string node_without_acl(const database& in);

@@ -86,7 +86,7 @@ bool snapshot_source::ends_after(std::size_t size) { return have(size) && !have(
 
 std::string_view snapshot_source::take(std::size_t size) {
   if (!have(size)) {
-    fail("the file ends too early");
+    fail(std::string(snapshot_ends_early));
     return {};
   }
   const std::string_view bytes = std::string_view(buffer_).substr(at_, size);

@@ -9,6 +9,8 @@
 
 namespace zkr::backend {
 
+inline constexpr std::string_view snapshot_ends_early = "the file ends too early";
+
 /// The bytes of a snapshot in order, unpacked where it is compressed, with their checksum. Reads as it goes.
 ///
 /// After the first value that cannot be had, `ok` is false for good and all values are 0 or empty: callers read a record

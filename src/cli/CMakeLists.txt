@@ -131,6 +131,7 @@ target_sources(
     transfer/end_options.cpp
     transfer/export_command.cpp
     transfer/export_file.cpp
+    transfer/guarded_removal.cpp
     transfer/helper_login.cpp
     transfer/import_command.cpp
     transfer/import_file.cpp
@@ -139,9 +140,12 @@ target_sources(
     transfer/location.cpp
     transfer/mirror.cpp
     transfer/mirror_pass.cpp
+    transfer/move.cpp
     transfer/node_removal.cpp
     transfer/node_source.cpp
     transfer/sequence_counters.cpp
+    transfer/source_checks.cpp
+    transfer/target_types.cpp
     trees/edit.cpp
     trees/find.cpp
     trees/grep.cpp

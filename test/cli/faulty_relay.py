@@ -1,4 +1,5 @@
-"""Runs the tool through TCP relays that lose one of its requests or replies, or kill it at that request."""
+"""Runs the tool through TCP relays that lose one of its requests or replies, or kill it at that request. An
+application can also act between two of its requests."""
 
 import contextlib
 import dataclasses
@@ -8,6 +9,7 @@ import socket
 import struct
 import subprocess
 import tempfile
+import time
 
 from durable import string
 from tool import FACTOR
@@ -15,6 +17,7 @@ from tool import FACTOR
 WRITES = {1, 2, 5, 7, 14, 15, 19, 21}
 PING, SYNC = 11, 9
 BARRIER_XID = 0x7FFFFFF0
+EVENT_XID = b"\xff" * 4
 
 
 @dataclasses.dataclass
@@ -29,6 +32,23 @@ class fault:
             return False
         self.skip -= 1
         return self.skip == -1
+
+
+class bystander:
+    """Acts while the tool runs. The servers have answered every earlier request when `act` or `is_finished` is called."""
+
+    is_polling = False  # The tool never exits by itself.
+
+    def wants(self, frame):
+        """Returns whether to act before the server receives this request."""
+        return False
+
+    def act(self, frame):
+        pass
+
+    def is_finished(self, errors):
+        """Called if `is_polling` whenever the tool is idle, with its standard error so far. True sends it SIGTERM."""
+        return True
 
 
 def split_frames(buffer):
@@ -48,26 +68,44 @@ class link:
             end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.requests, self.replies = bytearray(), bytearray()
         self.has_handshake = False
+        self.unanswered = 0
 
-    def forward_requests(self, planned):
+    def forward_requests(self, planned, other, links):
         """Returns False at the end of the connection or at the fault."""
         received = self.client.recv(1 << 16)
         self.requests += received
         passed, is_hit = [], False
         for frame in split_frames(self.requests):
+            if self.has_handshake and other.wants(frame):
+                self.send(passed)
+                for one in links:
+                    one.await_replies()
+                other.act(frame)
             is_hit = self.has_handshake and planned is not None and planned.hits(struct.unpack_from(">i", frame, 8)[0])
             self.has_handshake = True
             if not is_hit or planned.applied:
                 passed.append(frame)
             if is_hit:
                 break
-        self.server.sendall(b"".join(passed))
+        self.send(passed)
         return bool(received) and not is_hit
+
+    def send(self, frames):
+        self.unanswered += len(frames)
+        self.server.sendall(b"".join(frames))
+        frames.clear()
+
+    def await_replies(self):
+        with contextlib.suppress(ConnectionError):
+            while self.unanswered > 0 and self.forward_replies():
+                pass
 
     def forward_replies(self):
         received = self.server.recv(1 << 16)
         self.replies += received
-        self.client.sendall(b"".join(split_frames(self.replies)))
+        frames = list(split_frames(self.replies))
+        self.unanswered -= sum(frame[4:8] != EVENT_XID for frame in frames)
+        self.client.sendall(b"".join(frames))
         return bool(received)
 
     def close(self):
@@ -95,19 +133,34 @@ class relays:
         self.ports[listener] = int(address.split(":")[1])
         return f"127.0.0.1:{listener.getsockname()[1]}"
 
+    def redirect(self, old, new):
+        """Makes the addresses of one server lead to another one."""
+        old, new = (int(address.split(":")[1]) for address in (old, new))
+        self.ports = {listener: new if port == old else port for listener, port in self.ports.items()}
+
     def close(self):
         for listener in self.ports:
             listener.close()
 
-    def run(self, words, env, planned=None):
+    def run(self, words, env, planned=None, other=bystander()):
         """Returns the exit status and the standard error of a command."""
         with tempfile.TemporaryFile() as errors:
             process = subprocess.Popen(words, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=errors)
             ended = os.pidfd_open(process.pid)
             links = []
             try:
-                while self.relay_once(links, process, ended, planned):
-                    pass
+                deadline = time.monotonic() + 60 * FACTOR
+                is_polling = other.is_polling
+                while True:
+                    ends = [ended, *self.ports, *(end for one in links for end in (one.client, one.server))]
+                    ready = select.select(ends, [], [], 0.01 if is_polling else 60 * FACTOR)[0]
+                    said = "" if ready else os.pread(errors.fileno(), 1 << 16, 0).decode()
+                    assert (ready or is_polling) and time.monotonic() < deadline, f"the tool hangs: {said}"
+                    if not ready and not any(one.unanswered for one in links) and other.is_finished(said):
+                        process.terminate()
+                        is_polling = False
+                    if not self.relay(ready, links, planned, other) or ended in ready:
+                        break
             finally:
                 process.kill()
                 status = process.wait()
@@ -117,14 +170,14 @@ class relays:
             errors.seek(0)
             return status, errors.read().decode()
 
-    def relay_once(self, links, process, ended, planned):
-        ends = [end for one in links for end in (one.client, one.server)]
-        ready = select.select([ended, *self.ports, *ends], [], [], 60 * FACTOR)[0]
-        assert ready, "the tool hangs"
+    def relay(self, ready, links, planned, other):
+        """Returns False if the tool is to be killed."""
         for one in list(links):
             try:
-                is_open = one.client not in ready or one.forward_requests(planned)
-                is_open = is_open and (one.server not in ready or one.forward_replies())
+                is_open = one.client not in ready or one.forward_requests(planned, other, links)
+                # A bystander's turn may have consumed the replies.
+                if is_open and one.server in ready and select.select([one.server], [], [], 0)[0]:
+                    is_open = one.forward_replies()
             except ConnectionError:
                 is_open = False
             if planned and planned.kills and planned.skip < 0:
@@ -133,4 +186,4 @@ class relays:
                 links.remove(one)
                 one.close()
         links += [link(listener.accept()[0], port) for listener, port in self.ports.items() if listener in ready]
-        return ended not in ready
+        return True

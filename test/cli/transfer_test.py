@@ -6,11 +6,15 @@ import json
 import os
 import signal
 import stat
+import struct
 import subprocess
 import unittest
 
 import apache
-from faulty_relay import fault, relays
+from durable import string
+from faulty_relay import bystander, fault, relays
+from live_model import HISTORY, KINDS, delete, set_data
+from node_requests import DELETE, GET_DATA, create
 from tool import FACTOR, PLAIN, TOOL, wait_until
 from tree_model import OPEN, digest_entry, subtree, tree_client, znode
 from trees_test import trees_test
@@ -22,6 +26,28 @@ QUEUE = {"/q": znode(None, counter=900), "/q/n-0000000004": znode(b""), "/q/empt
 
 def json_lines(*nodes):
     return "".join(json.dumps(node) + "\n" for node in nodes).encode()
+
+
+def deletion_of(path):
+    """Matches a request that deletes a znode, alone or in a transaction."""
+    forms = (struct.pack(">i", DELETE) + string(path), struct.pack(">ibi", DELETE, 0, -1) + string(path))
+    return lambda frame: frame[8:].startswith(forms[0]) or forms[1] in frame
+
+
+def read_of(path):
+    return lambda frame: frame[8:].startswith(struct.pack(">i", GET_DATA) + string(path))
+
+
+class single_turn(bystander):
+    def __init__(self, action, matches):
+        self.action, self.matches = action, matches
+
+    def wants(self, frame):
+        return self.action is not None and self.matches(frame)
+
+    def act(self, frame):
+        self.action()
+        self.action = None
 
 
 class transfer_test(trees_test):
@@ -49,13 +75,20 @@ class transfer_test(trees_test):
         self.assertEqual(run.returncode, 0, run.stderr)
         return run.stderr.decode()
 
-    def interrupted(self, planned, *words):
+    def interrupted(self, planned, *words, other=bystander()):
         """Runs a command against the test's server, with a fault."""
         if not hasattr(self, "relays"):
             self.relays = relays()
             self.addCleanup(self.relays.close)
             self.relayed = self.relays.add(self.servers)
-        return self.relays.run([TOOL, "--servers", self.relayed, *words], PLAIN | self.env, planned)
+        return self.relays.run([TOOL, "--servers", self.relayed, *words], PLAIN | self.env, planned, other)
+
+    def beside(self, action, matches, *words):
+        """Runs a command, and calls `action` just before the server receives the first request that `matches`."""
+        other = single_turn(action, matches)
+        outcome = self.interrupted(None, *words, other=other)
+        self.assertIsNone(other.action, outcome)
+        return outcome
 
 
 class roots(transfer_test):
@@ -199,17 +232,20 @@ class interruptions(transfer_test):
             self.assertRegex(said, r"the outcome of \d writes is unknown; .*run the command again\n$")
 
     def test_opposite_moves_do_not_delete_each_others_copy(self):
-        address, ask = self.faulty_server()
-        self.env["ZKR_SERVERS"] = address
-        self.make("/a", "/b", data="only copy", at=address)
-        ask("/faults", {"at": "remove", "path": "/a", "action": "delay_request", "delay_ms": 4000 * FACTOR})
-        first = self.start(TOOL, "mv", "/a", "/b", env=self.env)
-        ask("/faults/1/wait")
-        self.succeeds("mv", "/b", "/a")
-        ask("/step_clock", {"ms": 4000 * FACTOR})
-        self.assertEqual(first.wait(), 1)
-        self.assertIn("1 remain in SOURCE", first.err())
+        self.here.write({"/a": znode(b"only copy"), "/b": znode(b"only copy")})
+        status, said = self.beside(lambda: self.succeeds("mv", "/b", "/a"), deletion_of("/a"), "mv", "/a", "/b")
+        self.assertEqual(status, 1)
+        self.assertIn("1 remain in SOURCE", said)
         self.assertEqual(self.succeeds("get", "/a"), "only copy")
+
+    def test_the_guards_of_a_killed_move_do_not_block_the_next_one(self):
+        for skip in range(3, 8):
+            with self.subTest(skip):
+                self.here.write({"/a": znode(b"top"), "/a/x": znode(b"1"), "/a/y": znode(b"2")})
+                self.assertEqual(self.interrupted(fault(skip, True, True, True), "mv", "/a", f"/b{skip}")[0], -signal.SIGKILL)
+                if self.here.exists("/a"):
+                    self.succeeds("mv", "/a", f"/b{skip}")
+                self.assertEqual([node.data for _, node in sorted(self.here.tree(f"/b{skip}").items())], [b"top", b"1", b"2"])
 
 
 class changing_sources(transfer_test):
@@ -254,7 +290,11 @@ class changing_sources(transfer_test):
         self.assertEqual(self.here.tree("/a")["/a/x"], znode(b"precious"))
 
     def test_a_move_reports_a_copy_that_is_deleted_with_the_source(self):
-        self.assertIn("TARGET may now be incomplete", self.paused_move("remove", "/a"))
+        self.here = self.client(self.servers)
+        self.here.write({"/a": znode(), "/a/x": znode(b"precious")})
+        status, said = self.beside(lambda: self.here.succeed([delete("/b/x")]), deletion_of("/a"), "mv", "/a", "/b")
+        self.assertEqual(status, 1)
+        self.assertIn("TARGET may now be incomplete", said)
 
     def test_a_znode_that_became_ephemeral_is_not_moved(self):
         self.here.write({"/a": znode(), "/a/x": znode()})
@@ -275,6 +315,103 @@ class changing_sources(transfer_test):
                 self.assertEqual(command.wait(), 1)
                 self.assertIn("another client deleted the subtree", command.err())
         self.assertEqual(backup.read_text("ascii"), "previous")
+
+
+class live_applications(transfer_test):
+    def data(self, top):
+        return {path: node.data for path, node in self.here.tree(top).items()}
+
+    def test_a_znode_that_is_recreated_just_before_its_deletion_stays(self):
+        for name, acl, siblings in (("alone", OPEN, 0), ("siblings", OPEN, 3), ("read-only", READ_ONLY, 0)):
+            with self.subTest(name):
+                top, leaf = f"/{name}", f"/{name}/x"
+                self.here.write({top: znode(), leaf: znode(b"old", acl)} | {f"{top}/{i}": znode() for i in range(siblings)})
+
+                def recreate(leaf=leaf):
+                    below = sorted(self.here.tree(leaf), reverse=True)
+                    self.assertTrue(self.here.commit([*map(delete, below), create(leaf, "new")]))
+
+                status, said = self.beside(recreate, deletion_of(leaf), "mv", top, f"/moved{top}")
+                self.assertEqual((status, self.data(top)), (1, {top: b"", leaf: b"new"}))
+                self.assertIn(f"2 remain in SOURCE (the first is {leaf})", said)
+
+    def test_a_deletion_that_cannot_be_guarded_is_refused(self):
+        self.here.write({"/a": znode(b"", ((1 | 8, b"world", b"anyone"),)), "/a/x": znode(b"1", READ_ONLY)})
+        self.fails(1, "a safe deletion needs a temporary znode", "mv", "/a", "/b")
+        self.assertEqual((self.data("/a"), self.data("/b")), ({"/a": b"", "/a/x": b"1"}, {"/b": b"", "/b/x": b"1"}))
+
+    def test_a_deletion_during_a_move_is_reported(self):
+        self.here.write({"/a": znode(), "/a/x": znode(), "/a/y": znode()})
+        status, said = self.beside(lambda: self.here.succeed([delete("/a/y")]), deletion_of("/a/x"), "mv", "/a", "/b")
+        self.assertEqual(status, 1)
+        self.assertIn("1 znodes (the first is /a/y) were deleted from SOURCE", said)
+
+    def test_a_moved_znode_outlives_a_container_or_ttl_target(self):
+        _, address = self.second_server("--container-check-interval", "50ms")
+        there = self.client(address)
+        wanted = {"/b": znode(b"top"), "/b/container": znode(b"1", READ_ONLY, 4), "/b/null": znode(None),
+                  "/b/large": znode(b"x" * 600_000)}
+        self.here.write({"/a" + path[2:]: node for path, node in wanted.items()})
+        there.succeed([create("/b", "", **KINDS["container"]), create("/b/large", "x" * 600_000, **KINDS["ttl"]),
+                       *(create(f"/b/{name}", "", **KINDS["container"]) for name in ("container", "null"))])
+        self.warnings("mv", "/a", f"{address}/b", "--replace")
+        self.assertEqual(subtree(there.tree("/b"), "/b") | {"/": None}, subtree(wanted, "/b") | {"/": None})
+        there.succeed([create("/sentinel", "", **KINDS["container"]), create("/b/null/x"), delete("/b/null/x"),
+                       create("/sentinel/x"), delete("/sentinel/x")])
+        wait_until(lambda: not there.exists("/sentinel"), "the server to delete empty containers")
+        self.assertEqual(there.tree("/b").keys(), wanted.keys())
+
+    def test_a_target_that_only_a_lock_keeps_alive(self):
+        self.here.write({"/old": znode(b"precious")})
+        locked = ["lock", "/app/migration", "--", TOOL]
+        self.fails(1, "nothing was done: /app already exists in TARGET and may be a container", *locked, "mv", "/old", "/app",
+                   "--replace")
+        self.assertEqual((self.succeeds("get", "/old"), self.succeeds("get", "/app")), ("precious", ""))
+        for words in (["cp", "/old", "/app", "--replace"], ["import", "--replace"], ["mirror", "/old", "/app"]):
+            self.here.succeed([set_data("/app", "")])
+            self.assertIn("(such as /app) keep their type",
+                          self.warnings(*locked, *words, data=json_lines({"path": "/app", "data": "precious"})))
+
+    def test_a_server_without_ttl_znodes_needs_no_doubt(self):
+        config = self.folder / "zoo.cfg"
+        config.write_text("extendedTypesEnabled=false\nclientPortAddress=127.0.0.1\n", "ascii")
+        _, address = self.second_server(str(config))
+        self.env["ZKR_SERVERS"] = address
+        self.client(address).write({"/a": znode(b"new"), "/b": znode(b"old"), "/b/child": znode(b"old")})
+        self.succeeds("cp", "/a", "/b/child", "--replace")
+        self.succeeds("mv", "/a", "/b", "--replace")
+
+    def test_a_recipe_that_changes_is_not_a_good_copy(self):
+        self.succeeds("config", "set", "/app/store", "key=1")
+        self.succeeds("queue", "put", "/app/queue", "task")
+        self.here.write({"/app/plain": znode()})
+        changes = {"the work queue /app/queue changed": (1, ["queue", "put", "/app/queue", "task"]),
+                   "the configuration store /app/store changed": (1, ["config", "set", "/app/store", "key={}"]),
+                   "warning: 1 znodes changed while": (0, ["set", "/app/plain", "{}"])}
+        for number, (verb, says) in enumerate((verb, says) for verb in ("cp", "mirror", "export") for says in changes):
+            with self.subTest(verb=verb, says=says):
+                expected, change = changes[says]
+                change = [word.format(f"v{number}") for word in change]
+                words = [verb, "/app", *([] if verb == "export" else [f"/copy{number}"])]
+                status, said = self.beside(lambda change=change: self.succeeds(*change), read_of("/app"), *words)
+                self.assertEqual(status, expected, said)
+                self.assertIn(says, said)
+
+    def test_the_history_of_a_job_is_not_left_behind(self):
+        self.here.write({"/job": znode(), "/job-runs": znode(HISTORY.encode())})
+        self.fails(1, "move the history to /new-runs first", "mv", "/job", "/new")
+        for words in (["cp", "/job", "/cp"], ["mirror", "/job", "/mirror"], ["export", "/job"]):
+            self.assertIn("its history /job-runs is not included", self.warnings(*words))
+        self.succeeds("mv", "/job-runs", "/new-runs")
+        self.succeeds("mv", "/job", "/new")
+
+    def test_a_quota_that_stays_behind_is_reported(self):
+        quota = "/zookeeper/quota/root/a/x"
+        self.here.write({"/root": znode(), "/root/a": znode(), "/root/a/x": znode()})
+        self.succeeds("create", "-p", f"{quota}/zookeeper_limits", "count=5,bytes=-1")
+        self.assertIn("the quota of /root/a/x stays", self.warnings("--servers", f"{self.servers}/root", "mv", "/a", "/b"))
+        self.succeeds("mv", "/root/b", "/root/a")
+        self.assertIn("the quota of /root/a/x stays", self.warnings("mv", "/root", "/other"))
 
 
 class output_files(transfer_test):

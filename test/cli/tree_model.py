@@ -8,9 +8,10 @@ import struct
 from typing import NamedTuple, Optional
 
 from durable import acl, connection, string
-from node_requests import CREATE, DELETE, GET_ACL, GET_CHILDREN, GET_DATA, SET_ACL, SET_DATA
+from node_requests import CREATE, DELETE, GET_ACL, GET_CHILDREN, GET_DATA, SET_ACL, SET_DATA, multi
 
 OPEN = ((31, b"world", b"anyone"),)
+EXISTS = 3
 ANY_VERSION = struct.pack(">i", -1)
 
 
@@ -35,6 +36,11 @@ def join(top, rest):
 
 def is_within(path, top):
     return top in ("/", path) or path.startswith(top + "/")
+
+
+def is_guard(path):
+    """Whether this is one of the ephemeral znodes with which mv protects a deletion."""
+    return "/_zkr_mv_" in path
 
 
 def subtree(tree, top):
@@ -133,6 +139,16 @@ class tree_client(connection):
                     below.append(join(path, "/" + name.decode()))
             level = [path for path in below if path != "/zookeeper"]
         return found
+
+    def stat(self, path):
+        """Returns the czxid, the version and the owner of a znode, or None."""
+        (code, body), = self.call_all([(EXISTS, string(path) + b"\0")])
+        return None if code else struct.unpack_from(">q24xi8xq", body)
+
+    def commit(self, requests):
+        """Returns whether a transaction was applied."""
+        (code, body), = self.call_all([multi(requests)])
+        return code == 0 and struct.unpack_from(">i", body)[0] != -1
 
     def next_numbers(self, paths):
         """Creates a sequential child of each znode, and returns the numbers that the server assigned."""

@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 """Sends random trees through random chains of cp, mv, mirror, export and import, with lost requests, lost replies and kills,
-and compares two servers with a model after every run of the tool. Usage: tree_property_test.py ZKR
+and compares two servers with a model after every run of the tool. A second test runs the commands beside a live application;
+see live_model.py. Usage: tree_property_test.py ZKR
 
-ZKR_TEST_TREE_SEEDS is the number of seeds, and ZKR_TEST_TREE_FIRST_SEED is the first of them."""
+ZKR_TEST_TREE_SEEDS is the number of seeds of each test, and ZKR_TEST_TREE_FIRST_SEED is the first of them.
+ZKR_TEST_TREE_APACHE_SEEDS is the number of seeds that the second test also runs on Apache ZooKeeper."""
 
 import collections
 import contextlib
+import functools
 import os
 import random
 import subprocess
@@ -14,10 +17,13 @@ import unittest
 from pathlib import Path
 from typing import NamedTuple
 
+import apache
 from faulty_relay import fault, relays
+from live_model import live_scenario
 from tool import PLAIN, TOOL
-from tree_model import OPEN, copied, digest_entry, is_within, join, parent, subtree, tree_client, znode
+from tree_model import OPEN, copied, digest_entry, is_guard, is_within, join, parent, subtree, tree_client, znode
 
+SEEDS = int(os.environ.get("ZKR_TEST_TREE_SEEDS", "200"))
 NAMES = ["a", "b", "a-1", "a b", "zookeeper", "config", "ä日本", "\"q'\\", "-n", ".x", "a:b,c", "{}", "%2F", "1700000000"]
 DATA = [None, None, b"", b"", b"x", b"y", b"null", b"\0", b"\xff\xfe\x00", b"\xef\xbb\xbfbom", b"a\r\nb\n", b"\x1b[31m",
         "\u2028é".encode(), b'{"path":"/x"}']
@@ -49,6 +55,7 @@ class scenario:
         self.random = random.Random(seed)
         self.seen = seen
         self.log = []
+        self.step_start = 0
         self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         self.env = {name: value for name, value in PLAIN.items() if not name.startswith("ZKR_")}
         self.env["XDG_STATE_HOME"] = str(self.directory)
@@ -74,7 +81,7 @@ class scenario:
         return self.random.random() < probability
 
     def observe(self):
-        return [client.tree() for client in self.clients]
+        return [{path: node for path, node in client.tree().items() if not is_guard(path)} for client in self.clients]
 
     def random_tree(self):
         choose = self.random.choice
@@ -159,6 +166,7 @@ class scenario:
             words = ["--servers", self.hosts(target), verb, self.hosts(source) + source.path, target.path]
         words += ["--allow-empty"] if verb == "mirror" else [f"--{mode}"] if mode in ("keep", "replace") else []
 
+        self.step_start = len(self.log)
         for attempt in range(3):
             found, errors, is_hit = self.run(words, may_fail=attempt < 2)
             now = self.observe()
@@ -172,12 +180,35 @@ class scenario:
         if found == 1 and "no_auth" in errors and self.may_be_denied(verb, source, target, top):
             self.seen["denied"] += 1
             return False
+        if verb == "mv" and found == 1 and "may be a container or TTL znode" in errors:
+            assert self.has_leaf_above_children(source, target), "the move had no reason to refuse"
+            self.seen["mv doubts the target"] += 1
+            return False
+        if verb == "mv" and status == 0:
+            expected = self.with_advanced_counters(expected, now, source, target)
         assert found == status or (is_hit and is_moved), f"the exit status should be {status}"
         assert now == expected, [differences(*pair) for pair in zip(now, expected)]
         self.seen[f"{verb} {'refused' if status else 'done'}"] += 1
         self.seen["into a root"] += status == 0 and target.root in wanted
         self.trees = expected
         return True
+
+    def has_leaf_above_children(self, source, target):
+        """Whether a childless source znode belongs in a target znode that has children."""
+        nodes, there = subtree(self.trees[source.server], source.whole), self.trees[target.server]
+        is_first_run = sum(" with " in line for line in self.log[self.step_start:]) == 1
+        leaves = [path for path in nodes if len(subtree(nodes, path)) == 1]
+        return not is_first_run or any(len(subtree(there, join(target.whole, path))) > 1 for path in leaves)
+
+    @staticmethod
+    def with_advanced_counters(expected, now, source, target):
+        """The guards of a move, and the znodes that it recreates, can advance the counters in and just above its two ends."""
+        def advanced(server, path, node):
+            is_near = any(server == end.server and (is_within(path, end.whole) or path == parent(end.whole))
+                          for end in (source, target))
+            return node._replace(counter=max(node.counter, now[server].get(path, node).counter)) if is_near else node
+
+        return [{path: advanced(server, path, node) for path, node in tree.items()} for server, tree in enumerate(expected)]
 
     def export(self, source, target):
         """Returns a file with a complete export. A failed export must leave the previous one intact."""
@@ -216,6 +247,10 @@ class scenario:
                 found = now[server].get(path)
                 if found is None and verb == "mv" and server == source.server and is_within(path, source.whole):
                     self.check_is_copied(now[target.server], source, target)
+                elif found is None and verb == "mv" and server == target.server and is_within(path, top):
+                    assert node.data is None, f"{path} was deleted"  # Null data is recreated in two steps.
+                elif verb == "mv" and server == target.server and is_within(path, top) and found.acl[:-1] == node.acl:
+                    assert mode == "replace" or found.data == node.data  # It was recreated with a temporary ACL entry.
                 elif server == target.server and is_within(path, top) and (mode == "replace" or path == target.root):
                     assert found is not None or verb == "mirror", f"{path} was deleted"
                     assert mode == "replace" or not node.data or found.data == node.data, f"{path} was overwritten"
@@ -241,22 +276,35 @@ class scenario:
 
 
 class chains(unittest.TestCase):
-    def test_the_servers_match_the_model(self):
+    def play(self, make, count, events):
         first = int(os.environ.get("ZKR_TEST_TREE_FIRST_SEED", "0"))
-        count = int(os.environ.get("ZKR_TEST_TREE_SEEDS", "200"))
         seen = collections.Counter()
         for seed in range(first, first + count):
             with self.subTest(seed=seed), contextlib.ExitStack() as stack:
-                one = scenario(seed, stack, seen)
+                one = make(seed, stack, seen)
                 try:
                     one.play()
                 except AssertionError as problem:
                     raise AssertionError("\n".join([f"seed {seed}: {problem}", *one.log])) from problem
         print(f"{count} seeds: {dict(sorted(seen.items()))}")
-        if count >= 100:
-            for event in ("cp done", "mv done", "mirror done", "import done", "cp refused", "mv refused", "into a root", "kill",
-                          "lost reply", "lost request", "truncated"):
-                self.assertGreater(seen[event], 0, event)
+        for event in events if count >= 100 else []:
+            self.assertGreater(seen[event], 0, event)
+
+    def test_the_servers_match_the_model(self):
+        self.play(scenario, SEEDS, ["cp done", "mv done", "mirror done", "import done", "cp refused", "mv refused",
+                                    "into a root", "kill", "lost reply", "lost request", "truncated"])
+
+    def test_nothing_is_lost_beside_an_application(self):
+        self.play(live_scenario, SEEDS, ["mv 0", "mv 1", "cp 0", "follow 0", "set", "recreate", "wipe"])
+
+    @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "needs Apache ZooKeeper")
+    def test_nothing_is_lost_on_apache(self):
+        # The scenario decides when the server deletes containers and TTL znodes.
+        server = apache.apache_server(self.enterContext(tempfile.TemporaryDirectory()),
+                                      "znode.container.checkIntervalMs=100000000")
+        self.addCleanup(server.process.kill)
+        self.play(functools.partial(live_scenario, shared=server.address),
+                  int(os.environ.get("ZKR_TEST_TREE_APACHE_SEEDS", "20")), ["mv 0", "mv 1"])
 
 
 if __name__ == "__main__":

@@ -45,6 +45,13 @@ class trees_test(tool_test):
 
         return at, ask
 
+    def overwrites(self, *words):
+        """Runs a command that overwrites childless znodes, which might have a TTL on this server. Returns its output."""
+        run = self.zkr(*words)
+        self.assertEqual(run.returncode, 0, run.stderr)
+        self.assertRegex(run.stderr.decode(), r"^zkr: \w+: warning: \d+ overwritten znodes [^\n]* keep their type[^\n]*\n$")
+        return run.stdout.decode()
+
     def make(self, *paths, data="", at=None):
         """Nodes by one session, which makes them quickly."""
         session = connection(at or self.servers)
@@ -88,7 +95,7 @@ class copying(trees_test):
         self.assertEqual(self.succeeds("ls", "/new"), "sub\n")
         self.assertEqual(self.succeeds("cp", "/app", "/new", "--keep"), "created 2 nodes, kept 2\n")
         self.assertEqual(self.succeeds("get", "/new/sub"), "old")
-        self.assertEqual(self.succeeds("cp", "/app", "/new", "--replace"), "created 0 nodes, set 4\n")
+        self.assertEqual(self.overwrites("cp", "/app", "/new", "--replace"), "created 0 nodes, set 4\n")
         self.assertEqual(self.nodes("/new"), self.nodes("/app"))
 
     def test_other_servers(self):
@@ -132,7 +139,7 @@ class copying(trees_test):
             self.addCleanup(one.kill)
         one, other = (server.address for server in both)
         self.succeeds("set", "/a/b", "new", env={"ZKR_SERVERS": one})
-        self.assertEqual(self.succeeds("mirror", f"{one}/", f"{other}/"), "created 0 nodes, set 1\n")
+        self.assertEqual(self.overwrites("mirror", f"{one}/", f"{other}/"), "created 0 nodes, set 1\n")
         self.assertEqual(self.succeeds("mv", f"{one}/a", f"{other}/a"), "moved 2 nodes\n")
         self.assertEqual(self.succeeds("get", "/a/b", env={"ZKR_SERVERS": other}), "new")
 
@@ -205,10 +212,10 @@ class moving(trees_test):
         others.close()
         self.assertEqual([code for code, _ in replies], [0] * 5)
         self.assertEqual(mover.wait(), 1)
-        self.assertRegex(mover.err(), r"^zkr: mv: moved 1 znodes, but 5 remain in SOURCE \(the first is /a/set\) [^\n]*--replace[^\n]*\n$")
+        self.assertRegex(mover.err(), r"^zkr: mv: no source znode was deleted, because 5 of them changed [^\n]*--replace\n$")
         self.assertEqual({path: data for path, (data, _) in self.nodes("/a", at).items()},
-                         {"": "x", "/anew": "z", "/guarded": "x", "/parent": "x", "/parent/new": "", "/set": "y"})
-        self.assertEqual(self.succeeds("mv", "/a", "/b", "--replace"), "moved 6 nodes\n")
+                         {"": "x", "/anew": "z", "/guarded": "x", "/parent": "x", "/parent/new": "", "/same": "x", "/set": "y"})
+        self.assertEqual(self.succeeds("mv", "/a", "/b", "--replace"), "moved 7 nodes\n")
         self.assertEqual({path: data for path, (data, _) in self.nodes("/b", at).items()},
                          {"": "x", "/anew": "z", "/guarded": "x", "/parent": "x", "/parent/new": "", "/same": "x", "/set": "y"})
 
@@ -228,7 +235,7 @@ class mirroring(trees_test):
                          "~ /b/guarded\n+ /b/new\n+ /b/new/below\n~ /b/set\n- /b/old\n- /b/old/below\n"
                          "would create 2 nodes, set 2, remove 2\n")
         same = self.succeeds("stat", "/b/same", env={"ZKR_SERVERS": self.other})
-        self.assertEqual(self.succeeds("mirror", "/a", target), "created 2 nodes, set 2, removed 2\n")
+        self.assertEqual(self.overwrites("mirror", "/a", target), "created 2 nodes, set 2, removed 2\n")
         self.assertEqual(self.nodes("/b", at=self.other), self.nodes("/a"))
         self.assertEqual(self.succeeds("stat", "/b/same", env={"ZKR_SERVERS": self.other}), same)
         self.assertEqual(self.succeeds("mirror", "/a", target), "created 0 nodes\n")

@@ -28,7 +28,9 @@ not report these types to clients.
 
 )";
 
-constexpr const char* copy_footer = R"(Ephemeral znodes are skipped.
+constexpr const char* copy_footer =
+    R"(Ephemeral znodes are skipped. If SOURCE changes during the copy, the command prints a warning. It fails if the change
+is in a work queue, a configuration store or a partition group.
 
 Examples:
   zkr cp /app /backup/app                       Copy, but change nothing if one of the znodes already exists
@@ -37,9 +39,10 @@ Examples:
   zkr cp /app zk1.new:2281/app --target-cacert ca.pem --target-login ann)";
 
 constexpr const char* move_footer =
-    R"(The command first copies the whole subtree and then deletes the source znodes. If a source znode is modified after
-it was copied, the command keeps it, reports it on standard error and exits with status 1.
-If SOURCE contains an ephemeral znode, nothing is moved.
+    R"(The command first copies the whole subtree and then deletes the source znodes. If SOURCE changes during the copy,
+it deletes nothing. If a znode changes after that, it keeps that znode. In both cases it exits with status 1.
+If SOURCE contains an ephemeral znode, or is a scheduled job whose history would stay behind, nothing is moved.
+An existing target znode that gets no children is recreated, because it might be a container or TTL znode.
 A move is not atomic, but at any moment either SOURCE or TARGET is complete. If the command is interrupted, run it
 again to continue.
 
@@ -53,6 +56,7 @@ that SOURCE does not have. It ignores the server's /zookeeper and the ephemeral 
 
 With --follow, the command keeps all data of SOURCE in memory and applies each change to TARGET as it sees it.
 After an outage it compares both subtrees again, which also undoes changes that other clients made to TARGET.
+If SOURCE was wiped or restored during the outage, the command reports that and stops writing to TARGET.
 ZooKeeper has no watch for ACLs, so a changed ACL is copied with the next change to its znode. A sequence counter
 can lag behind too. Before clients switch to TARGET, stop them and run the command once more without --follow.
 

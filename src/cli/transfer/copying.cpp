@@ -47,6 +47,10 @@ void warn_about_copy(std::string_view verb, std::string_view what) {
   fmt::print(stderr, "zkr: {}: warning: {}\n", verb, printable(what));
 }
 
+void warn_about_types(const importer& work) {
+  if (const std::string warning = work.type_warning(); !warning.empty()) warn_about_copy(work.verb(), warning);
+}
+
 result<void> check_counters_and_tokens(importer& work, counter_policy policy) {
   std::int64_t steps = 0;
   std::int64_t most = 0;
@@ -120,7 +124,10 @@ std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy
   }
   const auto written = work.write();
   shown.end();
-  if (written) return std::nullopt;
+  if (written) {
+    warn_about_types(work);
+    return std::nullopt;
+  }
   // After --replace, a second run with --keep would leave the remaining znodes as they were.
   const std::string_view option = how.existing() == existing_nodes::refused ? purpose.again : "";
   return complain(written.error(), fmt::format("{}{} of {}; {}", unknown_outcomes(work.unknown_writes()), work.done(),

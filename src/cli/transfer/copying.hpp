@@ -28,6 +28,9 @@ int refuse_copy(std::string_view verb, std::string_view why, int status = exit_s
 /// Prints "zkr: VERB: warning: WHAT".
 void warn_about_copy(std::string_view verb, std::string_view what);
 
+/// Prints the `type_warning` of an importer that has written, if it has one.
+void warn_about_types(const importer& work);
+
 /// Decides, before the first write, whether `work` carries the sequence counters over. Prints warnings about counters and
 /// fencing tokens that will not survive the copy.
 /// @par Errors  too_large: the counters would take too long. The detail gives the consequence and the alternatives.

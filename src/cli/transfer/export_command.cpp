@@ -8,6 +8,7 @@
 #include "cli/transfer/export_file.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/location.hpp"
+#include "cli/transfer/source_checks.hpp"
 #include "cli/transfer/whole_trees.hpp"
 
 namespace zkr::cli {
@@ -19,6 +20,8 @@ this format. Ephemeral znodes are included and marked as ephemeral. The first li
 the last line has export_end, so that `zkr import` can detect a truncated file.
 Container and TTL znodes are exported as persistent znodes, because a server does not report these types to
 clients. To preserve them, run `zkr data export` on the data directory of a server.
+If the subtree changes during the export, the command prints a warning. It fails if the change is in a work queue, a
+configuration store or a partition group. `zkr data export` always gives a snapshot of one moment.
 
 Examples:
   zkr export > all.jsonl
@@ -34,7 +37,7 @@ int export_nodes(const connection_settings& settings, const std::string& path, c
   progress shown;
   auto nodes = list_whole_tree(*from, shown);
   if (!nodes) return shown.fail(nodes.error());
-  auto tree = live_tree::open(from->with, *std::move(nodes), path, path, live_tree::kinds::all, shown);
+  auto tree = live_tree::open(from->session, *std::move(nodes), path, path, live_tree::kinds::all, shown);
   if (!tree) return shown.fail(tree.error());
   std::vector<std::size_t> all(tree->entries().size());
   std::iota(all.begin(), all.end(), std::size_t{0});
@@ -48,7 +51,8 @@ int export_nodes(const connection_settings& settings, const std::string& path, c
     shown.add();
   }
   if (status != exit_status::ok) return status;
-  if (const auto remains = tree->check_top_remains("export"); !remains) return shown.fail(remains.error());
+  shown.end();
+  if (const auto checked = check_copied_source(*from, *tree, "export"); !checked) return complain(checked.error());
   return to.finish();
 }
 

@@ -13,7 +13,6 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/stat_pipeline.hpp"
-#include "cli/trees/read_ahead.hpp"
 #include "client/core/access.hpp"
 #include "client/null_data.hpp"
 #include "zkrecipes/path.hpp"
@@ -39,7 +38,7 @@ std::optional<std::string> nullable_data(detail::nullable_node found) {
   return std::move(found.data);
 }
 
-result<detail::nullable_node> get_nullable(const client& with, const std::string& path) {
+result<detail::nullable_node> get_nullable(const operations& with, const std::string& path) {
   std::future<result<detail::nullable_node>> answer;
   detail::async_get_nullable(with, path, future_handler(answer));
   return answer.get();
@@ -110,16 +109,16 @@ result<void> importer::look_at(const std::vector<tree_node>& there) {
   return {};
 }
 
-result<void> importer::compare() {
+result<void> importer::compare(bool for_move) {
   std::vector<std::size_t> both;
   std::vector<tree_node> nodes;
-  const auto existing = std::exchange(found_, {});
-  for (const auto& [which, stat] : existing) {
+  for (const auto& [which, stat] : found_) {
     if (stat.ephemeral_owner != 0) return ephemeral_target(verb_, entry(which).path);
     both.push_back(which);
     nodes.push_back({.path = entry(which).path, .data = {}, .stat = stat});
   }
   if (both.empty()) return {};
+  if (!for_move) found_ = decltype(found_)();  // There may be many.
   auto there = live_tree::open(with_, std::move(nodes), "/", "/", live_tree::kinds::all, shown_);
   if (!there) return std::move(there).error();
   shown_.begin("compared", both.size());
@@ -142,7 +141,6 @@ result<void> importer::compare() {
       states_[both[i]] = state::same;
     } else if (wanted->data == is->data && (wanted->acl == is->acl || has_temporary_acl(is->acl, wanted->acl))) {
       states_[both[i]] = state::same;
-      equal_.push_back(existing[i]);
       if (wanted->acl != is->acl) deferred_acls_.push_back(both[i]);
     }
   }
@@ -178,6 +176,22 @@ result<void> importer::examine_root() {
     states_[0] = state::same;
   }
   return {};
+}
+
+result<void> importer::require_persistent_leaves(bool may_write) {
+  std::vector<existing_leaf> leaves;
+  for (const auto& [which, stat] : std::exchange(found_, {})) {
+    if (entry(which).has_descendants || states_[which] == state::missing) continue;
+    leaves.push_back({which, entry(which).path, stat, states_[which] == state::same});
+  }
+  auto selected = select_for_recreation(to_, std::move(leaves), may_write);
+  if (!selected) return std::move(selected).error();
+  bool is_restricted = false;
+  for (const existing_leaf& one : recreated_.emplace(*std::move(selected))) {
+    from_.require_counter(one.which, std::exchange(counters_[one.which], 0));
+    is_restricted = is_restricted || entry(one.which).is_restricted();
+  }
+  return is_restricted ? login_.authenticate() : result<void>();
 }
 
 std::size_t importer::in_the_way() const {
@@ -227,6 +241,7 @@ importer::plan_text importer::plan() const {
 // ---- writing --------------------------------------------------------------------------------------------------------
 
 result<void> importer::write() {
+  if (recreated_) recreate_leaves(*recreated_);
   signal_source signals({SIGTERM, SIGINT, SIGHUP});
   std::vector<std::size_t> wanted;
   for (std::size_t i = 0; i < states_.size(); ++i) {
@@ -245,6 +260,25 @@ result<void> importer::write() {
   if (!failure_) apply_deferred_acls();
   if (failure_) return *failure_;
   return {};
+}
+
+void importer::recreate_leaves(const std::vector<existing_leaf>& leaves) {
+  std::vector<seen_node> nodes;
+  nodes.reserve(leaves.size());
+  for (const existing_leaf& one : leaves) {
+    nodes.push_back({one.path, node_state(one.stat), one.stat.data_length});
+    if (one.is_equal && entry(one.which).is_restricted()) deferred_acls_.push_back(one.which);
+  }
+  const auto allow_counter = [&](std::size_t index, acl_list& list) {
+    if (needs_temporary_acl(leaves[index].which, list)) list.push_back(login_.entry());
+  };
+  auto report = recreate_unchanged(with_, nodes, allow_counter, shown_);
+  unknown_ += report.unknown;
+  if (report.failure) fail(*std::move(report.failure));
+  for (const node_tally* other : {&report.changed, &report.vanished}) {
+    if (other->count > 0)
+      fail(error(errc::bad_version, verb_, other->first, "the target znode changed during the move"));
+  }
 }
 
 void importer::write_entry(std::size_t which) {
@@ -301,6 +335,9 @@ void importer::create(std::size_t which, exported_node node) {
 }
 
 void importer::replace(std::size_t which, exported_node node) {
+  if (!recreated_ && !entry(which).has_descendants && data_bytes(node) > 0 && node.path != "/") {
+    (counters_[which] > 0 ? used_leaves_ : unused_leaves_).add(node.path);
+  }
   auto on_reply = sending<stat_t>(which, effect::data_set, data_bytes(node));
   if ((entry(which).public_perms & perms::write) == 0) under_way_.back().fallback = node;
   detail::async_set_nullable(with_, entry(which).path, std::move(node.data), any_version, std::move(on_reply));
@@ -340,29 +377,15 @@ void importer::apply_deferred_acls() {
   if (!failure_) deferred_acls_.clear();
 }
 
-result<void> importer::rewrite_equal_nodes() {
-  shown_.begin("confirmed", equal_.size());
-  read_ahead ahead(with_, [this, next = std::size_t{0}]() mutable -> std::optional<read_ahead::request> {
-    if (next == equal_.size()) return std::nullopt;
-    const auto& [which, stat] = equal_[next++];
-    return read_ahead::request{entry(which).path, stat.data_length};
-  });
-  for (const auto& [which, stat] : equal_) {
-    auto found = ahead.take();
-    if (!found) fail(found.error());
-    if (found && found->stat.mzxid != stat.mzxid) {
-      fail(error(errc::bad_version, verb_, entry(which).path, "another client has modified the target znode"));
-    }
-    while (under_way_.size() >= most_requests || bytes_under_way_ > most_request_bytes) take_first();
-    if (failure_) break;
-    const std::size_t bytes = found->data.size();
-    detail::async_set_nullable(with_, entry(which).path, nullable_data(*std::move(found)), stat.version,
-                               sending<stat_t>(which, effect::rewritten, bytes));
-    shown_.add();
-  }
-  take_all();
-  if (failure_) return *failure_;
-  return {};
+std::string importer::type_warning() const {
+  const bool counts_unused = unused_leaves_.count > 0 && may_have_ttl_nodes(with_);
+  const std::size_t count = used_leaves_.count + (counts_unused ? unused_leaves_.count : 0);
+  if (count == 0) return {};
+  return fmt::format(
+      "{} overwritten znodes (such as {}) keep their type, which a server does not report; if one is a {} znode, the "
+      "server can delete it with the new data; to get a persistent znode, delete it and run the command again",
+      count, used_leaves_.count > 0 ? used_leaves_.first : unused_leaves_.first,
+      used_leaves_.count > 0 ? "container or TTL" : "TTL");
 }
 
 template <typename T>
@@ -383,7 +406,7 @@ bool importer::was_unnecessary(const request& denied) {
     const auto wanted = from_.acl(denied.which);
     return list && wanted && *list == *wanted;
   }
-  if (!denied.fallback) return denied.then == effect::rewritten;
+  if (!denied.fallback) return false;
   auto found = get_nullable(with_, path);
   return found && nullable_data(*std::move(found)) == denied.fallback->data;
 }

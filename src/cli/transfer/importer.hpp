@@ -10,10 +10,12 @@
 #include <vector>
 
 #include "cli/common/progress.hpp"
+#include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/helper_login.hpp"
 #include "cli/transfer/location.hpp"
 #include "cli/transfer/node_source.hpp"
 #include "cli/transfer/sequence_counters.hpp"
+#include "cli/transfer/target_types.hpp"
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -30,17 +32,22 @@ class importer {
   /// @param login  gets temporary access to each znode whose ACL would keep the importer from completing it.
   importer(tree_end& to, node_source& from, std::string_view verb, existing_nodes there, helper_login& login,
            progress& shown)
-      : to_(to), with_(to.with), from_(from), verb_(verb), there_(there), login_(login), shown_(shown) {}
+      : to_(to), with_(to.session), from_(from), verb_(verb), there_(there), login_(login), shown_(shown) {}
 
   /// Finds out which target znodes exist.
   result<void> look();
   /// The same, from a fresh listing of the target subtree.
   result<void> look_at(const std::vector<tree_node>& there);
   /// Finds out which existing znodes already equal their source. They are neither in the way nor written.
-  result<void> compare();
+  /// @param for_move  `require_persistent_leaves` follows.
+  result<void> compare(bool for_move = false);
   /// Decides about the root of the ensemble or chroot, which always exists. If it has no data, it receives the source's
   /// data. It is in the way only if the source's data or ACL would otherwise be lost.
   result<void> examine_root();
+  /// Prepares a move after `compare`: `write` will recreate each existing znode whose source has no children, because it might
+  /// be a container or TTL znode. That also keeps two moves in opposite directions from deleting each other's only copy.
+  /// See `select_for_recreation` for the parameter and the errors.
+  result<void> require_persistent_leaves(bool may_write);
   /// Returns the number of existing znodes that are in the way.
   [[nodiscard]] std::size_t in_the_way() const;
   [[nodiscard]] std::string first_in_the_way() const;
@@ -56,9 +63,8 @@ class importer {
   void skip_counters() noexcept { carries_counters_ = false; }
   /// Writes the znodes, raises their counters and applies the deferred ACLs. It stops at the first failure.
   result<void> write();
-  /// Writes their own data again to the znodes that `compare` found equal, which changes their versions. A move does this
-  /// before it deletes its source. Otherwise two moves in opposite directions could each delete the other's only copy.
-  result<void> rewrite_equal_nodes();
+  /// After `write`, returns a warning if the server may delete a znode that was overwritten, and otherwise "".
+  [[nodiscard]] std::string type_warning() const;
 
   /// Returns the progress so far, such as "created 7 nodes, set 2, kept 1".
   [[nodiscard]] std::string done() const;
@@ -73,7 +79,7 @@ class importer {
 
  private:
   enum class state : char { unknown, missing, exists, same, empty_root };
-  enum class effect { created, data_set, acl_set, rewritten };
+  enum class effect { created, data_set, acl_set };
   struct request {
     std::size_t which;
     effect then;
@@ -89,6 +95,7 @@ class importer {
   [[nodiscard]] bool is_to_be_written(std::size_t which) const;
   [[nodiscard]] bool has_temporary_acl(acl_list there, const acl_list& wanted) const;
   [[nodiscard]] bool needs_temporary_acl(std::size_t which, const acl_list& list) const;
+  void recreate_leaves(const std::vector<existing_leaf>& leaves);
   void write_entry(std::size_t which);
   void create(std::size_t which, exported_node node);
   void replace(std::size_t which, exported_node node);
@@ -102,7 +109,7 @@ class importer {
   void fail(error why);
 
   const tree_end& to_;
-  client& with_;
+  operations with_;
   node_source& from_;
   std::string_view verb_;
   existing_nodes there_;
@@ -110,9 +117,13 @@ class importer {
   progress& shown_;
   bool carries_counters_ = true;
   std::vector<state> states_;
-  std::vector<std::int64_t> counters_;                 ///< The counter of each target znode, or 0 if it is unknown.
-  std::vector<std::pair<std::size_t, stat_t>> found_;  ///< The existing znodes whose metadata is readable, in order.
-  std::vector<std::pair<std::size_t, stat_t>> equal_;  ///< Those of them that `compare` found equal.
+  std::vector<std::int64_t> counters_;                   ///< The counter of each target znode, or 0 if it is unknown.
+  std::vector<std::pair<std::size_t, stat_t>> found_;    ///< The existing znodes whose metadata is readable, in order.
+  std::optional<std::vector<existing_leaf>> recreated_;  ///< Set by `require_persistent_leaves`.
+  /// The znodes that were overwritten with data and get no children. Those that have never had children are not containers
+  /// that the server would delete.
+  node_tally used_leaves_;
+  node_tally unused_leaves_;
   std::int32_t root_version_ = any_version;
   std::deque<request> under_way_;
   std::size_t bytes_under_way_ = 0;

@@ -57,8 +57,8 @@ result<std::vector<tree_node>> list_whole_tree(const tree_end& of, progress& sho
   }
   shown.begin("reading the tree");
   // The server may lag behind what its users have been told of.
-  if (auto synced = operations(of.with).sync(of.path); !synced) return std::move(synced).error();
-  auto nodes = read_tree(of.with, of.path,
+  if (auto synced = operations(of.session).sync(of.path); !synced) return std::move(synced).error();
+  auto nodes = read_tree(of.session, of.path,
                          {.max_in_flight = most_nodes_asked, .max_nodes = std::numeric_limits<std::size_t>::max()},
                          {.timeout = duration::max()});
   if (nodes && of.chroot.empty()) std::erase_if(*nodes, [](const tree_node& one) { return is_of_server(one.path); });
@@ -71,7 +71,7 @@ std::string moved_path(std::string_view path, std::string_view from, std::string
   return std::string(to == "/" ? "" : to).append(rest);
 }
 
-result<live_tree> live_tree::open(const client& from, std::vector<tree_node> nodes, std::string top, std::string as,
+result<live_tree> live_tree::open(const operations& from, std::vector<tree_node> nodes, std::string top, std::string as,
                                   kinds which, progress& shown) {
   live_tree tree(from, std::move(top), std::move(as), which);
   if (which == kinds::lasting) {
@@ -80,11 +80,11 @@ result<live_tree> live_tree::open(const client& from, std::vector<tree_node> nod
   if (!nodes.empty() && nodes.front().path == tree.top_) tree.top_czxid_ = nodes.front().stat.czxid;
   tree.entries_.reserve(nodes.size());
   tree.known_.reserve(nodes.size());
-  for (const tree_node& one : nodes) {
+  for (tree_node& one : nodes) {
     tree.entries_.push_back(
         {.path = moved_path(one.path, tree.top_, tree.as_), .next_sequence = next_sequence_number(one.stat)});
-    tree.known_.push_back(
-        {one.stat.czxid, one.stat.mzxid, one.stat.version, one.stat.aversion, one.stat.data_length, 0});
+    tree.known_.push_back({node_state(one.stat), one.stat.data_length, 0, one.stat.ephemeral_owner != 0});
+    std::string().swap(one.path);  // The next path can use its memory.
   }
   tree.link_parents();
   // A token is the czxid of an ephemeral znode. Creating or deleting such a znode sets the pzxid of its parent.
@@ -129,7 +129,16 @@ void live_tree::expect(std::vector<std::size_t> which) {
 
 result<exported_node> live_tree::read(std::size_t which) {
   auto found = ahead_->take();
+  if (!found && found.error().code() == errc::no_node) note_change({which, true, {}});
   if (!found) return std::move(found).error();
+  known& as_read = known_[which];
+  const node_state now(found->stat);
+  if (now.mzxid < as_read.listed.mzxid || now.pzxid < as_read.listed.pzxid) {
+    return error(errc::data_inconsistency, "get", source_path(which),
+                 "the znode is older than it was a moment ago; check whether the servers were restored from a backup");
+  }
+  constexpr std::size_t start_bytes = 15;
+  if (!now.is_same(as_read.listed)) note_change({which, false, found->data.substr(0, start_bytes)});
   if (found->stat.ephemeral_owner != 0 && kinds_ == kinds::lasting) {
     return error(errc::no_node, "get", source_path(which), "the znode was replaced with an ephemeral znode");
   }
@@ -137,12 +146,8 @@ result<exported_node> live_tree::read(std::size_t which) {
   if (found->is_null) node.data.reset();
   node.next_sequence = next_sequence_number(found->stat);
   if (found->stat.ephemeral_owner != 0) node.kind = create_mode::ephemeral;
-  known& as_read = known_[which];
-  as_read.mzxid = found->stat.mzxid;
-  as_read.version = found->stat.version;
   // The ACL version starts again at 0 if the znode is deleted and recreated.
-  const bool is_recreated = std::exchange(as_read.czxid, found->stat.czxid) != found->stat.czxid;
-  if (std::exchange(as_read.aversion, found->stat.aversion) != found->stat.aversion || is_recreated) {
+  if (now.aversion != as_read.listed.aversion || found->stat.czxid > as_read.listed.mzxid) {
     auto list = whole(from_.get_acl(source_path(which)), source_path(which));
     if (!list) return std::move(list).error();
     as_read.list = static_cast<std::uint32_t>(lists_.size());
@@ -153,6 +158,27 @@ result<exported_node> live_tree::read(std::size_t which) {
   return node;
 }
 
+void live_tree::note_change(change found) {
+  known& one = known_[found.which];
+  if (!one.is_ephemeral && !std::exchange(one.has_changed, true)) changes_.push_back(std::move(found));
+}
+
+result<void> live_tree::find_changes(progress& shown) {
+  shown.begin("verified", entries_.size());
+  if (auto synced = from_.sync(); !synced) return synced;
+  stat_pipeline stats(from_, most_nodes_asked, [&](std::size_t which, const result<stat_t>& found) -> result<void> {
+    const bool is_gone = !found && found.error().code() == errc::no_node;
+    if (!found && !is_gone && found.error().code() != errc::no_auth) return found.error();
+    if (!found || !node_state(*found).is_same(known_[which].listed)) note_change({which, is_gone, {}});
+    shown.add();
+    return {};
+  });
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    if (auto asked = stats.ask(i, source_path(i)); !asked) return asked;
+  }
+  return stats.finish();
+}
+
 result<void> live_tree::check_top_remains(std::string_view verb) {
   if (!top_czxid_) return {};
   const auto now = from_.exists(top_);
@@ -161,30 +187,37 @@ result<void> live_tree::check_top_remains(std::string_view verb) {
   return error(errc::no_node, verb, top_, "another client deleted the subtree while it was being read");
 }
 
-result<void> live_tree::check_copies_remain(operations& target, std::string_view verb) const {
-  constexpr std::size_t checks_in_flight = 2000;
-  if (auto synced = target.sync(); !synced) return synced;
-  stat_pipeline stats(target, checks_in_flight, [&](std::size_t which, const result<stat_t>& found) -> result<void> {
+// One transaction checks many znodes. Only if it fails does each of them need a request.
+result<void> live_tree::check_copies_remain(operations target, std::string_view verb) const {
+  constexpr std::size_t most_check_bytes = std::size_t{64} << 10U;
+  stat_pipeline stats(target, most_nodes_asked, [&](std::size_t which, const result<stat_t>& found) -> result<void> {
     if (found || found.error().code() == errc::no_auth) return {};  // no_auth: the znode exists
     if (found.error().code() != errc::no_node) return found.error();
     return error(errc::no_node, verb, entries_[which].path,
                  "another client, such as zkr mirror --follow, deleted this copy from TARGET");
   });
-  for (std::size_t i = 0; i < entries_.size(); ++i) {
-    if (!known_[i].was_read) continue;
-    if (auto asked = stats.ask(i, entries_[i].path); !asked) return asked;
+  for (std::size_t first = 0, end = 0; first < entries_.size(); first = end) {
+    transaction checks;
+    for (std::size_t bytes = 0; end < entries_.size() && bytes < most_check_bytes; ++end) {
+      bytes += entries_[end].path.size() + 20;
+      checks.check(entries_[end].path);
+    }
+    if (target.commit(std::move(checks))) continue;
+    if (auto synced = target.sync(); !synced) return synced;
+    for (std::size_t i = first; i < end; ++i) {
+      if (auto asked = stats.ask(i, entries_[i].path); !asked) return asked;
+    }
   }
   return stats.finish();
 }
 
 std::string live_tree::source_path(std::size_t which) const { return moved_path(entries_[which].path, as_, top_); }
 
-std::vector<doomed_node> live_tree::sources() const {
-  std::vector<doomed_node> nodes;
+std::vector<seen_node> live_tree::sources() const {
+  std::vector<seen_node> nodes;
   nodes.reserve(entries_.size());
   for (std::size_t i = 0; i < entries_.size(); ++i) {
-    nodes.push_back(
-        {source_path(i), known_[i].mzxid, known_[i].version, known_[i].aversion, entries_[i].next_sequence});
+    nodes.push_back({source_path(i), known_[i].listed, known_[i].bytes, entries_[i].has_descendants});
   }
   return nodes;
 }

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "cli/common/progress.hpp"
+#include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/location.hpp"
-#include "cli/transfer/node_removal.hpp"
 #include "cli/transfer/node_source.hpp"
 #include "cli/trees/read_ahead.hpp"
 #include "zkrecipes/client.hpp"
@@ -31,7 +31,7 @@ class live_tree final : public node_source {
   /// Reads their access lists. What they hold is read when it is asked for.
   /// @param nodes  in their order, at or below `top`, which becomes `as`.
   /// @par Errors   no_auth: a list is not shown whole.
-  static result<live_tree> open(const client& from, std::vector<tree_node> nodes, std::string top, std::string as,
+  static result<live_tree> open(const operations& from, std::vector<tree_node> nodes, std::string top, std::string as,
                                 kinds which, progress& shown);
 
   void expect(std::vector<std::size_t> which) override;
@@ -42,27 +42,40 @@ class live_tree final : public node_source {
   /// arbitrary part of the subtree.
   [[nodiscard]] result<void> check_top_remains(std::string_view verb);
 
-  /// Fails if `target` lacks the copy of a znode that `read` has returned.
-  [[nodiscard]] result<void> check_copies_remain(operations& target, std::string_view verb) const;
+  /// Fails if `target` lacks the copy of a znode.
+  [[nodiscard]] result<void> check_copies_remain(operations target, std::string_view verb) const;
 
-  /// The nodes that the entries come from, as `read` has given them.
-  [[nodiscard]] std::vector<doomed_node> sources() const;
+  /// A znode that is no longer as it was listed. Changes of ephemeral znodes are left out.
+  struct change {
+    std::size_t which;
+    bool is_gone;
+    std::string data_start;  ///< The first bytes of its new data, if `read` has found the change.
+  };
+  /// Returns the changes that `read` and `find_changes` have found. If `read` has returned every znode and found none, the
+  /// subtree was in exactly that state at the moment between the listing and the first read.
+  [[nodiscard]] const std::vector<change>& changes() const noexcept { return changes_; }
+  /// Compares every znode with the listing once more.
+  [[nodiscard]] result<void> find_changes(progress& shown);
+
+  [[nodiscard]] bool was_read(std::size_t which) const { return known_[which].was_read; }
+  [[nodiscard]] std::string source_path(std::size_t which) const;
+  /// Returns the znodes as they were listed.
+  [[nodiscard]] std::vector<seen_node> sources() const;
 
  private:
   struct known {
-    std::int64_t czxid = 0;
-    std::int64_t mzxid = 0;
-    std::int32_t version = 0;
-    std::int32_t aversion = 0;
+    node_state listed;
     std::int32_t bytes = 0;
     std::uint32_t list = 0;  ///< In `lists_`, which most nodes share.
+    bool is_ephemeral = false;
     bool was_read = false;
+    bool has_changed = false;
   };
   live_tree(operations from, std::string top, std::string as, kinds which)
       : from_(std::move(from)), top_(std::move(top)), as_(std::move(as)), kinds_(which) {}
 
   result<void> read_lists(progress& shown);
-  [[nodiscard]] std::string source_path(std::size_t which) const;
+  void note_change(change found);
 
   operations from_;
   std::string top_;
@@ -70,6 +83,7 @@ class live_tree final : public node_source {
   kinds kinds_;
   std::optional<std::int64_t> top_czxid_;  ///< Unset if the top znode is not among the entries.
   std::vector<known> known_;               ///< Of each entry.
+  std::vector<change> changes_;
   std::vector<acl_list> lists_;
   std::vector<std::size_t> expected_;
   std::optional<read_ahead> ahead_;

@@ -34,12 +34,6 @@ result<bool> may_be_shared(tree_end& one, tree_end& other, const std::string& wh
   return !here || !there || (here->czxid == there->czxid && here->ctime == there->ctime);
 }
 
-result<client> connect_without_chroot(const tree_end& end) {
-  connection_settings settings = end.settings;
-  settings.servers = end.servers;
-  return connect_without_size_limit(settings);
-}
-
 /// Returns whether a znode that `writer` creates is visible to `reader`.
 result<bool> sees_probe(client& writer, client& reader) {
   std::random_device random;
@@ -91,13 +85,20 @@ std::optional<tree_end> connect_end(const location& which, connection_settings s
                printable(which.servers), printable(which.path), printable(connected.error().message()));
   }
   if (!connected) return std::nullopt;
-  tree_end end{*std::move(connected), {}, settings.servers, {}, which.path};
+  operations session = connected->pinned();
+  tree_end end{*std::move(connected), std::move(session), {}, settings.servers, {}, which.path};
   if (const auto hosts = detail::read_hosts({.hosts = settings.servers})) {
     end.servers = hosts->servers;
     end.chroot = hosts->chroot;
   }
   end.settings = std::move(settings);
   return end;
+}
+
+result<client> connect_without_chroot(const tree_end& end) {
+  connection_settings settings = end.settings;
+  settings.servers = end.servers;
+  return connect_without_size_limit(settings);
 }
 
 result<bool> ends_overlap(tree_end& one, tree_end& other) {

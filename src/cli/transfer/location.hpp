@@ -20,6 +20,8 @@ struct location {
 /// A znode and a client that is connected to its servers.
 struct tree_end {
   client with;
+  /// `with`, pinned to one session. Servers that lose their data lose the session too, so a job cannot mix two histories.
+  operations session;
   connection_settings settings;  ///< The settings of `with`.
   std::string servers;           ///< Without a chroot.
   std::string chroot;            ///< The client's chroot, or "".
@@ -31,6 +33,9 @@ struct tree_end {
 
 /// Connects to the servers of a location. Prints the reason on standard error if it fails.
 [[nodiscard]] std::optional<tree_end> connect_end(const location& which, connection_settings settings);
+
+/// Opens a second connection to the servers of an end, which sees the real root.
+[[nodiscard]] result<client> connect_without_chroot(const tree_end& end);
 
 /// The source and the target of a copy.
 struct tree_ends {

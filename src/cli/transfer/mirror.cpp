@@ -16,6 +16,7 @@
 #include "cli/common/wakeup.hpp"
 #include "cli/transfer/copy_commands.hpp"
 #include "cli/transfer/mirror_pass.hpp"
+#include "cli/transfer/source_checks.hpp"
 #include "cli/trees/tree_changes.hpp"
 #include "core/thread.hpp"
 #include "zkrecipes/path.hpp"
@@ -42,6 +43,8 @@ int mirror_once(const tree_end& from, tree_end& to, const mirror_request& asked)
   }
   if (done) done = pass.write();
   shown.end();
+  if (done) pass.warn_about_target();
+  if (done) done = pass.check_source();
   return done ? print_raw(pass.done() + "\n") : complain(done.error(), pass.to_go_on());
 }
 
@@ -100,8 +103,16 @@ class follower {
   /// Whether the first pass has succeeded, so that the target has been complete once.
   [[nodiscard]] bool has_begun() const noexcept { return !is_first_; }
   [[nodiscard]] const std::string& to_go_on() const noexcept { return to_go_on_; }
+  /// Whether the source has lost data that the target may still have.
+  [[nodiscard]] bool is_suspended() const noexcept { return is_suspended_; }
 
  private:
+  using connection_id = std::pair<std::uint64_t, std::uint64_t>;
+  [[nodiscard]] static connection_id connection_of(const client& with) {
+    const session_info info = with.session();
+    return {info.generation, info.connection};
+  }
+  result<void> check_history(const tree_snapshot& now);
   result<void> find_changes(const tree_snapshot& now, mirror_pass& pass);
 
   tree_end& from_;
@@ -115,50 +126,78 @@ class follower {
   bool is_to_be_repeated_ = false;
   bool is_first_ = true;
   std::shared_ptr<const tree_snapshot> mirrored_;  ///< What the target holds; null: that is not known.
-  std::uint64_t session_ = 0;                      ///< With the target's servers, in which it was written.
-  std::int64_t as_of_ = 0;
+  connection_id target_connection_;                ///< The connection over which it was written.
+  std::shared_ptr<const tree_snapshot> trusted_;   ///< The latest state of the source that has passed `check_history`.
+  connection_id source_connection_;                ///< The connection over which it was read.
+  bool is_suspended_ = false;
   tree_cache cache_;
   subscription changes_;
   subscription sessions_;
 };
 
+// The source may have been wiped or restored during an outage, and then the target can have the only copy.
+result<void> follower::check_history(const tree_snapshot& now) {
+  const auto lost = find_lost_data(from_.session, *trusted_, now);
+  if (!lost) return lost.error();
+  is_suspended_ = !lost->empty();
+  if (!is_suspended_) return {};
+  return error(errc::data_inconsistency, "mirror", *lost,
+               "SOURCE was wiped, restored or replaced during an outage, so mirroring is suspended and TARGET is left "
+               "unchanged; save TARGET, and restart the command only if SOURCE has the data that you want");
+}
+
 result<std::string> follower::catch_up() {
   is_to_be_repeated_ = false;
-  const auto now = cache_.snapshot();
+  const auto source_connection = connection_of(from_.with);
+  const auto target_connection = connection_of(to_.with);
+  for (tree_end* end : {&from_, &to_}) end->session = end->with.pinned();
+  auto now = cache_.snapshot();
+  const bool follows_outage = trusted_ && source_connection != source_connection_;
+  // The cache may not have noticed the outage yet. A refresh that follows a failed check would report itself as news.
+  if (follows_outage && !is_suspended_ && now->state == freshness::fresh && !now->problem) {
+    const auto refreshed = cache_.refresh();
+    is_to_be_repeated_ = !refreshed;
+    if (!refreshed) return refreshed.error();
+    now = cache_.snapshot();
+  }
   if (now->problem) return *now->problem;
-  if (now->state != freshness::fresh) return std::string();
+  if (now->state != freshness::fresh || connection_of(from_.with) != source_connection) return std::string();
+  if (const auto kept = follows_outage ? check_history(*now) : result<void>(); !kept) {
+    is_to_be_repeated_ = !is_suspended_;
+    return kept.error();
+  }
   if (!now->root) {
     return error(errc::no_node, "mirror", from_.path,
                  is_first_ ? "SOURCE does not exist; TARGET was left unchanged"
                            : "SOURCE was deleted; TARGET was left unchanged after that, but earlier deletions below "
                              "SOURCE have been mirrored");
   }
-  if (now->as_of < as_of_) {  // its servers have lost what they had
-    mirrored_ = nullptr;
-    may_empty_ = false;
-  }
-  as_of_ = now->as_of;
-  const auto session = to_.with.session().generation;
-  if (session != session_) mirrored_ = nullptr;
+  trusted_ = now;
+  source_connection_ = source_connection;
+  if (follows_outage || target_connection != target_connection_) mirrored_ = nullptr;
 
   mirror_pass pass(from_, to_, login_, counters_, shown_);
   auto done = mirrored_ ? find_changes(*now, pass) : pass.compare(may_empty_);
+  if (done && connection_of(from_.with) != source_connection) {
+    done = error(errc::connection_loss, "mirror", from_.path, "the connection was lost while SOURCE was being read");
+  }
   if (done && is_first_) done = pass.check();  // Later passes carry the counters over at any cost.
   std::string lines = done ? pass.lines() : "";
   if (done) done = pass.write();
   shown_.end();
   to_go_on_ = pass.to_go_on();
-  mirrored_ = done ? now : nullptr;
+  mirrored_ = done ? trusted_ : nullptr;
   is_to_be_repeated_ = !done;
   if (!done) return std::move(done).error();
-  session_ = session;
+  target_connection_ = target_connection;
+  if (is_first_) pass.warn_about_target();
   may_empty_ = true;  // what goes from now on is seen to go
   return std::exchange(is_first_, false) ? pass.done() + "\n" : lines;
 }
 
 result<void> follower::find_changes(const tree_snapshot& now, mirror_pass& pass) {
   std::vector<tree_node> written;
-  std::vector<doomed_node> removed;
+  std::vector<std::string> removed;
   std::set<std::string> parents;
   const bool is_whole_ensemble = from_.whole_path() == "/";
   const auto lasts = [](const cached_node* one) { return one != nullptr && one->node->stat.ephemeral_owner == 0; };
@@ -170,10 +209,10 @@ result<void> follower::find_changes(const tree_snapshot& now, mirror_pass& pass)
     if (lasts(is)) {
       written.push_back({.path = path, .data = {}, .stat = is->node->stat});
     } else if (lasts(was)) {
-      removed.push_back({.path = moved_path(path, from_.path, to_.path)});
+      removed.push_back(moved_path(path, from_.path, to_.path));
     }
   });
-  for (const doomed_node& one : removed) parents.erase(moved_path(one.path, to_.path, from_.path));
+  for (const std::string& path : removed) parents.erase(moved_path(path, to_.path, from_.path));
   return pass.take(std::move(written), std::move(removed), std::move(parents));
 }
 
@@ -211,6 +250,7 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
     if (polled[2].revents != 0) return exit_status::failure;
     if (repeat) pause = std::min(2 * pause, longest_pause_ms);
   }
+  if (follow.is_suspended()) return exit_status::failure;
   return follow.has_begun() ? exit_status::ok : interrupted_before_complete(follow.to_go_on());
 }
 

@@ -5,6 +5,7 @@
 #include <unordered_set>
 
 #include "cli/common/stat_text.hpp"
+#include "cli/transfer/source_checks.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -22,18 +23,18 @@ result<std::vector<tree_node>> list_own(const tree_end& of, progress& shown) {
 }
 
 /// What a tree has and another lacks; not what stands above ephemeral nodes.
-std::vector<doomed_node> find_surplus(const std::vector<tree_node>& there, const node_source& wanted) {
+std::vector<std::string> find_surplus(const std::vector<tree_node>& there, const node_source& wanted) {
   std::unordered_set<std::string_view> in_use;
   for (const tree_node& one : there) {
     if (!is_ephemeral(one)) continue;
     for (auto above = parent_path(one.path); !above.empty() && in_use.insert(above).second;) above = parent_path(above);
   }
-  std::vector<doomed_node> surplus;
+  std::vector<std::string> surplus;
   auto next = wanted.entries().begin();
   for (const tree_node& one : there) {
     while (next != wanted.entries().end() && comes_before(next->path, one.path)) ++next;
     const bool is_wanted = next != wanted.entries().end() && next->path == one.path;
-    if (!is_wanted && !is_ephemeral(one) && !in_use.contains(one.path)) surplus.push_back({.path = one.path});
+    if (!is_wanted && !is_ephemeral(one) && !in_use.contains(one.path)) surplus.push_back(one.path);
   }
   return surplus;
 }
@@ -41,7 +42,7 @@ std::vector<doomed_node> find_surplus(const std::vector<tree_node>& there, const
 }  // namespace
 
 result<void> mirror_pass::open(std::vector<tree_node> nodes) {
-  auto tree = live_tree::open(from_.with, std::move(nodes), from_.path, to_.path, live_tree::kinds::lasting, shown_);
+  auto tree = live_tree::open(from_.session, std::move(nodes), from_.path, to_.path, live_tree::kinds::lasting, shown_);
   if (!tree) return std::move(tree).error();
   tree_ = *std::move(tree);
   work_.emplace(to_, *tree_, "mirror", existing_nodes::replaced, login_, shown_);
@@ -68,7 +69,7 @@ result<void> mirror_pass::compare(bool may_empty) {
   return work_->compare();
 }
 
-result<void> mirror_pass::take(std::vector<tree_node> written, std::vector<doomed_node> removed,
+result<void> mirror_pass::take(std::vector<tree_node> written, std::vector<std::string> removed,
                                std::set<std::string> parents) {
   if (counters_ != counter_policy::skip) parents_ = std::move(parents);
   surplus_ = std::move(removed);
@@ -78,7 +79,7 @@ result<void> mirror_pass::take(std::vector<tree_node> written, std::vector<doome
 
 std::string mirror_pass::lines() const {
   std::string text = work_->plan().lines;
-  for (const doomed_node& one : surplus_) text += fmt::format("- {}\n", one.path);
+  for (const std::string& path : surplus_) text += fmt::format("- {}\n", path);
   return text;
 }
 
@@ -91,27 +92,30 @@ std::string mirror_pass::intention() const {
 result<void> mirror_pass::raise_parent_counters() {
   std::vector<counter_goal> goals;
   for (const std::string& path : parents_) {
-    const auto found = operations(from_.with).exists(path);
+    const auto found = operations(from_.session).exists(path);
     if (!found && found.error().code() != errc::no_node) return found.error();
     if (found) goals.push_back({moved_path(path, from_.path, to_.path), next_sequence_number(*found)});
   }
-  return raise_counters(to_.with, std::move(goals), shown_);
+  return raise_counters(to_.session, std::move(goals), shown_);
 }
 
 result<void> mirror_pass::write() {
   has_written_ = true;
   if (auto written = work_->write(); !written) return written;
   if (auto raised = raise_parent_counters(); !raised) return raised;
+  if (auto remains = tree_->check_top_remains("mirror"); !remains) return remains;
   shown_.begin("removed", surplus_.size());
-  auto report = remove_nodes(to_.with, surplus_, shown_);
+  auto report = remove_nodes(to_.session, surplus_, shown_);
   removed_ = report.removed;
   unknown_removals_ = report.unknown;
   if (report.failure) return *std::move(report.failure);
-  if (report.left > 0)
+  if (!report.first_left.empty())
     return error(errc::not_empty, "mirror", report.first_left,
                  "cannot delete the znode, because another client has created children under it");
   return {};
 }
+
+result<void> mirror_pass::check_source() { return check_copied_source(from_, *tree_, "mirror"); }
 
 std::string mirror_pass::to_go_on() const {
   if (!has_written_) return {};

@@ -28,13 +28,16 @@ class mirror_pass {
   /// @param written  source znodes that are new or changed.
   /// @param removed  target znodes to delete.
   /// @param parents  source znodes whose counters may have risen.
-  result<void> take(std::vector<tree_node> written, std::vector<doomed_node> removed, std::set<std::string> parents);
+  result<void> take(std::vector<tree_node> written, std::vector<std::string> removed, std::set<std::string> parents);
 
   /// A line for each difference: "+ /a" is to be created, "~ /b" set, "- /c" removed.
   [[nodiscard]] std::string lines() const;
   /// "would create 1 nodes, set 2, remove 3"
   [[nodiscard]] std::string intention() const;
   result<void> write();
+  void warn_about_target() const { warn_about_types(*work_); }
+  /// After `compare` and `write`; see `check_copied_source`.
+  result<void> check_source();
   /// "created 1 nodes, set 2, removed 3", as of now.
   [[nodiscard]] std::string done() const;
   /// After a failure: how far the pass got and how to continue, or "" if it had not begun to write.
@@ -51,7 +54,7 @@ class mirror_pass {
   progress& shown_;
   std::optional<live_tree> tree_;
   std::optional<importer> work_;
-  std::vector<doomed_node> surplus_;
+  std::vector<std::string> surplus_;
   std::set<std::string> parents_;
   bool has_written_ = false;
   std::size_t removed_ = 0;

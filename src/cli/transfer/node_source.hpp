@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -44,6 +45,11 @@ class node_source {
   /// An upper bound of the fencing tokens that were issued in the subtree. It is 0 if there cannot have been a lock, and
   /// unset if the source does not have zxids.
   [[nodiscard]] std::optional<std::int64_t> highest_token() const noexcept { return highest_token_; }
+
+  /// Makes sure that the copy of a znode gets at least this counter.
+  void require_counter(std::size_t which, std::int64_t least) {
+    entries_[which].next_sequence = std::max(entries_[which].next_sequence, least);
+  }
 
   /// What `read` will be asked for, in that order: indexes of `entries`.
   virtual void expect(std::vector<std::size_t> which) = 0;

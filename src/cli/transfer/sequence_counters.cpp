@@ -46,9 +46,8 @@ error counter_error(const std::string& path, const error& why) {
 
 }  // namespace
 
-result<void> raise_counters(const client& with, std::vector<counter_goal> goals, progress& shown) {
+result<void> raise_counters(operations on, std::vector<counter_goal> goals, progress& shown) {
   if (goals.empty()) return {};
-  operations on = with;
   shown.begin("raised the sequence counters of", goals.size());
   if (auto read = read_counters(on, goals); !read) return read;
 

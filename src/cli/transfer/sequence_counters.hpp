@@ -29,6 +29,6 @@ struct counter_goal {
 /// Raises counters by transactions that create and delete a child many times. No client ever sees that child, and an
 /// interruption leaves nothing behind. The function reads each counter first, so it is safe to call it again.
 /// @par Errors  cancelled: a signal arrived.
-[[nodiscard]] result<void> raise_counters(const client& with, std::vector<counter_goal> goals, progress& shown);
+[[nodiscard]] result<void> raise_counters(operations on, std::vector<counter_goal> goals, progress& shown);
 
 }  // namespace zkr::cli

@@ -6,7 +6,7 @@ namespace zkr::cli {
 namespace {
 
 bool is_same(const stat_t& was, const stat_t& is) noexcept {
-  return was.czxid == is.czxid && was.mzxid == is.mzxid && was.aversion == is.aversion;
+  return was.czxid == is.czxid && was.mzxid == is.mzxid && was.mtime == is.mtime && was.aversion == is.aversion;
 }
 
 // Snapshots share what has not changed: it is passed over at its top.

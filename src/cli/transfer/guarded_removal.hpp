@@ -1,0 +1,87 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/common/progress.hpp"
+#include "cli/common/stat_text.hpp"
+#include "zkrecipes/tree.hpp"
+
+// Deletes znodes only if they are still the ones that were read. A version cannot show that, because it starts again at 0 in a
+// znode that is deleted and recreated. docs/design/ownership.md describes the two guards that close this gap.
+namespace zkr::cli {
+
+/// The part of a znode's stat that shows whether the znode has changed since.
+struct node_state {
+  std::int64_t mzxid = 0;
+  std::int64_t pzxid = 0;
+  std::uint32_t mtime = 0;  ///< The low bits. Servers that have lost their data repeat zxids, but not times.
+  std::int32_t version = 0;
+  std::int32_t aversion = 0;
+  std::int32_t next_sequence = 0;
+
+  explicit node_state(const stat_t& stat)
+      : mzxid(stat.mzxid),
+        pzxid(stat.pzxid),
+        mtime(static_cast<std::uint32_t>(stat.mtime)),
+        version(stat.version),
+        aversion(stat.aversion),
+        next_sequence(static_cast<std::int32_t>(next_sequence_number(stat))) {}
+
+  /// Whether it is the same znode with the same data and ACL.
+  [[nodiscard]] bool has_same_content(const node_state& other) const noexcept {
+    return mzxid == other.mzxid && mtime == other.mtime && aversion == other.aversion;
+  }
+  /// Whether no child was created or deleted either.
+  [[nodiscard]] bool is_same(const node_state& other) const noexcept {
+    return has_same_content(other) && pzxid == other.pzxid;
+  }
+};
+
+struct seen_node {
+  std::string path;
+  node_state state;
+  std::int32_t bytes = 0;  ///< The size of its data.
+  bool had_children = false;
+};
+
+/// Counts znodes, and remembers the first of them for a message.
+struct node_tally {
+  std::size_t count = 0;
+  std::string first;
+
+  void add(const std::string& path) {
+    if (count++ == 0) first = path;
+  }
+};
+
+struct guarded_report {
+  std::size_t done = 0;
+  std::size_t unknown = 0;       ///< The number of znodes for which the outcome is unknown.
+  node_tally changed;            ///< They were left alone, because they have changed or have children.
+  node_tally vanished;           ///< Another client or the server has deleted them.
+  std::optional<error> failure;  ///< It ended the work.
+};
+
+/// Deletes the znodes that have not changed, children first.
+/// @param nodes  in the order of `comes_before`.
+[[nodiscard]] guarded_report remove_unchanged(const operations& on, const std::vector<seen_node>& nodes,
+                                              progress& shown);
+
+/// Replaces each childless znode that has not changed with a persistent znode that has the same data and ACL.
+/// @param adjust  may change the ACL for the znode with this index.
+[[nodiscard]] guarded_report recreate_unchanged(const operations& on, const std::vector<seen_node>& nodes,
+                                                const std::function<void(std::size_t, acl_list&)>& adjust,
+                                                progress& shown);
+
+/// Whether a znode is a guard of these functions. A killed process leaves its guards behind until its session expires.
+[[nodiscard]] bool is_removal_guard(const tree_node& one);
+
+/// Deletes the guards among `nodes`. That is safe even if their owner is alive, because its next transaction then fails.
+[[nodiscard]] result<void> remove_guards(operations on, const std::vector<tree_node>& nodes);
+
+}  // namespace zkr::cli

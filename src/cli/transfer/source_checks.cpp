@@ -1,0 +1,145 @@
+#include "cli/transfer/source_checks.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include "cli/common/job_runs.hpp"
+#include "cli/transfer/copying.hpp"
+#include "cli/trees/tree_changes.hpp"
+#include "zkrecipes/path.hpp"
+
+namespace zkr::cli {
+namespace {
+
+/// A recipe whose state is spread over the children `parts` and their children. The first two parts identify it.
+struct spread_recipe {
+  std::string_view name;
+  std::array<std::string_view, 5> parts;
+};
+constexpr std::array spread_recipes{
+    spread_recipe{"work queue", {"tasks", "taken", "later", "dead"}},
+    spread_recipe{"partition group", {"config", "epochs", "plan", "checkpoints", "drained"}},
+};
+
+bool has_entry_at(const node_source& tree, const std::string& path) {
+  const auto& entries = tree.entries();
+  const auto found = std::partition_point(entries.begin(), entries.end(),
+                                          [&path](const auto& one) { return comes_before(one.path, path); });
+  return found != entries.end() && found->path == path;
+}
+
+/// The pieces of a configuration store are named data-<uuid>-<n>.
+bool is_config_piece(std::string_view name) {
+  constexpr std::size_t last_dash = std::string_view("data-").size() + 36;
+  return name.starts_with("data-") && name.rfind('-') == last_dash && std::count(name.begin(), name.end(), '-') == 6;
+}
+
+/// Returns "the work queue /q" if the change may have made the copy of that recipe inconsistent, and otherwise "".
+std::string torn_recipe(const live_tree& tree, const live_tree::change& changed) {
+  const auto& entries = tree.entries();
+  const auto describe = [&tree](std::string_view recipe, std::size_t top) {
+    return fmt::format("the {} {}", recipe, tree.source_path(top));
+  };
+  if (changed.data_start.starts_with("zkr-config ")) return describe("configuration store", changed.which);
+  std::size_t part = changed.which;
+  for (int level = 0; level < 2 && entries[part].parent != node_source::no_parent; ++level) {
+    const std::size_t top = entries[part].parent;
+    const auto name = node_name(entries[part].path);
+    if (is_config_piece(name)) return describe("configuration store", top);
+    const auto has = [&](std::string_view child) { return has_entry_at(tree, join_path(entries[top].path, child)); };
+    for (const auto& [recipe, parts] : spread_recipes) {
+      const bool is_part = std::find(parts.begin(), parts.end(), name) != parts.end();
+      if (is_part && has(parts[0]) && has(parts[1])) return describe(recipe, top);
+    }
+    part = top;
+  }
+  return {};
+}
+
+}  // namespace
+
+result<void> check_copied_source(const tree_end& from, live_tree& tree, std::string_view verb) {
+  if (auto remains = tree.check_top_remains(verb); !remains) return remains;
+  for (const auto& changed : tree.changes()) {
+    const std::string recipe = torn_recipe(tree, changed);
+    if (recipe.empty()) continue;
+    return error(errc::bad_version, verb, tree.source_path(changed.which),
+                 fmt::format("{} changed while it was being read, so its znodes may not fit together; stop its clients "
+                             "first, or take a snapshot with zkr data export",
+                             recipe));
+  }
+  if (!tree.changes().empty()) {
+    warn_about_copy(verb, fmt::format("{} znodes changed while they were being read (the first is {}), so the copy is "
+                                      "not a snapshot of one moment; for that, stop the clients or use zkr data export",
+                                      tree.changes().size(), tree.source_path(tree.changes().front().which)));
+  }
+  if (const auto history = job_history_beside(from)) {
+    warn_about_copy(verb, fmt::format("{} is a scheduled job, and its history {} is not included; without it, a "
+                                      "finished firing can run again",
+                                      from.path, *history));
+  }
+  return {};
+}
+
+std::optional<std::string> job_history_beside(const tree_end& from) {
+  if (from.path == "/") return std::nullopt;
+  const auto runs = read_runs(from.session, from.path, {});
+  const bool may_exist = runs ? !runs->empty() : runs.error().code() == errc::no_auth;
+  return may_exist ? std::optional(recipes::job_history_path(from.path)) : std::nullopt;
+}
+
+void warn_about_quotas(const tree_end& from, std::string_view verb) {
+  const std::string quotas = "/zookeeper/quota";
+  const auto list = [&](const operations& on) {
+    return read_tree(on, quotas + from.whole_path(), {.keep_going = true});
+  };
+  const auto nodes = [&]() -> result<std::vector<tree_node>> {
+    if (from.chroot.empty()) return list(from.session);
+    const auto whole = connect_without_chroot(from);
+    return whole ? list(*whole) : whole.error();
+  }();
+  if (!nodes) return;
+  for (const tree_node& one : *nodes) {
+    if (node_name(one.path) != "zookeeper_limits") continue;
+    warn_about_copy(verb, fmt::format("the quota of {} stays at that path and does not apply to TARGET; its limits are "
+                                      "in {}",
+                                      parent_path(one.path).substr(quotas.size()), one.path));
+  }
+}
+
+// Every change after `before` has a zxid above `before.as_of`. A difference without such a zxid is not the work of a client.
+result<std::string> find_lost_data(operations on, const tree_snapshot& before, const tree_snapshot& now) {
+  if (now.as_of < before.as_of || !now.root) return now.path;
+  // A cache compares zxids, and a start-up script gets the same ones again from servers that were wiped.
+  const auto top = on.exists(now.path);
+  if (!top) return top.error().code() == errc::no_node ? result<std::string>(now.path) : top.error();
+  if (top->ctime != before.root->node->stat.ctime) return now.path;
+  std::string lost;
+  std::set<std::string> shrunk;
+  for_each_change(before, now, [&](const std::string& path, const cached_node* was, const cached_node* is) {
+    if (is == nullptr) {
+      if (now.find(parent_path(path)) != nullptr) shrunk.emplace(parent_path(path));
+      return;
+    }
+    const stat_t& stat = is->node->stat;
+    const stat_t old = was == nullptr ? stat_t() : was->node->stat;
+    const bool is_new = was == nullptr || stat.czxid != old.czxid || stat.ctime != old.ctime;
+    const std::int64_t known = std::max(before.as_of, old.mzxid);
+    const bool has_same_data = stat.mzxid == old.mzxid && stat.mtime == old.mtime;
+    const bool is_plausible = is_new ? stat.czxid > known && path != now.path
+                                     : (has_same_data || stat.mzxid > known) && stat.aversion >= old.aversion;
+    if (!is_plausible && lost.empty()) lost = path;
+  });
+  if (!lost.empty()) return lost;
+  for (const std::string& path : shrunk) {
+    const auto found = on.exists(path);  // A cache does not refresh the stat of a znode whose children change.
+    if (!found && found.error().code() != errc::no_node) return found.error();
+    if (found && found->pzxid <= before.as_of) return path;
+  }
+  return lost;
+}
+
+}  // namespace zkr::cli

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cli/transfer/live_tree.hpp"
+#include "cli/transfer/location.hpp"
+#include "zkrecipes/recipes/cached_tree.hpp"
+
+// What can be wrong with a copy although every znode was copied correctly.
+namespace zkr::cli {
+
+/// Judges a source that has been read to its end. It fails if the subtree was deleted meanwhile, or if a recipe changed whose
+/// znodes must fit together. It prints a warning about any other change, and about a job history that is left out.
+[[nodiscard]] result<void> check_copied_source(const tree_end& from, live_tree& tree, std::string_view verb);
+
+/// Returns the path of the history if the source is a scheduled job. The history is a sibling of the job's znode.
+[[nodiscard]] std::optional<std::string> job_history_beside(const tree_end& from);
+
+/// Prints a warning if a quota applies to the source or one of its descendants. Quotas are stored by path, in /zookeeper.
+void warn_about_quotas(const tree_end& from, std::string_view verb);
+
+/// Returns a znode which shows that the servers have lost data between two snapshots, or "" if there is none. A top znode that
+/// was recreated counts too, so compare only snapshots that have an outage between them.
+[[nodiscard]] result<std::string> find_lost_data(operations on, const tree_snapshot& before, const tree_snapshot& now);
+
+}  // namespace zkr::cli

@@ -1,0 +1,87 @@
+#include "cli/transfer/target_types.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+#include <random>
+#include <utility>
+
+#include "cli/common/stat_text.hpp"
+#include "cli/transfer/guarded_removal.hpp"
+#include "cli/trees/node_line.hpp"
+#include "zkrecipes/tree.hpp"
+
+namespace zkr::cli {
+namespace {
+
+/// What the descendants of a znode say about its future.
+enum class descendants {
+  none,
+  ephemeral,   ///< Each branch ends in an ephemeral znode.
+  used_leaf,   ///< One ends in a znode that has had children, as an empty container has.
+  plain_leaf,  ///< One ends in a znode that the server deletes only if it has a TTL.
+};
+
+/// @param nodes  a listing without guards.
+descendants classify_descendants(const std::vector<tree_node>& nodes, const std::string& path) {
+  auto one = std::partition_point(nodes.begin(), nodes.end(),
+                                  [&path](const tree_node& node) { return !comes_before(path, node.path); });
+  descendants best = descendants::none;
+  for (; one != nodes.end() && is_at_or_below(one->path, path) && best != descendants::plain_leaf; ++one) {
+    const bool is_leaf = one + 1 == nodes.end() || !is_at_or_below((one + 1)->path, one->path);
+    best = std::max(best, !is_leaf || one->stat.ephemeral_owner != 0                 ? descendants::ephemeral
+                          : !one->is_readable || next_sequence_number(one->stat) > 0 ? descendants::used_leaf
+                                                                                     : descendants::plain_leaf);
+  }
+  return best;
+}
+
+}  // namespace
+
+bool may_have_ttl_nodes(operations on) {
+  // A server checks the type before it looks for the parent.
+  std::random_device random;
+  const auto made = on.create(fmt::format("/zkr-{:08x}{:08x}/probe", random(), random()), {},
+                              {.mode = create_mode::ttl, .ttl = std::chrono::seconds(1)});
+  return made || (made.error().code() != errc::unsupported && made.error().code() != errc::unimplemented);
+}
+
+result<std::vector<existing_leaf>> select_for_recreation(const tree_end& to, std::vector<existing_leaf> leaves,
+                                                         bool may_write) {
+  std::erase_if(leaves, [](const existing_leaf& one) { return one.path == "/"; });
+  if (std::none_of(leaves.begin(), leaves.end(), [](const auto& one) { return one.stat.num_children > 0; })) {
+    return leaves;
+  }
+  auto nodes =
+      read_tree(to.session, to.path,
+                {.max_in_flight = 1000, .max_nodes = std::numeric_limits<std::size_t>::max(), .keep_going = true},
+                {.timeout = duration::max()});
+  if (!nodes) return std::move(nodes).error();
+  if (auto removed = may_write ? remove_guards(to.session, *nodes) : result<void>(); !removed) return removed.error();
+  std::erase_if(*nodes, is_removal_guard);
+
+  std::optional<bool> has_ttl_nodes;
+  std::vector<existing_leaf> childless;
+  for (existing_leaf& one : leaves) {
+    const descendants below = classify_descendants(*nodes, one.path);
+    if (below == descendants::none) {
+      childless.push_back(std::move(one));
+      continue;
+    }
+    // An interrupted move leaves this behind: the source has lost its children, and the target has them.
+    if (one.is_equal && below != descendants::ephemeral) continue;
+    if (below == descendants::plain_leaf && !has_ttl_nodes) has_ttl_nodes = may_have_ttl_nodes(to.session);
+    if (below == descendants::plain_leaf && has_ttl_nodes == false) continue;
+    return error(
+        errc::invalid_state, {}, {},
+        fmt::format("{} already exists in TARGET and may be a container or TTL znode, which the server would "
+                    "delete with the moved data once its children are gone; move to a new path, or, if you know "
+                    "that it is persistent, use zkr cp --replace and then delete SOURCE",
+                    one.path));
+  }
+  return childless;
+}
+
+}  // namespace zkr::cli

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "cli/common/progress.hpp"
+#include "cli/transfer/location.hpp"
+
+// A server deletes container and TTL znodes once they have no children, and no request shows that a znode has one of these
+// types. Data that is written to an existing znode is therefore safe only if the znode gets a persistent descendant.
+namespace zkr::cli {
+
+/// Returns false if the server is known to reject TTL znodes, as Apache ZooKeeper does by default. It writes nothing.
+[[nodiscard]] bool may_have_ttl_nodes(operations on);
+
+/// A target znode that exists, and whose source has no children.
+struct existing_leaf {
+  std::size_t which;  ///< The index of its source.
+  std::string path;
+  stat_t stat;
+  bool is_equal = false;  ///< It already has the data and the ACL of its source.
+};
+
+/// Returns the znodes among `leaves` that a move has to recreate in order to know that they are persistent.
+/// @param may_write  the function may delete the guards of an interrupted move.
+/// @par Errors       invalid_state: a znode has children, so it cannot be recreated, and nothing shows that it will stay.
+[[nodiscard]] result<std::vector<existing_leaf>> select_for_recreation(const tree_end& to,
+                                                                       std::vector<existing_leaf> leaves,
+                                                                       bool may_write);
+
+}  // namespace zkr::cli

@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+"""Tests that `zkr data` reads a consistent state from a directory that a server is writing to. Usage: live_data_test.py ZKR
+
+ZKR_TEST_DATA_READS is the number of runs of each command against each server."""
+
+import contextlib
+import itertools
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+from pathlib import Path
+
+import apache
+from durable import durable_server
+from live_model import set_data
+from node_requests import create, multi
+from tool import FACTOR, PLAIN, TOOL, wait_until
+from tree_model import tree_client
+
+READS = int(os.environ.get("ZKR_TEST_DATA_READS", "5"))
+FILLERS = 300  # A snapshot has these between the two znodes that must be equal.
+
+
+class live_directory(unittest.TestCase):
+    def setUp(self):
+        self.top = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = self.top / "data"
+        self.folder.mkdir()
+        self.acknowledged = 0
+
+    def data(self, verb, *words, folder=None):
+        run = subprocess.run([TOOL, "data", verb, folder or self.folder, *words], capture_output=True, text=True, env=PLAIN,
+                             check=False, timeout=120 * FACTOR)
+        self.assertEqual(run.returncode, 0, run.stderr + run.stdout[-3000:])
+        self.assertEqual([line for line in run.stderr.splitlines() if "a server is using" not in line], [])
+        return run.stdout
+
+    @contextlib.contextmanager
+    def writing(self, address, between=lambda: None):
+        """Sets /app/a and /app/z to the same rising number in one transaction, again and again."""
+        client = self.enterContext(contextlib.closing(tree_client(address)))
+        client.succeed([create("/app"), create("/app/a", "0"), create("/app/z", "0"),
+                        *(create(f"/app/m{i}", "x" * 200) for i in range(FILLERS))])
+        stop = threading.Event()
+
+        def write():
+            for first in itertools.takewhile(lambda _: not stop.is_set(), itertools.count(1, 4)):
+                client.succeed([multi([set_data(f"/app/{name}", str(number)) for name in "az"]) for number in range(first, first + 4)])
+                self.acknowledged = first + 3
+                between()
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            wait_until(lambda: self.acknowledged > 300, "log rolls and snapshots", limit=60)
+            yield
+            self.assertTrue(writer.is_alive())
+        finally:
+            stop.set()
+            writer.join()
+
+    def check_state(self, lines, least):
+        found = {node.get("path"): node.get("data") for node in map(json.loads, lines.splitlines())}
+        self.assertEqual(found["/app/a"], found["/app/z"])
+        self.assertGreaterEqual(int(found["/app/a"]), least)
+        self.assertIn(f"/app/m{FILLERS - 1}", found)
+
+    def read_repeatedly(self):
+        for _ in range(READS):
+            least = self.acknowledged
+            self.assertNotRegex(self.data("check"), "damaged|torn|truncat|would report|refuse|digest|parts of")
+            self.check_state(self.data("dump", "--json", "--data"), least)
+            self.check_state(self.data("export"), least)
+            zxids = [json.loads(line)["zxid"] for line in self.data("log", "--json").splitlines()]
+            zxids = [int(one, 0) if isinstance(one, str) else one for one in zxids]
+            self.assertEqual(zxids, list(range(zxids[0], zxids[0] + len(zxids))))
+            self.restore(zxids[-1], least)
+
+    def restore(self, zxid, least):
+        restored = self.top / "restored"
+        run = subprocess.run([TOOL, "data", "restore", self.folder, "--to", str(zxid), "-o", restored], capture_output=True,
+                             text=True, env=PLAIN, check=False, timeout=120 * FACTOR)
+        if run.returncode == 1 and "only go back to" in run.stderr:
+            return  # The server has purged that moment.
+        self.assertEqual(run.returncode, 0, run.stderr)
+        self.check_state(self.data("export", folder=restored), least)
+        shutil.rmtree(restored)
+
+    def test_the_bundled_server(self):
+        server = durable_server(str(self.folder), "--snap-count", "100")
+        self.addCleanup(server.process.end)
+        with self.writing(server.address):
+            self.read_repeatedly()
+
+    @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "needs Apache ZooKeeper")
+    def test_apache(self):
+        server = apache.apache_server(str(self.folder), "zookeeper.snapCount=200")
+        self.addCleanup(server.process.kill)
+
+        def purge():
+            """As Apache's autopurge does, which runs at most once an hour."""
+            files = {kind: sorted((int(one.suffix[1:], 16), one) for one in self.folder.glob(f"version-2/{kind}.*"))
+                     for kind in ("snapshot", "log")}
+            if len(files["snapshot"]) > 12:
+                oldest = files["snapshot"][-8][0]
+                for _, one in files["snapshot"][:-8] + [log for log in files["log"] if log[0] <= oldest][:-1]:
+                    one.unlink()
+
+        with self.writing(server.address, purge):
+            self.read_repeatedly()
+
+    def stopped_directory(self):
+        server = durable_server(str(self.folder), "--snap-count", "100")
+        self.addCleanup(server.process.end)
+        with self.writing(server.address):
+            wait_until(lambda: len(list(self.folder.glob("version-2/snapshot.*"))) > 1, "a second snapshot")
+        server.kill()
+        for one in self.folder.glob("version-2/*"):
+            os.utime(one, (time.time() - 60,) * 2)
+        return [max(self.folder.glob(f"version-2/{kind}.*"), key=lambda one: int(one.suffix[1:], 16)) for kind in ("snapshot", "log")]
+
+    def test_unfinished_files_are_no_damage_while_a_process_writes_there(self):
+        snapshot, log = self.stopped_directory()
+        snapshot.with_suffix(".ffffff").write_bytes(snapshot.read_bytes()[:1000])
+        with log.open("ab", buffering=0) as open_log:  # Apache ZooKeeper takes no lock.
+            open_log.write(b"\0\0\0\0\1\2\3\4\0\0\0\x50abc")
+            self.assertEqual(self.data("check").count("being written"), 2)
+            self.check_state(self.data("export"), self.acknowledged)
+            self.data("log")
+        stopped = subprocess.run([TOOL, "data", "check", self.folder], capture_output=True, text=True, env=PLAIN, check=False)
+        self.assertEqual(stopped.returncode, 1)
+        self.assertRegex(stopped.stdout, "(?s)the snapshot is incomplete.*torn end")
+
+    def test_a_snapshot_that_is_ahead_of_the_logs_is_reported(self):
+        snapshot, _ = self.stopped_directory()
+        snapshot.rename(snapshot.with_suffix(f".{int(snapshot.suffix[1:], 16) - 1:x}"))
+        for log in self.folder.glob("version-2/log.*"):
+            log.unlink()
+        self.assertIn("the snapshot holds parts of the transactions up to", self.data("check"))
+
+
+if __name__ == "__main__":
+    unittest.main()

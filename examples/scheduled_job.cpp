@@ -1,4 +1,4 @@
-// scheduled_job HOSTS: runs a job once per second on one of the hosts that run this program, and exits after two runs.
+// scheduled_job HOSTS: runs a job once per second on one of the hosts that run this program, and exits after two seconds.
 #include <chrono>
 #include <iostream>
 #include <zkrecipes/recipes/scheduled_job.hpp>
@@ -15,11 +15,11 @@ int main(int argc, char** argv) try {
   // sample
   auto schedule = zkr::job_schedule::every(1s).value();  // or cron("30 2 * * *", "Europe/Berlin")
   zkr::scheduled_job job(client, {.path = "/example-job", .schedule = schedule, .id = "host1"});
-  for (int runs = 0; runs < 2; ++runs) {
-    zkr::job_run run = job.start_next().value();  // waits until a firing is due and this host has it
-    if (run.held()) std::cout << "working, attempt " << run.attempt() << '\n';
-    if (auto recorded = run.finish(0); !recorded) std::cerr << recorded.error().message() << '\n';
-  }
+  const auto work = [](zkr::job_run& run) {  // throws if it fails
+    std::cout << "working, attempt " << run.attempt() << '\n';
+  };
+  const auto ended = job.run(work, {.timeout = 2s});  // a service passes a stop token instead
+  if (ended.error().code() != zkr::errc::timed_out) ended.value();
   // end
 } catch (const std::exception& problem) {
   std::cerr << problem.what() << '\n';

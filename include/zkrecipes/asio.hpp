@@ -6,6 +6,7 @@
 /// This header needs standalone Asio 1.22 or later, or Boost.Asio (see asio_library.hpp). The rest of the public API
 /// does not depend on it. See docs/asio.md.
 
+#include <concepts>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -22,6 +23,10 @@
 #include "zkrecipes/watch_stream.hpp"
 
 namespace zkr {
+
+class leader_election;
+class leadership;
+struct participant;
 
 /// The Asio cancellation types that cancel a write, which then fails with errc::cancelled. `total` is not among them,
 /// because it guarantees no side effects and the write may already have been sent.
@@ -135,6 +140,20 @@ class asio_stop {
   std::optional<std::stop_callback<relay>> from_caller_;
 };
 
+/// Tells a result that the application may never receive it, as when it loses the race in `a || b`.
+template <typename T>
+void expect_discarding(T& value) noexcept {
+  if constexpr (requires { may_be_discarded(value); }) may_be_discarded(value);
+}
+template <typename T>
+void expect_discarding(std::optional<T>& value) noexcept {
+  if (value) expect_discarding(*value);
+}
+template <typename T>
+void expect_discarding(std::vector<T>& values) noexcept {
+  for (auto& one : values) expect_discarding(one);
+}
+
 /// A handler bound to its result, ready to be posted to an executor. It keeps the handler's allocator.
 template <typename T, typename Handler>
 struct asio_completion {
@@ -164,6 +183,9 @@ class asio_operation final : public asio_waiter {
     return waiters_->add(*this);
   }
   void complete(result<T> answer) {
+    if constexpr (!std::is_void_v<T>) {
+      if (answer.has_value()) expect_discarding(*answer);
+    }
     waiters_->take(*this, [&] {
       auto own = *std::move(own_);
       own_.reset();
@@ -535,6 +557,12 @@ template <typename T>
 using in_co_await = T;
 #endif
 
+/// How an argument is kept until the operation starts: a lock by reference, and everything else by value.
+template <typename T>
+using asio_argument =
+    std::conditional_t<std::is_lvalue_reference_v<T> && !std::is_copy_constructible_v<std::decay_t<T>>,
+                       std::reference_wrapper<std::remove_reference_t<T>>, std::decay_t<T>>;
+
 /// Calls a member function that takes a handler with a completion token instead. `Before` collects the parameters that
 /// precede the handler, as values, while the specializations search for the handler in `Others`.
 template <typename Object, typename Function, typename Before, typename... Others>
@@ -542,8 +570,8 @@ class asio_function;
 
 template <typename Object, typename Function, typename... Before, typename Next, typename... Others>
 class asio_function<Object, Function, std::tuple<Before...>, Next, Others...>
-    : public asio_function<Object, Function, std::tuple<Before..., std::decay_t<Next>>, Others...> {
-  using asio_function<Object, Function, std::tuple<Before..., std::decay_t<Next>>, Others...>::asio_function;
+    : public asio_function<Object, Function, std::tuple<Before..., asio_argument<Next>>, Others...> {
+  using asio_function<Object, Function, std::tuple<Before..., asio_argument<Next>>, Others...>::asio_function;
 };
 
 template <typename Object, typename Function, typename... Before, typename T, typename... After>
@@ -586,6 +614,13 @@ class asio_function<Object, Function, std::tuple<Before...>, handler<T>, call_op
   Function which_;
 };
 
+/// Combines the adapters of two overloads.
+template <typename First, typename Second>
+struct asio_overloads : First, Second {
+  using First::operator();
+  using Second::operator();
+};
+
 }  // namespace detail
 
 /// Adapts an asynchronous member function of a recipe, lock or registration to Asio completion tokens.
@@ -620,6 +655,21 @@ template <typename Object>
 [[nodiscard]] auto async(Object& of, void (grant::* /*async_release*/)(handler<void>)) {
   using function = decltype(&detail::async_release);
   return detail::asio_function<Object, function, std::tuple<>, handler<void>, call_options>(of, &detail::async_release);
+}
+
+/// Adapts both forms of leader_election::async_hand_off(), in the same way as the other overloads.
+template <std::derived_from<leader_election> Object>
+[[nodiscard]] auto async(Object& of, void (leader_election::*which)(std::string, handler<participant>, call_options)) {
+  const auto by_leader = [](Object& election, std::reference_wrapper<leadership> own, std::string successor,
+                            handler<participant> done, call_options wait) {
+    election.async_hand_off(own.get(), std::move(successor), std::move(done), std::move(wait));
+  };
+  using any_client =
+      detail::asio_function<Object, decltype(which), std::tuple<std::string>, handler<participant>, call_options>;
+  using leader =
+      detail::asio_function<Object, decltype(by_leader), std::tuple<std::reference_wrapper<leadership>, std::string>,
+                            handler<participant>, call_options>;
+  return detail::asio_overloads<any_client, leader>{any_client(of, which), leader(of, by_leader)};
 }
 
 /// Adapts an Asio executor for client_options::callback_executor or operations::on(). Both this object and Asio's

@@ -72,11 +72,11 @@ class client : public operations {
   /// Returns the ticket with which another process can resume this session (see client_options::resume).
   ///
   /// close() and the destructor close the session. It can be resumed only if this process exits without them, for
-  /// example because it is killed or calls `_exit`, and only until the session times out. Do not set
-  /// client_options::close_on_crash in that case.
+  /// example because it is killed or calls `_exit`, and only until the session times out.
   ///
   /// @par Errors
   /// - `session_lost`: the client has no session at the moment.
+  /// - `invalid_state`: client_options::close_on_crash is set, which would close the session.
   /// - `closed`: the client is closed.
   [[nodiscard]] result<session_ticket> ticket() const;
 
@@ -90,11 +90,14 @@ class client : public operations {
 
   /// Closes the session. All pending operations fail with errc::closed.
   ///
+  /// The client first stores the checkpoints, tasks and results that recipes have accepted, for at most half of
+  /// client_options::close_timeout. Pending operations can still succeed during that time. See docs/recipes.md.
+  ///
   /// The function returns within client_options::close_timeout, and you may call it from any thread, including a
   /// callback. If the client is connected, the session's ephemeral znodes are gone when it returns. Calling it again
   /// has no effect.
   void close() noexcept;
-  /// Asynchronous form of close(). The client is closed when this call returns, and `done` runs on its executor when the
+  /// Asynchronous form of close(). The client accepts no more calls when this one returns, and `done` runs on its executor when the
   /// connection has been closed too. `wait` limits only the wait for `done` (default: client_options::close_timeout).
   void async_close(handler<void> done, call_options wait = {});
 

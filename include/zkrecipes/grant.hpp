@@ -82,7 +82,7 @@ class [[nodiscard]] grant {
   ///
   /// @par Errors
   /// - `ownership_lost`: the grant had already ended.
-  /// - `timed_out`, `cancelled`: the deletion continues in the background.
+  /// - `timed_out`, `cancelled`, with outcome::unknown: the deletion continues in the background.
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
   /// The call blocks until the znode is deleted or the session ends. By default there is no timeout.

@@ -3,6 +3,7 @@
 /// @file
 /// The threads and the clock that clients share.
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 
@@ -45,6 +46,10 @@ class runtime {
   [[nodiscard]] virtual std::uint64_t random() noexcept = 0;
   /// Returns false in a simulation, in which every blocking call fails with errc::would_deadlock.
   [[nodiscard]] virtual bool may_block() const noexcept = 0;
+  /// Returns the time of day, which is virtual in a simulation. Timeouts and leases do not depend on it.
+  [[nodiscard]] virtual std::chrono::system_clock::time_point wall_time() const noexcept {
+    return std::chrono::system_clock::now();
+  }
 
  protected:
   runtime() = default;

@@ -17,6 +17,8 @@ namespace zkr::detail {
 [[nodiscard]] grant make_yielding(grant of, const std::stop_token& asked, time_limit grace);
 /// Returns true if the grant derives from make_yielding() and has been asked to end.
 [[nodiscard]] bool is_yielding(const grant& held) noexcept;
+/// Returns true if the holder has asked for grant::at_risk() and that token has fired, so its work may have stopped early.
+[[nodiscard]] bool was_told_to_stop(const grant& held) noexcept;
 /// Returns a function that releases the grant. The function may outlive the grant.
 [[nodiscard]] unique_function<void()> releaser_of(const grant& held);
 

@@ -80,11 +80,7 @@ void begin(const operations& client, const broker_registry_options& options, std
     if (!file) return done(std::move(file).error());
     us.file = *std::move(file);
   }
-  if (info.timestamp == 0) {
-    info.timestamp =
-        std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
-            .count();
-  }
+  if (info.timestamp == 0) info.timestamp = recipes::wall_clock_now(client).time_since_epoch().count();
   // Its time-out is known once there is a session.
   auto record = [client, info = std::move(info), ours = us.ours]() mutable {
     ours.session_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(client.session().timeout);

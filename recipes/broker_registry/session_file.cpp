@@ -42,7 +42,10 @@ result<std::shared_ptr<session_file>> session_file::lock(const std::string& file
   if (!opened) return file_failed("cannot be opened", file);
   if (::flock(opened.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return file_failed("cannot be locked", file);
-    return error(errc::invalid_state, "session_file", {}, file + ": the file is locked by another broker on this host");
+    return error(errc::invalid_state, "session_file", {},
+                 file +
+                     ": the file is locked, either by another broker or because a client has it as its own "
+                     "session_file; give each of them a separate file");
   }
   const auto former = read_session(opened.get());
   return std::make_shared<session_file>(std::move(opened), former);

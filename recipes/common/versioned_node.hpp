@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "recipes/common/moved_from.hpp"
 #include "recipes/common/receipts.hpp"
 #include "zkrecipes/operations.hpp"
 
@@ -56,6 +57,13 @@ class versioned_node : public std::enable_shared_from_this<versioned_node> {
   const versioned_node_settings settings_;
   const std::shared_ptr<receipts> receipts_;
 };
+
+/// See unless_moved_from().
+[[nodiscard]] inline const std::shared_ptr<versioned_node>& node_of(const std::shared_ptr<versioned_node>& own) {
+  return unless_moved_from(own, [] {
+    return std::make_shared<versioned_node>(operations(), versioned_node_settings{"recipe", moved_from_path});
+  });
+}
 
 /// Whether a failed create of the node says that it may be there now: read it.
 [[nodiscard]] bool may_be_there(const error& of_create) noexcept;

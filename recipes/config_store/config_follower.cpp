@@ -50,7 +50,14 @@ void config_follower::begin() {
   run_handler(client_, [self = shared_from_this()] { self->read_file(); });
 }
 
-void config_follower::stop() noexcept { stop_.request_stop(); }
+void config_follower::stop() noexcept {
+  stop_.request_stop();
+  if (client_.session().state == session_state::closed) return;  // already over, or a forked child's copy
+  std::unique_lock lock(mutex_);
+  auto unanswered = std::exchange(waiting_, {});
+  lock.unlock();
+  for (auto& done : unanswered) done(error(errc::closed, "config_store", options_.path));
+}
 
 // ---- the file -------------------------------------------------------------------------------------------------------
 
@@ -264,12 +271,12 @@ result<void> config_follower::verdict() const {
 void config_follower::await(handler<void> done) {
   {
     const std::scoped_lock lock(mutex_);
-    if (!known_) {
+    if (!known_ && !stop_.stop_requested()) {
       waiting_.push_back(std::move(done));
       return;
     }
   }
-  done(verdict());
+  done(stop_.stop_requested() ? error(errc::closed, "config_store", options_.path) : verdict());
 }
 
 }  // namespace zkr::recipes

@@ -1,6 +1,7 @@
 #include "zkrecipes/recipes/config_store.hpp"
 
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/moved_from.hpp"
 #include "recipes/config_store/config_publication.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -11,6 +12,12 @@ using recipes::config_follower;
 using recipes::config_index;
 using recipes::config_order;
 using follower_pointer = std::shared_ptr<config_follower>;
+
+const follower_pointer& follower_of(const follower_pointer& own) {
+  return recipes::unless_moved_from(own, [] {
+    return std::make_shared<config_follower>(operations(), config_store_options{recipes::moved_from_path});
+  });
+}
 
 template <typename T>
 handler<T> for_user(const follower_pointer& of, handler<T> done) {
@@ -125,11 +132,11 @@ config_store::~config_store() {
 // ---- following ------------------------------------------------------------------------------------------------------
 
 void config_store::begin(handler<void> done, call_options wait) {
-  if (auto why = follower_->why_refused()) return done(*std::move(why));
+  if (auto why = follower_of(follower_)->why_refused()) return done(*std::move(why));
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
-  follower_->begin();
+  follower_of(follower_)->begin();
   // Behind what the handlers' strand has to do with the file.
-  auto judged = [follower = follower_, done = std::move(done)](result<void> how) mutable {
+  auto judged = [follower = follower_of(follower_), done = std::move(done)](result<void> how) mutable {
     recipes::run_handler(follower->client(), [follower, done = std::move(done), how = std::move(how)]() mutable {
       const bool late = !how && how.error().code() == errc::timed_out;
       done(late && follower->current()->generation > 0 ? result<void>() : std::move(how));
@@ -137,7 +144,7 @@ void config_store::begin(handler<void> done, call_options wait) {
   };
   recipes::limit(client_, "config_store", std::move(judged), wait, [this, &wait](handler<void> answer) {
     cache_.async_start(
-        [follower = follower_, answer = std::move(answer)](result<void> how) mutable {
+        [follower = follower_of(follower_), answer = std::move(answer)](result<void> how) mutable {
           const bool answered = how || static_cast<int>(how.error().code()) < static_cast<int>(errc::api_error);
           if (!answered) return answer(std::move(how));
           follower->await(std::move(answer));
@@ -152,77 +159,79 @@ result<void> config_store::start(call_options wait) {
 }
 
 void config_store::async_start(handler<void> done, call_options wait) {
-  begin(for_user(follower_, std::move(done)), std::move(wait));
+  begin(for_user(follower_of(follower_), std::move(done)), std::move(wait));
 }
 
 snapshot_ptr<config_view> config_store::snapshot() const {
-  auto now = follower_->current();
-  if (now->generation > 0 || follower_->has_begun()) return now;
+  auto now = follower_of(follower_)->current();
+  if (now->generation > 0 || follower_of(follower_)->has_begun()) return now;
   return std::make_shared<const config_view>(
-      config_view{.problem = detail::not_started("config_store", follower_->options().path)});
+      config_view{.problem = detail::not_started("config_store", follower_of(follower_)->options().path)});
 }
 
 subscription config_store::observe(unique_function<void(const config_view&)> handler) {
-  return follower_->observe(std::move(handler));
+  return follower_of(follower_)->observe(std::move(handler));
 }
 
 // ---- publishing -----------------------------------------------------------------------------------------------------
 
 result<config_published> config_store::publish(config_changes changes, expectation expected, call_options wait) {
-  return publish_and_wait(follower_, std::move(changes), expected, std::move(wait));
+  return publish_and_wait(follower_of(follower_), std::move(changes), expected, std::move(wait));
 }
 
 void config_store::async_publish(config_changes changes, expectation expected, handler<config_published> done,
                                  call_options wait) {
-  publish_for(follower_, std::move(changes), expected, std::move(done), std::move(wait));
+  publish_for(follower_of(follower_), std::move(changes), expected, std::move(done), std::move(wait));
 }
 
 result<config_published> config_store::replace(config_content content, expectation expected, call_options wait) {
-  return publish_and_wait(follower_, std::move(content), expected, std::move(wait));
+  return publish_and_wait(follower_of(follower_), std::move(content), expected, std::move(wait));
 }
 
 void config_store::async_replace(config_content content, expectation expected, handler<config_published> done,
                                  call_options wait) {
-  publish_for(follower_, std::move(content), expected, std::move(done), std::move(wait));
+  publish_for(follower_of(follower_), std::move(content), expected, std::move(done), std::move(wait));
 }
 
 result<config_published> config_store::rollback(generation to, expectation expected, call_options wait) {
-  return publish_and_wait(follower_, to, expected, std::move(wait));
+  return publish_and_wait(follower_of(follower_), to, expected, std::move(wait));
 }
 
 void config_store::async_rollback(generation to, expectation expected, handler<config_published> done,
                                   call_options wait) {
-  publish_for(follower_, to, expected, std::move(done), std::move(wait));
+  publish_for(follower_of(follower_), to, expected, std::move(done), std::move(wait));
 }
 
 // ---- reading --------------------------------------------------------------------------------------------------------
 
 result<std::vector<config_generation>> config_store::history(call_options wait) {
   return recipes::block_on<std::vector<config_generation>>(
-      client_, "history", [&](auto done) { read_history(follower_, std::move(done), std::move(wait)); });
+      client_, "history", [&](auto done) { read_history(follower_of(follower_), std::move(done), std::move(wait)); });
 }
 
 void config_store::async_history(handler<std::vector<config_generation>> done, call_options wait) {
-  read_history(follower_, for_user(follower_, std::move(done)), std::move(wait));
+  read_history(follower_of(follower_), for_user(follower_of(follower_), std::move(done)), std::move(wait));
 }
 
 result<config_content> config_store::content(generation which, call_options wait) {
-  return recipes::block_on<config_content>(
-      client_, "content", [&](auto done) { read_content(follower_, which, std::move(done), std::move(wait)); });
+  return recipes::block_on<config_content>(client_, "content", [&](auto done) {
+    read_content(follower_of(follower_), which, std::move(done), std::move(wait));
+  });
 }
 
 void config_store::async_content(generation which, handler<config_content> done, call_options wait) {
-  read_content(follower_, which, for_user(follower_, std::move(done)), std::move(wait));
+  read_content(follower_of(follower_), which, for_user(follower_of(follower_), std::move(done)), std::move(wait));
 }
 
 result<std::vector<config_difference>> config_store::diff(generation before, generation after, call_options wait) {
-  return recipes::block_on<std::vector<config_difference>>(
-      client_, "diff", [&](auto done) { compare(follower_, before, after, std::move(done), std::move(wait)); });
+  return recipes::block_on<std::vector<config_difference>>(client_, "diff", [&](auto done) {
+    compare(follower_of(follower_), before, after, std::move(done), std::move(wait));
+  });
 }
 
 void config_store::async_diff(generation before, generation after, handler<std::vector<config_difference>> done,
                               call_options wait) {
-  compare(follower_, before, after, for_user(follower_, std::move(done)), std::move(wait));
+  compare(follower_of(follower_), before, after, for_user(follower_of(follower_), std::move(done)), std::move(wait));
 }
 
 }  // namespace zkr

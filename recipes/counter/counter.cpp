@@ -117,70 +117,71 @@ counter::counter(operations client, counter_options options)
       node_(std::make_shared<versioned_node>(std::move(client), settings_of(std::move(options)))) {}
 
 result<std::int64_t> counter::get(call_options wait) {
-  return run(*node_, format_, stay(), std::move(wait)).transform(number_in(format_));
+  return run(*recipes::node_of(node_), format_, stay(), std::move(wait)).transform(number_in(format_));
 }
 
 void counter::async_get(handler<std::int64_t> done, call_options wait) {
-  start(*node_, format_, stay(), in_terms_of(std::move(done), number_in(format_)), std::move(wait));
+  start(*recipes::node_of(node_), format_, stay(), in_terms_of(std::move(done), number_in(format_)), std::move(wait));
 }
 
 result<std::int64_t> counter::add(std::int64_t delta, call_options wait) {
-  return run(*node_, format_, plus(delta, node_->settings().path), std::move(wait)).transform(number_in(format_));
+  return run(*recipes::node_of(node_), format_, plus(delta, recipes::node_of(node_)->settings().path), std::move(wait))
+      .transform(number_in(format_));
 }
 
 void counter::async_add(std::int64_t delta, handler<std::int64_t> done, call_options wait) {
-  start(*node_, format_, plus(delta, node_->settings().path), in_terms_of(std::move(done), number_in(format_)),
-        std::move(wait));
+  start(*recipes::node_of(node_), format_, plus(delta, recipes::node_of(node_)->settings().path),
+        in_terms_of(std::move(done), number_in(format_)), std::move(wait));
 }
 
 result<id_block> counter::allocate(std::int64_t count, call_options wait) {
-  const auto& path = node_->settings().path;
+  const auto& path = recipes::node_of(node_)->settings().path;
   if (count < 1) return bad_count(path);
-  return run(*node_, format_, plus(count, path), std::move(wait), when_unknown::write_again)
+  return run(*recipes::node_of(node_), format_, plus(count, path), std::move(wait), when_unknown::write_again)
       .transform(block_before(format_, count));
 }
 
 void counter::async_allocate(std::int64_t count, handler<id_block> done, call_options wait) {
-  const auto& path = node_->settings().path;
+  const auto& path = recipes::node_of(node_)->settings().path;
   if (count < 1) {
     return recipes::run_handler(client_, [done = std::move(done), path]() mutable { done(bad_count(path)); });
   }
-  start(*node_, format_, plus(count, path), in_terms_of(std::move(done), block_before(format_, count)), std::move(wait),
-        when_unknown::write_again);
+  start(*recipes::node_of(node_), format_, plus(count, path),
+        in_terms_of(std::move(done), block_before(format_, count)), std::move(wait), when_unknown::write_again);
 }
 
 result<void> counter::set(std::int64_t value, call_options wait) {
-  return without_value(run(*node_, format_, become(value), std::move(wait)));
+  return without_value(run(*recipes::node_of(node_), format_, become(value), std::move(wait)));
 }
 
 void counter::async_set(std::int64_t value, handler<void> done, call_options wait) {
   auto answer = [done = std::move(done)](const result<node>& got) mutable { done(without_value(got)); };
-  start(*node_, format_, become(value), std::move(answer), std::move(wait));
+  start(*recipes::node_of(node_), format_, become(value), std::move(answer), std::move(wait));
 }
 
 result<bool> counter::compare_and_set(std::int64_t expected, std::int64_t next, call_options wait) {
   const auto met = std::make_shared<bool>(false);
-  return run(*node_, format_, exchange(expected, next, met), std::move(wait)).transform([&](const node&) {
-    return *met;
-  });
+  return run(*recipes::node_of(node_), format_, exchange(expected, next, met), std::move(wait))
+      .transform([&](const node&) { return *met; });
 }
 
 void counter::async_compare_and_set(std::int64_t expected, std::int64_t next, handler<bool> done, call_options wait) {
   const auto met = std::make_shared<bool>(false);
-  start(*node_, format_, exchange(expected, next, met),
+  start(*recipes::node_of(node_), format_, exchange(expected, next, met),
         in_terms_of(std::move(done), [met](const node&) { return *met; }), std::move(wait));
 }
 
 subscription counter::watch(unique_function<void(const counter_change&)> handler) {
-  return client_.watch(node_->settings().path, [format = format_, path = node_->settings().path,
-                                                handler = std::move(handler)](const node_change& now) mutable {
-    counter_change change{.value = std::nullopt, .problem = now.problem};
-    if (now.node) {
-      change.value = from_node_data(now.node->data, format);
-      if (!change.value) change.problem = not_a_number(path);
-    }
-    handler(change);
-  });
+  return client_.watch(recipes::node_of(node_)->settings().path,
+                       [format = format_, path = recipes::node_of(node_)->settings().path,
+                        handler = std::move(handler)](const node_change& now) mutable {
+                         counter_change change{.value = std::nullopt, .problem = now.problem};
+                         if (now.node) {
+                           change.value = from_node_data(now.node->data, format);
+                           if (!change.value) change.problem = not_a_number(path);
+                         }
+                         handler(change);
+                       });
 }
 
 }  // namespace zkr

@@ -32,13 +32,15 @@ node_cache::~node_cache() {
   if (hub_) hub_->stop();
 }
 
-result<void> node_cache::start(call_options wait) { return recipes::start_cache(hub_, std::move(wait)); }
-
-void node_cache::async_start(handler<void> done, call_options wait) {
-  recipes::async_start_cache(hub_, std::move(done), std::move(wait));
+result<void> node_cache::start(call_options wait) {
+  return recipes::start_cache(recipes::hub_of(hub_), std::move(wait));
 }
 
-node_snapshot node_cache::snapshot() const { return as_node(*hub_->snapshot()); }
+void node_cache::async_start(handler<void> done, call_options wait) {
+  recipes::async_start_cache(recipes::hub_of(hub_), std::move(done), std::move(wait));
+}
+
+node_snapshot node_cache::snapshot() const { return as_node(*recipes::hub_of(hub_)->snapshot()); }
 
 result<void> node_cache::refresh(call_options wait) { return wait_for(recipes::everything_committed, std::move(wait)); }
 
@@ -47,15 +49,16 @@ void node_cache::async_refresh(handler<void> done, call_options wait) {
 }
 
 result<void> node_cache::wait_for(std::int64_t zxid, call_options wait) {
-  return recipes::wait_for_cache(hub_, zxid, std::move(wait));
+  return recipes::wait_for_cache(recipes::hub_of(hub_), zxid, std::move(wait));
 }
 
 void node_cache::async_wait_for(std::int64_t zxid, handler<void> done, call_options wait) {
-  recipes::async_wait_for_cache(hub_, zxid, std::move(done), std::move(wait));
+  recipes::async_wait_for_cache(recipes::hub_of(hub_), zxid, std::move(done), std::move(wait));
 }
 
 subscription node_cache::observe(unique_function<void(const node_snapshot&)> handler) {
-  return hub_->observe([handler = std::move(handler)](const tree_snapshot& now) mutable { handler(as_node(now)); });
+  return recipes::hub_of(hub_)->observe(
+      [handler = std::move(handler)](const tree_snapshot& now) mutable { handler(as_node(now)); });
 }
 
 }  // namespace zkr

@@ -9,11 +9,12 @@
 #include <utility>
 
 #include "zkrecipes/recipes/kit/driver.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 
 namespace zkr::recipes::partitions {
 
 /// One ownership of one partition. The member's machine and the application's zkr::partition share it.
-struct claim {
+struct claim : std::enable_shared_from_this<claim> {
   // Constant once the claim is shared:
   int number = 0;
   std::int64_t token = 0;
@@ -32,10 +33,22 @@ struct claim {
     const std::scoped_lock lock(mutex_);
     return std::exchange(staged_, std::move(data));
   }
+  /// From now on, a closing client first releases the partition, which stores its checkpoints.
+  void store_before_close(const operations& client);
+  /// The member has nothing more to store.
+  void settle() {
+    std::shared_ptr<void> open;
+    const std::scoped_lock lock(mutex_);
+    is_settled_ = true;
+    open.swap(open_);
+  }
 
  private:
   std::mutex mutex_;
-  std::optional<std::string> staged_;  // guarded by mutex_
+  // Guarded by mutex_:
+  std::optional<std::string> staged_;
+  std::shared_ptr<void> open_;
+  bool is_settled_ = false;
 };
 
 /// The handler of a save or a release. If the machine drops it, the caller learns that the partition is lost.
@@ -67,6 +80,14 @@ struct claim_request {
 inline void tell_member(const claim& of, std::optional<std::string> checkpoint, handler<void> done) {
   claim_request request{of.number, of.token, std::move(checkpoint), std::make_shared<claim_waiter>(std::move(done))};
   if (const auto member = of.member.lock()) member->tell(std::move(request));
+}
+
+inline void claim::store_before_close(const operations& client) {
+  const std::scoped_lock lock(mutex_);
+  if (is_settled_ || open_.use_count() != 0) return;
+  open_ = keep_open(client, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) tell_member(*self, std::nullopt, {});
+  });
 }
 
 }  // namespace zkr::recipes::partitions

@@ -312,6 +312,7 @@ void member_machine::on_slots_failed(const std::vector<sent_write>& sent, const 
 void member_machine::drop_slot(int number, bool released) {
   const auto one = std::move(slots_.extract(number).mapped());
   to_write_.erase(number);
+  if (one.held) one.held->settle();
   if (one.held && !one.releasing) {
     one.held->over.request_stop();
     events_->on_claim_over(one.held);

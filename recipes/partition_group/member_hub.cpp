@@ -53,11 +53,14 @@ class member_hub::lease_listener final : public driver::listener {
   const std::vector<std::shared_ptr<claim>> claims_;
 };
 
-member_hub::member_hub(operations client, partition_group_options options, partition_handlers handlers)
+member_hub::member_hub(operations client, partition_group_options options, partition_handlers handlers,
+                       const operations& for_handlers)
     : client_(std::move(client)),
       options_(std::move(options)),
       handlers_(std::make_shared<partition_handlers>(std::move(handlers))),
-      gate_(client_, {}) {}
+      has_on_revoked_(static_cast<bool>(handlers_->on_revoked)),
+      for_handlers_(for_handlers),
+      gate_(for_handlers_, {}) {}
 
 // ---- joining and leaving --------------------------------------------------------------------------------------------
 
@@ -72,12 +75,19 @@ void member_hub::join(handler<void> done, call_options wait) {
   };
   limit(client_, "join", std::move(answered), wait, [this, &wait](handler<void> answer) {
     joining_ = std::move(answer);
-    if (is_open_to_members(options_.acl)) return start(false);
-    auto on_read = [self = shared_from_this()](const result<acl_list>& found) {
-      self->start(found && is_open_to_members(*found));
-    };
-    zkr::detail::read_acl_of_a_child(client_, group_paths{options_.path} / "members", std::move(on_read), wait);
+    is_open_to_members(options_.acl) ? start(false) : look_at_acls(wait);
   });
+}
+
+void member_hub::look_at_acls(const call_options& wait) {
+  const group_paths paths{options_.path};
+  auto on_listed = [self = shared_from_this(), paths, wait](const result<child_list>& members) {
+    if (!members || members->names.empty()) return self->start(false);
+    auto on_read = [self](const result<acl_list>& found) { self->start(found && is_open_to_members(*found)); };
+    on_machine_thread(self->client_)
+        .async_get_acl(paths.of("members", members->names.front()), std::move(on_read), wait);
+  };
+  on_machine_thread(client_).async_children(paths / "members", std::move(on_listed), {}, wait);
 }
 
 /// The epochs and checkpoints that a member creates outlive it, so its ACL must not shut out the members that are running.
@@ -93,6 +103,12 @@ void member_hub::start(bool shuts_others_out) {
 
 void member_hub::leave(leave_request how, handler<void> done) {
   std::unique_lock lock(mutex_);
+  if (joined_ && !failed_ && !first_grace_) first_grace_ = how.grace;
+  if (first_grace_ && how.grace > *first_grace_) {
+    lock.unlock();
+    return done(error(errc::invalid_state, group_recipe, options_.path,
+                      "the member has already begun to leave, and can no longer reserve its partitions for that long"));
+  }
   if (!joined_ || failed_ || ended_) {
     const error early(errc::invalid_state, group_recipe, options_.path, "the member has not joined; call join first");
     auto verdict = joined_ && !failed_ ? ended_.value_or(early) : early;
@@ -126,7 +142,7 @@ void member_hub::on_joined() {
     const std::scoped_lock lock(mutex_);
     joined_ = true;
   }
-  run_planner(client_, options_.path, options_.id, options_.acl, planning_.get_token());
+  run_planner(on_machine_thread(client_), options_.path, options_.id, options_.acl, planning_.get_token());
   std::exchange(joining_, nullptr)(result<void>());
 }
 
@@ -143,7 +159,19 @@ void member_hub::on_finish() {
     waiting.swap(leaving_);
   }
   std::exchange(joining_, nullptr)(verdict_ ? error(errc::closed, "join", options_.path) : verdict_.error());
-  for (auto& done : waiting) done(verdict_);
+  answer_leaving(std::move(waiting));
+}
+
+/// The caller may destroy the group next, so the calls of `on_revoked` come first, unless they take too long.
+void member_hub::answer_leaving(std::vector<handler<void>> waiting) {
+  if (waiting.empty()) return;
+  auto answer = [waiting = std::move(waiting), verdict = verdict_](const result<void>& /*in_time*/) mutable {
+    for (auto& done : waiting) done(verdict);
+  };
+  if (!has_on_revoked_) return answer({});
+  limit(client_, "leave", std::move(answer), {.timeout = options_.drain_timeout}, [this](handler<void> in_time) {
+    run_handler(for_handlers_, [in_time = std::move(in_time)]() mutable { in_time({}); });
+  });
 }
 
 // ---- partitions -----------------------------------------------------------------------------------------------------

@@ -15,7 +15,9 @@ class member_hub final : public driver::listener,
                          public member_events,
                          public std::enable_shared_from_this<member_hub> {
  public:
-  member_hub(operations client, partition_group_options options, partition_handlers handlers);
+  /// The callbacks run on the executor of `for_handlers`.
+  member_hub(operations client, partition_group_options options, partition_handlers handlers,
+             const operations& for_handlers);
 
   /// The callbacks run for as long as the result exists.
   [[nodiscard]] subscription callbacks() const { return gate_.handle(); }
@@ -40,13 +42,17 @@ class member_hub final : public driver::listener,
   void on_claim_over(const std::shared_ptr<claim>& one) override;
   void on_checkpoint_lost(const error& why) override;
 
+  void look_at_acls(const call_options& wait);
   void start(bool shuts_others_out);
+  void answer_leaving(std::vector<handler<void>> waiting);
   void hand_out(const std::shared_ptr<const grant>& lease, const std::shared_ptr<claim>& one);
   void report_standby(int number, bool is_standby);
 
   const operations client_;
   const partition_group_options options_;
   const std::shared_ptr<partition_handlers> handlers_;  // used on the client's executor
+  const bool has_on_revoked_;
+  const operations for_handlers_;
   const report_gate gate_;
   std::stop_source planning_;
   std::atomic<bool> failed_ = false;
@@ -62,6 +68,7 @@ class member_hub final : public driver::listener,
   bool joined_ = false;
   bool stopped_ = false;
   std::optional<result<void>> ended_;
+  std::optional<duration> first_grace_;  ///< Of the first request to leave, which is the one that counts.
   std::vector<handler<void>> leaving_;
 };
 

@@ -36,7 +36,7 @@ void member_machine::on_session_over() {
   rival_timer_ = 0;
   setting_watches_ = 0;
   forget_partitions();
-  if (phase_ > phase::member) succeed();
+  if (phase_ > phase::member) finish_with(std::nullopt);
 }
 
 /// The next server may have been restored from a backup, and no watch reports that a znode has become older.
@@ -56,7 +56,8 @@ void member_machine::on_cancel() {
 void member_machine::on_told(const std::any& what) {
   if (const auto* request = std::any_cast<claim_request>(&what)) take_request(*request);
   if (const auto* leave = std::any_cast<leave_request>(&what); leave != nullptr && phase_ == phase::member) {
-    if (!in_session_) return succeed();
+    owes_reservation_ = leave->grace > options_.crash_grace;
+    if (!in_session_) return finish_with(std::nullopt);
     phase_ = phase::announcing;
     terms_.draining = leave->drain;
     terms_.grace_ms = whole_milliseconds(leave->grace);
@@ -130,13 +131,18 @@ void member_machine::make_guard() {
   ask(guard_.emplace(paths() / "owners", uuid()).creation(options_.acl), [this](settled<created> made) {
     if (made || made.is(errc::node_exists)) return job_done();
     guard_.reset();
-    if (made.is(errc::no_node)) forget_partitions();  // There are no claims without their directory.
+    if (made.is(errc::no_node)) {  // There are no claims without their directory.
+      for (const auto& entry : slots_) note_deletion(paths().of("owners", entry.first));
+      forget_partitions();
+    }
     retry_later(made.error());
   });
 }
 
 /// Each of the member's znodes may have been replaced by that of another member.
 void member_machine::lose_guard() {
+  for (const auto& own : {guard_->path(), paths().of("members", options_.id), paths().of("routes", options_.id)})
+    note_deletion(own);
   guard_.reset();
   present_ = false;
   record_.stale = plan_node_.stale = true;
@@ -144,8 +150,16 @@ void member_machine::lose_guard() {
   probe_slots();
 }
 
+/// The reply tells the client that the znode is gone, so that it deletes the znode if a restore brings it back.
+void member_machine::note_deletion(std::string own) { ask(check_exists{std::move(own)}, {}); }
+
 void member_machine::finish_with(std::optional<error> problem) {
   if (guard_) discard(guard_->path());
+  if (!problem && owes_reservation_) {
+    problem = own_error(errc::ownership_lost,
+                        "the member has left, but the planner has not confirmed that its partitions stay reserved");
+    problem->set_sent(outcome::unknown);
+  }
   problem ? fail(*std::move(problem)) : succeed();
 }
 
@@ -156,7 +170,7 @@ void member_machine::open_group() {
     const auto& stored = found[0];
     const auto& members = found[1];
     if (!stored && phase_ == phase::joining)
-      return options_.count != 0 ? check_path_is_free() : finish_with(no_group(path()));
+      return first_count() != 0 ? check_path_is_free() : finish_with(no_group(path()));
     // A running member does not create the group again, because its count may be older than the deleted one.
     if (!stored) {
       assign({});
@@ -225,7 +239,7 @@ void member_machine::create_group(bool with_config) {
     ask(create_node{paths() / name, {}, {.acl = options_.acl}}, {});
   }
   if (!with_config) return ask(fence{path()}, [this] { job_done(); });
-  const group_config config{options_.count, options_.standbys};
+  const group_config config{first_count(), options_.standbys};
   ask_behind(create_node{paths() / "config", to_text(config), {.acl = options_.acl}}, [this](settled<created> made) {
     if (made || made.is(errc::node_exists)) return job_done();
     const auto why = made.is(errc::no_node) ? why_missing(path()) : made.error();
@@ -344,7 +358,10 @@ void member_machine::take_plan(const node* found) {
   auto plan = found != nullptr ? parse_plan(found->data) : member_plan();
   plan_version_ = found != nullptr ? found->stat.version : 0;
   const bool accepted = plan.terms.draining || (!terms_.draining && plan.terms.grace_ms == terms_.grace_ms);
-  if (phase_ == phase::announcing && found != nullptr && accepted) retire(phase::retiring);
+  if (phase_ == phase::announcing && found != nullptr && accepted) {
+    owes_reservation_ = false;
+    retire(phase::retiring);
+  }
   if (phase_ < phase::retiring) assign(std::move(plan));
   job_done();
 }

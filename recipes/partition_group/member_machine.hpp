@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -82,9 +83,12 @@ class member_machine final : public group_machine {
 
   void make_guard();
   void lose_guard();
+  void note_deletion(std::string own);
   [[nodiscard]] transaction guarded() const { return guard_ ? guard_->begin() : transaction(); }
   void finish_with(std::optional<error> problem);
 
+  /// The count with which this member creates the group, or 0 if it does not.
+  [[nodiscard]] int first_count() const noexcept { return std::max(options_.count, options_.initial_count); }
   void open_group();
   void check_path_is_free();
   void check_directories_are_empty(const std::vector<std::string>& names);
@@ -135,6 +139,7 @@ class member_machine final : public group_machine {
   bool repair_ = false;  ///< A directory of the group is missing.
   bool present_ = false;
   bool withdrawn_ = false;
+  bool owes_reservation_ = false;  ///< It leaves for a restart, and its plan does not have the grace period yet.
   tag rival_timer_ = 0;
   followed record_;
   followed plan_node_;

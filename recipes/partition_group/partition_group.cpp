@@ -3,7 +3,11 @@
 #include <utility>
 
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/moved_from.hpp"
+#include "recipes/common/work_loop.hpp"
 #include "recipes/partition_group/member_hub.hpp"
+#include "recipes/partition_group/partition_threads.hpp"
+#include "zkrecipes/timer.hpp"
 
 namespace zkr {
 namespace recipes::partitions {
@@ -24,6 +28,7 @@ std::optional<error> why_not_join(const partition_group_options& options, const 
   for (auto& why :
        {why_not_group_path(path), why_not_member_id(path, options.id),
         why_out_of_range(path, "count", options.count, 0, limits::partitions),
+        why_out_of_range(path, "initial_count", options.initial_count, 0, limits::partitions),
         why_out_of_range(path, "standbys", options.standbys, 0, limits::standbys),
         why_out_of_range(path, "weight", options.weight, 1, limits::weight),
         why_out_of_range(path, "the size of zone", std::ssize(options.zone), 0, limits::name_bytes),
@@ -31,6 +36,7 @@ std::optional<error> why_not_join(const partition_group_options& options, const 
         why_not_span(path, "crash_grace", options.crash_grace), why_not_span(path, "id_wait", options.id_wait)}) {
     if (why) return why;
   }
+  if (options.count != 0 && options.initial_count != 0) return wrong("set either count or initial_count, not both");
   if ((options.zone + options.address).find('\n') != std::string::npos) {
     return wrong("zone and address must not contain a line break");
   }
@@ -53,13 +59,10 @@ std::optional<error> why_not_checkpoint(const grant& owned, const std::string& d
 
 void start_save(const operations& client, claim& of, std::string data, handler<void> done, call_options wait) {
   if (!wait.timeout) wait.timeout = default_timeout;
-  auto answered = [done = std::move(done)](const result<void>& how) mutable {
-    const bool gave_up = !how && (how.error().code() == errc::timed_out || how.error().code() == errc::cancelled);
-    done(gave_up ? result<void>(error(how.error()).set_sent(outcome::unknown)) : how);
-  };
   (void)of.stage(std::nullopt);
-  limit(client, "checkpoint", std::move(answered), wait,
-        [&](handler<void> answer) { tell_member(of, std::move(data), std::move(answer)); });
+  of.store_before_close(client);
+  limit_write(client, "checkpoint", std::move(done), wait,
+              [&](handler<void> answer) { tell_member(of, std::move(data), std::move(answer)); });
 }
 
 }  // namespace
@@ -76,6 +79,7 @@ bool partition::revoked() const noexcept { return claim_ && claim_->revoked.stop
 
 result<void> partition::set_checkpoint(std::string data) {
   if (auto why = recipes::partitions::why_not_checkpoint(*this, data)) return *std::move(why);
+  claim_->store_before_close(client());
   (void)claim_->stage(std::move(data));
   return {};
 }
@@ -101,17 +105,31 @@ class partition_group::state {
       : client_(std::move(client)), options_(std::move(options)) {}
   state(const state&) = delete;
   state& operator=(const state&) = delete;
+  /// The other members must not wait for a callback that is running, so only the last step does.
   ~state() {
-    callbacks_ = {};
+    callbacks_.cancel();
     if (hub_) hub_->stop();
+  }
+
+  [[nodiscard]] static state& of(const std::unique_ptr<state>& own) {
+    return *recipes::unless_moved_from(own, [] {
+      return std::make_unique<state>(operations(), partition_group_options{recipes::moved_from_path, "moved-from"});
+    });
   }
 
   [[nodiscard]] const operations& client() const noexcept { return client_; }
 
-  void join(partition_handlers handlers, handler<void> done, call_options wait) {
+  void join(partition_handlers handlers, const operations& for_handlers, handler<void> done, call_options wait) {
     if (auto why = recipes::partitions::why_not_join(options_, handlers)) return done(*std::move(why));
     if (client_.session().state == session_state::closed) return done(error(errc::closed, "join", options_.path));
-    const auto hub = std::make_shared<recipes::partitions::member_hub>(client_, options_, std::move(handlers));
+    auto options = options_;
+    // The companion of a crashed predecessor may not have closed its session yet.
+    if (const auto delay = detail::close_on_crash_delay(client_)) {
+      options.id_wait =
+          std::max(options.id_wait, std::min<duration>(*delay, partition_limits::grace) + std::chrono::seconds(1));
+    }
+    const auto hub = std::make_shared<recipes::partitions::member_hub>(client_, std::move(options), std::move(handlers),
+                                                                       for_handlers);
     auto callbacks = hub->callbacks();
     std::unique_lock lock(mutex_);
     if (hub_ && !hub_->has_failed()) {
@@ -133,8 +151,8 @@ class partition_group::state {
     if (!hub) {
       return done(error(errc::invalid_state, "leave", options_.path, "the member has not joined; call join first"));
     }
-    recipes::limit(client_, "leave", std::move(done), wait,
-                   [&](handler<void> answer) { hub->leave(how, std::move(answer)); });
+    recipes::limit_write(client_, "leave", std::move(done), wait,
+                         [&](handler<void> answer) { hub->leave(how, std::move(answer)); });
   }
 
  private:
@@ -152,31 +170,62 @@ partition_group& partition_group::operator=(partition_group&&) noexcept = defaul
 partition_group::~partition_group() = default;
 
 result<void> partition_group::join(partition_handlers handlers, call_options wait) {
-  return recipes::block_on<void>(state_->client(), "join", [&](handler<void> done) {
-    state_->join(std::move(handlers), std::move(done), std::move(wait));
+  return recipes::block_on<void>(state::of(state_).client(), "join", [&](handler<void> done) {
+    state::of(state_).join(std::move(handlers), state::of(state_).client(), std::move(done), std::move(wait));
   });
 }
 
 void partition_group::async_join(partition_handlers handlers, handler<void> done, call_options wait) {
-  state_->join(std::move(handlers), recipes::on_handlers(state_->client(), std::move(done)), std::move(wait));
+  state::of(state_).join(std::move(handlers), state::of(state_).client(),
+                         recipes::on_handlers(state::of(state_).client(), std::move(done)), std::move(wait));
+}
+
+result<void> partition_group::run(const std::function<void(partition&)>& work, call_options wait) {
+  if (!work) return recipes::empty_work();
+  auto& own = state::of(state_);
+  const auto inside = recipes::on_machine_thread(own.client());
+  const recipes::loop_limit loop(inside, wait);
+  const auto inbox = std::make_shared<recipes::partitions::partition_inbox>();
+  auto joined = recipes::block_on<void>(inside, "run", [&](handler<void> done) {
+    own.join({.on_assigned = [inbox](partition given) { inbox->add(std::move(given)); }}, inside, std::move(done),
+             {.timeout = wait.timeout.value_or(duration::max()), .stop = wait.stop});
+  });
+  if (!joined) return joined;
+
+  const auto on_end = [inbox](const result<void>& end) {
+    inbox->close(error(end ? errc::timed_out : end.error().code(), "run"));
+  };
+  detail::start_wait(inside, duration::max(), on_end, loop.left());
+  recipes::partitions::partition_threads threads(own.client(), work);
+  for (;;) {
+    auto next = inbox->take();
+    if (next) {
+      threads.start(*std::move(next));
+      continue;
+    }
+    const auto drained = drain();
+    return drained ? next.error() : drained.error();
+  }
 }
 
 result<void> partition_group::drain(call_options wait) {
-  return recipes::block_on<void>(state_->client(), "drain",
-                                 [&](handler<void> done) { state_->leave({.drain = true}, std::move(done), wait); });
+  return recipes::block_on<void>(state::of(state_).client(), "drain", [&](handler<void> done) {
+    state::of(state_).leave({.drain = true}, std::move(done), wait);
+  });
 }
 
 void partition_group::async_drain(handler<void> done, call_options wait) {
-  state_->leave({.drain = true}, recipes::on_handlers(state_->client(), std::move(done)), wait);
+  state::of(state_).leave({.drain = true}, recipes::on_handlers(state::of(state_).client(), std::move(done)), wait);
 }
 
 result<void> partition_group::leave_for_restart(duration grace, call_options wait) {
-  return recipes::block_on<void>(state_->client(), "leave_for_restart",
-                                 [&](handler<void> done) { state_->leave({.grace = grace}, std::move(done), wait); });
+  return recipes::block_on<void>(state::of(state_).client(), "leave_for_restart", [&](handler<void> done) {
+    state::of(state_).leave({.grace = grace}, std::move(done), wait);
+  });
 }
 
 void partition_group::async_leave_for_restart(duration grace, handler<void> done, call_options wait) {
-  state_->leave({.grace = grace}, recipes::on_handlers(state_->client(), std::move(done)), wait);
+  state::of(state_).leave({.grace = grace}, recipes::on_handlers(state::of(state_).client(), std::move(done)), wait);
 }
 
 }  // namespace zkr

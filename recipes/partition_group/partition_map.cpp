@@ -4,6 +4,7 @@
 #include <mutex>
 #include <utility>
 
+#include "recipes/common/moved_from.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/partition_group/group_view.hpp"
 #include "recipes/partition_group/planner.hpp"
@@ -130,6 +131,11 @@ struct partition_observer::state {
   state& operator=(const state&) = delete;
   ~state() { cache->stop(); }
 
+  [[nodiscard]] static state& of(const std::unique_ptr<state>& own) {
+    return *recipes::unless_moved_from(own,
+                                       [] { return std::make_unique<state>(operations(), recipes::moved_from_path); });
+  }
+
   const std::shared_ptr<recipes::cache_hub> cache;
   std::mutex mutex;
   // The map is built only when it is read. Guarded by `mutex`:
@@ -144,24 +150,24 @@ partition_observer& partition_observer::operator=(partition_observer&&) noexcept
 partition_observer::~partition_observer() = default;
 
 result<void> partition_observer::start(call_options wait) {
-  return recipes::start_cache(state_->cache, std::move(wait));
+  return recipes::start_cache(state::of(state_).cache, std::move(wait));
 }
 
 void partition_observer::async_start(handler<void> done, call_options wait) {
-  recipes::async_start_cache(state_->cache, std::move(done), std::move(wait));
+  recipes::async_start_cache(state::of(state_).cache, std::move(done), std::move(wait));
 }
 
 std::shared_ptr<const partition_map> partition_observer::snapshot() const {
-  const std::scoped_lock lock(state_->mutex);
-  if (auto tree = state_->cache->snapshot(); tree != state_->tree) {
-    state_->map = std::make_shared<const partition_map>(recipes::partitions::map_of(*tree));
-    state_->tree = std::move(tree);
+  const std::scoped_lock lock(state::of(state_).mutex);
+  if (auto tree = state::of(state_).cache->snapshot(); tree != state::of(state_).tree) {
+    state::of(state_).map = std::make_shared<const partition_map>(recipes::partitions::map_of(*tree));
+    state::of(state_).tree = std::move(tree);
   }
-  return state_->map;
+  return state::of(state_).map;
 }
 
 subscription partition_observer::observe(unique_function<void(const partition_map&)> handler) {
-  return state_->cache->observe([handler = std::move(handler)](const tree_snapshot& tree) mutable {
+  return state::of(state_).cache->observe([handler = std::move(handler)](const tree_snapshot& tree) mutable {
     handler(recipes::partitions::map_of(tree));
   });
 }

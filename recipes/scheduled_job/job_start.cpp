@@ -77,10 +77,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
   }
 
  private:
-  [[nodiscard]] job_time host_now() const {
-    return options_.clock ? options_.clock()
-                          : std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
-  }
+  [[nodiscard]] job_time host_now() const { return options_.clock ? options_.clock() : wall_clock_now(client_); }
 
   [[nodiscard]] call_options remaining() const {
     return {.timeout = deadline_ == no_deadline ? time_limit() : deadline_ - clock_now(client_), .stop = stop_};

@@ -4,10 +4,12 @@
 
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/queue/locking.hpp"
+#include "recipes/common/work_loop.hpp"
 #include "recipes/scheduled_job/job_machines.hpp"
 #include "recipes/scheduled_job/job_start.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
+#include "zkrecipes/turn.hpp"
 
 namespace zkr {
 namespace {
@@ -67,7 +69,7 @@ void job_run::start_finish(int status, handler<job_outcome> done, call_options w
       .path = run_->path, .fence = run_->fence, .acl = run_->acl, .change = [record](recipes::job_history history) {
         return with_job_result(std::move(history), record);
       }};
-  handler<void> then = [lock = std::move(lock), outcome = record.outcome,
+  handler<void> then = [lock = std::move(lock), outcome = record.outcome, open = recipes::keep_open(run_->client),
                         done = std::move(done)](const result<void>& stored) mutable {
     (void)lock.release();
     if (!stored) return done(stored.error());
@@ -91,6 +93,24 @@ void job_run::async_finish(int status, handler<job_outcome> done, call_options w
 
 scheduled_job::scheduled_job(operations client, scheduled_job_options options)
     : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {}
+
+result<void> scheduled_job::run(unique_function<void(job_run&)> work, call_options wait) {
+  if (!work) return recipes::empty_work();
+  const recipes::loop_limit loop(client_, wait);
+  for (;;) {
+    if (auto why = loop.ended()) return *std::move(why);
+    auto started = start_next(loop.left());
+    if (!started) return std::move(started).error();
+    grant& lock = *started;
+    lock = recipes::make_term(std::move(lock), loop.left(), std::nullopt, {});
+    const bool threw = recipes::exception_of(client_, work, *started).has_value();
+    const bool stopped = detail::was_told_to_stop(lock);
+    if (!lock.valid() || (stopped && loop.ended())) continue;  // It has finished the run itself, or is interrupted.
+    if (const auto recorded = started->finish(threw || stopped ? 1 : 0); !recorded) {
+      recipes::report_problem(client_, recorded.error());
+    }
+  }
+}
 
 result<job_run> scheduled_job::start_next(call_options wait) {
   return recipes::block_on<job_run>(client_, job_recipe_name, [&](handler<job_run> done) {

@@ -37,16 +37,12 @@ result<std::string> path_of(const service_discovery_options& options, const std:
   return directory ? child_of(*directory, id) : std::move(directory);
 }
 
-std::int64_t ms_since_1970() {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
-      .count();
-}
-
 /// Completes the instance. @return its node, or why there cannot be one.
 result<persistent_node_options> node_of(const operations& client, const service_discovery_options& options,
                                         service_instance& instance) {
   if (instance.id.empty()) instance.id = recipes::random_uuid(client);
-  if (instance.registration_time == 0) instance.registration_time = ms_since_1970();
+  if (instance.registration_time == 0)
+    instance.registration_time = recipes::wall_clock_now(client).time_since_epoch().count();
   auto path = path_of(options, instance.name, instance.id);
   if (!path) return std::move(path).error();
   if (instance.type == service_type::dynamic_sequential) {

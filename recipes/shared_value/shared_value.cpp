@@ -38,45 +38,47 @@ shared_value::shared_value(operations client, shared_value_options options)
                                                               .parent_acl = std::move(options.parent_acl)})) {}
 
 result<node> shared_value::get(call_options wait) {
-  return node_->update(no_change(), when_unknown::fail, std::move(wait));
+  return recipes::node_of(node_)->update(no_change(), when_unknown::fail, std::move(wait));
 }
 
 void shared_value::async_get(handler<node> done, call_options wait) {
-  node_->async_update(no_change(), when_unknown::fail, std::move(done), std::move(wait));
+  recipes::node_of(node_)->async_update(no_change(), when_unknown::fail, std::move(done), std::move(wait));
 }
 
 result<std::optional<stat_t>> shared_value::try_set(std::string value, const stat_t& seen, call_options wait) {
-  return node_->try_write(std::move(value), seen, std::move(wait));
+  return recipes::node_of(node_)->try_write(std::move(value), seen, std::move(wait));
 }
 
 void shared_value::async_try_set(std::string value, const stat_t& seen, handler<std::optional<stat_t>> done,
                                  call_options wait) {
-  node_->async_try_write(std::move(value), seen, std::move(done), std::move(wait));
+  recipes::node_of(node_)->async_try_write(std::move(value), seen, std::move(done), std::move(wait));
 }
 
 result<node> shared_value::update(change how, call_options wait) {
-  if (!how) return no_change(node_->settings().path);
-  return node_->update(in_terms_of_nodes(std::move(how)), when_unknown::fail, std::move(wait));
+  if (!how) return no_change(recipes::node_of(node_)->settings().path);
+  return recipes::node_of(node_)->update(in_terms_of_nodes(std::move(how)), when_unknown::fail, std::move(wait));
 }
 
 void shared_value::async_update(change how, handler<node> done, call_options wait) {
   if (!how) {
     return recipes::run_handler(
-        client_, [done = std::move(done), path = node_->settings().path]() mutable { done(no_change(path)); });
+        client_,
+        [done = std::move(done), path = recipes::node_of(node_)->settings().path]() mutable { done(no_change(path)); });
   }
-  node_->async_update(in_terms_of_nodes(std::move(how)), when_unknown::fail, std::move(done), std::move(wait));
+  recipes::node_of(node_)->async_update(in_terms_of_nodes(std::move(how)), when_unknown::fail, std::move(done),
+                                        std::move(wait));
 }
 
 result<node> shared_value::set(std::string value, call_options wait) {
-  return node_->update(always(std::move(value)), when_unknown::fail, std::move(wait));
+  return recipes::node_of(node_)->update(always(std::move(value)), when_unknown::fail, std::move(wait));
 }
 
 void shared_value::async_set(std::string value, handler<node> done, call_options wait) {
-  node_->async_update(always(std::move(value)), when_unknown::fail, std::move(done), std::move(wait));
+  recipes::node_of(node_)->async_update(always(std::move(value)), when_unknown::fail, std::move(done), std::move(wait));
 }
 
 subscription shared_value::watch(unique_function<void(const node_change&)> handler) {
-  return client_.watch(node_->settings().path, std::move(handler));
+  return client_.watch(recipes::node_of(node_)->settings().path, std::move(handler));
 }
 
 }  // namespace zkr

@@ -49,13 +49,15 @@ tree_cache::~tree_cache() {
   if (hub_) hub_->stop();
 }
 
-result<void> tree_cache::start(call_options wait) { return recipes::start_cache(hub_, std::move(wait)); }
-
-void tree_cache::async_start(handler<void> done, call_options wait) {
-  recipes::async_start_cache(hub_, std::move(done), std::move(wait));
+result<void> tree_cache::start(call_options wait) {
+  return recipes::start_cache(recipes::hub_of(hub_), std::move(wait));
 }
 
-snapshot_ptr<tree_snapshot> tree_cache::snapshot() const { return hub_->snapshot(); }
+void tree_cache::async_start(handler<void> done, call_options wait) {
+  recipes::async_start_cache(recipes::hub_of(hub_), std::move(done), std::move(wait));
+}
+
+snapshot_ptr<tree_snapshot> tree_cache::snapshot() const { return recipes::hub_of(hub_)->snapshot(); }
 
 result<void> tree_cache::refresh(call_options wait) { return wait_for(recipes::everything_committed, std::move(wait)); }
 
@@ -64,15 +66,15 @@ void tree_cache::async_refresh(handler<void> done, call_options wait) {
 }
 
 result<void> tree_cache::wait_for(std::int64_t zxid, call_options wait) {
-  return recipes::wait_for_cache(hub_, zxid, std::move(wait));
+  return recipes::wait_for_cache(recipes::hub_of(hub_), zxid, std::move(wait));
 }
 
 void tree_cache::async_wait_for(std::int64_t zxid, handler<void> done, call_options wait) {
-  recipes::async_wait_for_cache(hub_, zxid, std::move(done), std::move(wait));
+  recipes::async_wait_for_cache(recipes::hub_of(hub_), zxid, std::move(done), std::move(wait));
 }
 
 subscription tree_cache::observe(unique_function<void(const tree_snapshot&)> handler) {
-  return hub_->observe(std::move(handler));
+  return recipes::hub_of(hub_)->observe(std::move(handler));
 }
 
 }  // namespace zkr

@@ -11,8 +11,8 @@ constexpr int emit_task_finished = 1;
 
 /// One call of finish(). It answers by itself if the machine has ended, and therefore drops the message.
 struct finish_call {
-  finish_call(transaction what, handler<void> to, std::string of)
-      : writes(std::move(what)), done(std::move(to)), claim(std::move(of)) {}
+  finish_call(const operations& client, transaction what, handler<void> to, std::string of)
+      : writes(std::move(what)), done(std::move(to)), claim(std::move(of)), open(keep_open(client)) {}
   finish_call(const finish_call&) = delete;
   finish_call& operator=(const finish_call&) = delete;
   ~finish_call() {
@@ -27,6 +27,7 @@ struct finish_call {
   transaction writes;
   handler<void> done;
   std::string claim;
+  std::shared_ptr<void> open;
 };
 
 /// Holds one claim until the task is finished or given up.
@@ -56,6 +57,10 @@ class claim_holder_machine final : public task_machine {
     answer_in_doubt(errc::closed);
     link_->claim.attended->erase(link_->claim.name.text());
     service_.reset();
+    std::shared_ptr<void> open;
+    const std::scoped_lock lock(link_->mutex);
+    link_->has_ended = true;
+    open.swap(link_->open);
   }
 
   // ---- finishing ----
@@ -114,7 +119,16 @@ class claim_holder_machine final : public task_machine {
       go_on("held");
       act(move_grant{claim_path_, claim_path_});  // resumes the checks
     }
-    answer_later(call, is_lost ? call->lost() : results.error());
+    answer_later(call, is_lost ? call->lost() : as_error_of_writes(results.error()));
+  }
+
+  /// For the caller, `ownership_lost` means that the claim has ended.
+  [[nodiscard]] error as_error_of_writes(const error& why) const {
+    if (why.code() != errc::ownership_lost || why.path() == claim_path_) return why;
+    error own(errc::bad_version, "finish", why.path(),
+              "the grant of an only_while condition has ended, so nothing was written");
+    if (const auto index = why.failed_operation()) own.set_failed_operation(*index);
+    return own;
   }
 
   void finished() {
@@ -139,8 +153,8 @@ class claim_holder_machine final : public task_machine {
     if (!unfinished_) {
       const std::scoped_lock lock(link_->mutex);
       if (now() >= deadline_) reason = "the task exceeded its time limit";
-      unfinished_ =
-          link_->verdict.value_or(failure{was_granted() ? after_failure::retry : after_failure::put_back, reason});
+      const bool counts = was_granted() && !link_->is_unseen;
+      unfinished_ = link_->verdict.value_or(failure{counts ? after_failure::retry : after_failure::put_back, reason});
     }
     if (!finishing_ && !std::exchange(giving_up_, true)) give_task_up();
   }
@@ -205,24 +219,27 @@ class claim_listener final : public driver::listener {
   unique_function<void()> release_;
 };
 
-void note_failure(const std::shared_ptr<claim_link>& link, std::string reason, after_failure next) {
+const claim_record& seen(claim_link& link) noexcept {
+  link.is_unseen = false;
+  return link.claim;
+}
+
+void note_failure(const operations& client, const std::shared_ptr<claim_link>& link, std::string reason,
+                  after_failure next) {
   if (!link) return;
   if (reason.size() > longest_text) reason.resize(longest_text);
   const std::scoped_lock lock(link->mutex);
-  if (!link->verdict) link->verdict = failure{next, std::move(reason)};
+  if (link->verdict || link->has_ended) return;
+  link->verdict = failure{next, std::move(reason)};
+  link->open = keep_open(client);
 }
 
 /// `done` runs on a thread of the library, or inside this call.
-void begin_finish(const operations& client, const grant& held, const claim_link& link, transaction writes,
-                  handler<void> done, const call_options& wait) {
-  auto judged = [done = std::move(done)](result<void> verdict) mutable {
-    if (verdict || (verdict.error().code() != errc::timed_out && verdict.error().code() != errc::cancelled)) {
-      return done(std::move(verdict));
-    }
-    done(std::move(verdict).error().set_sent(outcome::unknown));
-  };
-  limit(client, "finish", std::move(judged), with_default_timeout(wait), [&](handler<void> limited) {
-    auto call = std::make_shared<finish_call>(std::move(writes), std::move(limited), held.path());
+void begin_finish(const operations& client, const grant& held, claim_link& link, transaction writes, handler<void> done,
+                  const call_options& wait) {
+  link.is_unseen = false;
+  limit_write(client, "finish", std::move(done), with_default_timeout(wait), [&](handler<void> limited) {
+    auto call = std::make_shared<finish_call>(client, std::move(writes), std::move(limited), held.path());
     if (const auto receiver = link.receiver.lock(); receiver && held.held()) receiver->tell(std::move(call));
   });
 }
@@ -243,12 +260,18 @@ namespace zkr {
 claimed_task::claimed_task(grant&& given, std::shared_ptr<recipes::tasks::claim_link> link) noexcept
     : grant(std::move(given)), link_(std::move(link)) {}
 
-std::int64_t claimed_task::id() const noexcept { return link_ ? link_->claim.name.task.id : 0; }
-std::int32_t claimed_task::attempt() const noexcept { return link_ ? link_->claim.name.task.attempts : 0; }
+std::int64_t claimed_task::id() const noexcept { return link_ ? recipes::tasks::seen(*link_).name.task.id : 0; }
+std::int32_t claimed_task::attempt() const noexcept {
+  return link_ ? recipes::tasks::seen(*link_).name.task.attempts : 0;
+}
 
 const std::string& claimed_task::data() const noexcept {
   static const std::string none;
-  return link_ ? link_->claim.data : none;
+  return link_ ? recipes::tasks::seen(*link_).data : none;
+}
+
+void may_be_discarded(claimed_task& task) noexcept {
+  if (task.link_) task.link_->is_unseen = true;
 }
 
 result<void> claimed_task::finish(transaction writes, call_options wait) {
@@ -266,12 +289,12 @@ void claimed_task::async_finish(transaction writes, handler<void> done,
 }
 
 result<void> claimed_task::fail(std::string reason, after_failure next, call_options wait) {
-  recipes::tasks::note_failure(link_, std::move(reason), next);
+  recipes::tasks::note_failure(client(), link_, std::move(reason), next);
   return release(recipes::tasks::with_default_timeout(std::move(wait)));
 }
 
 void claimed_task::async_fail(std::string reason, after_failure next, handler<void> done, call_options wait) {
-  recipes::tasks::note_failure(link_, std::move(reason), next);
+  recipes::tasks::note_failure(client(), link_, std::move(reason), next);
   if (!done) return (void)release();
   detail::async_release(*this, std::move(done), recipes::tasks::with_default_timeout(std::move(wait)));
 }

@@ -25,6 +25,7 @@ struct queue_call {
   // To take:
   std::size_t most = 0;
   bool waits = true;
+  bool has_swept = false;    ///< A sweep has begun since the call was made. Only a call that does not wait needs one.
   std::size_t granting = 0;  ///< Claims that exist, but have no grant yet.
   std::vector<claimed_task> tasks;
 

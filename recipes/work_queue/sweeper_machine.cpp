@@ -14,8 +14,13 @@ namespace {
 /// Every write of this machine is conditional, so two sweepers at once would do no harm.
 class sweeper_machine final : public task_machine {
  public:
-  sweeper_machine(std::shared_ptr<const queue_setup> setup, std::string worker_path, std::int64_t session)
-      : task_machine(std::move(setup)), worker_path_(std::move(worker_path)), session_(session) {}
+  sweeper_machine(std::shared_ptr<const queue_setup> setup, std::string worker_path, std::int64_t session,
+                  std::shared_ptr<leader_clock> clock, bool once)
+      : task_machine(std::move(setup)),
+        worker_path_(std::move(worker_path)),
+        session_(session),
+        once_(once),
+        clock_(std::move(clock)) {}
 
  private:
   static constexpr std::size_t most_orphans_at_once = 100;
@@ -31,6 +36,11 @@ class sweeper_machine final : public task_machine {
     workers_changed_ = later_changed_ = true;
     orphans_.clear();
     delayed_.clear();
+    if (once_) {
+      watches_workers_ = watches_later_ = true;  // so that it sets none
+      go_on("sweeping");
+      return next_step();
+    }
     await_first(
         worker_path_, [] { return true; },
         [this](const std::optional<error>& problem) {
@@ -46,6 +56,7 @@ class sweeper_machine final : public task_machine {
   void restart(const error& why) {
     if (why.code() == errc::no_node && why.path() != at().later && why.path() != at().taken) return end();
     if (!std::exchange(reported_, true)) report(why);
+    if (once_) return fail(why);
     enter("pausing");
     after(pause_after_rejection, &sweeper_machine::begin);
   }
@@ -59,27 +70,28 @@ class sweeper_machine final : public task_machine {
     if (busy_) return;
     const bool lists_later = later_changed_ && !cooling_;
     const bool promotes = !delayed_.empty() && !head_is_full_;
-    if (orphans_.empty() && !workers_changed_ && !lists_later && !promotes) return;
+    if (orphans_.empty() && !workers_changed_ && !lists_later && !promotes) return once_ ? succeed() : void();
     busy_ = true;
     if (orphans_.empty() && workers_changed_) return find_orphans();
     if (orphans_.empty() && lists_later) return list_delayed();
-    if (now() - clock_lifetime >= clock_.sampled_at) return read_clock();
+    if (now() - clock_lifetime >= clock_->sampled_at) return read_clock();
     if (!orphans_.empty()) return release_orphans();
     for (std::size_t i = 0; i < delayed_.size() && is_misdated(delayed_.back()); ++i) {
       delayed_.push_front(delayed_.back());
       delayed_.pop_back();
     }
     if (is_due(delayed_.front())) return promote(false);
+    if (once_) return succeed();
     busy_ = false;
     stop(alarm_);
     alarm_ =
-        after(std::chrono::milliseconds(delayed_.front().due_ms - clock_.ms_at(now())), &sweeper_machine::next_step);
+        after(std::chrono::milliseconds(delayed_.front().due_ms - clock_->ms_at(now())), &sweeper_machine::next_step);
   }
 
   void read_clock() {
     ask(set_data{worker_path_, options().id}, [this](settled<stat_t> written) {
       if (!written) return restart(written.error());
-      clock_ = {written->mtime, now()};
+      *clock_ = {written->mtime, now()};
       step_done();
     });
   }
@@ -123,7 +135,7 @@ class sweeper_machine final : public task_machine {
     const failure why{after_failure::retry, "the worker's session ended"};
     transaction writes;
     for (std::size_t i = 0; i < most_orphans_at_once && !orphans_.empty(); ++i) {
-      add_failure(writes, at(), options(), orphans_.back(), why, clock_.ms_at(now()));
+      add_failure(writes, at(), options(), orphans_.back(), why, clock_->ms_at(now()));
       orphans_.pop_back();
     }
     ask(commit{std::move(writes)}, [this](settled<committed> results) {
@@ -144,10 +156,10 @@ class sweeper_machine final : public task_machine {
 
   /// A time beyond the longest delay comes from a wrong clock.
   [[nodiscard]] bool is_misdated(const delay_name& task) const {
-    return task.due_ms - clock_.ms_at(now()) > (longest_delay + std::chrono::hours(1)) / std::chrono::milliseconds(1);
+    return task.due_ms - clock_->ms_at(now()) > (longest_delay + std::chrono::hours(1)) / std::chrono::milliseconds(1);
   }
   [[nodiscard]] bool is_due(const delay_name& task) const {
-    return task.due_ms <= clock_.ms_at(now()) || is_misdated(task);
+    return task.due_ms <= clock_->ms_at(now()) || is_misdated(task);
   }
 
   void list_delayed() {
@@ -170,6 +182,7 @@ class sweeper_machine final : public task_machine {
     std::sort(delayed_.begin(), delayed_.end(), [](const auto& a, const auto& b) {
       return std::tie(a.due_ms, a.task.id) < std::tie(b.due_ms, b.task.id);
     });
+    if (once_) return step_done();
     cooling_ = true;
     after(listing_pause + listing_pause_per_task * static_cast<std::int64_t>(delayed_.size()), [this] {
       cooling_ = false;
@@ -185,6 +198,7 @@ class sweeper_machine final : public task_machine {
       auto next = head::parse(found->data);
       if (!next) return restart(damaged(at().taken));
       if (next->retries.size() >= head::most_retries) {
+        if (once_) return succeed();
         head_is_full_ = watch;
         return watch ? step_done() : promote(true);
       }
@@ -219,7 +233,8 @@ class sweeper_machine final : public task_machine {
 
   const std::string worker_path_;
   const std::int64_t session_;
-  leader_clock clock_;
+  const bool once_;
+  const std::shared_ptr<leader_clock> clock_;  // The sweepers of one worker share it.
   std::vector<claim_name> orphans_;
   std::deque<delay_name> delayed_;  // As last listed, the earliest first.
   tag alarm_ = 0;
@@ -236,9 +251,17 @@ class sweeper_machine final : public task_machine {
 }  // namespace
 
 void start_sweeper(const std::shared_ptr<const queue_setup>& setup, std::string worker_path, std::int64_t session_id,
-                   std::stop_token stop) {
-  run_machine(setup->client, std::make_unique<sweeper_machine>(setup, std::move(worker_path), session_id),
+                   std::shared_ptr<leader_clock> clock, std::stop_token stop) {
+  run_machine(setup->client,
+              std::make_unique<sweeper_machine>(setup, std::move(worker_path), session_id, std::move(clock), false),
               [](const result<void>&) {}, {.stop = std::move(stop)});
+}
+
+void sweep_once(const std::shared_ptr<const queue_setup>& setup, std::string worker_path, std::int64_t session_id,
+                std::shared_ptr<leader_clock> clock, handler<void> done, std::stop_token stop) {
+  run_machine(setup->client,
+              std::make_unique<sweeper_machine>(setup, std::move(worker_path), session_id, std::move(clock), true),
+              std::move(done), {.stop = std::move(stop)});
 }
 
 }  // namespace zkr::recipes::tasks

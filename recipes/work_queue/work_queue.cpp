@@ -2,9 +2,12 @@
 
 #include <utility>
 
+#include "recipes/common/moved_from.hpp"
+#include "recipes/common/work_loop.hpp"
 #include "recipes/work_queue/inspection.hpp"
 #include "recipes/work_queue/queue_service.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/turn.hpp"
 
 namespace zkr::recipes::tasks {
 namespace {
@@ -13,6 +16,12 @@ constexpr std::size_t largest_capacity = 20'000;  // every directory can then be
 constexpr std::size_t largest_task = 200'000;     // fits into the lowest max_request_bytes
 
 using service_ptr = std::shared_ptr<queue_service>;
+
+const service_ptr& service_of(const service_ptr& own) {
+  return unless_moved_from(own, [] {
+    return std::make_shared<queue_service>(std::make_shared<const queue_setup>(queue_setup{{}, {moved_from_path}}));
+  });
+}
 
 error out_of_range(const queue_setup& setup, std::string_view name, std::size_t value, std::size_t most) {
   return error(errc::invalid_argument, recipe, setup.options.path,
@@ -76,7 +85,7 @@ void begin_put(const service_ptr& service, std::vector<std::string> data, handle
   }
   const auto call = std::make_shared<queue_call>();
   call->data = std::move(data);
-  auto answer = [call, done = std::move(done)](const result<void>& verdict) mutable {
+  auto answer = [call, done = std::move(done), open = keep_open(setup.client)](const result<void>& verdict) mutable {
     verdict ? done(call->first_id) : done(verdict.error());
   };
   begin_call(service, call, std::move(answer), with_default_timeout(std::move(wait)));
@@ -134,6 +143,14 @@ void begin_removal(const service_ptr& service, std::int64_t id, dead_letter_fate
   start_removal(service->setup(), id, fate, std::move(done), std::move(wait));
 }
 
+/// Ends the attempt after the function of run() has returned or thrown.
+result<void> end_attempt(claimed_task& task, std::optional<std::string> thrown, bool loop_ends) {
+  const bool stopped = zkr::detail::was_told_to_stop(task);
+  if (stopped && loop_ends) return task.fail({}, after_failure::put_back);
+  if (thrown) return task.fail(*std::move(thrown));
+  return stopped ? task.fail("the work stopped because its claim was at risk") : task.finish();
+}
+
 std::vector<std::string> only(std::string data) {
   std::vector<std::string> all;
   all.push_back(std::move(data));
@@ -160,83 +177,114 @@ void work_queue::async_put(std::string data, handler<std::int64_t> done, call_op
 }
 
 result<std::int64_t> work_queue::put_many(std::vector<std::string> data, call_options wait) {
-  return tasks::blocking<std::int64_t>(
-      service_, [&](auto done) { tasks::begin_put(service_, std::move(data), std::move(done), std::move(wait)); });
+  return tasks::blocking<std::int64_t>(tasks::service_of(service_), [&](auto done) {
+    tasks::begin_put(tasks::service_of(service_), std::move(data), std::move(done), std::move(wait));
+  });
 }
 
 void work_queue::async_put_many(std::vector<std::string> data, handler<std::int64_t> done, call_options wait) {
-  tasks::begin_put(service_, std::move(data), tasks::on_executor(service_, std::move(done)), std::move(wait));
+  tasks::begin_put(tasks::service_of(service_), std::move(data),
+                   tasks::on_executor(tasks::service_of(service_), std::move(done)), std::move(wait));
+}
+
+result<void> work_queue::run(unique_function<void(claimed_task&)> work, call_options wait) {
+  if (!work) return recipes::empty_work();
+  const auto client = tasks::service_of(service_)->setup()->client;
+  const recipes::loop_limit loop(client, wait);
+  for (;;) {
+    if (auto why = loop.ended()) return *std::move(why);
+    auto task = take(loop.left());
+    if (!task) return std::move(task).error();
+    grant& claim = *task;
+    claim = recipes::make_term(std::move(claim), loop.left(), std::nullopt, {});
+    auto thrown = recipes::exception_of(client, work, *task);
+    if (!task->held()) continue;
+    if (const auto ended = tasks::end_attempt(*task, std::move(thrown), loop.ended().has_value()); !ended) {
+      recipes::report_problem(client, ended.error());
+      if (task->held()) (void)task->fail(ended.error().message());
+    }
+  }
 }
 
 result<claimed_task> work_queue::take(call_options wait) {
-  return tasks::blocking<claimed_task>(service_, [&](auto done) {
-    tasks::begin_take(service_, 1, true, tasks::first_task(std::move(done)), std::move(wait));
+  return tasks::blocking<claimed_task>(tasks::service_of(service_), [&](auto done) {
+    tasks::begin_take(tasks::service_of(service_), 1, true, tasks::first_task(std::move(done)), std::move(wait));
   });
 }
 
 void work_queue::async_take(handler<claimed_task> done, call_options wait) {
-  tasks::begin_take(service_, 1, true, tasks::first_task(tasks::on_executor(service_, std::move(done))),
+  tasks::begin_take(tasks::service_of(service_), 1, true,
+                    tasks::first_task(tasks::on_executor(tasks::service_of(service_), std::move(done))),
                     std::move(wait));
 }
 
 result<std::vector<claimed_task>> work_queue::take_many(std::size_t most, call_options wait) {
-  return tasks::blocking<tasks::task_list>(
-      service_, [&](auto done) { tasks::begin_take(service_, most, true, std::move(done), std::move(wait)); });
+  return tasks::blocking<tasks::task_list>(tasks::service_of(service_), [&](auto done) {
+    tasks::begin_take(tasks::service_of(service_), most, true, std::move(done), std::move(wait));
+  });
 }
 
 void work_queue::async_take_many(std::size_t most, handler<std::vector<claimed_task>> done, call_options wait) {
-  tasks::begin_take(service_, most, true, tasks::on_executor(service_, std::move(done)), std::move(wait));
+  tasks::begin_take(tasks::service_of(service_), most, true,
+                    tasks::on_executor(tasks::service_of(service_), std::move(done)), std::move(wait));
 }
 
 result<std::optional<claimed_task>> work_queue::try_take(call_options wait) {
-  return tasks::blocking<std::optional<claimed_task>>(service_, [&](auto done) {
-    tasks::begin_take(service_, 1, false, tasks::first_task(std::move(done)), std::move(wait));
+  return tasks::blocking<std::optional<claimed_task>>(tasks::service_of(service_), [&](auto done) {
+    tasks::begin_take(tasks::service_of(service_), 1, false, tasks::first_task(std::move(done)), std::move(wait));
   });
 }
 
 void work_queue::async_try_take(handler<std::optional<claimed_task>> done, call_options wait) {
-  tasks::begin_take(service_, 1, false, tasks::first_task(tasks::on_executor(service_, std::move(done))),
+  tasks::begin_take(tasks::service_of(service_), 1, false,
+                    tasks::first_task(tasks::on_executor(tasks::service_of(service_), std::move(done))),
                     std::move(wait));
 }
 
 result<work_queue_status> work_queue::status(call_options wait) const {
-  return tasks::blocking<work_queue_status>(
-      service_, [&](auto done) { tasks::begin_status(service_, std::move(done), std::move(wait)); });
+  return tasks::blocking<work_queue_status>(tasks::service_of(service_), [&](auto done) {
+    tasks::begin_status(tasks::service_of(service_), std::move(done), std::move(wait));
+  });
 }
 
 void work_queue::async_status(handler<work_queue_status> done, call_options wait) const {
-  tasks::begin_status(service_, tasks::on_executor(service_, std::move(done)), std::move(wait));
+  tasks::begin_status(tasks::service_of(service_), tasks::on_executor(tasks::service_of(service_), std::move(done)),
+                      std::move(wait));
 }
 
 result<std::vector<dead_letter>> work_queue::dead_letters(std::size_t most, call_options wait) const {
-  return tasks::blocking<std::vector<dead_letter>>(
-      service_, [&](auto done) { tasks::begin_dead_letters(service_, most, std::move(done), std::move(wait)); });
+  return tasks::blocking<std::vector<dead_letter>>(tasks::service_of(service_), [&](auto done) {
+    tasks::begin_dead_letters(tasks::service_of(service_), most, std::move(done), std::move(wait));
+  });
 }
 
 void work_queue::async_dead_letters(std::size_t most, handler<std::vector<dead_letter>> done, call_options wait) const {
-  tasks::begin_dead_letters(service_, most, tasks::on_executor(service_, std::move(done)), std::move(wait));
+  tasks::begin_dead_letters(tasks::service_of(service_), most,
+                            tasks::on_executor(tasks::service_of(service_), std::move(done)), std::move(wait));
 }
 
 result<void> work_queue::retry(std::int64_t id, call_options wait) {
-  return tasks::blocking<void>(service_, [&](auto done) {
-    tasks::begin_removal(service_, id, tasks::dead_letter_fate::retry, std::move(done), std::move(wait));
+  return tasks::blocking<void>(tasks::service_of(service_), [&](auto done) {
+    tasks::begin_removal(tasks::service_of(service_), id, tasks::dead_letter_fate::retry, std::move(done),
+                         std::move(wait));
   });
 }
 
 void work_queue::async_retry(std::int64_t id, handler<void> done, call_options wait) {
-  tasks::begin_removal(service_, id, tasks::dead_letter_fate::retry, tasks::on_executor(service_, std::move(done)),
-                       std::move(wait));
+  tasks::begin_removal(tasks::service_of(service_), id, tasks::dead_letter_fate::retry,
+                       tasks::on_executor(tasks::service_of(service_), std::move(done)), std::move(wait));
 }
 
 result<void> work_queue::discard(std::int64_t id, call_options wait) {
-  return tasks::blocking<void>(service_, [&](auto done) {
-    tasks::begin_removal(service_, id, tasks::dead_letter_fate::discard, std::move(done), std::move(wait));
+  return tasks::blocking<void>(tasks::service_of(service_), [&](auto done) {
+    tasks::begin_removal(tasks::service_of(service_), id, tasks::dead_letter_fate::discard, std::move(done),
+                         std::move(wait));
   });
 }
 
 void work_queue::async_discard(std::int64_t id, handler<void> done, call_options wait) {
-  tasks::begin_removal(service_, id, tasks::dead_letter_fate::discard, tasks::on_executor(service_, std::move(done)),
-                       std::move(wait));
+  tasks::begin_removal(tasks::service_of(service_), id, tasks::dead_letter_fate::discard,
+                       tasks::on_executor(tasks::service_of(service_), std::move(done)), std::move(wait));
 }
 
 }  // namespace zkr

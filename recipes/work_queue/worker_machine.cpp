@@ -26,7 +26,7 @@ class worker_machine final : public serving_machine {
     if (waiting_.empty()) return leave_line();
     const bool all_wait = std::all_of(waiting_.begin(), waiting_.end(), [](const auto& call) { return call->waits; });
     if (worker_path_.empty()) return join_workers();
-    if (!all_wait) return look(false);
+    if (!all_wait) return *is_sweeping_ ? void() : look(false);
     if (place_.empty()) return saw_nothing_ || conflicts_ >= most_conflicts ? join_line() : look(false);
     if (!is_first_) return;
     if (!saw_nothing_) return look(false);
@@ -71,7 +71,7 @@ class worker_machine final : public serving_machine {
                 [this](settled<created> made) {
                   if (!made) return made.is(errc::no_node) ? repair(at().workers) : fail_calls(made.error());
                   worker_path_ = made->path;
-                  start_sweeper(setup_, worker_path_, session_id(), sweeper_.get_token());
+                  start_sweeper(setup_, worker_path_, session_id(), clock_, sweeper_.get_token());
                   watch_worker(worker_path_);
                   step_done();
                 });
@@ -184,9 +184,25 @@ class worker_machine final : public serving_machine {
     choose(*first, end->next, std::min(wanted, work_queue::max_take_batch));
     if (!claims_.empty()) return claim(*first);
     for (const auto& call : std::exchange(waiting_, {})) {
-      call->waits || !call->in_flight ? waiting_.push_back(call) : call->done({});
+      call->waits || !call->in_flight || !call->has_swept ? waiting_.push_back(call) : call->done({});
     }
+    sweep_for_tries();
     step_done();
+  }
+
+  /// A worker that only tries may be gone before its sweeper has made any task ready.
+  void sweep_for_tries() {
+    std::shared_ptr<queue_call> trying;
+    for (const auto& call : waiting_) {
+      if (!call->waits && !std::exchange(call->has_swept, true)) trying = call;
+    }
+    if (!trying) return;
+    *is_sweeping_ = true;
+    auto swept = [is_sweeping = is_sweeping_, trying](const result<void>&) {
+      *is_sweeping = false;
+      trying->service->wake(*trying);
+    };
+    sweep_once(setup_, worker_path_, session_id(), clock_, std::move(swept), sweeper_.get_token());
   }
 
   /// Fills `claims_`, and advances the head past them.
@@ -299,6 +315,8 @@ class worker_machine final : public serving_machine {
   std::stop_source sweeper_;
   std::uint64_t serial_ = 0;
   const std::shared_ptr<std::set<std::string>> attended_ = std::make_shared<std::set<std::string>>();
+  const std::shared_ptr<leader_clock> clock_ = std::make_shared<leader_clock>();
+  const std::shared_ptr<bool> is_sweeping_ = std::make_shared<bool>(false);  // For calls that do not wait.
   bool worker_is_gone_ = false;
   bool has_reconnected_ = false;
 

@@ -16,12 +16,14 @@ target_sources(
     turn.cpp
     watcher.cpp
     core/call_queue.cpp
+    core/accepted_work.cpp
     core/client_core.cpp
     core/core_calls.cpp
     core/core_chroot.cpp
     core/core_crash.cpp
     core/core_earlier_session.cpp
     core/core_ephemerals.cpp
+    core/core_orderly_close.cpp
     core/core_polls.cpp
     core/core_session.cpp
     core/core_strays.cpp

@@ -253,6 +253,10 @@ void client::async_set_servers(std::string hosts, handler<void> done, call_optio
 result<session_ticket> client::ticket() const {
   const auto& core = recipe_access::core(*this);
   if (!core) return error(errc::closed, "ticket");
+  if (core->options().close_on_crash) {
+    return error(errc::invalid_state, "ticket", {},
+                 "close_on_crash closes the session when this process exits, so no other process could resume it");
+  }
   return core->ticket();
 }
 
@@ -274,7 +278,7 @@ void client::async_close(handler<void> done, call_options wait) {
   auto deliver = done ? handler<void>(recipes::on_handlers(*this, std::move(done))) : handler<void>();
   recipes::limit(*this, "close", std::move(deliver), wait, [&](handler<void> limited) {
     const auto finish = std::make_shared<handler<void>>(std::move(limited));
-    const auto closing = core->begin_close([finish] { (*finish)({}); });
+    const auto closing = core->begin_orderly_close([finish] { (*finish)({}); });
     core->watched().close();
     if (!closing) (*finish)({});
   });

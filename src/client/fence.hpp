@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/session/fence_reply.hpp"
 #include "zkrecipes/operations.hpp"
 #include "zkrecipes/transaction.hpp"
 
@@ -14,11 +15,6 @@ namespace zkr::detail {
   transaction nothing;
   nothing.check(path);
   return nothing;
-}
-
-/// Whether a fence has settled things by this answer: a majority has agreed to it, be it a refusal.
-[[nodiscard]] inline bool settles(errc answer) noexcept {
-  return answer == errc::ok || answer == errc::no_node || answer == errc::no_auth;
 }
 
 /// Settles what the session had sent over its former connections: what a read behind a fence does not show will never come.

@@ -1,6 +1,8 @@
 #include "zkrecipes/watchdog.hpp"
 
+#include <mutex>
 #include <utility>
+#include <vector>
 
 #include "client/grant_limit.hpp"
 #include "core/either_stop.hpp"
@@ -11,16 +13,46 @@ namespace zkr {
 namespace detail {
 
 struct watchdog_state {
-  duration timeout;
-  std::shared_ptr<grant_limit> leader;
-  /// With watchdog_scope::always, this is the same object as `leader`. Otherwise only watchdog::fail() makes it pass.
-  std::shared_ptr<grant_limit> candidate;
+  watchdog_state(operations of, duration span, watchdog_scope when)
+      : client(std::move(of)),
+        timeout(span),
+        scope(when),
+        candidate(
+            std::make_shared<grant_limit>(client, scope == watchdog_scope::always ? next_deadline() : no_deadline)) {}
 
-  void restart_timeout() const noexcept { leader->move_to(deadline_after(leader->now(), timeout)); }
+  [[nodiscard]] time_point next_deadline() const noexcept {
+    return deadline_after(recipes::clock_now(client), timeout);
+  }
+
+  /// Returns the limit of a new term. With watchdog_scope::while_leading, each term has its own, so that the start of one does
+  /// not extend another.
+  std::shared_ptr<grant_limit> begin_term() {
+    if (scope == watchdog_scope::always) return candidate;
+    const std::scoped_lock lock(mutex);
+    std::erase_if(terms, [](const auto& one) { return one.expired(); });
+    auto own = std::make_shared<grant_limit>(client, candidate->has_passed() ? grant_limit::passed : next_deadline());
+    terms.emplace_back(own);
+    return own;
+  }
+
+  void move_terms_to(time_point until) noexcept {
+    const std::scoped_lock lock(mutex);
+    for (const auto& weak : terms) {
+      if (const auto one = weak.lock()) one->move_to(until);
+    }
+  }
+
+  const operations client;
+  const duration timeout;
+  const watchdog_scope scope;
+  /// With watchdog_scope::while_leading, only watchdog::fail() makes it pass.
+  const std::shared_ptr<grant_limit> candidate;
+  std::mutex mutex;
+  std::vector<std::weak_ptr<grant_limit>> terms;  // guarded by mutex
 };
 
 struct watchdog_access {
-  static const watchdog_state& state(const watchdog& of) noexcept { return *of.state_; }
+  static watchdog_state& state(const watchdog& of) noexcept { return *of.state_; }
 };
 
 void await_health(const operations& client, const watchdog& health, bool healthy, handler<void> done,
@@ -42,34 +74,26 @@ void await_health(const operations& client, const watchdog& health, bool healthy
 }
 
 grant make_watched(grant of, const watchdog& health) {
-  const auto& state = watchdog_access::state(health);
-  if (state.candidate != state.leader) {
-    state.restart_timeout();
-    if (state.candidate->has_passed()) state.leader->move_to(grant_limit::passed);
-  }
-  return make_limited(std::move(of), state.leader);
+  return make_limited(std::move(of), watchdog_access::state(health).begin_term());
 }
 
 }  // namespace detail
 
-watchdog::watchdog(const operations& client, duration timeout, watchdog_scope scope) {
-  auto leader = std::make_shared<detail::grant_limit>(client, deadline_after(recipes::clock_now(client), timeout));
-  auto candidate =
-      scope == watchdog_scope::always ? leader : std::make_shared<detail::grant_limit>(client, no_deadline);
-  state_ = std::make_shared<detail::watchdog_state>(
-      detail::watchdog_state{timeout, std::move(leader), std::move(candidate)});
-}
+watchdog::watchdog(const operations& client, duration timeout, watchdog_scope scope)
+    : state_(std::make_shared<detail::watchdog_state>(client, timeout, scope)) {}
 
 void watchdog::feed() const noexcept {
   if (!state_) return;
-  state_->restart_timeout();
-  if (state_->candidate != state_->leader) state_->candidate->move_to(no_deadline);
+  const auto until = state_->next_deadline();
+  if (state_->scope == watchdog_scope::always) return state_->candidate->move_to(until);
+  state_->move_terms_to(until);
+  state_->candidate->move_to(no_deadline);
 }
 
 void watchdog::fail() const noexcept {
   if (!state_) return;
-  state_->candidate->move_to(detail::grant_limit::passed);  // make_watched() relies on this order
-  state_->leader->move_to(detail::grant_limit::passed);
+  state_->candidate->move_to(detail::grant_limit::passed);  // begin_term() relies on this order
+  state_->move_terms_to(detail::grant_limit::passed);
 }
 
 bool watchdog::healthy() const noexcept { return !state_ || !state_->candidate->has_passed(); }

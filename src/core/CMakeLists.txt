@@ -13,6 +13,7 @@ target_sources(
     expect.cpp
     log_line.cpp
     path.cpp
+    process_info.cpp
     saved_text.cpp
     thread.cpp
     whole_file.cpp)

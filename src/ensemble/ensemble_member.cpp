@@ -22,6 +22,7 @@
 
 #include "core/atomic_file.hpp"
 #include "core/descriptor.hpp"
+#include "core/process_info.hpp"
 #include "core/whole_file.hpp"
 #include "ensemble/lost_member.hpp"
 #include "server/config/properties.hpp"
@@ -151,28 +152,6 @@ std::string configuration(const ensemble_plan& plan, std::size_t which, const fs
     text += backend::format_property(prefix + "trustStore.location", plan.trust_store.string()) + "\n";
   }
   return text;
-}
-
-/// What /proc/PID/stat says about a process.
-struct process_facts {
-  bool exited = false;
-  std::string started;  ///< A pid alone may be another process's by now.
-};
-
-std::optional<process_facts> facts_of(pid_t pid) {
-  const auto text = text_of(fs::path("/proc") / std::to_string(pid) / "stat");
-  if (!text || text->rfind(')') == std::string::npos) return std::nullopt;
-  std::istringstream fields(text->substr(text->rfind(')') + 1));
-  process_facts facts;
-  char state = 'X';
-  int threads = 0;
-  std::string skipped;
-  fields >> state;
-  for (int field = 4; field < 20; ++field) fields >> skipped;
-  fields >> threads >> skipped >> facts.started;
-  // The state is that of the main thread. The ports stay open until the last thread has exited.
-  facts.exited = state == 'Z' && threads <= 1;
-  return fields ? std::optional(facts) : std::nullopt;
 }
 
 /// A member's process by its arguments.
@@ -382,11 +361,11 @@ std::optional<pid_t> ensemble_member::process() const {
   if (!text) return std::nullopt;
   std::istringstream fields(*text);
   pid_t pid = 0;
-  std::string started;
+  std::uint64_t started = 0;
   if (!(fields >> pid >> started) || pid <= 1) return std::nullopt;
-  const auto facts = facts_of(pid);
-  if (!facts || facts->started != started) return std::nullopt;
-  if (!facts->exited) return pid;
+  const auto facts = detail::read_process(pid);
+  if (!facts || facts->start_time != started) return std::nullopt;
+  if (!facts->zombie) return pid;
   ::waitpid(pid, nullptr, WNOHANG);  // where it is a child of ours
   return std::nullopt;
 }
@@ -397,11 +376,11 @@ result<void> ensemble_member::start() const {
   const auto started = start_apache(std::string(member_class), folder_ / "zoo.cfg", member_flags(), log(), space_);
   if (!started) return started.error();
   const pid_t pid = *started;
-  const auto facts = facts_of(pid);
+  const auto facts = detail::read_process(pid);
   // Whole or not at all: others may be reading it.
   const detail::atomic_file_options options{.suffix = ".new", .owner_only = false, .sync = detail::file_sync::none};
   if (facts) {
-    const auto failure = detail::replace_file(folder_ / "pid", fmt::format("{} {}\n", pid, facts->started), options);
+    const auto failure = detail::replace_file(folder_ / "pid", fmt::format("{} {}\n", pid, facts->start_time), options);
     if (!failure) return {};
   }
   ::kill(pid, SIGKILL);
@@ -430,8 +409,8 @@ void ensemble_member::stop_stray(std::chrono::milliseconds timeout) const {
   if (!stray) return;
   const auto gone = [pid = *stray] {
     ::waitpid(pid, nullptr, WNOHANG);  // where it is a child of ours
-    const auto facts = facts_of(pid);
-    return !facts || facts->exited;
+    const auto facts = detail::read_process(pid);
+    return !facts || facts->zombie;
   };
   ::kill(*stray, SIGTERM);
   ::kill(*stray, SIGCONT);

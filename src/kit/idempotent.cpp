@@ -188,6 +188,12 @@ class background_remover final : public std::enable_shared_from_this<background_
         });
         return;
       case errc::bad_version: return look();  // changed between the look and the removal
+      case errc::throttled:
+      case errc::request_timeout: {
+        auto& clock = core_->runtime().clock();
+        clock.schedule(clock.now() + std::chrono::milliseconds(100), [self = shared_from_this()] { self->look(); });
+        return;
+      }
       case errc::session_lost:
         if (own_ephemeral_) return;
         if (core_->options().on_session_loss == session_loss::reopen) return look();

@@ -4,11 +4,9 @@
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/deferred_work.hpp"
 #include "client/dispatch/gate.hpp"
-#include "client/uuid.hpp"
+#include "client/session/uuid.hpp"
 #include "client/watch/subscription_state.hpp"
 #include "kit/settled_write.hpp"
-#include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -23,16 +21,13 @@ void start_here(unique_function<void()> start) {
   start();
 }
 
-void read_acl_of_a_child(const operations& client, const std::string& path, handler<acl_list> done, call_options wait) {
+void report_exception(const operations& client, std::string_view what) {
+  if (const auto& core = recipe_access::core(client)) core->observer().on_callback_exception(what);
+}
+
+time_limit close_on_crash_delay(const operations& client) noexcept {
   const auto& core = recipe_access::core(client);
-  if (!core) return done(error(errc::closed, "get_acl", path));
-  operations inner(core, core->inner_executor(), 0);
-  auto on_listed = [inner, path, wait, done = std::move(done)](const result<child_list>& found) mutable {
-    if (!found) return done(found.error());
-    if (found->names.empty()) return done(error(errc::no_node, "get_acl", path));
-    inner.async_get_acl(join_path(path, found->names.front()), std::move(done), wait);
-  };
-  inner.async_children(path, std::move(on_listed), {}, std::move(wait));
+  return core && core->options().close_on_crash ? time_limit(core->options().close_on_crash_delay) : std::nullopt;
 }
 
 }  // namespace detail
@@ -145,6 +140,16 @@ void run_handler(const operations& client, unique_function<void()> work) {
   core->strand_of(recipe_access::handlers(client))->run(std::move(work));
 }
 
+operations on_machine_thread(const operations& client) {
+  const auto& core = recipe_access::core(client);
+  return core ? client.on(*core->inner_executor()) : client;
+}
+
+std::shared_ptr<void> keep_open(const operations& client, unique_function<void()> hurry) {
+  const auto& core = recipe_access::core(client);
+  return core ? core->keep_open(std::move(hurry)) : nullptr;
+}
+
 std::shared_ptr<void> keep_reading(const operations& client) {
   const auto& core = recipe_access::core(client);
   if (!core) return nullptr;
@@ -177,6 +182,12 @@ time_point clock_now(const operations& client) noexcept {
   return core ? core->runtime().clock().now() : boot_clock::now();
 }
 
+std::chrono::sys_time<std::chrono::milliseconds> wall_clock_now(const operations& client) noexcept {
+  const auto& core = recipe_access::core(client);
+  return std::chrono::floor<std::chrono::milliseconds>(core ? core->runtime().wall_time()
+                                                            : std::chrono::system_clock::now());
+}
+
 std::uint64_t random_number(const operations& client) noexcept {
   const auto& core = recipe_access::core(client);
   return core ? core->runtime().random() : 0;
@@ -201,6 +212,15 @@ void limit(const operations& client, std::string_view what, handler<void> done, 
   const auto race = std::make_shared<limited>(core, what, std::move(done));
   race->arm(wait);
   start([race](result<void> outcome) { race->end(std::move(outcome)); });
+}
+
+void limit_write(const operations& client, std::string_view what, handler<void> done, const call_options& wait,
+                 unique_function<void(handler<void>)> start) {
+  auto judged = [done = std::move(done)](result<void> end) mutable {
+    const bool gave_up = !end && (end.error().code() == errc::timed_out || end.error().code() == errc::cancelled);
+    done(gave_up ? result<void>(error(end.error()).set_sent(outcome::unknown)) : std::move(end));
+  };
+  limit(client, what, std::move(judged), wait, std::move(start));
 }
 
 report_gate::report_gate(const operations& client, unique_function<void()> on_end)

@@ -31,6 +31,8 @@ struct sim_host final : detail::work_owner {
   std::size_t to_throttle = 0;
   bool deaf = false;  ///< The frames that servers send to it are dropped.
   login_failure logins = login_failure::none;
+  bool handlers_blocked = false;  ///< The handlers of its clients wait in `blocked_handlers`.
+  std::vector<unique_function<void()>> blocked_handlers = {};
 
   void run(unique_function<void()>& work) override {
     if (dead) return;

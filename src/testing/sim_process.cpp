@@ -25,19 +25,53 @@ std::vector<std::size_t> sim_process::shuffled_servers() {
 result<client> sim_process::connect(client_options options) {
   if (runtime_ == nullptr) {
     host_->clock_rate = clock_rate_;
-    runtime_ = make_sim_runtime(world_.clock, host_, world_.random, late_cancels_);
+    runtime_ = make_sim_runtime(world_, host_, late_cancels_);
   }
   options.hosts = "simulated:2181";
   options.start = start_mode::background;
   options.runtime = runtime_;
-  return client_access::connect(std::move(options), [this, host = host_](const transport::transport_options& how,
-                                                                         transport::sink& sink, scheduler& clock) {
+  const bool is_guarded = options.close_on_crash;
+  auto made = client_access::connect(std::move(options), [this, host = host_](const transport::transport_options& how,
+                                                                              transport::sink& sink, scheduler& clock) {
     return make_sim_transport(how, sink, clock, network_, host, shuffled_servers(), world_.random,
                               world_.rules.load_balancer);
   });
+  if (made && is_guarded) guarded_.emplace_back(recipe_access::core(*made));
+  return made;
+}
+
+void sim_process::block_handlers(bool on) {
+  if (!on) unblock_handlers(world_.clock, host_);
+  host_->handlers_blocked = on;
+}
+
+/// The companion is a process on the same host, which resumes the session and closes it.
+void sim_process::start_companion(const detail::client_core& of) {
+  const auto ticket = of.ticket();
+  if (!ticket) return;
+  auto& companion = *companions_.emplace_back(std::make_unique<sim_process>(world_, network_, host_->cuts.size(), 0));
+  companion.host_->cut = host_->cut;
+  companion.host_->cuts = host_->cuts;
+  companion.host_->servers = host_->servers;
+  client_options options{.session_timeout = of.options().session_timeout};
+  options.resume = *ticket;
+  options.on_session_loss = session_loss::stay_closed;
+  auto close_session = [&clock = world_.clock, &companion, options] {
+    const auto resumed = std::make_shared<client>(companion.connect(options).value());
+    resumed->async_exists("/", [weak = std::weak_ptr(resumed)](const result<stat_t>&) {
+      if (const auto one = weak.lock()) one->close();
+    });
+    clock.schedule(clock.now() + options.session_timeout, [resumed] {});
+  };
+  world_.clock.schedule(deadline_after(world_.clock.now(), of.options().close_on_crash_delay),
+                        std::move(close_session));
 }
 
 void sim_process::crash() {
+  for (const auto& weak : std::exchange(guarded_, {})) {
+    if (const auto core = weak.lock()) start_companion(*core);
+  }
+  block_handlers(false);
   host_->dead = true;
   host_->paused = false;
   host_->held.clear();

@@ -26,16 +26,20 @@ class sim_process final : public simulation::process {
   [[nodiscard]] std::optional<std::size_t> server() const override { return network_.server_of(*host_); }
 
   [[nodiscard]] sim_host& host() noexcept { return *host_; }
+  void block_handlers(bool on);
 
  private:
   [[nodiscard]] std::vector<std::size_t> shuffled_servers();
+  void start_companion(const detail::client_core& of);
 
   sim_world& world_;
   sim_network& network_;
   const int late_cancels_;
   double clock_rate_ = 1;
   std::shared_ptr<sim_host> host_;
-  std::shared_ptr<runtime> runtime_;  ///< From the first client on.
+  std::shared_ptr<runtime> runtime_;                         ///< From the first client on.
+  std::vector<std::weak_ptr<detail::client_core>> guarded_;  ///< The clients that have `close_on_crash`.
+  std::vector<std::unique_ptr<sim_process>> companions_;
 };
 
 }  // namespace zkr::testing

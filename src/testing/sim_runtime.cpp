@@ -54,30 +54,53 @@ class posting_executor final : public executor {
   scheduler& to_;
 };
 
+/// Runs the application's handlers, unless an earlier one is stuck.
+class handler_executor final : public executor {
+ public:
+  handler_executor(scheduler& to, sim_host& host) : to_(to), host_(host) {}
+  void execute(unique_function<void()> work) override {
+    host_.handlers_blocked ? host_.blocked_handlers.push_back(std::move(work)) : to_.post(std::move(work));
+  }
+
+ private:
+  scheduler& to_;
+  sim_host& host_;
+};
+
 class sim_runtime final : public runtime {
  public:
-  sim_runtime(detail::virtual_scheduler& world, std::shared_ptr<sim_host> host, std::mt19937_64& random,
-              int late_cancels)
-      : clock_(world, std::move(host), random, late_cancels), executor_(clock_), random_(random) {}
+  sim_runtime(sim_world& world, const std::shared_ptr<sim_host>& host, int late_cancels)
+      : world_(world),
+        clock_(world.clock, host, world.random, late_cancels),
+        executor_(clock_),
+        handlers_(clock_, *host) {}
 
   [[nodiscard]] scheduler& clock() noexcept override { return clock_; }
   [[nodiscard]] scheduler& loss_clock() noexcept override { return clock_; }
-  [[nodiscard]] executor& dispatch() noexcept override { return executor_; }
+  [[nodiscard]] executor& dispatch() noexcept override { return handlers_; }
   [[nodiscard]] executor& reaper() noexcept override { return executor_; }
-  [[nodiscard]] std::uint64_t random() noexcept override { return random_(); }
+  [[nodiscard]] std::uint64_t random() noexcept override { return world_.random(); }
   [[nodiscard]] bool may_block() const noexcept override { return false; }
+  [[nodiscard]] std::chrono::system_clock::time_point wall_time() const noexcept override {
+    return std::chrono::system_clock::time_point(std::chrono::milliseconds(world_.instant_now().wall_ms));
+  }
 
  private:
+  sim_world& world_;
   host_scheduler clock_;
   posting_executor executor_;
-  std::mt19937_64& random_;
+  handler_executor handlers_;
 };
 
 }  // namespace
 
-std::shared_ptr<runtime> make_sim_runtime(detail::virtual_scheduler& world, std::shared_ptr<sim_host> host,
-                                          std::mt19937_64& random, int late_cancels) {
-  return std::make_shared<sim_runtime>(world, std::move(host), random, late_cancels);
+std::shared_ptr<runtime> make_sim_runtime(sim_world& world, const std::shared_ptr<sim_host>& host, int late_cancels) {
+  return std::make_shared<sim_runtime>(world, host, late_cancels);
+}
+
+void unblock_handlers(detail::virtual_scheduler& world, const std::shared_ptr<sim_host>& host) {
+  host->handlers_blocked = false;
+  for (auto& work : std::exchange(host->blocked_handlers, {})) world.post(std::move(work), host);
 }
 
 void run_held(detail::virtual_scheduler& world, const std::shared_ptr<sim_host>& host) {

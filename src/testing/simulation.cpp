@@ -54,7 +54,10 @@ class simulation::world {
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is part of the released interface
 simulation::simulation(simulation_options options) : world_(std::make_unique<world>(options)) {}
-simulation::~simulation() { world_->base.clock.drop_all(); }  // while all that it may touch is there
+simulation::~simulation() {
+  for (const auto& one : world_->processes) one->block_handlers(false);
+  world_->base.clock.drop_all();  // while all that it may touch is there
+}
 
 simulation::process& simulation::add_process() {
   auto& in = *world_;
@@ -174,6 +177,7 @@ void simulation::throttle_requests(process& whom, std::size_t count, std::size_t
   host_of(whom).to_throttle = count;
 }
 void simulation::drop_replies(process& whom, bool on) { host_of(whom).deaf = on; }
+void simulation::block_handlers(process& whom, bool on) { static_cast<sim_process&>(whom).block_handlers(on); }
 void simulation::fail_logins(process& whom, login_failure how) { host_of(whom).logins = how; }
 void simulation::drop_connections(process& whom) { world_->network.drop(host_of(whom)); }
 void simulation::expire_sessions(process& whom) { world_->network.expire(host_of(whom)); }

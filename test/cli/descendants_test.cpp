@@ -3,12 +3,14 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include "cli/common/shell_command.hpp"
 #include "cli/run/supervisor.hpp"
@@ -64,6 +66,25 @@ TEST_F(descendants, a_process_name_cannot_forge_the_other_fields) {
   }
   ASSERT_TRUE(testing::eventually([&] { return running(name, child_lookup::scan).size() == 1; }));
   EXPECT_EQ(running(name).front().parent, getpid());
+}
+
+TEST_F(descendants, a_process_runs_until_its_last_thread_has_exited) {
+  const pid_t child = fork();
+  if (child == 0) {
+    prctl(PR_SET_NAME, "threaded");
+    std::thread([] {
+      for (;;) pause();
+    }).detach();
+    syscall(SYS_exit, 0);  // This ends only the main thread.
+  }
+  const auto stat = "/proc/" + std::to_string(child) + "/stat";
+  ASSERT_TRUE(testing::eventually([&] { return detail::read_proc_file(stat).find(") Z ") != std::string::npos; }));
+  EXPECT_EQ(running("threaded").size(), 1U);
+  kill(child, SIGKILL);
+  siginfo_t ignored{};
+  ASSERT_EQ(waitid(P_PID, static_cast<id_t>(child), &ignored, WEXITED | WNOWAIT), 0);
+  const auto exited = read_process(child);
+  EXPECT_TRUE(exited && exited->zombie);
 }
 
 TEST_F(descendants, a_reused_pid_is_not_signalled) {

@@ -106,6 +106,14 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(
+  recipes_rules_sim
+  ONE_THREAD
+  common/application_sim_test.cpp
+  common/shared_rules_sim_test.cpp
+  LIBS
+  zkrecipes_testing)
+
+zkr_add_test(
   recipes_jobs
   ONE_THREAD
   scheduled_job/job_plan_test.cpp
@@ -220,6 +228,7 @@ zkr_add_test(
   recipes_bundled_server
   common/lost_replies_test.cpp
   common/places_test.cpp
+  common/run_loops_test.cpp
   leader_election/election_integration_test.cpp
   multi_lock/multi_lock_integration_test.cpp
   mutex/cohort_integration_test.cpp

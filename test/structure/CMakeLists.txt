@@ -21,6 +21,9 @@ set_tests_properties(structure.recipe_pages PROPERTIES LABELS structure TIMEOUT 
 add_test(NAME structure.async_forms COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_async_forms.py"
                                             "${PROJECT_SOURCE_DIR}")
 set_tests_properties(structure.async_forms PROPERTIES LABELS structure TIMEOUT 60)
+add_test(NAME structure.asio_forms COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_asio_forms.py"
+                                           "${PROJECT_SOURCE_DIR}" "${CMAKE_CXX_COMPILER}")
+set_tests_properties(structure.asio_forms PROPERTIES LABELS structure TIMEOUT 300)
 add_test(NAME structure.links_self_test COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_links_test.py")
 add_test(NAME structure.pictures COMMAND Python3::Interpreter -B "${PROJECT_SOURCE_DIR}/scripts/pictures" --check)
 set_tests_properties(structure.layers structure.layers_self_test structure.differences structure.mutants

@@ -55,6 +55,7 @@ target_link_libraries(suspended_client PRIVATE zkrecipes)
 
 # An application that is killed, for the tests of close_on_crash and session_file.
 add_executable(crash_holder crash_holder.cpp)
+target_include_directories(crash_holder PRIVATE "${PROJECT_SOURCE_DIR}/src")
 target_link_libraries(crash_holder PRIVATE zkrecipes $<TARGET_NAME_IF_EXISTS:zkrecipes_tls>)
 
 # A holder of each kind of lock, for the tests of zkr break.

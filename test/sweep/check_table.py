@@ -25,7 +25,7 @@ def is_operation(function: re.Match[str], owner: str | None, of_recipe: bool) ->
     """Returns whether a function may send requests, now or later. Any member of a recipe may, unless it is const."""
     name, head, rest = function["name"], function["head"], function["rest"]
     # Constructors, operators, attributes and the types and defaults of data members have parentheses too.
-    if name == owner or re.search(r"operator|=|(<|\[\[)$", head):
+    if name == owner or re.search(r"operator|friend|=|(<|\[\[)$", head):
         return False
     if name.startswith("async_") or "call_options" in rest or "@par Blocking" in function["comment"] or "subscription" in head:
         return True

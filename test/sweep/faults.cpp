@@ -9,6 +9,8 @@ constexpr duration outage = 1200ms;
 void lose_request(scene& world, std::size_t passing) { world.lose_request(passing); }
 void lose_reply(scene& world, std::size_t passing) { world.sim.lose_next_reply(world.victim().process, passing); }
 
+void throttle(scene& world, std::size_t passing) { world.sim.throttle_requests(world.victim().process, 1, passing); }
+
 void refuse_connections(scene& world, bool on) {
   world.note("a", on ? "cannot connect" : "can connect again");
   for (std::size_t i = 0; i < world.sim.server_count(); ++i) world.victim().process.refuse(i, on);
@@ -66,6 +68,40 @@ void kill_and_expire(scene& world) {
   await_expiry(world);
 }
 
+// ---- What the application does ----
+
+void block_handlers(scene& world) {
+  auto& rival = world.who("b");
+  world.sim.block_handlers(world.victim().process, true);
+  world.require(check::independence, "b goes on while a's handlers are stuck", [&] { return rival.goes_on(); });
+  world.pass(outage);
+  world.sim.block_handlers(world.victim().process, false);
+}
+
+void allow_cancelling(scene& world, std::size_t /*passing*/) { world.victim().wait.stop = world.stop.get_token(); }
+void cancel(scene& world) { world.stop.request_stop(); }
+
+void cancel_offline(scene& world) {
+  world.sim.drop_connections(world.victim().process);
+  cancel(world);
+  reconnect_slowly(world);
+}
+
+void limit_and_lose_request(scene& world, std::size_t passing) {
+  world.victim().wait.timeout = outage - 200ms;
+  lose_request(world, passing);
+}
+
+void destroy_objects(scene& world) { world.victim().forget_all(); }
+
+void close_client(scene& world) {
+  auto& victim = world.victim();
+  victim.forget_all();
+  victim.client.close();
+  world.require(check::truth, "what a's call has accepted is stored",
+                [&] { return victim.has_stored_what_it_accepted(); });
+}
+
 }  // namespace
 
 const std::vector<fault>& all_faults() {
@@ -82,8 +118,15 @@ const std::vector<fault>& all_faults() {
       {"expiry-before-slow", lose_request, expire(scene::session_timeout / 2), session},
       {"expiry-after-fast", lose_reply, expire(0s), session},
       {"expiry-after-slow", lose_reply, expire(scene::session_timeout / 2), session},
+      {"throttled", throttle, {}, {errc::throttled}},
       {"kill-fast", {}, kill_and_close},
       {"kill-slow", {}, kill_and_expire},
+      {"stuck", {}, block_handlers, lease},
+      {"cancel", allow_cancelling, cancel, {errc::cancelled}},
+      {"cancel-offline", allow_cancelling, cancel_offline, {errc::cancelled, errc::ownership_lost}},
+      {"timeout", limit_and_lose_request, reconnect_slowly, {errc::timed_out, errc::ownership_lost}, 1, true},
+      {"destroy", {}, destroy_objects, {errc::closed, errc::cancelled, errc::ownership_lost}},
+      {"close", {}, close_client, {errc::closed, errc::cancelled, errc::ownership_lost}},
   };
   return all;
 }

@@ -14,6 +14,8 @@ struct fault {
   /// The errors that the fault explains, for any operation.
   std::vector<errc> errors = {};
   std::size_t servers = 1;
+  /// True if `arm` can end the call before it has sent the request.
+  bool may_miss = false;
 };
 
 [[nodiscard]] const std::vector<fault>& all_faults();

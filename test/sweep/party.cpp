@@ -19,6 +19,7 @@ void party::start(const operation& what, const std::vector<errc>& also_allowed) 
   call_.errors.insert(call_.errors.end(), also_allowed.begin(), also_allowed.end());
   ++serial_;
   state_ = state::pending;
+  has_handler_ = false;
   world.note(name, "calls " + what.name);
   what.start(*this);
 }
@@ -41,6 +42,7 @@ void party::run(const operation& what) {
 }
 
 handler<void> party::done() {
+  has_handler_ = true;
   return [this, serial = serial_](const result<void>& end) { complete(serial, end ? nullptr : &end.error()); };
 }
 
@@ -129,6 +131,7 @@ void party::let_go() {
 }
 
 void party::forget_all() {
+  if (state_ == state::pending && !has_handler_) forget_call();
   let_go();
   while (!objects_.empty()) objects_.pop_back();
 }

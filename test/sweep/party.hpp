@@ -36,6 +36,10 @@ struct operation {
   std::vector<errc> errors = {};
   /// True if the call may have to wait until another party releases what it has.
   bool waits = false;
+  /// True if the call accepts a write that has to be stored even if the application closes its client next.
+  bool accepts = false;
+  /// What has to become true besides the completion of the call, even if another party's handlers are stuck.
+  std::function<bool(party&)> progress = {};
 };
 
 /// A simulated application: one process with one client, which makes one call at a time.
@@ -67,6 +71,7 @@ class party {
   /// Likewise for a call with a value. The party keeps the value, and shows it to `inspect`.
   template <typename T>
   [[nodiscard]] handler<T> done(std::function<void(T&)> inspect = {}) {
+    has_handler_ = true;
     return [this, serial = serial_, inspect = std::move(inspect)](result<T> end) {
       if (!end.has_value()) return complete(serial, &end.error());
       complete(serial, nullptr);
@@ -137,6 +142,11 @@ class party {
   [[nodiscard]] state outcome() const noexcept { return state_; }
   [[nodiscard]] bool is_pending() const noexcept { return alive_ && state_ == state::pending; }
   [[nodiscard]] bool waits() const noexcept { return call_.waits; }
+  /// Returns true if the call has completed and made its progress, or waits for a release.
+  [[nodiscard]] bool goes_on() { return waits() || (!is_pending() && (!call_.progress || call_.progress(*this))); }
+  [[nodiscard]] bool has_stored_what_it_accepted() const noexcept {
+    return !call_.accepts || achieved_ || most_applied_ > 0;
+  }
   /// Runs after every event of the simulation.
   void look();
   /// Returns the description of an eventually() that is still false, or null.
@@ -161,7 +171,8 @@ class party {
   operation call_;
   int serial_ = 0;
   state state_ = state::idle;
-  std::string report_;  ///< The result, for messages.
+  bool has_handler_ = false;  ///< False for a subscription, which ends without a result when the party lets go.
+  std::string report_;        ///< The result, for messages.
   int most_applied_ = 0;
   bool achieved_ = false;
 };

@@ -48,7 +48,8 @@ std::string on_one_line(std::string data) {
 }  // namespace
 
 std::string_view to_string(check which) noexcept {
-  constexpr std::array names = {"guarantee", "truth", "error", "completion", "recovery", "repetition", "leftover"};
+  constexpr std::array names = {"guarantee", "truth",      "error",    "completion",
+                                "recovery",  "repetition", "leftover", "independence"};
   return names.at(static_cast<std::size_t>(which));
 }
 
@@ -191,6 +192,7 @@ std::size_t scene::requests() {
 }
 
 void scene::stop_counting() {
+  sim.throttle_requests(victim().process, 0);
   countdown_.reset();
   countdown_of(victim()).reset();
 }

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <stdexcept>
+#include <stop_token>
 
 #include "sweep/party.hpp"
 
@@ -13,7 +14,7 @@ namespace zkr::sweep {
 using namespace std::chrono_literals;
 
 /// The checks of a case. README.md describes them.
-enum class check { guarantee, truth, error, completion, recovery, repetition, leftover };
+enum class check { guarantee, truth, error, completion, recovery, repetition, leftover, independence };
 [[nodiscard]] std::string_view to_string(check which) noexcept;
 
 /// The first check that a case has failed.
@@ -40,6 +41,7 @@ class scene {
 
   testing::simulation sim;
   std::optional<failure> failed;
+  std::stop_source stop;  ///< For a fault that cancels the victim's call.
 
   /// Returns the party with this name, and connects it first if necessary. In an ensemble, the victim starts on a
   /// follower and the others use the leader.

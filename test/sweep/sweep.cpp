@@ -53,7 +53,8 @@ class player {
         world_.fail(check::completion, "the call of " + stuck->name + " does not complete");
       }
     }
-    if (case_.with != nullptr && !struck_) world_.fail(check::completion, "the request was never sent");
+    if (case_.with != nullptr && !struck_ && !case_.with->may_miss)
+      world_.fail(check::completion, "the request was never sent");
     const auto sent = world_.requests();
     world_.stop_counting();
     return sent;
@@ -79,6 +80,7 @@ class player {
       one->let_go();
     }
     repeating = true;
+    victim.wait = {};
     if (!victim.is_alive() || victim.client.session().state == session_state::closed) victim.connect();
     world_.pass(quiet);
     victim.index = 2;

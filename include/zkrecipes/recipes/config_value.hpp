@@ -218,13 +218,13 @@ class config_value {
   /// The call blocks for at most `wait.timeout` plus 100 ms. Other handlers that occupy the client's executor can
   /// extend this.
   result<void> start(call_options wait = {}) {
-    return recipes::block_on<void>(state_->client(), "start",
+    return recipes::block_on<void>(own_state()->client(), "start",
                                    [&](handler<void> done) { begin(std::move(done), std::move(wait)); });
   }
   /// Asynchronous form of start(). `done` runs on the client's executor.
   void async_start(handler<void> done, call_options wait = {}) {
     begin(
-        [client = state_->client(), done = std::move(done)](result<void> how) mutable {
+        [client = own_state()->client(), done = std::move(done)](result<void> how) mutable {
           if (!done) return;
           recipes::run_handler(client,
                                [done = std::move(done), how = std::move(how)]() mutable { done(std::move(how)); });
@@ -234,10 +234,10 @@ class config_value {
 
   /// Returns the current value, or null if there is none yet. The value stays valid for as long as you keep the
   /// pointer.
-  [[nodiscard]] snapshot_ptr<T> value() const { return state_->current()->value; }
+  [[nodiscard]] snapshot_ptr<T> value() const { return own_state()->current()->value; }
   /// Returns the current value together with its metadata and freshness. The result is never null.
   /// Until start() is called, its `problem` is `invalid_state`.
-  [[nodiscard]] snapshot_ptr<config_snapshot<T>> snapshot() const { return state_->for_caller(); }
+  [[nodiscard]] snapshot_ptr<config_snapshot<T>> snapshot() const { return own_state()->for_caller(); }
 
   /// Reports the current snapshot, and then each new one. Changes in quick succession may be coalesced, but the latest
   /// state is always reported. The handler runs on the client's executor.
@@ -245,29 +245,36 @@ class config_value {
   /// This function does not start the watch. Call start() before or after it.
   [[nodiscard]] subscription observe(unique_function<void(const config_snapshot<T>&)> handler) {
     using snapshot_pointer = std::shared_ptr<const config_snapshot<T>>;
-    return cache_.observe(
-        [state = state_, handler = std::move(handler), last = snapshot_pointer()](const node_snapshot& now) mutable {
-          // This subscription may be notified before watching_ is.
-          if (state->has_parser()) state->arrive(now);
-          const auto known = state->current();
-          if (std::exchange(last, known) != known) handler(*known);
-        });
+    return cache_.observe([state = own_state(), handler = std::move(handler),
+                           last = snapshot_pointer()](const node_snapshot& now) mutable {
+      // This subscription may be notified before watching_ is.
+      if (state->has_parser()) state->arrive(now);
+      const auto known = state->current();
+      if (std::exchange(last, known) != known) handler(*known);
+    });
   }
 
  private:
+  /// Objects that were moved from share a state that has no client.
+  [[nodiscard]] const std::shared_ptr<detail::config_state<T>>& own_state() const {
+    if (state_) return state_;
+    static const auto empty = std::make_shared<detail::config_state<T>>(operations(), config_value_options<T>{});
+    return empty;
+  }
+
   void begin(handler<void> done, call_options wait) {
-    if (!state_->has_parser())
+    if (!own_state()->has_parser())
       return done(error(errc::invalid_argument, "config_value", {}, "parse: the function must not be empty"));
     if (!wait.timeout) wait.timeout = std::chrono::seconds(15);
-    state_->note_start();
-    auto accept_fallback = [state = state_, done = std::move(done)](result<void> how) mutable {
+    own_state()->note_start();
+    auto accept_fallback = [state = own_state(), done = std::move(done)](result<void> how) mutable {
       const bool late = !how && how.error().code() == errc::timed_out;
       done(late && state->current()->value ? result<void>() : std::move(how));
     };
-    recipes::limit(state_->client(), "config_value", std::move(accept_fallback), wait,
+    recipes::limit(own_state()->client(), "config_value", std::move(accept_fallback), wait,
                    [this, &wait](handler<void> answer) {
                      cache_.async_start(
-                         [state = state_, answer = std::move(answer)](result<void> how) mutable {
+                         [state = own_state(), answer = std::move(answer)](result<void> how) mutable {
                            if (!how && !is_answer(how.error())) return answer(std::move(how));
                            state->await(std::move(answer));
                          },

@@ -6,6 +6,7 @@
 /// See docs/partition_group.md. partition_map.hpp has the classes for processes that are not members.
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -56,7 +57,7 @@ class [[nodiscard]] partition : public grant {
   [[nodiscard]] bool revoked() const noexcept;
 
   /// Sets the checkpoint that is stored when the partition is released, in the same transaction. The function sends no
-  /// request, so the value is lost if the process crashes or its session expires first.
+  /// request, so the value is lost if the process crashes or its session expires first. Closing the client stores it.
   ///
   /// @par Errors
   /// `too_large` (see partition_limits), or `ownership_lost` if held() is false.
@@ -115,10 +116,14 @@ struct partition_group_options {
   /// session. With zero, other members take over immediately. For a planned restart, use
   /// partition_group::leave_for_restart() instead.
   duration crash_grace = {};
-  /// How long join() waits for another member with the same ID to disappear. To restart after a crash without
-  /// client_options::close_on_crash or client_options::session_file, set it to more than the session timeout.
+  /// How long join() waits for another member with the same ID to disappear. With client_options::close_on_crash,
+  /// it waits at least client_options::close_on_crash_delay plus one second. To restart after a crash without that option or
+  /// client_options::session_file, set it to more than the session timeout.
   duration id_wait = {};
   acl_list acl = {};  ///< ACL for all znodes that the member creates. If it is empty, the open ACL is used.
+  /// The number of partitions with which the member creates the group if it does not exist. Otherwise the member accepts
+  /// the stored count and standbys, so the same value works after partition_admin::grow(). Leave `count` at 0.
+  int initial_count = 0;
 };
 
 /// One member of a group that shares numbered partitions.
@@ -137,9 +142,24 @@ class partition_group {
   partition_group(partition_group&&) noexcept;
   /// Leaves the group like the destructor, then takes over the state of the other object.
   partition_group& operator=(partition_group&&) noexcept;
-  /// Leaves the group without waiting. No callback starts afterwards. Partitions that the application still has are
-  /// revoked, and stay held until it releases them or `drain_timeout` has passed.
+  /// Starts to leave the group. Partitions that the application still has are revoked, and stay held until it releases
+  /// them or `drain_timeout` has passed. No callback starts afterwards. As for a subscription, the destructor
+  /// waits for a callback that is running on another thread, so do not hold a mutex that the callbacks take.
   ~partition_group();
+
+  /// Joins the group, and calls `work` on a new thread for each partition that the member acquires. When `wait` ends, it
+  /// drains the member and waits for those threads.
+  ///
+  /// `work` should return when grant::at_risk() fires. The partition is then released, which stores its last
+  /// partition::set_checkpoint(). If `work` returns earlier, it is called again after 100 ms. If it throws, the exception
+  /// goes to observer::on_callback_exception(), and it is called again after a second. If it does not return within
+  /// `drain_timeout`, the partition is lost and moves on, and only the end of this function waits for the thread.
+  ///
+  /// @param work What to do with a partition. Several threads call it at the same time.
+  /// @param wait Timeout (default: no limit) and stop token.
+  /// @return `cancelled` or `timed_out` after a successful drain. Otherwise an error of join() or drain(), or
+  ///   `invalid_argument` if `work` is empty.
+  result<void> run(const std::function<void(partition&)>& work, call_options wait = {});
 
   /// Joins the group, and creates it if necessary. Partitions arrive through `handlers`, possibly before the call
   /// returns. An object can join only once, but you can call the function again after it has failed.
@@ -149,7 +169,7 @@ class partition_group {
   /// @par Errors
   /// - `invalid_argument`: an option is invalid, or `count` or `standbys` differs from the group's.
   /// - `node_exists`: another member has this ID.
-  /// - `no_node`: `count` is 0 and the group does not exist.
+  /// - `no_node`: `count` and `initial_count` are 0, and the group does not exist.
   /// - `too_large`: the group has partition_limits::members members.
   /// - `data_inconsistency`: the path holds something other than a partition group.
   /// - `invalid_state`: this object has already joined.
@@ -164,7 +184,7 @@ class partition_group {
   /// the application releases a partition. The last member of a group leaves its partitions without an owner.
   /// Success means that the member has left, and that every checkpoint that partition::set_checkpoint() accepted for the
   /// handover is stored. If a partition was lost before the application released it, the client's observer receives
-  /// `ownership_lost`.
+  /// `ownership_lost`. The call also waits for the pending calls of `on_revoked`, for at most `drain_timeout`.
   ///
   /// @param wait Timeout (default: none) and stop token. The member goes on leaving after the wait has ended.
   /// @par Errors
@@ -184,6 +204,8 @@ class partition_group {
   /// @param wait Timeout (default: none) and stop token. The member goes on leaving after the wait has ended.
   /// @par Errors
   /// The errors of drain(), and `invalid_argument` if `grace` is negative or above partition_limits::grace.
+  /// `ownership_lost` can also mean that the member has left, but that its partitions may not be reserved.
+  /// `invalid_state` can also mean that an earlier call has begun to leave with a shorter `grace`, or with none.
   /// @par Blocking
   /// The call blocks like drain().
   result<void> leave_for_restart(duration grace, call_options wait = {});

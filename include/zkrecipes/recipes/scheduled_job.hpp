@@ -50,7 +50,7 @@ struct scheduled_job_options {
   /// If this host's clock differs from the server's by more than this, the job follows the server's clock and reports
   /// that to observer::on_background_error(). With `std::nullopt`, the job always follows this host's clock.
   time_limit max_clock_skew = std::chrono::minutes(5);
-  /// This host's wall clock, for tests. It must be thread-safe. If it is empty, `std::chrono::system_clock` is used.
+  /// This host's wall clock, for tests. It must be thread-safe. If it is empty, runtime::wall_time() is used.
   std::function<job_time()> clock = {};
   /// ACL for the lock's znodes and the history. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
   acl_list acl = {};
@@ -136,7 +136,8 @@ class [[nodiscard]] job_run : public grant {
 /// @par Thread safety
 /// All member functions are thread-safe.
 /// @par Errors
-/// - `timed_out`, `cancelled`, `closed`: the call has ended. An attempt that it had just recorded counts as interrupted.
+/// - `timed_out`, `cancelled`, `closed`: the call has ended. With outcome::unknown, it may have recorded an attempt, which
+///   counts as interrupted.
 /// - `invalid_path`, `invalid_argument`: an option is invalid.
 /// - `data_inconsistency`: the znode `<path>-runs` holds something other than a job history.
 /// - `no_auth` or another error from the server: the server rejected a request.
@@ -145,6 +146,21 @@ class scheduled_job {
  public:
   /// Creates a handle for the job. It does not contact the server.
   scheduled_job(operations client, scheduled_job_options options);
+
+  /// Runs the job until `wait` ends: waits for each firing that this host is to run, calls `work` on the calling thread,
+  /// and records the result.
+  ///
+  /// The run succeeds if `work` returns, and fails with the status 1 if it throws. The exception goes to
+  /// observer::on_callback_exception(), and the loop goes on. `work` may also call job_run::finish() itself.
+  ///
+  /// When `wait` ends during a run, grant::at_risk() fires, and the function returns after `work` has. If `work` has asked
+  /// for that token and it has fired for any reason, a return does not count as a success, so the firing is retried.
+  ///
+  /// @param work The job.
+  /// @param wait Timeout (default: no limit) and stop token.
+  /// @return The reason why the loop ended, such as `cancelled`, `timed_out` or `closed`. It is `invalid_argument` if
+  ///   `work` is empty.
+  result<void> run(unique_function<void(job_run&)> work, call_options wait = {});
 
   /// Waits until a firing is due and this host is the one to run it. It continues across reconnects and expired sessions.
   ///

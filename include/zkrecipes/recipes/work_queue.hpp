@@ -54,7 +54,9 @@ enum class after_failure : std::uint8_t {
 /// A task that this process has claimed. At most one worker sees grant::held() return true for a task, and
 /// grant::fencing_token() increases with each attempt.
 ///
-/// Releasing or destroying the object before finish() counts as a failed attempt.
+/// Releasing or destroying the object before finish() counts as a failed attempt. There is one exception: a task that arrives
+/// through zkr::async() is put back if you have not called id(), data(), attempt() or finish(). Asio discards a result that
+/// loses a race, as in `take || timer`.
 ///
 /// @par Thread safety
 /// As for zkr::grant. finish() and fail() are thread-safe too.
@@ -80,7 +82,8 @@ class [[nodiscard]] claimed_task : public grant {
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @par Errors
   /// - `ownership_lost`: the claim has ended.
-  /// - An error of one of `writes`, such as `bad_version`: nothing was applied, and you still hold the task.
+  /// - An error of one of `writes`, such as `bad_version`: nothing was applied, and you still hold the task. A failed
+  ///   transaction::only_while() for another grant is reported as `bad_version` too.
   /// - `timed_out`, `cancelled`, `session_lost`, `closed`, with outcome::unknown: either the transaction is applied, or the
   ///   task runs again.
   /// - `invalid_state`: an earlier call has not completed.
@@ -105,6 +108,9 @@ class [[nodiscard]] claimed_task : public grant {
   void async_fail(std::string reason, after_failure next, handler<void> done, call_options wait = {});
 
  private:
+  /// Marks a task that the application may never receive. zkr::async_start() calls this function.
+  friend void may_be_discarded(claimed_task& task) noexcept;
+
   std::shared_ptr<recipes::tasks::claim_link> link_;
 };
 
@@ -175,6 +181,22 @@ class work_queue {
   /// Asynchronous form of put_many(). `done` runs on the client's executor.
   void async_put_many(std::vector<std::string> data, handler<std::int64_t> done, call_options wait = {});
 
+  /// Works on tasks until `wait` ends: takes one at a time, calls `work` on the calling thread, and ends the attempt. To
+  /// work on several tasks at once, call the function on several threads.
+  ///
+  /// The task is finished if `work` returns, and the attempt fails if it throws. The exception also goes to
+  /// observer::on_callback_exception(), and the loop goes on. `work` may call claimed_task::finish() or
+  /// claimed_task::fail() itself.
+  ///
+  /// When `wait` ends during a task, grant::at_risk() fires, and the function returns after `work` has. If `work` has asked
+  /// for that token and it has fired, a return does not finish the task. The task is then put back if `wait` has ended, and
+  /// otherwise the attempt fails.
+  ///
+  /// @param work What to do with a task.
+  /// @param wait Timeout (default: no limit) and stop token.
+  /// @return The reason why the loop ended: an error of take(), or `invalid_argument` if `work` is empty.
+  result<void> run(unique_function<void(claimed_task&)> work, call_options wait = {});
+
   /// Waits for a task and claims it. The wait continues across reconnects and session expiry.
   ///
   /// @param wait Timeout (default: no limit) and stop token.
@@ -196,7 +218,8 @@ class work_queue {
   /// Asynchronous form of take_many(). `done` runs on the client's executor.
   void async_take_many(std::size_t most, handler<std::vector<claimed_task>> done, call_options wait = {});
 
-  /// Claims a task if the connected server shows one as ready. Otherwise the result is empty.
+  /// Claims a task if the connected server shows one as ready. Otherwise the result is empty. That includes tasks that
+  /// were put back, tasks whose delay has passed, and the tasks of dead workers.
   ///
   /// @par Errors
   /// The errors of take().

@@ -101,7 +101,8 @@ class simulation {
   class process {
    public:
     virtual ~process() = default;
-    /// Creates a client in this process. The simulation overrides the options `hosts`, `start` and `runtime`. The
+    /// Creates a client in this process. The simulation overrides the options `hosts`, `start` and `runtime`, and
+    /// ignores `session_file`. With `close_on_crash`, a simulated companion closes the session after crash(). The
     /// client tries the servers in an order that depends on the seed.
     [[nodiscard]] virtual result<client> connect(client_options options = {}) = 0;
     /// Restricts the clients created from now on to the given servers. The list needs at least one number below
@@ -209,6 +210,9 @@ class simulation {
   /// Drops everything that the servers send to a process, or stops that. The process can still connect, and its
   /// handshakes and requests are applied. A connection that has lost a reply stays silent.
   void drop_replies(process& whom, bool on);
+  /// Holds up the handlers of a process as a handler that is stuck would, or lets them run again. The library's own work
+  /// goes on. It does not affect a client that has client_options::callback_executor.
+  void block_handlers(process& whom, bool on);
   /// Makes the logins of a process fail from now on. It affects new connections of clients that have
   /// client_options::login; see simulation_options::users.
   void fail_logins(process& whom, login_failure how);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "recipes/common/cache/cache_machine.hpp"
+#include "recipes/common/moved_from.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
 namespace zkr::recipes {
@@ -75,6 +76,13 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
 };
 
 /// The blocking and asynchronous forms of what a cache waits for, the same for all caches.
+/// See unless_moved_from().
+[[nodiscard]] inline const std::shared_ptr<cache_hub>& hub_of(const std::shared_ptr<cache_hub>& own) {
+  return unless_moved_from(own, [] {
+    return std::make_shared<cache_hub>(operations(), cache_settings{"cache", moved_from_path});
+  });
+}
+
 result<void> start_cache(const std::shared_ptr<cache_hub>& hub, call_options wait);
 void async_start_cache(const std::shared_ptr<cache_hub>& hub, handler<void> done, call_options wait);
 result<void> wait_for_cache(const std::shared_ptr<cache_hub>& hub, std::int64_t zxid, call_options wait);

@@ -7,7 +7,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <array>
 #include <charconv>
 #include <filesystem>
 #include <map>
@@ -19,17 +18,6 @@
 
 namespace zkr::cli {
 namespace {
-
-/// Returns an empty string if the file cannot be read, which usually means that the process has exited.
-std::string read_proc_file(const std::string& path) {
-  const descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  std::string text;
-  std::array<char, 4096> buffer{};
-  for (ssize_t size = 0; file && (size = ::read(file.get(), buffer.data(), buffer.size())) > 0;) {
-    text.append(buffer.data(), static_cast<std::size_t>(size));
-  }
-  return text;
-}
 
 /// Returns the entries of a directory whose names are numbers: processes or threads.
 std::vector<pid_t> numbered_entries(const std::string& directory) {
@@ -81,7 +69,7 @@ class child_index {
     if (lookup_ == child_lookup::scan) return scanned_[parent];
     std::vector<pid_t> children;
     for (const pid_t thread : numbered_entries(fmt::format("/proc/{}/task", parent))) {
-      std::istringstream listed(read_proc_file(fmt::format("/proc/{}/task/{}/children", parent, thread)));
+      std::istringstream listed(detail::read_proc_file(fmt::format("/proc/{}/task/{}/children", parent, thread)));
       for (pid_t child = 0; listed >> child;) children.push_back(child);
     }
     return children;
@@ -110,24 +98,6 @@ std::vector<process_info> walk_descendants(child_index& index) {
 }
 
 }  // namespace
-
-std::optional<process_info> read_process(pid_t pid) {
-  // The format is "PID (NAME) STATE PARENT GROUP ...", and NAME may contain any character. See proc(5).
-  const auto text = read_proc_file(fmt::format("/proc/{}/stat", pid));
-  const auto open = text.find('(');
-  const auto close = text.rfind(')');
-  if (open == std::string::npos || close == std::string::npos) return std::nullopt;
-  process_info process{.pid = pid, .name = text.substr(open + 1, close - open - 1)};
-  std::istringstream fields(text.substr(close + 1));
-  std::string field;
-  fields >> field >> process.parent >> process.group;
-  const bool main_thread_exited = field == "Z";
-  int threads = 0;
-  for (int number = 6; number < 20; ++number) fields >> field;
-  fields >> threads >> field >> process.start_time;
-  process.zombie = main_thread_exited && threads <= 1;
-  return fields ? std::optional(process) : std::nullopt;
-}
 
 child_lookup best_child_lookup() {
   return ::access("/proc/thread-self/children", R_OK) == 0 ? child_lookup::children_files : child_lookup::scan;

@@ -2,24 +2,16 @@
 
 #include <sys/types.h>
 
-#include <cstdint>
-#include <optional>
-#include <string>
 #include <vector>
+
+#include "core/process_info.hpp"
 
 // Finds and signals the descendants of this process, whatever their process group or session. The process must be a
 // child subreaper (PR_SET_CHILD_SUBREAPER), so that orphans remain its descendants, and must have a single thread.
 namespace zkr::cli {
 
-/// A process, as /proc/PID/stat described it at one moment.
-struct process_info {
-  pid_t pid = 0;
-  pid_t parent = 0;
-  pid_t group = 0;
-  std::uint64_t start_time = 0;  ///< Distinguishes the process from a later one that reuses its PID.
-  bool zombie = false;
-  std::string name = {};
-};
+using detail::process_info;
+using detail::read_process;
 
 /// How to find the children of a process.
 enum class child_lookup {
@@ -33,9 +25,6 @@ enum class child_lookup {
 /// Lists the descendants, parents before their children. The list can miss a process that is created or orphaned during
 /// the call, but it never contains a process that is not a descendant.
 [[nodiscard]] std::vector<process_info> list_descendants(child_lookup lookup);
-
-/// Describes one process. Returns nothing if it does not exist or /proc is not mounted.
-[[nodiscard]] std::optional<process_info> read_process(pid_t pid);
 
 /// Signals a listed process. Does nothing if the process has exited, even if another process has its PID by now.
 void signal_process(const process_info& process, int signal);

@@ -227,12 +227,6 @@ result<void> client_core::set_servers(const std::string& hosts) {
   return {};
 }
 
-void client_core::close() noexcept {
-  const auto ended = begin_close();
-  watched_.close();
-  if (ended && runtime().may_block()) ended->wait_for(options_.close_timeout);
-}
-
 std::shared_ptr<gate> client_core::begin_close(unique_function<void()> then) noexcept {
   std::shared_ptr<session_link> link;
   bool was_connected = false;

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <vector>
 
+#include "client/core/accepted_work.hpp"
 #include "client/core/call_queue.hpp"
 #include "client/crash/crash_guard.hpp"
 #include "client/lease/lease_keeper.hpp"
@@ -62,6 +63,11 @@ class client_core : public std::enable_shared_from_this<client_core> {
   /// The same without the wait, and for this session alone. @return what opens at the session's end; or nothing.
   /// If it returns a gate, it also calls `then` when the gate opens.
   std::shared_ptr<gate> begin_close(unique_function<void()> then = {}) noexcept;
+  /// Like begin_close(), but recipes first get some time for their accepted work. Meanwhile the client counts as closed for
+  /// the application.
+  std::shared_ptr<gate> begin_orderly_close(unique_function<void()> then = {}) noexcept;
+  /// See recipes::keep_open().
+  [[nodiscard]] std::shared_ptr<void> keep_open(unique_function<void()> hurry);
 
   [[nodiscard]] result<session_ticket> ticket() const;
   void adopt_session() noexcept;
@@ -184,6 +190,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::shared_ptr<call> audit_request;  ///< Queued or in flight.
   };
   class section;
+  class delayed_close;
 
   // Reports of the transport, by way of its link.
   void on_session_event(const session_link& from, const transport::session_event& event);
@@ -292,6 +299,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
   crash_guard guard_;  ///< It does not change once the client has started.
   watch_budget watched_;
+  accepted_work accepted_;
   std::mutex changing_servers_;  ///< Taken before mutex_.
 
   std::mutex telling_;  ///< One on_load() after the other; taken before mutex_.
@@ -300,6 +308,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   mutable spinning_mutex mutex_;
   // Everything below is guarded by mutex_.
   session_machine machine_;
+  std::shared_ptr<gate> closing_;  ///< Set by an orderly close that has to wait. It opens at the end of the session.
   std::optional<transport::session_event> greeting_;  ///< Of a session that is not used before its chroot is there.
   std::optional<error> chroot_problem_;               ///< Why it could not be made.
   std::string trouble_;                               ///< Why the last attempt to connect has failed,

@@ -49,7 +49,7 @@ void client_core::submit(const std::shared_ptr<call>& one, const call_options& w
     const auto& info = machine_.info();
     if (one->refused) {
       finish(held, one, *one->refused);
-    } else if (info.state == session_state::closed) {
+    } else if (info.state == session_state::closed || (closing_ && !one->internal)) {
       fail(held, one, errc::closed);
     } else if ((one->generation != 0 && one->generation != info.generation) ||
                (info.state == session_state::lost &&

@@ -222,7 +222,9 @@ std::shared_ptr<void> client_core::let_go(const void* what) {
 
 session_info client_core::session() const {
   const std::scoped_lock lock(mutex_);
-  return machine_.info();
+  auto info = machine_.info();
+  if (closing_) info.state = session_state::closed;
+  return info;
 }
 
 std::int64_t client_core::last_zxid() const {

@@ -2,7 +2,7 @@
 
 #include "client/core/core_section.hpp"
 #include "client/core/question_call.hpp"
-#include "client/uuid.hpp"
+#include "client/session/uuid.hpp"
 
 // Sends the requests of the stray_search that follows a reconnect.
 namespace zkr::detail {

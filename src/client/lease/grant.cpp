@@ -5,6 +5,7 @@
 #include "client/dispatch/deferred_work.hpp"
 #include "client/lease/grant_state.hpp"
 #include "zkrecipes/recipes/machine.hpp"
+#include "zkrecipes/turn.hpp"
 
 namespace zkr {
 namespace detail {
@@ -61,7 +62,18 @@ grant::~grant() {
 bool grant::held() const noexcept { return state_ && state_->held(); }
 duration grant::remaining() const noexcept { return state_ ? state_->remaining() : duration::zero(); }
 time_point grant::valid_until() const noexcept { return state_ ? state_->valid_until() : time_point::min(); }
-std::stop_token grant::at_risk() const noexcept { return state_ ? state_->at_risk() : std::stop_token(); }
+
+std::stop_token grant::at_risk() const noexcept {
+  if (!state_) return {};
+  state_->note_listener();
+  return state_->at_risk();
+}
+
+bool detail::was_told_to_stop(const grant& held) noexcept {
+  const auto& state = grant_access::state(held);
+  return state && state->has_listener() && state->at_risk().stop_requested();
+}
+
 std::stop_token grant::lost() const noexcept { return state_ ? state_->lost() : std::stop_token(); }
 std::int64_t grant::fencing_token() const noexcept { return state_ ? state_->from().fencing_token : 0; }
 
@@ -81,16 +93,16 @@ result<void> grant::release() noexcept {
 result<void> grant::release(call_options wait) {
   if (!state_) return error(errc::ownership_lost, "release");
   return recipes::block_on<void>(state_->client(), "release", [&](handler<void> done) {
-    recipes::limit(state_->client(), "release", std::move(done), wait,
-                   [&](handler<void> limited) { (void)state_->release(std::move(limited)); });
+    recipes::limit_write(state_->client(), "release", std::move(done), wait,
+                         [&](handler<void> limited) { (void)state_->release(std::move(limited)); });
   });
 }
 
 void detail::async_release(grant& held, handler<void> done, call_options wait) {  // NOLINT: as all asynchronous forms
   const auto& state = grant_access::state(held);
   if (!state || state->forked()) return held.async_release(std::move(done));
-  recipes::limit(state->client(), "release", recipes::on_handlers(state->client(), std::move(done)), wait,
-                 [&](handler<void> limited) { (void)state->release(std::move(limited)); });
+  recipes::limit_write(state->client(), "release", recipes::on_handlers(state->client(), std::move(done)), wait,
+                       [&](handler<void> limited) { (void)state->release(std::move(limited)); });
 }
 
 void grant::async_release(unique_function<void(result<void>)> done) {

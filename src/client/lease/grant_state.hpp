@@ -128,6 +128,9 @@ class grant_state {
   [[nodiscard]] const operations& client() const noexcept { return client_; }
   [[nodiscard]] std::uint64_t generation() const noexcept { return generation_; }
   [[nodiscard]] std::stop_token at_risk() const noexcept { return at_risk_.get_token(); }
+  /// Records that the holder has asked for at_risk().
+  void note_listener() noexcept { has_listener_.store(true, std::memory_order_relaxed); }
+  [[nodiscard]] bool has_listener() const noexcept { return has_listener_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::stop_token lost() const noexcept { return lost_.get_token(); }
 
  private:
@@ -158,6 +161,7 @@ class grant_state {
   const releaser give_back_;
   mutable std::atomic<bool> ended_{false};
   std::atomic<bool> released_{false};
+  std::atomic<bool> has_listener_{false};
   std::stop_source at_risk_;
   std::stop_source lost_;
 

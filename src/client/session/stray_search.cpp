@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/fence.hpp"
+#include "client/session/fence_reply.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::detail {

@@ -98,7 +98,8 @@ void participant::look_for_session() {
 }
 
 void participant::look_at_lease() {
-  if (gone_ != 0 && (dead_ || closed_ || client_.session().id != gone_)) gone_ = 0;
+  // A restore can bring a session back.
+  if (gone_ != 0 && (dead_ || closed_ || client_.session().id != gone_ || world_.has_session(gone_))) gone_ = 0;
   if (gone_ != 0 && client_access::lease_in_force(client_)) into_.judge().outlived();
 }
 

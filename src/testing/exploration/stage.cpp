@@ -225,10 +225,19 @@ void stage::look_for_livelock() {
 }
 
 void stage::no_recovery(const std::string& what) {
-  for (std::size_t i = 1; i < world_.server_count(); ++i) {
-    if (world_.nodes_of(i) != world_.nodes_of(0)) {
-      return judge_.broken("servers agree", "internal error in the simulation: its servers have different znodes");
+  const auto agree = [this] {
+    for (std::size_t i = 1; i < world_.server_count(); ++i) {
+      if (world_.nodes_of(i) != world_.nodes_of(0)) return false;
     }
+    return true;
+  };
+  // A write may be in flight. Paused processes send no further ones.
+  if (!agree()) {
+    for (const auto& one : all_) one->process().pause();
+    if (!world_.run_until(agree, bounds_.convergence)) {
+      judge_.broken("servers agree", "internal error in the simulation: its servers have different znodes");
+    }
+    for (const auto& one : all_) one->process().resume();
   }
   judge_.broken("recovery", what + " after the faults ended");
 }

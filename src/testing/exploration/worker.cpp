@@ -53,8 +53,9 @@ bool worker::withdraw() {
   return true;
 }
 
+/// A closing client waits for accepted work, for half of its `close_timeout`.
 void worker::hurry() {
-  for (auto& one : calls_) one.due = std::min(one.due, into().now());
+  for (auto& one : calls_) one.due = std::min(one.due, end_of(client_options().close_timeout / 2));
 }
 
 void worker::excuse() {

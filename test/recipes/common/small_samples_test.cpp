@@ -56,13 +56,27 @@ TEST_F(SmallSamples, update) {
   EXPECT_EQ(client.get("/app/hosts").value().data, "host-1\n");
 }
 
-TEST_F(SmallSamples, work_queue) {
-  const auto make_thumbnail = [](const std::string& /*photo*/, const std::stop_token& /*stop*/) { return true; };
-  // sample work_queue
+TEST_F(SmallSamples, queue_worker) {
+  std::stop_source stopping;
+  const auto shutdown = stopping.get_token();
+  const auto make_thumbnail = [&](const std::string& /*photo*/) { stopping.request_stop(); };
+  // sample queue_worker
   zkr::work_queue queue(client, {.path = "/jobs/thumbnails"});
   queue.put("photo-17").value();  // in a producer
 
-  auto task = queue.take().value();  // in a worker's loop
+  const auto work = [&](zkr::claimed_task& task) { make_thumbnail(task.data()); };  // throws if it fails
+  const auto ended = queue.run(work, {.stop = shutdown});                           // in each worker
+  if (ended.error().code() != zkr::errc::cancelled) std::cerr << ended.error().message() << '\n';
+  // end
+  EXPECT_EQ(queue.status().value().stored, 0U);
+}
+
+TEST_F(SmallSamples, work_queue) {
+  const auto make_thumbnail = [](const std::string& /*photo*/, const std::stop_token& /*stop*/) { return true; };
+  zkr::work_queue queue(client, {.path = "/jobs/thumbnails"});
+  queue.put("photo-17").value();
+  // sample work_queue
+  auto task = queue.take().value();
   if (make_thumbnail(task.data(), task.lost())) {
     zkr::transaction writes;
     writes.create("/jobs/" + task.data() + "-done");

@@ -27,32 +27,25 @@ struct partition_samples : ::testing::Test {
 TEST_F(partition_samples, member) {
   std::atomic<int> batches = 0;
   std::atomic<int> begun = 0;
+  std::stop_source stopping;
+  const auto shutdown = stopping.get_token();
   const auto process_batch = [&](int /*number*/, const std::string& from, std::int64_t /*token*/) {
-    begun += from.empty() ? 1 : 0;
+    if (from.empty() && ++begun == 4) stopping.request_stop();
     std::this_thread::yield();
     return std::to_string(++batches);
   };
-  const auto wait_for_shutdown = [&] { EXPECT_TRUE(zkr::testing::eventually([&] { return begun >= 4; })); };
 
   // sample member
-  const auto work = [&](zkr::partition owned) {
+  zkr::partition_group group(client, {.path = "/app/orders", .id = "worker-1", .initial_count = 4});
+  const auto work = [&](zkr::partition& owned) {
     std::string position = owned.checkpoint();  // where the previous owner stopped
     while (owned.held() && !owned.at_risk().stop_requested()) {
       position = process_batch(owned.number(), position, owned.fencing_token());
+      (void)owned.set_checkpoint(position);  // is stored when the partition is released
     }
-    (void)owned.set_checkpoint(position);
-  };  // destroying the partition stores the checkpoint and releases it
-
-  std::map<int, std::jthread> workers;
-  zkr::partition_group group(client, {.path = "/app/orders", .id = "worker-1", .count = 4});
-  const auto start_worker = [&](zkr::partition owned) {
-    const int number = owned.number();
-    workers[number] = std::jthread(work, std::move(owned));
   };
-  group.join({.on_assigned = start_worker}).value();
-
-  wait_for_shutdown();
-  group.drain({.timeout = 30s}).value();  // hands the partitions to the other members
+  const auto ended = group.run(work, {.stop = shutdown});  // hands the partitions over at the end
+  if (ended.error().code() != zkr::errc::cancelled) std::cerr << ended.error().message() << '\n';
   // end
   EXPECT_EQ(client.children("/app/orders/checkpoints").value().names.size(), 4U);
 }

@@ -27,6 +27,7 @@ read_options watch_once(party& p) {
 }
 
 void expect_event(party& p, std::int64_t stat_t::*field, std::int64_t seen) {
+  if (!p.has<std::shared_ptr<int>>()) return;
   p.eventually("the watch reports the change", [&p, field, seen, fired = p.get<std::shared_ptr<int>>()] {
     return *fired == 1 || stat_of(p, "/n").*field == seen;
   });

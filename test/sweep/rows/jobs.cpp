@@ -12,15 +12,8 @@ namespace {
 constexpr std::chrono::seconds period{2};
 
 scheduled_job& job_of(party& p) {
-  // This is the wall clock of the simulated servers.
-  const auto clock = [&world = p.world] {
-    return job_time(1'700'000'000s) + std::chrono::floor<std::chrono::milliseconds>(world.elapsed());
-  };
-  return p.object<scheduled_job>(scheduled_job_options{.path = lock_path,
-                                                       .schedule = job_schedule::every(period).value(),
-                                                       .id = p.name,
-                                                       .retry_delay = 50ms,
-                                                       .clock = clock});
+  return p.object<scheduled_job>(scheduled_job_options{
+      .path = lock_path, .schedule = job_schedule::every(period).value(), .id = p.name, .retry_delay = 50ms});
 }
 
 int successes(party& p, const std::function<bool(const job_record&)>& is_meant) {
@@ -98,8 +91,8 @@ table job_rows() {
   using namespace of_jobs;
   const recipe on{.remains = {lock_path, "/lock-runs"}};
   return {
-      {on, start_next(), {start_next()}}, {on, start_due(), {start_next()}},
-      {on, finish(), {start_next()}},     {on, release("scheduled_job", start_next()), {start_next()}},
+      {on, start_next(), {start_next()}},        {on, start_due(), {start_next()}},
+      {on, accepting(finish()), {start_next()}}, {on, release("scheduled_job", start_next()), {start_next()}},
       {on, history(), {start_next()}},
   };
 }

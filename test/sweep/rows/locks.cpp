@@ -1,8 +1,8 @@
 // mutex, shared_mutex, semaphore and multi_lock, and `zkr break` on them.
 
-#include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "kit/lock_break.hpp"
 #include "sweep/rows/rows.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/multi_lock.hpp"
 
 namespace zkr::sweep {
@@ -50,18 +50,17 @@ void lock_in_cohort(party& p) {
 bool is_revoked(party& p) { return contains(p.world.data(p.target), "__REVOKE__"); }
 
 operation revoke(const operation& acquire) {
-  return {
-      .name = "mutex.request_revocation",
-      .prepare = [acquire](party& p) { aim_at_holder(p, acquire); },
-      .start =
-          [](party& p) {
-            mutex_of(p).async_request_revocation({.id = {}, .path = p.target, .fencing_token = p.number}, p.done(),
-                                                 p.wait);
-          },
-      .applied = is_revoked,
-      // A break asks for more than a revocation does.
-      .achieved = [](party& p) { return is_revoked(p) || p.world.data(p.target).starts_with(detail::break_mark); },
-      .errors = {errc::no_node}};
+  return {.name = "mutex.request_revocation",
+          .prepare = [acquire](party& p) { aim_at_holder(p, acquire); },
+          .start =
+              [](party& p) {
+                mutex_of(p).async_request_revocation({.id = {}, .path = p.target, .fencing_token = p.number}, p.done(),
+                                                     p.wait);
+              },
+          .applied = is_revoked,
+          // A break asks for more than a revocation does.
+          .achieved = [](party& p) { return is_revoked(p) || p.world.data(p.target).starts_with(detail::break_mark); },
+          .errors = {errc::no_node}};
 }
 
 void await_revocation(party& p) {
@@ -169,7 +168,9 @@ operation delete_foreigner() {
 void give_up_on_foreigner(party& p) {
   break_foreigner(p, false);
   if (p.index != 0) return;  // The repetition may find what a killed break has left.
-  p.eventually("the znode has its former data", [&p] { return p.world.data(foreign_znode) == "x"; });
+  p.eventually("the znode has its former data", [&p] {
+    return p.world.data(foreign_znode) == "x" || p.wait.stop.stop_requested();  // A stopped break leaves its mark.
+  });
 }
 
 }  // namespace

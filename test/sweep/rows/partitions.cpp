@@ -41,8 +41,10 @@ void join(party& p) {
       if (held.resource == resource(number)) (void)held.what->release();
     }
   };
-  const int known_count = p.world.exists("/g/config") ? 0 : first_count;
-  p.keep(partition_group(p.client, {.path = "/g", .id = p.name, .count = known_count, .id_wait = scene::patience}))
+  p
+      .keep(partition_group(
+          p.client,
+          {.path = "/g", .id = p.name, .drain_timeout = 1s, .id_wait = scene::patience, .initial_count = first_count}))
       .async_join({on_assigned, on_revoked}, p.done(), p.wait);
 }
 
@@ -54,7 +56,9 @@ operation joining() {
     join(p);
     p.eventually("every partition has an owner", [&p] { return !contains(owners(p.world), "-"); });
   };
-  return {.name = "partition_group.join", .start = start, .achieved = is_member};
+  return {.name = "partition_group.join", .start = start, .achieved = is_member, .progress = [](party& p) {
+            return !p.holdings.empty();
+          }};
 }
 
 /// Joins, and waits until the group is at rest.
@@ -181,9 +185,14 @@ table partition_rows() {
       {on, joins, {joins}},
       {on, drains, {joins, drains}},
       {on, {"partition_group.leave_for_restart", own_a_partition, leave_for_restart, {}, has_left}, {joins}},
-      {on, save_checkpoint(), {joins}},
+      {on, accepting(save_checkpoint()), {joins}},
       {on,
-       {"partition.set_checkpoint", own_a_partition, set_checkpoint, {}, has_own_checkpoint, {errc::ownership_lost}},
+       accepting({"partition.set_checkpoint",
+                  own_a_partition,
+                  set_checkpoint,
+                  {},
+                  has_own_checkpoint,
+                  {errc::ownership_lost}}),
        {joins}},
       {on, release_partition(), {joins}},
 

@@ -161,16 +161,16 @@ table queue_rows() {
                              if (p.index == 2) supply(p);
                            }));
   return {
-      {on, puts_one, {puts_one}},
-      {on, putting("put_many", put_many), {puts_one}},
+      {on, accepting(puts_one), {puts_one}},
+      {on, accepting(putting("put_many", put_many)), {puts_one}},
       {on, taking(), {taking()}},
       {on, idles, {puts_one}},
       {on, {"work_queue.take_many", supply_two, take_many}, {taking()}},
       {on, {"work_queue.try_take", supply, try_take}, {taking()}},
-      {on, finish(), {taking()}},
+      {on, accepting(finish()), {taking()}},
       {on, fail("retry", after_failure::retry), {taking({})}},
       {on, fail("put_back", after_failure::put_back), {taking({})}},
-      {on, fail("dead_letter", after_failure::dead_letter), {taking()}},
+      {on, accepting(fail("dead_letter", after_failure::dead_letter)), {taking()}},
       {on, release("work_queue", taking()), {taking({})}},
       {on, retry(), {discard()}},
       {on, discard(), {retry()}},

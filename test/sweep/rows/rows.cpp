@@ -19,6 +19,11 @@ operation named(std::string name, operation what) {
   return what;
 }
 
+operation accepting(operation what) {
+  what.accepts = true;
+  return what;
+}
+
 operation set_znode(const std::string& path) {
   return {.name = "operations.set",
           .prepare = [path](party& p) { p.world.ensure(path, "old"); },

@@ -14,12 +14,6 @@
 #include "zkrecipes/operations.hpp"
 #include "zkrecipes/recipes/kit/events.hpp"
 
-namespace zkr::detail {
-/// Reads the ACL of any one child of a znode, or fails with `no_node`. `done` runs where the client's machines run, and not
-/// on the user's executor.
-void read_acl_of_a_child(const operations& client, const std::string& path, handler<acl_list> done, call_options wait);
-}  // namespace zkr::detail
-
 namespace zkr::recipes {
 
 /// Adds a write that is applied only if the znode has exactly this version, and that never leaves the version at -1.

@@ -6,6 +6,7 @@
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
 /// docs/own_recipe.md).
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -25,6 +26,11 @@ void open_gate(gate& which);
 void await_gate(gate& which);
 /// Calls `start`, and does the client's resulting work on this thread, which is about to wait anyway.
 void start_here(unique_function<void()> start);
+/// Passes the message of an exception to observer::on_callback_exception().
+void report_exception(const operations& client, std::string_view what);
+/// Returns how long the session of a crashed process with this client's options lives on before its companion closes it, or
+/// `std::nullopt` without client_options::close_on_crash.
+[[nodiscard]] time_limit close_on_crash_delay(const operations& client) noexcept;
 }  // namespace zkr::detail
 
 namespace zkr::recipes {
@@ -39,6 +45,17 @@ template <typename T>
     run_handler(client, [done = std::move(done), outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
   };
 }
+
+/// Returns a handle whose handlers run on the same thread as the client's machines, and so must not block. Use it for every
+/// step that other processes wait for, because the application can hold up the client's executor for ever.
+[[nodiscard]] operations on_machine_thread(const operations& client);
+
+/// Delays client::close() for as long as the returned object exists, but for at most half of client_options::close_timeout.
+/// Hold one from the moment at which a call accepts a write until that write is stored or has failed.
+///
+/// @param client The client.
+/// @param hurry If it is not empty, it is called when the client begins to close, on the thread that closes it.
+[[nodiscard]] std::shared_ptr<void> keep_open(const operations& client, unique_function<void()> hurry = {});
 
 /// Keeps the client ready to acquire a grant quickly, for as long as the returned object exists. Recipe objects that
 /// acquire grants hold one.
@@ -61,6 +78,8 @@ void report_problem(const operations& client, const error& problem);
 
 /// Returns the current time of the client's runtime, which is virtual in a simulation.
 [[nodiscard]] time_point clock_now(const operations& client) noexcept;
+/// Returns the time of day of the client's runtime, which is virtual in a simulation.
+[[nodiscard]] std::chrono::sys_time<std::chrono::milliseconds> wall_clock_now(const operations& client) noexcept;
 /// Returns a random number for choices and jitter. It is not suitable for cryptography. In a simulation, it depends on
 /// the seed.
 [[nodiscard]] std::uint64_t random_number(const operations& client) noexcept;
@@ -90,6 +109,10 @@ class report_gate {
 /// operation in errors, and must be a string literal.
 void limit(const operations& client, std::string_view what, handler<void> done, const call_options& wait,
            unique_function<void(handler<void>)> start);
+
+/// Like limit(), for a write that goes on after the wait has ended. `timed_out` and `cancelled` have outcome::unknown.
+void limit_write(const operations& client, std::string_view what, handler<void> done, const call_options& wait,
+                 unique_function<void(handler<void>)> start);
 
 /// Returns the error that a blocking call must fail with on this thread (`would_deadlock` or `closed`), or
 /// `std::nullopt` if the thread may block.

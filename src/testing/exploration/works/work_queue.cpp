@@ -75,10 +75,12 @@ class work_queue_work final : public exploration_work {
     for (auto* const one : all_) {
       while (!one->tasks.empty()) end_task(*one, finishes, {});
       if (!one->takes) take(*one, {});
-      if (one->owes_a_put && one->calls == 0) put(*one, {});
     }
     if (auto& first = all_[0]; first.calls == 0) {
       for (const auto& path : world_.nodes("/q/dead/")) retry(first, std::stoll(path.substr(path.rfind('/') + 1)));
+    }
+    for (auto* const one : all_) {
+      if (one->owes_a_put && one->calls == 0) put(*one, {});
     }
     if (!all_.all([](const queue_member& one) { return one.calls == 0; })) return false;
     for (const auto* directory : {"/q/tasks/", "/q/taken/", "/q/later/", "/q/dead/"}) {

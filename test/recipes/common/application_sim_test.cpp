@@ -1,0 +1,195 @@
+#include <gtest/gtest.h>
+
+#include <map>
+
+#include "sim/wait_for.hpp"
+#include "support/code_of.hpp"
+#include "zkrecipes/recipes/leader_election.hpp"
+#include "zkrecipes/recipes/partition_group.hpp"
+#include "zkrecipes/recipes/partition_map.hpp"
+#include "zkrecipes/recipes/scheduled_job.hpp"
+#include "zkrecipes/recipes/work_queue.hpp"
+
+// Where the application's code meets a recipe, beyond what the sweep varies.
+namespace zkr::testing::application_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct application : ::testing::Test {
+  template <typename T = void, typename Start>
+  result<T> call(Start start) {
+    return wait_for<T>(world, start);
+  }
+  errc join(partition_group& group, std::map<int, partition>& owned) {
+    partition_handlers handlers{[&owned](partition given) { owned[given.number()] = std::move(given); },
+                                [this, &owned](int number) {
+                                  owned.erase(number);
+                                  ++revoked;
+                                }};
+    const auto joined = call([&](auto done) { group.async_join(std::move(handlers), std::move(done)); });
+    world.run_for(1s);
+    return code_of(joined);
+  }
+  claimed_task take(work_queue& queue) {
+    return call<claimed_task>([&](auto done) { queue.async_take(std::move(done)); }).value();
+  }
+  std::optional<claimed_task> try_take(const operations& on) {
+    work_queue queue(on, {.path = "/q", .retry_delay = 0s});
+    return call<std::optional<claimed_task>>([&](auto done) { queue.async_try_take(std::move(done)); }).value();
+  }
+
+  simulation world;
+  simulation::process& process = world.add_process();
+  client zk = process.connect({.session_timeout = 4s}).value();
+  client other = world.add_process().connect().value();
+  int revoked = 0;
+};
+
+TEST_F(application, a_restart_without_a_confirmed_reservation_is_an_error) {
+  std::map<int, partition> owned;
+  partition_group group(zk, {.path = "/g", .id = "a", .count = 2});
+  ASSERT_EQ(join(group, owned), errc::ok);
+  process.cut();
+  const auto left = call([&](auto done) { group.async_leave_for_restart(5min, std::move(done)); });
+  ASSERT_EQ(code_of(left), errc::ownership_lost);
+  EXPECT_EQ(left.error().outcome(), outcome::unknown);
+}
+
+TEST_F(application, a_member_that_drains_cannot_reserve_its_partitions_any_more) {
+  std::map<int, partition> owned;
+  partition_group group(zk, {.path = "/g", .id = "a", .count = 2});
+  ASSERT_EQ(join(group, owned), errc::ok);
+  group.async_drain({});
+  EXPECT_EQ(code_of(call([&](auto done) { group.async_leave_for_restart(5min, std::move(done)); })),
+            errc::invalid_state);
+}
+
+TEST_F(application, a_member_with_an_initial_count_creates_the_group_or_accepts_its_count) {
+  std::map<int, partition> owned;
+  for (const int stored : {2, 5}) {
+    partition_group group(zk, {.path = "/g", .id = "a", .initial_count = 2});
+    ASSERT_EQ(join(group, owned), errc::ok);
+    EXPECT_EQ(std::ssize(owned), stored);
+    EXPECT_TRUE(call([&](auto done) { group.async_drain(std::move(done)); }));
+    EXPECT_TRUE(call([&](auto done) { partition_admin(zk, "/g").async_grow(5, std::move(done)); }));
+  }
+  partition_group both(zk, {.path = "/g", .id = "a", .count = 5, .initial_count = 2});
+  EXPECT_EQ(join(both, owned), errc::invalid_argument);
+}
+
+TEST_F(application, a_member_that_restarts_waits_for_the_companion_of_its_predecessor) {
+  const client_options options{.session_timeout = 8s, .close_on_crash = true, .close_on_crash_delay = 2s};
+  auto& host = world.add_process();
+  const auto before = host.connect(options).value();
+  std::map<int, partition> earlier;
+  partition_group predecessor(before, {.path = "/g", .id = "a", .count = 2});
+  ASSERT_EQ(join(predecessor, earlier), errc::ok);
+  host.restart();
+  const auto crashed = world.now();
+  const auto after = host.connect(options).value();
+  std::map<int, partition> owned;
+  partition_group successor(after, {.path = "/g", .id = "a", .count = 2});
+  EXPECT_EQ(join(successor, owned), errc::ok);
+  EXPECT_EQ(owned.size(), 2U);
+  EXPECT_GT(world.now() - crashed, 3s);
+  EXPECT_LT(world.now() - crashed, 4s);
+  EXPECT_EQ(code_of(after.ticket()), errc::invalid_state);
+}
+
+TEST_F(application, a_try_finds_tasks_that_were_put_back_and_those_of_dead_workers) {
+  work_queue producer(other, {.path = "/q"});
+  ASSERT_TRUE(call<std::int64_t>([&](auto done) { producer.async_put("x", std::move(done)); }));
+  auto first = try_take(zk).value();
+  EXPECT_TRUE(call([&](auto done) { first.async_fail({}, after_failure::put_back, std::move(done)); }));
+  const auto second = try_take(zk);
+  ASSERT_TRUE(second.has_value());
+  EXPECT_FALSE(try_take(other).has_value());
+  process.crash();
+  world.run_for(6s);
+  EXPECT_EQ(try_take(other).value().attempt(), 2);
+}
+
+TEST_F(application, a_task_that_may_be_discarded_costs_an_attempt_only_once_it_was_looked_at) {
+  work_queue queue(zk, {.path = "/q", .retry_delay = 0s});
+  queue.async_put("x", {});
+  for (const bool looks : {false, false, true}) {
+    auto task = take(queue);
+    may_be_discarded(task);
+    EXPECT_TRUE(!looks || task.attempt() == 1);
+  }
+  EXPECT_EQ(take(queue).attempt(), 2);
+}
+
+TEST_F(application, a_finish_that_fails_for_another_grant_does_not_say_that_the_task_is_lost) {
+  work_queue queue(zk, {.path = "/q"});
+  queue.async_put("x", {});
+  auto task = take(queue);
+  auto lead = call<leadership>([&](auto done) { leader_election(zk, {"/e"}).async_campaign(std::move(done)); }).value();
+  transaction writes;
+  writes.only_while(lead).create("/done");
+  EXPECT_TRUE(call([&](auto done) { lead.async_resign(std::move(done)); }));
+  EXPECT_EQ(code_of(call([&](auto done) { task.async_finish(writes, std::move(done)); })), errc::bad_version);
+  EXPECT_TRUE(task.held());
+}
+
+TEST_F(application, the_terms_of_one_election_do_not_feed_the_watchdog_of_another) {
+  const watchdog health(zk, 3s, watchdog_scope::while_leading);
+  const auto campaign = [&](const char* path) {
+    leader_election election(zk, {.path = path, .health = health});
+    return call<leadership>([&](auto done) { election.async_campaign(std::move(done)); }).value();
+  };
+  const auto hung = campaign("/one");
+  world.run_for(2s);
+  const auto later = campaign("/two");
+  world.run_for(2s);
+  EXPECT_FALSE(hung.held());
+  EXPECT_TRUE(later.held());
+  health.feed();
+  world.run_for(2s);
+  EXPECT_TRUE(later.held());
+}
+
+TEST_F(application, a_closing_client_accepts_no_call_and_waits_for_accepted_work_only_so_long) {
+  work_queue queue(zk, {.path = "/q"});
+  queue.async_put("x", {});
+  auto task = take(queue);
+  process.cut();
+  std::optional<result<void>> finished;
+  task.async_finish({}, [&](result<void> end) { finished = std::move(end); });
+  zk.close();
+  EXPECT_EQ(zk.session().state, session_state::closed);
+  EXPECT_EQ(code_of(call<stat_t>([&](auto done) { zk.async_exists("/", std::move(done)); })), errc::closed);
+  ASSERT_TRUE(world.run_until([&] { return finished.has_value(); }, client_options().close_timeout));
+  EXPECT_EQ(finished->error().outcome(), outcome::unknown);
+}
+
+TEST(simulated_job, follows_the_simulated_wall_clock) {
+  simulation world;
+  const auto zk = world.add_process().connect().value();
+  scheduled_job job(zk, {.path = "/job", .schedule = job_schedule::every(2s).value(), .max_clock_skew = std::nullopt});
+  const auto run = wait_for<job_run>(world, [&](auto done) { job.async_start_next(std::move(done)); });
+  EXPECT_EQ(run.value().scheduled(), job_time(1'700'000'000s));
+}
+
+TEST(simulated_job, sample) {
+  // sample simulation
+  zkr::testing::simulation world({.seed = 7});
+  auto& first = world.add_process();
+  auto a = first.connect({.session_timeout = 4s}).value();
+  auto b = world.add_process().connect().value();
+
+  zkr::leadership of_a;
+  zkr::leadership of_b;
+  zkr::leader_election(a, {.path = "/e"}).async_campaign([&](auto won) { of_a = std::move(won).value(); });
+  world.run_for(1s);  // virtual time, which takes no real time
+  zkr::leader_election(b, {.path = "/e"}).async_campaign([&](auto won) { of_b = std::move(won).value(); });
+
+  first.cut();  // a loses the network
+  EXPECT_TRUE(world.run_until([&] { return of_b.held(); }));
+  EXPECT_FALSE(of_a.held());
+  // end
+}
+
+}  // namespace
+}  // namespace zkr::testing::application_test

@@ -1,0 +1,194 @@
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <future>
+#include <map>
+#include <mutex>
+#include <set>
+#include <stdexcept>
+#include <thread>
+
+#include "support/code_of.hpp"
+#include "support/eventually.hpp"
+#include "zkrecipes/recipes/partition_group.hpp"
+#include "zkrecipes/recipes/partition_map.hpp"
+#include "zkrecipes/recipes/scheduled_job.hpp"
+#include "zkrecipes/recipes/work_queue.hpp"
+#include "zkrecipes/server.hpp"
+
+// The loops and the shutdowns that block, and so cannot run in the simulation.
+namespace zkr::testing::run_loops_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct exceptions final : observer {
+  std::atomic<int> count = 0;
+  void on_callback_exception(std::string_view /*what*/) override { ++count; }
+};
+
+void await(const std::stop_token& token) {
+  std::promise<void> fired;
+  const std::stop_callback on_stop(token, [&] { fired.set_value(); });
+  fired.get_future().wait();
+}
+
+struct run_loops : ::testing::Test {
+  client open() {
+    return client::connect(
+               {.hosts = host.connect_string(), .session_timeout = 20s, .observer = thrown, .close_timeout = 60s})
+        .value();
+  }
+  std::string checkpoint(int number) {
+    const auto found = zk.get("/g/checkpoints/" + std::to_string(number));
+    return found ? found->data : "";
+  }
+
+  server host = server::start({.tick_time = 1s}).value();
+  std::shared_ptr<exceptions> thrown = std::make_shared<exceptions>();
+  client zk = open();
+  std::stop_source stop;
+  const call_options until_stop{.stop = stop.get_token()};
+};
+
+TEST_F(run_loops, a_queue_finishes_a_task_whose_function_returns_and_fails_one_whose_function_throws) {
+  work_queue queue(zk, {.path = "/q", .max_attempts = 2, .retry_delay = 0s});
+  ASSERT_TRUE(queue.put_many({"good", "bad", "own"}));
+  std::multiset<std::string> seen;
+  const auto work = [&](claimed_task& task) {
+    seen.insert(task.data());
+    if (seen.size() == 4) stop.request_stop();
+    if (task.data() == "bad") throw std::runtime_error("cannot decode");
+    if (task.data() == "own") (void)task.finish(transaction().create("/done"));
+  };
+  EXPECT_EQ(code_of(queue.run(work, until_stop)), errc::cancelled);
+  EXPECT_EQ(seen, (std::multiset<std::string>{"bad", "bad", "good", "own"}));
+  EXPECT_EQ(thrown->count, 2);
+  EXPECT_TRUE(zk.exists("/done"));
+  EXPECT_EQ(queue.status().value().stored, 1U);
+  EXPECT_EQ(queue.dead_letters(5).value().at(0).reason, "cannot decode");
+}
+
+TEST_F(run_loops, a_queue_puts_back_a_task_whose_function_was_told_to_stop) {
+  work_queue queue(zk, {.path = "/q", .max_attempts = 1});
+  ASSERT_TRUE(queue.put("long"));
+  const auto work = [&](claimed_task& task) {
+    stop.request_stop();
+    await(task.at_risk());
+  };
+  EXPECT_EQ(code_of(queue.run(work, until_stop)), errc::cancelled);
+  const auto again = work_queue(zk, {.path = "/q"}).try_take().value();
+  ASSERT_TRUE(again.has_value());
+  EXPECT_EQ(again->attempt(), 1);
+}
+
+TEST_F(run_loops, a_job_records_returns_exceptions_and_interruptions) {
+  scheduled_job job(zk, {.path = "/j", .schedule = job_schedule::every(1s).value(), .retry_delay = 0s});
+  int calls = 0;
+  const auto work = [&](job_run& run) {
+    if (++calls == 1) throw std::runtime_error("no disk");
+    if (calls == 2) return;
+    stop.request_stop();
+    await(run.at_risk());
+  };
+  EXPECT_EQ(code_of(job.run(work, until_stop)), errc::cancelled);
+  std::vector<job_outcome> outcomes;
+  for (const auto& one : job.history().value()) {
+    if (one.fencing_token != 0 && one.outcome < job_outcome::missed) outcomes.push_back(one.outcome);
+  }
+  EXPECT_EQ(outcomes, (std::vector{job_outcome::running, job_outcome::succeeded, job_outcome::failed}));
+}
+
+TEST_F(run_loops, each_ends_with_its_timeout_or_its_client_and_needs_a_function) {
+  work_queue queue(zk, {.path = "/q"});
+  scheduled_job job(zk, {.path = "/j", .schedule = job_schedule::every(1h).value(), .start_within = 1ms});
+  const auto all = [&](const auto& work, const call_options& wait) {
+    return std::vector{code_of(queue.run(work, wait)), code_of(job.run(work, wait)),
+                       code_of(partition_group(zk, {.path = "/g", .id = "a", .count = 1}).run(work, wait))};
+  };
+  const auto nothing = [](grant&) {};
+  EXPECT_EQ(all(nothing, {.timeout = 100ms}), std::vector(3, errc::timed_out));
+  EXPECT_EQ(all(nullptr, {}), std::vector(3, errc::invalid_argument));
+  zk.close();
+  EXPECT_EQ(all(nothing, {}), std::vector(3, errc::closed));
+}
+
+TEST_F(run_loops, a_group_goes_on_beside_functions_that_hang_throw_or_ignore_their_token) {
+  std::promise<void> unhang;
+  std::atomic<int> begun = 0;
+  const std::function<void(partition&)> work = [&, hung = unhang.get_future().share()](partition& owned) {
+    ++begun;
+    if (owned.number() == 0) return hung.wait();
+    if (owned.number() == 1) throw std::runtime_error("corrupt");
+    if (owned.number() == 2) return await(owned.lost());
+    await(owned.at_risk());
+    (void)owned.set_checkpoint("stored");
+  };
+  // A hung partition moves when its lease has run out too.
+  auto first = client::connect({.hosts = host.connect_string(), .session_timeout = 4s, .observer = thrown}).value();
+  partition_group group(first, {.path = "/g", .id = "a", .drain_timeout = 1s, .initial_count = 4});
+  auto ended = std::async(std::launch::async, [&] { return code_of(group.run(work, until_stop)); });
+  EXPECT_TRUE(eventually([&] { return begun >= 5 && thrown->count >= 2; })) << "a function that throws is called again";
+
+  stop.request_stop();
+  std::mutex mutex;
+  std::set<int> taken;
+  std::jthread other([&](const std::stop_token& own_stop) {
+    const auto note = [&](partition& owned) {
+      std::unique_lock lock(mutex);
+      taken.insert(owned.number());
+      lock.unlock();
+      await(owned.at_risk());
+    };
+    (void)partition_group(zk, {.path = "/g", .id = "b", .initial_count = 1}).run(note, {.stop = own_stop});
+  });
+  EXPECT_TRUE(eventually(
+      [&] {
+        const std::scoped_lock lock(mutex);
+        return taken.size() == 4;
+      },
+      60s));
+  EXPECT_EQ(ended.wait_for(0s), std::future_status::timeout) << "the call waits for its threads";
+  unhang.set_value();
+  EXPECT_NE(ended.get(), errc::ok);
+}
+
+TEST_F(run_loops, a_group_stores_the_checkpoints_when_it_is_stopped) {
+  std::atomic<int> begun = 0;
+  const auto work = [&](partition& owned) {
+    if (++begun == 3) stop.request_stop();
+    await(owned.at_risk());
+    (void)owned.set_checkpoint("stored");
+  };
+  partition_group group(zk, {.path = "/g", .id = "a", .drain_timeout = 60s, .initial_count = 3});
+  EXPECT_EQ(code_of(group.run(work, until_stop)), errc::cancelled);
+  for (const int number : {0, 1, 2}) EXPECT_EQ(checkpoint(number), "stored");
+  EXPECT_FALSE(zk.exists("/g/members/a"));
+}
+
+TEST_F(run_loops, close_stores_the_checkpoints_of_released_and_of_held_partitions) {
+  for (const std::string round : {"released", "held"}) {
+    auto own = open();
+    std::mutex mutex;
+    std::vector<partition> owned;
+    partition_group group(own, {.path = "/g", .id = round, .count = 2});
+    const auto keep = [&](partition given) {
+      const std::scoped_lock lock(mutex);
+      if (owned.size() < 2) owned.push_back(std::move(given));
+    };
+    ASSERT_TRUE(group.join({keep}));
+    ASSERT_TRUE(eventually([&] {
+      const std::scoped_lock lock(mutex);
+      return owned.size() == 2;
+    }));
+    for (auto& one : owned) {
+      EXPECT_TRUE(one.set_checkpoint(round));
+      if (round == "released") (void)one.release();
+    }
+    own.close();
+    EXPECT_EQ(checkpoint(0) + checkpoint(1), round + round);
+  }
+}
+
+}  // namespace
+}  // namespace zkr::testing::run_loops_test

@@ -38,9 +38,9 @@ target_sources(
     common/read_file.cpp
     common/runnable.cpp
     common/server_clock.cpp
-    common/shell_command.cpp
     common/signals.cpp
     common/stat_text.cpp
+    common/surroundings.cpp
     common/text.cpp
     common/text_table.cpp
     files/defaults_text.cpp
@@ -85,9 +85,9 @@ target_sources(
     nodes/write_commands.cpp
     queue/queue_command.cpp
     queue/work_loop.cpp
+    partitions/checkpoint_files.cpp
     partitions/group_findings.cpp
     partitions/group_text.cpp
-    partitions/partition_job.cpp
     partitions/partitions_command.cpp
     partitions/shard_command.cpp
     partitions/shard_loop.cpp
@@ -101,7 +101,6 @@ target_sources(
     run/handoff_command.cpp
     run/health_check.cpp
     run/event_printer.cpp
-    run/holder.cpp
     run/holder_loop.cpp
     run/job_arguments.cpp
     run/kill_policy.cpp
@@ -110,6 +109,7 @@ target_sources(
     run/reaper_process.cpp
     run/register_command.cpp
     run/register_loop.cpp
+    run/supervised_command.cpp
     run/supervising_child.cpp
     run/supervisor.cpp
     run/supervisor_messages.cpp

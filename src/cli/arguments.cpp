@@ -1,14 +1,12 @@
 #include "cli/arguments.hpp"
 
 #include <algorithm>
-#include <array>
 #include <string_view>
+
+#include "cli/common/command_line.hpp"
 
 namespace zkr::cli {
 namespace {
-
-/// Empty data and payloads, a pattern that matches every line, and a list that allows no four-letter command.
-constexpr std::array<std::string_view, 4> may_be_empty{"DATA", "--payload", "PATTERN", "--four-letter-words"};
 
 /// Whether `name` is an option with a value, of this command or of one that encloses it.
 bool option_has_value(const CLI::App& command, const std::string& name) {
@@ -46,21 +44,11 @@ bool names_queue_action(const CLI::App& app, const std::vector<std::string>& arg
 /// Hides an argument's special form from the parser. No argument can contain this character.
 constexpr char literal_mark = '\0';
 
-bool takes_integer(const CLI::Option& option) {
-  constexpr std::array<std::string_view, 6> names{"N", "K", "INT", "UINT", "PORT", "GENERATION"};
-  const auto type = option.get_type_name();
-  const auto name = type.empty() ? option.get_name() : type.substr(0, type.find(':'));
-  return std::find(names.begin(), names.end(), name) != names.end();
-}
-
 void restore_literal_values(CLI::App& app) {
   for (CLI::Option* option : app.get_options()) {
     if (option->get_items_expected_max() == 0) continue;
-    option->transform([is_integer = takes_integer(*option)](std::string value) {
+    option->transform([](std::string value) {
       std::erase(value, literal_mark);
-      if (is_integer && !value.empty() && value.find_first_not_of("0123456789") == std::string::npos) {
-        value.erase(0, std::min(value.find_first_not_of('0'), value.size() - 1));
-      }
       return value;
     });
   }
@@ -131,10 +119,8 @@ void reject_empty_values(CLI::App& app) {
   const CLI::Validator not_empty(
       [](const std::string& value) { return std::string(value.empty() ? "the value must not be empty" : ""); }, "");
   for (CLI::Option* option : app.get_options()) {
-    const bool is_exempt =
-        std::find(may_be_empty.begin(), may_be_empty.end(), option->get_name()) != may_be_empty.end();
     // Unlike a check, a transformation runs before the option's own checks.
-    if (option->get_items_expected_max() > 0 && !is_exempt) option->transform(not_empty);
+    if (option->get_items_expected_max() > 0 && !allows_empty(*option)) option->transform(not_empty);
   }
   for (CLI::App* command : app.get_subcommands({})) reject_empty_values(*command);
 }

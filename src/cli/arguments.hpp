@@ -21,14 +21,14 @@ namespace zkr::cli {
 /// Replaces `--option=` with `--option` and an empty argument. The parser would take the next argument as the value.
 void separate_empty_values(const CLI::App& app, std::vector<std::string>& arguments);
 
-/// Makes an empty value a usage error for every option and positional argument of `app` and its commands, except for the
-/// few where an empty value has a meaning. An empty value usually comes from a shell variable that is not set.
+/// Makes an empty value a usage error for every option and positional argument of `app` and its commands, except for
+/// those of `allow_empty()`. An empty value usually comes from a shell variable that is not set.
 void reject_empty_values(CLI::App& app);
 
 /// Returns the command of `app` with this name, or null.
 [[nodiscard]] const CLI::App* find_command(const CLI::App& app, const std::string& name);
 
-/// Stops the parser from splitting `[a,b]`, from taking `++` as the end of a command, and from reading `010` as octal.
+/// Stops the parser from splitting `[a,b]`, and from taking `++` as the end of a command.
 /// Call it last, so that all checks see the values as they were typed. `index` is that of the command.
 void keep_values_literal(CLI::App& app, std::vector<std::string>& arguments, std::size_t index);
 

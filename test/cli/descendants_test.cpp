@@ -12,7 +12,6 @@
 #include <string>
 #include <thread>
 
-#include "cli/common/shell_command.hpp"
 #include "cli/run/supervisor.hpp"
 #include "support/eventually.hpp"
 
@@ -27,6 +26,13 @@ class descendants : public ::testing::Test {
     EXPECT_TRUE(kill_all(best_child_lookup()));
     prctl(PR_SET_CHILD_SUBREAPER, 0);
     signals_.restore();
+  }
+
+  static pid_t start_shell(const char* line) {
+    const pid_t shell = fork();
+    if (shell != 0) return shell;
+    execl("/bin/sh", "sh", "-c", line, nullptr);
+    _exit(127);
   }
 
   static bool kill_all(child_lookup lookup) {
@@ -49,7 +55,7 @@ class descendants : public ::testing::Test {
 
 TEST_F(descendants, both_lookups_find_and_kill_other_groups_sessions_and_orphans) {
   for (const auto lookup : {best_child_lookup(), child_lookup::scan}) {
-    ASSERT_GT(start({.text = "timeout 600 sleep 600 & setsid sleep 600 & (setsid sleep 600 &); wait"}, signals_), 0);
+    ASSERT_GT(start_shell("timeout 600 sleep 600 & setsid sleep 600 & (setsid sleep 600 &); wait"), 0);
     EXPECT_TRUE(testing::eventually([&] { return running("sleep", lookup).size() == 3; }));
     for (const auto& process : list_descendants(lookup)) EXPECT_NE(process.pid, getpid());
     EXPECT_TRUE(kill_all(lookup));
@@ -88,7 +94,7 @@ TEST_F(descendants, a_process_runs_until_its_last_thread_has_exited) {
 }
 
 TEST_F(descendants, a_reused_pid_is_not_signalled) {
-  const pid_t shell = start({.text = "sleep 600 & wait $! 2>/dev/null"}, signals_);
+  const pid_t shell = start_shell("sleep 600 & wait $! 2>/dev/null");
   ASSERT_TRUE(testing::eventually([&] { return running("sleep").size() == 1; }));
   const auto grandchild = running("sleep").front();
   auto earlier_owner = grandchild;

@@ -87,6 +87,16 @@ class handoff(tool_test):
         healthy.touch()
         wait_until(lambda: "first" in self.queue(), "the candidate to rejoin")
 
+    def test_a_candidate_whose_latest_check_has_failed_is_no_successor(self):
+        broken = self.folder / "broken"
+        first = self.candidate("first", "--check", f"test ! -e {broken}", "--check-failures", "1000000", "--check-interval", "50ms")
+        second = self.candidate("second", "--check", f"test ! -e {broken}", "--check-failures", "1000000", "--check-interval", "50ms")
+        broken.touch()
+        wait_until(lambda: "second" not in self.queue(), "the candidate to leave")
+        self.assertIn("exited with status 1", second.err())
+        self.fails(1, "unhealthy", "handoff", "/e", "--to", "second")
+        self.assertEqual(first.events("ended"), [])
+
     def test_a_check_that_hangs_is_killed_and_fails(self):
         pid = self.folder / "pid"
         first = self.candidate("first", "--check", f"sleep 1000 & echo $! >{pid}; wait", "--check-timeout", "1s",

@@ -195,6 +195,7 @@ class waiting(tool_test):
             self.assertEqual(self.zkr("lock", "-w", wait, "/taken", "true").returncode, 110, wait)
         self.succeeds("lock", "-w", "2d", "/free", "true")
         self.assertEqual(self.zkr("lock", "-e", "--nb", "-E", "010", "/taken", "true").returncode, 10)
+        self.assertEqual(self.zkr("lock", "-n", "-E", "+010", "/taken", "true").returncode, 10)
         for wait in [".", "1.2.3", "-1", "99999999999"]:
             self.fails(2, "must be a duration", "lock", f"--wait={wait}", "/free", "true")
 

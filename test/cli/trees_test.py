@@ -13,7 +13,6 @@ import stat
 import subprocess
 import unittest
 import urllib.request
-from pathlib import Path
 
 from durable import acl, connection, durable_server, string
 from node_requests import SET_ACL, SET_DATA, create
@@ -531,7 +530,7 @@ class editing(trees_test):
             signal.signal(signal.SIGHUP, signal.SIG_DFL)  # a test's may be ignored
             os.execve(TOOL, [TOOL, "edit", "/a"],
                       os.environ | self.env | {"EDITOR": "sleep 600 #", "VISUAL": "", "TMPDIR": str(self.folder)})
-        wait_until(Path(f"/proc/{child}/task/{child}/children").read_text, "the editor")
+        wait_until(lambda: os.tcgetpgrp(terminal) not in (0, child), "the editor to get the terminal")
         self.assertEqual(len(self.left()), 1)
         os.close(terminal)
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 1)

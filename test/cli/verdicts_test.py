@@ -362,6 +362,7 @@ SLOW_LOOKUP = r"""
 
 extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo* hints, addrinfo** found) {
   if (strcmp(host, "slow.invalid") == 0 && (hints->ai_flags & AI_NUMERICHOST) == 0) {
+    (void)!write(2, "<lookup>", 8);
     sleep(30);
     return EAI_AGAIN;
   }
@@ -389,6 +390,12 @@ class slow_names(fake_ensemble):
         out = self.expect(0, "timed out while resolving", [], *SHORT, "ensemble", "status", "--dir", self.folder)
         self.assertIn("quorum: 2 of 3", out)
         self.assertLess(time.monotonic() - started, 25)
+
+        for server in servers.values():  # the configuration has the slow name too
+            server.answers["conf"] = server.answers["conf"].replace(servers[3].address, "slow.invalid:2181")
+        run = self.zkr(*SHORT, "check", f"slow.invalid,{servers[1].address},{servers[2].address}")
+        self.assertIn(b"timed out while resolving", run.stdout)
+        self.assertEqual(run.stderr, b"<lookup>")
 
 
 if __name__ == "__main__":

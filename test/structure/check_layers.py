@@ -50,7 +50,7 @@ PARTS = {
         "common": ["files"],
         "run": ["files", "common"],
         "queue": ["files", "common", "run"],
-        "trees": ["files", "common"],
+        "trees": ["files", "common", "run"],
         "transfer": ["files", "common", "trees"],
         "partitions": ["files", "common", "run"],
         "breaking": ["files", "common", "partitions"],

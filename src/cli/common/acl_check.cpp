@@ -20,7 +20,8 @@ namespace {
 /// Runs a transaction that creates a znode with the ACL, uses the needed permissions on it, and always fails. In this way
 /// the server evaluates the ACL, with all of its schemes and superusers, and nothing is written.
 /// @return the error of the first operation that failed.
-error probe_acl(operations& client, const acl_list& acl, std::string_view directory, std::int32_t needed) {
+error probe_acl(operations& client, const acl_list& acl, std::string_view directory, std::int32_t needed,
+                const call_options& wait) {
   const auto probe = join_path(directory, fmt::format("zkr-acl-probe-{}-{}", getpid(), nanoseconds(boot_clock::now())));
   transaction steps;
   steps.create(probe, {}, {.acl = acl});
@@ -29,20 +30,20 @@ error probe_acl(operations& client, const acl_list& acl, std::string_view direct
   if ((needed & (perms::create | perms::remove)) != 0) steps.create(probe + "/child");
   if ((needed & perms::remove) != 0) steps.remove(probe + "/child");
   steps.check(probe + "/missing");
-  for (const auto deadline = boot_clock::now() + default_timeout;;) {
-    auto outcome = client.commit(steps);
+  for (const auto deadline = boot_clock::now() + wait.timeout.value_or(default_timeout);;) {
+    auto outcome = client.commit(steps, wait);
     if (outcome)
       return error(errc::data_inconsistency, "acl", probe, "the server applied a transaction that had to fail");
     if (outcome.error().code() != errc::connection_loss || boot_clock::now() > deadline) return outcome.error();
   }
 }
 
-int check_own_access(operations& client, const acl_list& acl, const acl_use& use) {
+int check_own_access(operations& client, const acl_list& acl, const acl_use& use, const call_options& wait) {
   std::string_view directory = use.directory;
-  auto failure = probe_acl(client, acl, directory, use.needed);
+  auto failure = probe_acl(client, acl, directory, use.needed, wait);
   while (failure.code() == errc::no_node && failure.failed_operation() == 0U && directory != "/") {
     directory = parent_path(directory);
-    failure = probe_acl(client, acl, directory, use.needed);
+    failure = probe_acl(client, acl, directory, use.needed, wait);
   }
   if (failure.code() == errc::invalid_acl) {
     const bool has_auth = std::any_of(acl.begin(), acl.end(), [](const auto& entry) { return entry.scheme == "auth"; });
@@ -83,11 +84,12 @@ std::int32_t permissions_for(const acl_entry& other, const acl_list& acl, const 
   return granted;
 }
 
-void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vector<std::string>& paths) {
-  const auto own = client.who_am_i();
+void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vector<std::string>& paths,
+                         const call_options& wait) {
+  const auto own = client.who_am_i(wait);
   for (const auto& path : paths) {
     std::vector<std::string> wider;
-    for (auto entry : client.get_acl(path).value_or(acl_list())) {
+    for (auto entry : client.get_acl(path, wait).value_or(acl_list())) {
       entry.perms &= ~(perms::read | permissions_for(entry, acl, own));
       if (entry.perms != 0) wider.push_back(printable(acl_text(entry)));
     }
@@ -101,10 +103,10 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
 
 }  // namespace
 
-int check_acl(operations client, const acl_list& acl, const acl_use& use) {
+int check_acl(operations client, const acl_list& acl, const acl_use& use, const call_options& wait) {
   if (acl.empty()) return exit_status::ok;
-  const int status = check_own_access(client, acl, use);
-  if (status == exit_status::ok && !use.relied_on.empty()) warn_of_open_znodes(client, acl, use.relied_on);
+  const int status = check_own_access(client, acl, use, wait);
+  if (status == exit_status::ok && !use.relied_on.empty()) warn_of_open_znodes(client, acl, use.relied_on, wait);
   return status;
 }
 

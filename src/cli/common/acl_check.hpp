@@ -23,6 +23,6 @@ struct acl_use {
 /// Prints an error if the server rejects `acl`, or if `acl` would lock this client out. Prints a warning for each znode of
 /// `relied_on` that others may change although `acl` would not let them. Changes nothing on the server, and does nothing
 /// if `acl` is empty. @return an exit status.
-[[nodiscard]] int check_acl(operations client, const acl_list& acl, const acl_use& use);
+[[nodiscard]] int check_acl(operations client, const acl_list& acl, const acl_use& use, const call_options& wait = {});
 
 }  // namespace zkr::cli

@@ -1,10 +1,21 @@
 #include "cli/common/command_line.hpp"
 
+#include <algorithm>
+
 #include "cli/common/acl_text.hpp"
 #include "cli/common/text.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
+namespace {
+
+/// The parser's options have no place for such a mark.
+std::vector<const CLI::Option*>& options_with_empty_values() {
+  static std::vector<const CLI::Option*> all;
+  return all;
+}
+
+}  // namespace
 
 CLI::Validator path_validator() {
   const auto valid = [](const std::string& text) {
@@ -33,6 +44,26 @@ CLI::Option* add_acl(CLI::App& app, acl_list& acl) {
       ->allow_extra_args(false)
       ->take_all()
       ->type_name("ENTRY");
+}
+
+CLI::Option* read_as_decimal(CLI::Option* option) {
+  return option->transform([](std::string value) {
+    const std::size_t start = value.starts_with('-') || value.starts_with('+') ? 1 : 0;
+    if (value.size() > start && value.find_first_not_of("0123456789", start) == std::string::npos) {
+      value.erase(start, std::min(value.find_first_not_of('0', start), value.size() - 1) - start);
+    }
+    return value;
+  });
+}
+
+CLI::Option* allow_empty(CLI::Option* option) {
+  options_with_empty_values().push_back(option);
+  return option;
+}
+
+bool allows_empty(const CLI::Option& option) {
+  const auto& all = options_with_empty_values();
+  return std::find(all.begin(), all.end(), &option) != all.end();
 }
 
 CLI::Option* add_duration(CLI::App& app, const std::string& name, std::function<void(duration)> take,

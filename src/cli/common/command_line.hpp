@@ -53,6 +53,18 @@ CLI::Option* add_path(CLI::App& app, std::string& path);
 /// The option --acl of the commands that create znodes. Pass its value to `check_acl` before using it.
 CLI::Option* add_acl(CLI::App& app, acl_list& acl);
 
+/// Makes an option read its value as a decimal number, where the parser would read 010 as octal.
+CLI::Option* read_as_decimal(CLI::Option* option);
+/// An option or a positional argument whose value is an integer. Its placeholder is N.
+template <typename Integer>
+CLI::Option* add_integer(CLI::App& app, const std::string& name, Integer& into, const std::string& meaning) {
+  return read_as_decimal(app.add_option(name, into, meaning))->type_name("N");
+}
+
+/// Declares that an empty value has a meaning for this option. For all others it is a usage error.
+CLI::Option* allow_empty(CLI::Option* option);
+[[nodiscard]] bool allows_empty(const CLI::Option& option);
+
 enum class zero { allowed, refused };
 /// An option that takes a duration with its unit.
 CLI::Option* add_duration(CLI::App& app, const std::string& name, std::function<void(duration)> take,

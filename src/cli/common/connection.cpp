@@ -1,7 +1,6 @@
 #include "cli/common/connection.hpp"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <cstdio>
 
@@ -74,7 +73,7 @@ std::optional<client> connect_or_complain(const connection_settings& with) {
 
 result<client> connect_without_size_limit(const connection_settings& with) {
   client_options options = make_client_options(with);
-  options.max_request_bytes = 1'000'000'000;
+  options.max_request_bytes = unlimited_request_bytes;
   return client::connect(std::move(options), {.timeout = with.timeout.value_or(default_timeout)});
 }
 
@@ -130,15 +129,6 @@ background_connect::background_connect(unique_function<result<client>()> connect
         }
         when_done.set();
       }) {}
-
-int background_connect::remind(const connection_settings& with) {
-  if (reminder_ == time_point::max() || ::isatty(STDERR_FILENO) == 0) return -1;
-  const auto left = reminder_ - boot_clock::now();
-  if (left > duration::zero()) return static_cast<int>(left / std::chrono::milliseconds(1)) + 1;
-  reminder_ = time_point::max();
-  fmt::print(stderr, "zkr: no server has answered yet at {}; still waiting\n", printable(with.servers));
-  return -1;
-}
 
 std::optional<result<client>> background_connect::take() {
   const std::scoped_lock lock(mutex_);

@@ -35,6 +35,9 @@ struct connection_settings {
 /// Longest wait of a command that reads or writes nodes, where `--timeout` says nothing.
 inline constexpr duration default_timeout = std::chrono::seconds(15);
 
+/// With this value of `max_request_bytes`, the server decides how large a request may be.
+inline constexpr std::size_t unlimited_request_bytes = 1'000'000'000;
+
 /// Takes `servers` apart where it is a whole zk://. Says on standard error what is wrong. @return an exit status.
 [[nodiscard]] int take_uri(connection_settings& with);
 
@@ -43,7 +46,7 @@ inline constexpr duration default_timeout = std::chrono::seconds(15);
 /// Connects, and says on standard error why not where it cannot.
 [[nodiscard]] std::optional<client> connect_or_complain(const connection_settings& with);
 
-/// Connects a client that can write znodes of any size. The server decides how large a request may be.
+/// Connects a client that can write znodes of any size.
 [[nodiscard]] result<client> connect_without_size_limit(const connection_settings& with);
 /// The same, but prints the reason on standard error if it fails.
 [[nodiscard]] std::optional<client> connect_for_trees(const connection_settings& with);
@@ -62,14 +65,10 @@ class background_connect {
   background_connect(unique_function<result<client>()> connect, const wakeup& when_done);
 
   [[nodiscard]] std::optional<result<client>> take();
-  /// Says once, on a terminal, that no server has answered for a second. @return after how many milliseconds to call it
-  /// again; -1: never.
-  int remind(const connection_settings& with);
 
  private:
   std::mutex mutex_;
   std::optional<result<client>> done_;  // guarded by mutex_
-  time_point reminder_ = boot_clock::now() + std::chrono::seconds(1);
   std::jthread thread_;
 };
 

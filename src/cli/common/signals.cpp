@@ -47,6 +47,13 @@ bool stop_group() noexcept {
   return sigismember(&pending, SIGCONT) == 1;
 }
 
+bool is_termination_pending() noexcept {
+  sigset_t pending;
+  sigpending(&pending);
+  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1 ||
+         sigismember(&pending, SIGHUP) == 1 || sigismember(&pending, SIGQUIT) == 1;
+}
+
 void end_by(int signal) noexcept {
   raise(signal);
   let_through(signal);

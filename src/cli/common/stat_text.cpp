@@ -100,4 +100,14 @@ int print_raw(std::string_view bytes) {
   return exit_status::failure;
 }
 
+int print_after_change(std::string_view bytes, std::string_view change) {
+  return report_unprinted_change(print_raw(bytes), change);
+}
+
+int report_unprinted_change(int status, std::string_view change) {
+  if (status != exit_status::ok)
+    fmt::print(stderr, "zkr: {}, but the result could not be printed\n", printable(change));
+  return status;
+}
+
 }  // namespace zkr::cli

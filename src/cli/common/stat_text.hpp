@@ -30,5 +30,9 @@ int print_json(const nlohmann::ordered_json& what);
 /// Writes bytes to standard output. If that is a terminal, control characters are escaped.
 /// @return the exit status; says on standard error why it failed.
 int print_raw(std::string_view bytes);
+/// Prints the result of a change. If that fails, it reports `change`, such as "/a was created", on standard error.
+int print_after_change(std::string_view bytes, std::string_view change);
+/// Reports `change` in the same way unless `status`, that of printing the result, is `ok`. @return `status`.
+int report_unprinted_change(int status, std::string_view change);
 
 }  // namespace zkr::cli

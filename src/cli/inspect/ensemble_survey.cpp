@@ -191,6 +191,17 @@ class surveyor {
         address.port = *usual;
       }
       if (address.is_wildcard()) continue;
+      // A name that could not be resolved for the server list is not waited for a second time.
+      const auto& all = found_.servers;
+      const auto failed = std::find_if(all.begin(), all.end(), [&](const auto& listed) {
+        return listed.server.host == address.host && listed.server.addresses.empty();
+      });
+      if (failed != all.end()) {
+        known_server& same = one.address.emplace(failed->server);
+        same.port = address.port;
+        same.name = shown_name({address.host, address.port});
+        continue;
+      }
       names.push_back({address.host, address.port});
       named.push_back(&one);
     }

@@ -20,11 +20,10 @@ void add_hosts(CLI::App& app, std::string& hosts) {
 }
 
 void add_certificate_days(CLI::App& app, unsigned& days) {
-  app.add_option(
-         "--cert-days", days,
-         fmt::format("Warn if a TLS certificate expires within N days; 0 turns the warning off (default: {})", days))
-      ->check(CLI::Range(0, 36'500).description(""))
-      ->type_name("N");
+  add_integer(
+      app, "--cert-days", days,
+      fmt::format("Warn if a TLS certificate expires within N days; 0 turns the warning off (default: {})", days))
+      ->check(CLI::Range(0, 36'500).description(""));
 }
 
 std::optional<std::vector<transport::server_name>> named_servers(const connection_settings& with,

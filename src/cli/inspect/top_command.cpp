@@ -194,9 +194,8 @@ void add_top_command(CLI::App& app, command_line& line) {
   add_duration(
       *command, "--interval", [asked](duration span) { asked->interval = span; },
       "Time between refreshes (default: 1s)");
-  command->add_option("--count", asked->count, "Print N reports and exit")
-      ->check(CLI::Range(1, 1'000'000'000).description(""))
-      ->type_name("N");
+  add_integer(*command, "--count", asked->count, "Print N reports and exit")
+      ->check(CLI::Range(1, 1'000'000'000).description(""));
   command->footer(top_footer);
   command->callback([&line, asked] { line.run = [&line, asked] { return run_top(line.with, *asked); }; });
 }

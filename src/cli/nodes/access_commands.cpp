@@ -88,9 +88,8 @@ void add_access_commands(CLI::App& app, command_line& line) {
       ->required()
       ->type_name("");
   auto* recursive = set->add_flag("-r,-R,--recursive", given->recursive, "Also set the ACL of all descendants");
-  set->add_option("--version", given->version, "Set the ACL only if its version is N (aversion in `zkr stat`)")
+  add_integer(*set, "--version", given->version, "Set the ACL only if its version is N (aversion in `zkr stat`)")
       ->check(CLI::Range(0, 0x7FFFFFFF).description(""))
-      ->type_name("N")
       ->excludes(recursive);
   set->footer(acl_set_footer);
   set->callback([&line, given] { line.run = [&line, given] { return change_acl(line.with, *given); }; });

@@ -100,7 +100,9 @@ int history(config_store& store, const arguments& given, const call_options& wai
 }
 
 int report(const result<config_published>& how, const arguments& given) {
-  return how ? print_changes(how->generation, how->changes, given.form()) : complain(how.error());
+  if (!how) return complain(how.error());
+  return report_unprinted_change(print_changes(how->generation, how->changes, given.form()),
+                                 fmt::format("generation {} of {} is the current one", how->generation, given.path));
 }
 
 /// The ACL for the znodes of a new generation: that of --acl, or else that of the store's own znode.
@@ -153,13 +155,10 @@ CLI::App* add_action(CLI::App& config, const char* name, const char* meaning, co
 
 CLI::App* add_publication(CLI::App& config, const char* name, const char* meaning, const given_arguments& given) {
   auto* action = add_action(config, name, meaning, given);
-  action
-      ->add_option("--expect", given->expected,
-                   "Publish only if the current generation is N (use 0 to require that none exists)")
-      ->type_name("N");
-  action->add_option("--history", given->history, "Number of generations to keep, from 1 to 1000 (default: 10)")
-      ->check(CLI::Range(1, 1000).description(""))
-      ->type_name("N");
+  add_integer(*action, "--expect", given->expected,
+              "Publish only if the current generation is N (use 0 to require that none exists)");
+  add_integer(*action, "--history", given->history, "Number of generations to keep, from 1 to 1000 (default: 10)")
+      ->check(CLI::Range(1, 1000).description(""));
   add_acl(*action, given->acl)
       ->description(
           "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
@@ -174,11 +173,9 @@ void add_get(CLI::App& config, command_line& line) {
   auto* action =
       add_action(config, "get", "Print the configuration as KEY=VALUE lines, or the raw value of one key", given);
   action->add_option("KEY", given->key, "Print only the value of this key")->type_name("");
-  action
-      ->add_option("--generation", given->generation,
-                   "Read generation N from the history (default: the current generation)")
-      ->check(CLI::Range(std::int64_t{1}, std::int64_t{INT64_MAX}).description(""))
-      ->type_name("N");
+  add_integer(*action, "--generation", given->generation,
+              "Read generation N from the history (default: the current generation)")
+      ->check(CLI::Range(std::int64_t{1}, std::int64_t{INT64_MAX}).description(""));
   runs(*action, line, given, get);
 }
 
@@ -278,7 +275,7 @@ void add_rollback(CLI::App& config, command_line& line) {
   const auto given = std::make_shared<arguments>();
   auto* action =
       add_publication(config, "rollback", "Publish the content of an earlier generation as a new generation", given);
-  action->add_option("GENERATION", given->generation, "Generation to restore (`zkr config history` lists them)")
+  add_integer(*action, "GENERATION", given->generation, "Generation to restore (`zkr config history` lists them)")
       ->required()
       ->check(CLI::Range(std::int64_t{1}, std::int64_t{INT64_MAX}).description(""))
       ->type_name("");

@@ -28,7 +28,7 @@ struct data_source {
 };
 
 void add_data(CLI::App& command, data_source& into) {
-  auto* text = command.add_option("DATA", into.text, "Data to store in the znode")->type_name("");
+  auto* text = allow_empty(command.add_option("DATA", into.text, "Data to store in the znode")->type_name(""));
   command.add_option("--file", into.file, "Read the data from FILE (use - for standard input)")
       ->type_name("FILE")
       ->excludes(text);
@@ -94,7 +94,7 @@ int create(client& with, const create_arguments& given, std::string data) {
     return complain(error(errc::no_node, "create", given.path, missing), "use --parents to create it too");
   }
   if (!made) return complain(made.error());
-  return print_raw(made->path + "\n");
+  return print_after_change(made->path + "\n", made->path + " was created");
 }
 
 void add_create(CLI::App& app, command_line& line) {
@@ -138,9 +138,8 @@ void add_set_data(CLI::App& app, command_line& line) {
   const auto given = std::make_shared<arguments>();
   add_path(*command, given->path);
   add_data(*command, given->data);
-  command->add_option("--version", given->version, "Set the data only if the version of the znode is N")
-      ->check(CLI::Range(0, 0x7FFFFFFF).description(""))
-      ->type_name("N");
+  add_integer(*command, "--version", given->version, "Set the data only if the version of the znode is N")
+      ->check(CLI::Range(0, 0x7FFFFFFF).description(""));
   command->callback([&line, given, command] {
     given->has_data = command->count("DATA") + command->count("--file") > 0;
     line.run = [&line, given] {
@@ -153,7 +152,8 @@ void add_set_data(CLI::App& app, command_line& line) {
       auto with = connect_or_complain(line.with);
       if (!with) return exit_status::failure;
       const auto stat = with->set(given->path, std::move(*data), given->version);
-      return stat ? print_raw(fmt::format("{}\n", stat->version)) : complain(stat.error());
+      return stat ? print_after_change(fmt::format("{}\n", stat->version), given->path + " was written")
+                  : complain(stat.error());
     };
   });
 }
@@ -208,9 +208,8 @@ void add_rm(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("rm", "Delete znodes");
   const auto given = std::make_shared<removal_arguments>();
   command->add_option("PATH", given->paths, "Paths of the znodes to delete")->required()->type_name("");
-  auto* version = command->add_option("--version", given->version, "Delete the znode only if its version is N")
-                      ->check(CLI::Range(0, 0x7FFFFFFF).description(""))
-                      ->type_name("N");
+  auto* version = add_integer(*command, "--version", given->version, "Delete the znode only if its version is N")
+                      ->check(CLI::Range(0, 0x7FFFFFFF).description(""));
   command->add_flag("-r,--recursive", given->recursive, "Also delete all descendants")->excludes(version);
   command->footer(rm_footer);
   command->callback([&line, given] {

@@ -81,15 +81,7 @@ std::string advice_after_timeout(const partition_map& map, const std::string& pa
                      printable(path));
 }
 
-int show_partitions(const connection_settings& connection, const partitions_arguments& given) {
-  auto with = connect_or_complain(connection);
-  if (!with) return exit_status::failure;
-  partition_admin admin(*with, given.path, given.acl);
-  const auto changed = change_group(admin, given);
-  if (changed && !*changed) return complain(changed->error());
-  if (changed && !given.wait && !given.json) return exit_status::ok;
-
-  const auto timeout = connection.timeout.value_or(default_timeout);
+int print_partitions(partition_admin& admin, const partitions_arguments& given, duration timeout) {
   const auto deadline = deadline_after(boot_clock::now(), timeout);
   // A reading is not atomic, so one reading of a settled group is not enough.
   for (bool was_at_rest = false;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
@@ -107,6 +99,20 @@ int show_partitions(const connection_settings& connection, const partitions_argu
   }
 }
 
+int show_partitions(const connection_settings& connection, const partitions_arguments& given) {
+  auto with = connect_or_complain(connection);
+  if (!with) return exit_status::failure;
+  partition_admin admin(*with, given.path, given.acl);
+  const auto changed = change_group(admin, given);
+  if (changed && !*changed) return complain(changed->error());
+  if (changed && !given.wait && !given.json) return exit_status::ok;
+
+  const int status = print_partitions(admin, given, connection.timeout.value_or(default_timeout));
+  if (changed && status != exit_status::ok)
+    fmt::print(stderr, "zkr: the requested change is stored, and stays in effect\n");
+  return status;
+}
+
 }  // namespace
 
 void add_partitions_command(CLI::App& app, command_line& line) {
@@ -119,9 +125,8 @@ void add_partitions_command(CLI::App& app, command_line& line) {
       command->add_option("--undrain", given->undrain, "Let a drained member own partitions again")->type_name("ID"),
       command->add_flag("--pause", given->pause, "Stop the moves that only improve the balance"),
       command->add_flag("--resume", given->resume, "Resume rebalancing after --pause"),
-      command->add_option("--grow", given->grow, "Raise the number of partitions to N")
-          ->check(CLI::Range(1, partition_limits::partitions).description(""))
-          ->type_name("N")};
+      add_integer(*command, "--grow", given->grow, "Raise the number of partitions to N")
+          ->check(CLI::Range(1, partition_limits::partitions).description(""))};
   for (auto* one : changes) {
     for (auto* other : changes) {
       if (one != other) one->excludes(other);

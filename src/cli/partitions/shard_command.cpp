@@ -72,17 +72,14 @@ void add_shard_command(CLI::App& app, command_line& line) {
   auto& group = given->group;
   group.id_wait = std::chrono::seconds(2);
   add_path(*command, group.path)->description("Path of the partition group");
-  command
-      ->add_option("--count", group.count,
-                   "Number of partitions, the same for all members (default: that of the existing group)")
-      ->check(CLI::Range(1, partition_limits::partitions).description(""))
-      ->type_name("N");
+  add_integer(*command, "--count", group.count,
+              "Number of partitions, the same for all members (default: that of the existing group)")
+      ->check(CLI::Range(1, partition_limits::partitions).description(""));
   command->add_option("--id", group.id, "Name of this member, unique in the group (default: HOST-PID)")
       ->type_name("ID");
-  command
-      ->add_option("--weight", group.weight, "This member's share of the partitions, relative to others (default: 1)")
-      ->check(CLI::Range(1, partition_limits::weight).description(""))
-      ->type_name("N");
+  add_integer(*command, "--weight", group.weight,
+              "This member's share of the partitions, relative to others (default: 1)")
+      ->check(CLI::Range(1, partition_limits::weight).description(""));
   command->add_option("--zone", group.zone, "Rack or availability zone of this member")->type_name("NAME");
   command->add_option("--address", group.address, "Address of this member, for processes that route requests")
       ->type_name("TEXT");
@@ -98,10 +95,7 @@ void add_shard_command(CLI::App& app, command_line& line) {
         fmt::print(stderr, "zkr: shard: {}\n", problem);
         return exit_status::usage;
       }
-      holder_settings named;
-      named.id = given->group.id;
-      set_default_id(named);
-      given->group.id = named.id;
+      set_default_id(given->group.id);
       return run_shard(line.with, *given, line.signals);
     };
   });

@@ -1,28 +1,19 @@
 #include "cli/partitions/shard_loop.hpp"
 
 #include <fmt/format.h>
-#include <poll.h>
 #include <signal.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
-#include <filesystem>
 #include <list>
 #include <map>
-#include <memory>
 
 #include "cli/common/acl_check.hpp"
 #include "cli/common/exit_status.hpp"
-#include "cli/common/follow.hpp"
-#include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
-#include "cli/files/temporary_directory.hpp"
-#include "cli/partitions/partition_job.hpp"
+#include "cli/partitions/checkpoint_files.hpp"
 #include "cli/partitions/supervisor_factory.hpp"
-#include "cli/run/crash_options.hpp"
+#include "cli/run/command_loop.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -33,105 +24,46 @@ constexpr duration shard_restart_delay = std::chrono::seconds(1);
 /// How long the tool waits for the server after its last command has exited. Then it closes the session regardless.
 constexpr duration shard_leave_timeout = std::chrono::seconds(5);
 
-/// Prints the errors after which the library retries, so that a member never fails in silence.
-class shard_observer final : public observer {
- public:
-  void on_background_error(const error& problem) override {
-    if (problem.operation() == "checkpoint") return;  // The loop reports the outcome of each release.
-    fmt::print(stderr, "zkr: warning: {}\n", printable(problem.message()));
-  }
+/// A partition that this member owns, and the one run of the command for it.
+struct partition_job {
+  partition_job(partition given, const std::function<void()>& wake) : owned(std::move(given)), lease(owned, wake) {}
+
+  partition owned;
+  lease_watch lease;
+  supervised_command* command = nullptr;          ///< Null if the command was not started.
+  int status = exit_status::signalled + SIGKILL;  ///< The command's. It stays like this if its supervisor is killed.
+  time_point keep_until{};  ///< The partition is not released before this time, unless it is revoked or at risk.
 };
 
-/// One thread does all the work. Signals, the library's threads and the supervisors only wake it.
-class shard_loop {
+class shard_loop final : public command_loop {
  public:
-  shard_loop(const connection_settings& connection, const shard_settings& settings, const supervisor_factory& factory,
-             std::string checkpoint_directory)
-      : connection_(connection),
+  /// @param factory  is set by run(). It must outlive the supervisors, and so this object.
+  shard_loop(const connection_settings& connection, const shard_settings& settings, const inherited_signals& signals,
+             std::optional<supervisor_factory>& factory)
+      : command_loop(connection, {.command = {settings.command, signals, command_kind::detached},
+                                  .default_wait = default_timeout,
+                                  .warn_before = settings.warn_before,
+                                  .awaited = "a partition of " + printable(settings.group.path)}),
         settings_(settings),
-        factory_(factory),
-        job_settings_{.path = settings.group.path,
-                      .id = settings.group.id,
-                      .checkpoint_directory = std::move(checkpoint_directory),
-                      .drain_timeout = settings.group.drain_timeout.value_or(duration::zero()),
-                      .kill = {.leftover_wait = default_leftover_wait}} {}
-
-  int run() {
-    auto options = make_client_options(connection_);
-    options.warn_before = settings_.warn_before;
-    if (!options.observer) options.observer = std::make_shared<shard_observer>();
-    connecting_.emplace(
-        [this, options = std::move(options)] {
-          return connect_as_holder(
-              connection_, options,
-              {.timeout = connection_.timeout.value_or(default_timeout), .stop = stop_.get_token()},
-              factory_.all_clear());
-        },
-        mail_->wake());
-    while (!finished()) {
-      wait();
-      while (const auto number = signals_.read()) on_signal(*number);
-      take_connection();
-      while (auto work = mail_->take()) (*work)();
-      if (boot_clock::now() >= recreated_by_) give_up_group();
-      for (auto job = jobs_.begin(); job != jobs_.end();) job = advance(*job) ? jobs_.erase(job) : std::next(job);
-    }
-    for (const auto& entry : releases_) on_unconfirmed(entry.second, "the server has not answered");
-    stop_.request_stop();
-    connecting_.reset();
-    config_watch_ = {};
-    group_.reset();
-    client_.close();
-    return *status_;
-  }
+        factory_(factory) {}
 
  private:
-  struct pending_release {
-    int number = 0;
-    partition_job::checkpoint checkpoint = partition_job::checkpoint::unchanged;
-  };
-
-  [[nodiscard]] auto poster() const {
-    return [weak = std::weak_ptr(mail_)](unique_function<void()> work) {
-      if (const auto to = weak.lock()) to->put(std::move(work));
-    };
-  }
-
-  bool finished() {
-    if (!status_ || !jobs_.empty()) return false;
-    exit_by_ = std::min(exit_by_, boot_clock::now() + shard_leave_timeout);
-    return (!is_member_ && releases_.empty()) || boot_clock::now() >= exit_by_;
-  }
-
-  void wait() {
-    int timeout_ms = connecting_ ? connecting_->remind(connection_) : -1;
-    if (!jobs_.empty() || status_ || recreated_by_ != no_deadline) {  // the library does not report renewals
-      const auto timeout = std::chrono::duration_cast<std::chrono::milliseconds>(client_.session().timeout);
-      timeout_ms = static_cast<int>(std::clamp<std::int64_t>(timeout.count() / 40, 10, 100));
+  int start_processes() override {
+    if (const auto made = files_.create(); !made) return complain(made.error(), "set TMPDIR to a writable directory");
+    auto started = supervisor_factory::start(options_.command, [this] { files_.remove(); });
+    if (!started) {
+      files_.remove();
+      return complain(started.error());
     }
-    std::vector<pollfd> polled{{signals_.fd(), POLLIN, 0}, {mail_->fd(), POLLIN, 0}};
-    for (const auto& job : jobs_) polled.push_back({job.fd(), POLLIN, 0});
-    poll(polled.data(), polled.size(), timeout_ms);
-    mail_->wake().clear();
+    all_clear_ = factory_.emplace(*std::move(started)).all_clear();
+    return exit_status::ok;
   }
 
-  void take_connection() {
-    auto connected = connecting_ ? connecting_->take() : std::nullopt;
-    if (!connected) return;
-    connecting_.reset();
-    if (!*connected) return leave(complain_about_connecting(connected->error(), connection_));
-    client_ = std::move(**connected);
+  int begin() override {
     const auto& path = settings_.group.path;
-    if (const int status = check_acl(client_, settings_.group.acl, {.directory = path, .relied_on = {path}});
-        status != exit_status::ok) {
-      return leave(status);
-    }
-    if (status_) return;
-    // SIGTERM is sent `warn` before the lease ends. A command has three quarters of that time, and SIGKILL the rest.
-    using std::chrono::milliseconds;
-    const auto warn = settings_.warn_before.value_or(client_.session().timeout / 10);
-    job_settings_.kill.reserve =
-        std::min(std::clamp<duration>(warn / 4, milliseconds(50), milliseconds(1000)), warn / 2);
+    const int status =
+        check_acl(client_, settings_.group.acl, {.directory = path, .relied_on = {path}}, request_wait());
+    if (status != exit_status::ok) return status;
     auto options = settings_.group;
     options.drain_timeout = std::nullopt;
     const auto timeout = connection_.timeout.value_or(default_timeout) + options.id_wait;
@@ -140,13 +72,33 @@ class shard_loop {
       post([this, owned = std::move(owned)]() mutable { start_job(std::move(owned)); });
     };
     group_->async_join(
-        {.on_assigned = std::move(on_assigned), .on_revoked = [post = poster()](int) { post([] {}); }},
+        {.on_assigned = std::move(on_assigned), .on_revoked = [wake = waker()](int) { wake(); }},
         [this, post = poster()](result<void> end) { post([this, end = std::move(end)] { on_joined(end); }); },
-        {.timeout = timeout, .stop = stop_.get_token()});
+        {.timeout = timeout});
+    return exit_status::ok;
+  }
+
+  time_point poll_state() override {
+    const auto now = boot_clock::now();
+    if (now >= recreated_by_) give_up_group();
+    if (const auto kept = jobs_.empty() ? result<void>() : files_.maintain(); !kept && !leaving_)
+      leave(complain(kept.error()));
+    jobs_.remove_if([this](partition_job& job) { return advance(job); });
+    if (!jobs_.empty()) return next_lease_poll();
+    if (!leaving_) return recreated_by_;
+    exit_by_ = std::min(exit_by_, now + shard_leave_timeout);
+    if ((is_member_ || !releases_.empty()) && now < exit_by_) return exit_by_;
+    for (const auto& [key, fate] : releases_) on_unconfirmed(key.first, fate, "the server has not answered");
+    status_ = leaving_;
+    return no_deadline;
+  }
+
+  void on_background_error(const error& problem) override {
+    if (problem.operation() != "checkpoint") command_loop::on_background_error(problem);  // see on_unconfirmed()
   }
 
   void on_joined(const result<void>& end) {
-    if (status_) return;
+    if (leaving_) return;
     is_member_ = end.has_value();
     if (end) {
       watch_group();
@@ -170,103 +122,97 @@ class shard_loop {
 
   void give_up_group() {
     recreated_by_ = no_deadline;
-    if (status_) return;
+    if (leaving_) return;
     leave(complain(error(errc::no_node, "shard", settings_.group.path,
                          "the partition group was deleted, or the servers have lost their data"),
                    "run zkr shard with --count to create the group again"));
   }
 
-  void start_job(partition owned) {
-    auto& job = jobs_.emplace_back(std::move(owned), job_settings_, [post = poster()] { post([] {}); });
-    if (status_ || job.partition().at_risk().stop_requested()) return;
-    auto supervisor = factory_.new_supervisor();
-    const auto started = supervisor ? job.start(*std::move(supervisor)) : supervisor.error();
-    if (!started) return leave(complain(started.error()));
-    log("partition {}: started, fencing token {}", job.partition().number(), job.partition().fencing_token());
+  void start_job(partition given) {
+    auto& job = jobs_.emplace_back(std::move(given), waker());
+    const auto& owned = job.owned;
+    if (leaving_ || job.lease.at_risk()) return;
+    const auto file = files_.write(owned);
+    auto runner = file ? factory_->new_supervisor() : file.error();
+    if (!runner) return leave(complain(runner.error()));
+    job.command = &commands_.emplace_back(*std::move(runner));
+    start(*job.command, {.environment = {{"ZKR_PARTITION", fmt::to_string(owned.number())},
+                                         {"ZKR_FENCING_TOKEN", fmt::to_string(owned.fencing_token())},
+                                         {"ZKR_PATH", settings_.group.path},
+                                         {"ZKR_ID", settings_.group.id},
+                                         {"ZKR_CHECKPOINT_FILE", *file}},
+                         .resource = fmt::format("partition {}", owned.number()),
+                         .lease = &job.lease,
+                         .is_handed_over = [&owned] { return owned.revoked(); },
+                         .handover_grace = settings_.group.drain_timeout,
+                         .on_end = [this, &job](const command_end& end) { on_job_end(job, end); }});
+    log("partition {}: started, fencing token {}", owned.number(), owned.fencing_token());
   }
 
   /// @return true if the job is over, and its partition is being released.
   bool advance(partition_job& job) {
-    if (status_ && !is_member_) job.terminate();
-    if (const auto outcome = job.poll()) on_job_end(job, *outcome);
-    if (job.running()) return false;
-    if (!status_ && boot_clock::now() < job.keep_until && !job.partition().at_risk().stop_requested()) return false;
-    log("partition {}: released", job.partition().number());
-    const std::pair key(job.partition().number(), job.partition().fencing_token());
-    const auto fate = job.release([this, post = poster(), key](result<void> end) {
+    if (job.command != nullptr && job.command->running()) {
+      if (leaving_ && !is_member_) job.command->terminate(settings_.group.drain_timeout);
+      return false;
+    }
+    if (!leaving_ && boot_clock::now() < job.keep_until && !job.lease.at_risk()) return false;
+    commands_.remove_if([&job](const supervised_command& one) { return &one == job.command; });
+    log("partition {}: released", job.owned.number());
+    const std::pair key(job.owned.number(), job.owned.fencing_token());
+    const auto fate =
+        job.command != nullptr ? files_.collect(job.owned, job.status) : checkpoint_files::fate::unchanged;
+    job.owned.async_release([this, post = poster(), key](result<void> end) {
       post([this, key, end = std::move(end)] {
         const auto release = releases_.extract(key);
-        if (release && !end) on_unconfirmed(release.mapped(), end.error().message());
+        if (release && !end) on_unconfirmed(key.first, release.mapped(), end.error().message());
       });
     });
-    releases_[key] = {key.first, fate};
-    if (fate == partition_job::checkpoint::dropped) fail_departure();
+    releases_[key] = fate;
+    if (fate == checkpoint_files::fate::dropped) fail_departure();
     return true;
   }
 
-  void on_unconfirmed(const pending_release& release, std::string_view why) {
-    if (release.checkpoint != partition_job::checkpoint::sent) return;
-    fmt::print(stderr, "zkr: warning: partition {} may keep its previous checkpoint: {}\n", release.number,
-               printable(why));
+  void on_unconfirmed(int number, checkpoint_files::fate fate, std::string_view why) {
+    if (fate != checkpoint_files::fate::sent) return;
+    fmt::print(stderr, "zkr: warning: partition {} may keep its previous checkpoint: {}\n", number, printable(why));
     fail_departure();
   }
 
   /// Exit status 0 promises that every partition was handed over with its checkpoint.
   void fail_departure() {
-    if (status_ == exit_status::ok) status_ = exit_status::failure;
+    if (leaving_ == exit_status::ok) leaving_ = exit_status::failure;
   }
 
-  /// Reports a command that has failed while it was being terminated. The tool's own signals are not failures.
-  static void warn_of_failure(const partition_job& job) {
-    const int status = job.exit_status();
-    if (status == 0 || status == 128 + SIGTERM || status == 128 + SIGKILL || !job.has_run()) return;
-    fmt::print(stderr,
-               "zkr: warning: the command of partition {} exited with status {} while it was being terminated\n",
-               job.partition().number(), status);
-  }
-
-  void on_job_end(partition_job& job, partition_job::outcome outcome) {
-    const int number = job.partition().number();
-    switch (outcome) {
-      case partition_job::outcome::terminated:
-        warn_of_failure(job);
-        if (status_ || job.partition().revoked()) return;
-        return fmt::print(stderr, "zkr: partition {} was lost or was about to be lost, so its command was terminated\n",
-                          number);
-      case partition_job::outcome::exited:
-        if (status_) return warn_of_failure(job);
-        fmt::print(stderr, "zkr: the command of partition {} exited with status {}; {}\n", number, job.exit_status(),
-                   settings_.restart ? "running it again in 1s" : "leaving the group");
-        if (!settings_.restart) return leave(job.exit_status());
-        job.keep_until = boot_clock::now() + shard_restart_delay;
-        return;
-      case partition_job::outcome::vanished:
-        fmt::print(stderr, "zkr: a supervising process of partition {} has ended, so its command is not running\n",
-                   number);
-        return leave(exit_status::failure);
-      case partition_job::outcome::unsupervised:
-        exit_without_release(fmt::format(
-            "both supervising processes of partition {} were killed, so processes of its command may still be running",
-            number));
+  void on_job_end(partition_job& job, const command_end& end) {
+    const int number = job.owned.number();
+    job.status = end.status;
+    if (end.terminated || leaving_) {  // the tool's own signals are not failures
+      if (end.has_run && end.status != 0 && end.status != 128 + SIGTERM && end.status != 128 + SIGKILL) {
+        fmt::print(stderr,
+                   "zkr: warning: the command of partition {} exited with status {} while it was being terminated\n",
+                   number, end.status);
+      }
+      if (leaving_ || job.owned.revoked()) return;
+      return fmt::print(stderr, "zkr: partition {} was lost or was about to be lost, so its command was terminated\n",
+                        number);
     }
+    const auto fault = settings_.restart ? find_host_fault(end) : std::nullopt;
+    const bool restarts = settings_.restart && !fault;
+    fmt::print(stderr, "zkr: the command of partition {} exited with status {}; {}{}\n", number, end.status,
+               restarts ? "running it again in 1s" : "leaving the group", fault ? ", because " + fault->reason : "");
+    if (!restarts) return leave(fault ? fault->status : end.status);
+    job.keep_until = boot_clock::now() + shard_restart_delay;
   }
 
-  void on_signal(int number) {
-    if (number == SIGUSR1 || number == SIGUSR2) {
-      for (const auto& job : jobs_) job.forward(number);
-    } else if (std::any_of(jobs_.begin(), jobs_.end(), [](const auto& job) { return job.has_survivors(); })) {
-      exit_without_release("exiting although processes of a command are still running");
-    } else if (status_) {
-      is_member_ = false;  // a second signal does not wait for the next owners
-    } else {
-      leave(exit_status::ok, settings_.restart_grace);
-    }
+  void on_stop(int signal) override {
+    if (leaving_ && signal != 0) is_member_ = false;  // a second signal does not wait for the next owners
+    leave(exit_status::ok, signal != 0 ? settings_.restart_grace : std::nullopt);
   }
 
   /// Starts to leave the group. The library then revokes the partitions, which terminates their commands.
   void leave(int status, std::optional<duration> grace = std::nullopt) {
-    if (status_) return;
-    status_ = status;
+    if (leaving_) return;
+    leaving_ = status;
     if (!is_member_) return;
     auto done = [this, post = poster()](result<void> end) { post([this, end = std::move(end)] { on_left(end); }); };
     const call_options wait{.timeout = connection_.timeout.value_or(default_timeout)};
@@ -277,19 +223,12 @@ class shard_loop {
   void on_left(const result<void>& end) {
     is_member_ = false;
     const bool was_ignored =
-        std::any_of(jobs_.begin(), jobs_.end(), [](const auto& job) { return !job.partition().revoked(); });
+        std::any_of(jobs_.begin(), jobs_.end(), [](const auto& job) { return !job.owned.revoked(); });
     if (end || end.error().code() != errc::timed_out || !was_ignored) return;
     fmt::print(stderr,
                "zkr: warning: the planner has not answered within --timeout, so the commands are terminated without "
                "waiting for their next owners; run zkr doctor {}\n",
                printable(settings_.group.path));
-  }
-
-  /// Skips all destructors. They would close the session, which would hand the partitions to other members at once.
-  [[noreturn]] static void exit_without_release(std::string_view reason) {
-    fmt::print(stderr, "zkr: {}; not releasing the partitions, which ends with the session timeout at the latest\n",
-               reason);
-    std::_Exit(exit_status::failure);
   }
 
   template <typename... Arguments>
@@ -298,44 +237,25 @@ class shard_loop {
       fmt::print(stderr, "zkr: {}\n", fmt::format(format, std::forward<Arguments>(arguments)...));
   }
 
-  const connection_settings& connection_;
   const shard_settings& settings_;
-  const supervisor_factory& factory_;
-  partition_job::settings job_settings_;
-  signal_source signals_{SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
-  const std::shared_ptr<inbox<unique_function<void()>>> mail_ = std::make_shared<inbox<unique_function<void()>>>();
-  std::stop_source stop_;
-  std::optional<background_connect> connecting_;
-  client client_;
+  std::optional<supervisor_factory>& factory_;
+  checkpoint_files files_;
   std::optional<partition_group> group_;
   subscription config_watch_;
   time_point recreated_by_ = no_deadline;  ///< Set while the group does not exist.
   std::list<partition_job> jobs_;
-  std::optional<int> status_;  ///< Set as soon as the tool starts to leave.
-  bool is_member_ = false;     ///< From the end of the join until the tool stops waiting for the drain.
+  std::optional<int> leaving_;  ///< The exit status. It is set as soon as the tool starts to leave.
+  bool is_member_ = false;      ///< From the end of the join until the tool stops waiting for the drain.
   /// The releases that the server has not confirmed yet, by partition and fencing token.
-  std::map<std::pair<int, std::int64_t>, pending_release> releases_;
+  std::map<std::pair<int, std::int64_t>, checkpoint_files::fate> releases_;
   time_point exit_by_ = no_deadline;
 };
 
 }  // namespace
 
 int run_shard(const connection_settings& connection, const shard_settings& settings, const inherited_signals& signals) {
-  if (const int status = prepare_crash_options(connection); status != exit_status::ok) return status;
-  if (const int status = check_runnable(settings.command.front()); status != exit_status::ok) return status;
-  std::error_code ignored;
-  std::string directory = std::filesystem::absolute(temporary_directory(), ignored) / "zkr-shard-XXXXXX";
-  if (mkdtemp(directory.data()) == nullptr) {
-    return complain(error(errc::io_error, "create a directory for checkpoints", directory, std::strerror(errno)),
-                    "set TMPDIR to a writable directory");
-  }
-  const auto clean_up = [&] { std::filesystem::remove_all(directory, ignored); };
-  const auto factory = supervisor_factory::start(settings.command, signals, clean_up);
-  if (!factory) {
-    clean_up();
-    return complain(factory.error());
-  }
-  return shard_loop(connection, settings, *factory, directory).run();
+  std::optional<supervisor_factory> factory;
+  return shard_loop(connection, settings, signals, factory).run();
 }
 
 }  // namespace zkr::cli

@@ -63,20 +63,15 @@ class descriptor_message {
 
 class factory_loop {
  public:
-  factory_loop(descriptor requests, descriptor all_clear, const std::vector<std::string>& command,
-               const inherited_signals& for_command)
-      : requests_(std::move(requests)),
-        all_clear_(std::move(all_clear)),
-        command_(command),
-        for_command_(for_command) {}
+  factory_loop(descriptor requests, descriptor all_clear, const command_spec& command)
+      : requests_(std::move(requests)), all_clear_(std::move(all_clear)), command_(command) {}
 
   void run() {
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, nullptr);
-    setpgid(0, 0);  // a SIGKILL for the tool's group must not reach us, and no command gets the terminal
+    setpgid(0, 0);  // a SIGKILL for the tool's group must not reach us
     prctl(PR_SET_NAME, "zkr-factory");
-    dup2(descriptor(open("/dev/null", O_RDONLY | O_CLOEXEC)).get(), STDIN_FILENO);  // the commands cannot share it
     sigemptyset(&all);
     sigaddset(&all, SIGCHLD);
     child_signals_ = descriptor(signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK));
@@ -137,7 +132,7 @@ class factory_loop {
       child_signals_.reset();
       reapers_.clear();
       reader.reset();
-      run_reaper(std::move(socket), writer.get(), command_, for_command_);
+      run_reaper(std::move(socket), writer.get(), command_);
     }
     if (pid > 0) return reapers_.push_back({.pid = pid, .all_clear = std::move(reader)});
     fmt::print(stderr, "zkr: cannot start a supervisor process: {}\n",
@@ -148,33 +143,31 @@ class factory_loop {
   descriptor requests_;
   descriptor all_clear_;
   descriptor child_signals_;
-  const std::vector<std::string>& command_;
-  const inherited_signals& for_command_;
+  const command_spec& command_;
   std::vector<reaper> reapers_;
   bool unsupervised_ = false;
 };
 
 }  // namespace
 
-result<supervisor_factory> supervisor_factory::start(const std::vector<std::string>& command,
-                                                     const inherited_signals& for_command,
+result<supervisor_factory> supervisor_factory::start(const command_spec& command,
                                                      const std::function<void()>& clean_up) {
   auto process = supervising_child::start([&](descriptor requests, descriptor all_clear) {
-    factory_loop(std::move(requests), std::move(all_clear), command, for_command).run();
+    factory_loop(std::move(requests), std::move(all_clear), command).run();
     clean_up();
   });
   if (!process) return process.error();
   return supervisor_factory(std::move(*process));
 }
 
-result<descriptor> supervisor_factory::new_supervisor() const {
+result<supervisor> supervisor_factory::new_supervisor() const {
   auto sockets = packet_socket_pair();
   if (!sockets) return sockets.error();
   process_.resume();
   if (!descriptor_message().send(process_.socket(), sockets->second.get())) {
     return error(errc::io_error, "start a supervisor", {}, std::strerror(errno));
   }
-  return std::move(sockets->first);
+  return supervisor(std::move(sockets->first), command_kind::detached);
 }
 
 }  // namespace zkr::cli

@@ -8,9 +8,11 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/common/text_table.hpp"
+#include "cli/files/input_file.hpp"
 #include "cli/queue/work_loop.hpp"
 #include "cli/run/crash_options.hpp"
 #include "cli/run/holder.hpp"
+#include "core/saved_text.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -60,7 +62,8 @@ SIGTERM and SIGINT are forwarded to COMMAND. Its task then returns to the queue,
 
 The exit status is 0 after a signal, --max-tasks or --until-empty, even if tasks have failed. It is
 110 if no task arrived within --timeout, 126 or 127 if COMMAND cannot be started, and 1 if COMMAND
-fails after standard output was closed. If Ctrl-C kills COMMAND, zkr ends by SIGINT too (status 130).
+fails while this host has a fault, such as a closed standard output; the attempt then does not count.
+If Ctrl-C kills COMMAND, zkr ends by SIGINT too (status 130).
 
 Examples:
   zkr queue work /jobs/thumbnails -- xargs make-thumbnail
@@ -68,11 +71,28 @@ Examples:
 
 call_options queue_wait(const connection_settings& with) { return {.timeout = with.timeout.value_or(default_timeout)}; }
 
+result<std::string> lines_in(std::string_view bytes) {
+  auto text = detail::decode_saved(bytes);
+  // A list such as "1 NUL 2 NUL" looks like UTF-16 without a byte order mark, except that it has no line ending.
+  const auto encoding = detail::detect_encoding(bytes);
+  const bool is_list =
+      encoding.unit_bytes > 1 && encoding.mark_bytes == 0 && (!text || text->find('\n') == std::string::npos);
+  if (!is_list && (!text || text->find('\0') == std::string::npos)) return text;
+  return error::with_detail(errc::invalid_argument,
+                            "the input contains NUL bytes, but --lines needs one task per line; for the output of find "
+                            "-print0, use xargs -0 zkr queue put PATH --");
+}
+
 std::optional<std::vector<std::string>> tasks_to_put(const queue_arguments& given) {
   if (given.file.empty()) return given.data;
-  auto text = given.lines ? read_text_file(given.file) : read_file(given.file);
-  if (!text) return std::nullopt;
-  if (!given.lines) return std::vector{*std::move(text)};
+  auto bytes = read_file(given.file);
+  if (!bytes) return std::nullopt;
+  if (!given.lines) return std::vector{*std::move(bytes)};
+  const auto text = lines_in(*bytes);
+  if (!text) {
+    fmt::print(stderr, "zkr: {}: {}\n", printable(input_name(given.file)), printable(text.error().detail()));
+    return std::nullopt;
+  }
   std::vector<std::string> all;
   for (std::size_t at = 0; at < text->size();) {
     const auto end = std::min(text->find('\n', at), text->size());
@@ -103,7 +123,8 @@ int put_tasks(const connection_settings& with, const queue_arguments& given) {
   }
   std::string ids;
   for (auto id = *first; id < *first + count; ++id) ids += fmt::format("{}\n", id);
-  return print_raw(ids);
+  return print_after_change(ids, count == 1 ? fmt::format("task {} was added", *first)
+                                            : fmt::format("tasks {} to {} were added", *first, *first + count - 1));
 }
 
 int show_queue(const connection_settings& with, const queue_arguments& given) {
@@ -156,8 +177,8 @@ int remove_dead_letters(const connection_settings& with, const queue_arguments& 
     status = complain(done.error());
     if (!is_gone) break;
   }
-  fmt::print("{} {} dead letter{}\n", retries ? "retried" : "discarded", count, count == 1 ? "" : "s");
-  return status;
+  const auto done = fmt::format("{} {} dead letter{}", retries ? "retried" : "discarded", count, count == 1 ? "" : "s");
+  return std::max(status, print_after_change(done + '\n', done));
 }
 
 int work_on_queue(const command_line& line, work_settings settings) {
@@ -167,28 +188,22 @@ int work_on_queue(const command_line& line, work_settings settings) {
   }
   settings.command = line.command;
   auto& queue = settings.queue;
-  holder_settings named;
-  named.id = queue.id;
-  set_default_id(named);
-  queue.id = named.id;
+  set_default_id(queue.id);
   queue.max_retry_delay = std::max(queue.max_retry_delay, queue.retry_delay);
   return run_queue_worker(line.with, settings, line.signals);
 }
 
 void add_queue_put_options(CLI::App& put, queue_arguments& given) {
-  put.add_option("DATA", given.data, "Data of a task; each further argument is another task");
+  allow_empty(put.add_option("DATA", given.data, "Data of a task; each further argument is another task"));
   auto* file =
       put.add_option("-f,--file", given.file, "Read the task's data from FILE, or from standard input if it is -")
           ->type_name("FILE");
   put.add_flag("--lines", given.lines, "Add one task for each line of --file that is not empty")->needs(file);
-  put.add_option(
-         "--capacity", given.work.queue.capacity,
-         "Fail if the queue would have more than N tasks, including dead\nletters (default: 10000, at most 20000)")
-      ->type_name("N")
+  add_integer(put, "--capacity", given.work.queue.capacity,
+              "Fail if the queue would have more than N tasks, including dead\nletters (default: 10000, at most 20000)")
       ->check(CLI::Range(1, 20'000).description(""));
-  put.add_option("--max-task-bytes", given.work.queue.max_task_bytes,
-                 "Reject a task of more than N bytes (default: 4096, at most 200000)")
-      ->type_name("N")
+  add_integer(put, "--max-task-bytes", given.work.queue.max_task_bytes,
+              "Reject a task of more than N bytes (default: 4096, at most 200000)")
       ->check(CLI::Range(1, 200'000).description(""));
   put.footer(queue_put_footer);
 }
@@ -197,9 +212,8 @@ void add_queue_work_options(CLI::App& work, work_settings& given) {
   const auto positive = CLI::Range(1, INT32_MAX).description("");
   work.add_option("--id", given.queue.id, "Name of this worker, as `zkr who` shows it (default: HOST-PID)")
       ->type_name("ID");
-  work.add_option("--attempts", given.queue.max_attempts,
-                  "Make a task a dead letter after N failed attempts (default: 5)")
-      ->type_name("N")
+  add_integer(work, "--attempts", given.queue.max_attempts,
+              "Make a task a dead letter after N failed attempts (default: 5)")
       ->check(positive);
   add_duration(
       work, "--retry-delay", [&given](duration span) { given.queue.retry_delay = span; },
@@ -210,11 +224,10 @@ void add_queue_work_options(CLI::App& work, work_settings& given) {
   add_duration(
       work, "--time-limit", [&given](duration span) { given.queue.task_time_limit = span; },
       "Terminate COMMAND after this time, and count the attempt as failed\n(default: no limit)");
-  work.add_option("--dead-letter-status", given.reject_status,
-                  "Make a task a dead letter at once if COMMAND exits with status N")
-      ->type_name("N")
+  add_integer(work, "--dead-letter-status", given.reject_status,
+              "Make a task a dead letter at once if COMMAND exits with status N")
       ->check(CLI::Range(1, 255).description(""));
-  work.add_option("--max-tasks", given.most_tasks, "Exit after N runs of COMMAND")->type_name("N")->check(positive);
+  add_integer(work, "--max-tasks", given.most_tasks, "Exit after N runs of COMMAND")->check(positive);
   work.add_flag("--until-empty", given.until_empty,
                 "Exit when the queue has no tasks except dead letters;\nfail if the queue does not exist");
   work.footer(queue_work_footer);
@@ -255,7 +268,8 @@ void add_queue_command(CLI::App& app, command_line& line) {
     auto* command =
         add(retries ? "retry" : "discard", retries ? "Return dead letters to the queue" : "Delete dead letters",
             [&line, given, retries] { return remove_dead_letters(line.with, *given, retries); });
-    command->add_option("ID", given->ids, "ID of a dead letter, as `zkr queue status --dead` lists it");
+    add_integer(*command, "ID", given->ids, "ID of a dead letter, as `zkr queue status --dead` lists it")
+        ->type_name("INT");
     command->add_flag("--all", given->all, retries ? "Retry all dead letters" : "Delete all dead letters");
     if (retries) add_acl(*command, options.acl);
   }

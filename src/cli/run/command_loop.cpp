@@ -8,190 +8,279 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
 
 namespace zkr::cli {
 namespace {
 
-/// A failback has no caller, and the user would otherwise never learn why it does not happen. The same goes for a
-/// job's wrong clock.
-class handoff_warnings final : public observer {
- public:
-  void on_background_error(const error& problem) override {
-    if (problem.operation() == "hand_off") fmt::print(stderr, "zkr: warning: {}\n", printable(problem.message()));
-    if (problem.operation() == "scheduled_job") {
-      fmt::print(stderr, "zkr: warning: {}: {}\n", printable(problem.path()), printable(problem.detail()));
-    }
-  }
-};
+using namespace std::chrono_literals;
+
+/// Skips all destructors. They would close the session, which would hand the resource to the next process at once.
+[[noreturn]] void exit_without_release(std::string_view reason, const std::string& resource) {
+  fmt::print(
+      stderr, "zkr: {}{}\n", reason,
+      resource.empty() ? "" : "; not releasing " + resource + ", which ends with the session timeout at the latest");
+  std::_Exit(exit_status::failure);
+}
 
 }  // namespace
 
-command_loop::command_loop(const connection_settings& connection, supervisor* runner)
+/// Passes the library's reports to the loop, because the library's threads must not wait for standard error.
+class command_loop::loop_observer final : public observer {
+ public:
+  loop_observer(command_loop& loop, std::shared_ptr<observer> verbose)
+      : loop_(loop), post_(loop.poster()), verbose_(std::move(verbose)) {}
+
+  void on_log(log_level level, std::string_view line) override {
+    if (verbose_) verbose_->on_log(level, line);
+  }
+  void on_session(const session_info& session) override {
+    if (verbose_) verbose_->on_session(session);
+    post_([] {});
+  }
+  void on_background_error(const error& problem) override {
+    post_([&loop = loop_, problem] { loop.on_background_error(problem); });
+  }
+
+ private:
+  command_loop& loop_;
+  const std::function<void(unique_function<void()>)> post_;
+  const std::shared_ptr<observer> verbose_;
+};
+
+command_loop::command_loop(const connection_settings& connection, loop_options options)
     : connection_(connection),
-      supervisor_(runner),
+      options_(std::move(options)),
       signals_({SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGTSTP, SIGCONT}),
       mail_(std::make_shared<inbox<unique_function<void()>>>()) {}
 
-int command_loop::run(std::optional<duration> warn_before) {
+int command_loop::run() {
+  limit_waits_for_stderr();
+  int ready = options_.holds ? prepare_crash_options(connection_) : exit_status::ok;
+  // A mistake in COMMAND is reported now, and not after a long wait for the resource.
+  const auto& words = options_.command.words;
+  if (ready == exit_status::ok && !words.empty()) ready = check_runnable(words.front());
+  if (ready == exit_status::ok) ready = start_processes();
+  if (ready != exit_status::ok) return ready;
   new_deadline();
-  auto options = make_client_options(connection_);
-  options.operation_timeout = default_timeout;  // --timeout limits the wait for the resource, not each request
-  options.warn_before = warn_before;
-  if (!options.observer) options.observer = std::make_shared<handoff_warnings>();
-  connecting_.emplace(
-      [this, options = std::move(options), wait = remaining_wait()] {
-        return connect_as_holder(connection_, options, wait, supervisor_ != nullptr ? supervisor_->all_clear() : -1);
-      },
-      mail_->wake());
-  for (auto until = no_deadline; !status_;) {
+  connect();
+
+  for (auto until = explain_wait(); !status_ || !running_commands().empty();) {
     wait(until);
     while (const auto number = signals_.read()) on_signal(*number);
     take_connection();
     while (auto work = mail_->take()) (*work)();
-    take_reports();
-    until = poll_state();
-    if (survivors_ != survivors::none) warn_of_survivors();
-    if (std::exchange(continued_, false) && command_runs_ && may_continue()) supervisor_->forward(SIGCONT);
-    if (!output_works_ && !stopping_) {
-      fmt::print(stderr, "zkr: stopping because standard output was closed\n");
-      stop(SIGTERM);
+    for (auto& command : commands_) take_reports(command);
+    for (auto& command : commands_) command.follow_lease();
+    until = std::min(poll_state(), explain_wait());
+    for (auto* command : running_commands()) {
+      if (continued_ && command->holds_resource()) command->forward(SIGCONT);
+      if (options_.holds) until = std::min(until, next_lease_poll());
+    }
+    continued_ = false;
+    if (!output_works_ && !failure_) {
+      if (!stopping_ && options_.holds)
+        fmt::print(stderr, "zkr: stopping because {}\n", surroundings_.fault().value_or("standard output has failed"));
+      fail(exit_status::failure);
+      until = boot_clock::now();
     }
   }
   give_up_.request_stop();
   connecting_.reset();
   client_.close();
-  return output_works_ ? *status_ : exit_status::failure;
+  if (command_ != nullptr) command_->runner().end_like_command();
+  return failure_.value_or(*status_);
 }
 
-void command_loop::new_deadline() {
-  deadline_ = connection_.timeout ? deadline_after(boot_clock::now(), *connection_.timeout) : no_deadline;
-}
+// ---- the connection ----
 
-call_options command_loop::remaining_wait() const {
-  return {.timeout = deadline_ - boot_clock::now(), .stop = give_up_.get_token()};
-}
-
-void command_loop::wait(time_point until) {
-  int timeout_ms = connecting_ ? connecting_->remind(connection_) : -1;
-  if (until != no_deadline) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - boot_clock::now());
-    timeout_ms = static_cast<int>(std::max<std::int64_t>(left.count(), 0));
-  }
-  pollfd polled[] = {{signals_.fd(), POLLIN, 0},
-                     {mail_->fd(), POLLIN, 0},
-                     {supervisor_ != nullptr ? supervisor_->fd() : -1, POLLIN, 0},
-                     when_nobody_reads};
-  poll(polled, uses_output() && !stopping_ ? 4 : 3, timeout_ms);
-  mail_->wake().clear();
-  if (polled[3].revents != 0) output_works_ = false;
-}
-
-void command_loop::on_signal(int number) {
-  switch (number) {
-    case SIGTSTP:
-      // The command stops with us. The supervisor keeps running, and kills the command if the lease runs out.
-      if (command_runs_) supervisor_->forward(SIGSTOP);
-      raise(SIGSTOP);
-      break;
-    case SIGCONT: continued_ = true; break;
-    case SIGUSR1:
-    case SIGUSR2:
-      if (command_runs_) supervisor_->forward(number);
-      break;
-    default:
-      if (survivors_ != survivors::none)
-        exit_without_release("exiting although processes of the command are still running");
-      stop(number);
-  }
-}
-
-void command_loop::stop(int signal) {
-  stopping_ = true;
-  stop_signal_ = signal;
-  give_up_.request_stop();  // cancels a pending wait, whose handler then sets the status
-  if (command_runs_) {
-    supervisor_->forward(signal, signals_.typed());
-  } else if (release()) {
-    status_ = exit_status::ok;
-  }
+void command_loop::connect() {
+  auto options = make_client_options(connection_);
+  if (options_.holds) options.operation_timeout = default_timeout;  // --timeout limits the wait for the resource
+  if (options_.warn_before) options.warn_before = options_.warn_before;
+  options.observer = std::make_shared<loop_observer>(*this, options.observer);
+  connecting_.emplace(
+      [this, options = std::move(options), wait = remaining_wait()] {
+        return options_.holds ? connect_as_holder(connection_, options, wait, all_clear_)
+                              : client::connect(options, wait);
+      },
+      mail_->wake());
 }
 
 void command_loop::take_connection() {
   auto connected = connecting_ ? connecting_->take() : std::nullopt;
   if (!connected) return;
   connecting_.reset();
-  if (!*connected) {
-    const auto& why = connected->error();
-    status_ = why.code() == errc::timed_out ? complain_about_connecting(why, connection_) : report_not_acquired(why);
-    return;
-  }
-  client_ = std::move(**connected);
-  if (const int status = check_access(); status != exit_status::ok) {
-    status_ = status;
-    return;
-  }
-  begin();
-}
-
-void command_loop::take_reports() {
-  while (supervisor_ != nullptr && !status_) {
-    const auto report = supervisor_->read();
-    if (!report) return;
-    on_report(*report);
-  }
-}
-
-void command_loop::on_report(supervisor::report report) {
-  using kind = supervisor::report::kind;
-  switch (report.what) {
-    case kind::started: break;
-    case kind::stopped: supervisor_->stop_like(report); break;
-    case kind::survivors: warn_of_survivors(); break;
-    case kind::ended:
-      command_runs_ = false;
-      if (std::exchange(survivors_, survivors::none) != survivors::none) {
-        fmt::print(stderr, "zkr: the remaining processes of the command have exited\n");
-        if (!still_held()) report.ended_by_us = true;  // they may have overlapped with the next holder
-      }
-      on_command_end(report);
-      break;
-    case kind::unsupervised:
-      if (command_runs_) {
-        exit_without_release(
-            "both supervising processes were killed, so processes of the command may still be running");
-      }
-      [[fallthrough]];
-    case kind::vanished:
-      survivors_ = survivors::none;
-      fmt::print(stderr, "zkr: a supervising process was killed, so the command {}\n",
-                 std::exchange(command_runs_, false) ? "was terminated" : "cannot be run");
-      release();
-      status_ = exit_status::failure;
-      break;
-  }
-}
-
-/// The tool keeps the resource for as long as it can, because the survivors may still be using it.
-void command_loop::warn_of_survivors() {
-  const auto now = still_held() ? survivors::resource_held : survivors::resource_lost;
-  if (std::exchange(survivors_, now) == now) return;
-  if (now == survivors::resource_held) {
-    fmt::print(stderr, "zkr: keeping {} until these processes exit; send SIGTERM to stop waiting\n", resource());
+  if (stopping_) {
+    status_ = options_.cancelled_status;
+  } else if (!*connected) {
+    status_ = complain_about_connecting(connected->error(), connection_);
   } else {
-    fmt::print(stderr,
-               "zkr: {} was lost, so these processes may run at the same time as the next holder; waiting until they "
-               "exit; send SIGTERM to stop waiting\n",
-               resource());
+    client_ = std::move(**connected);
+    if (const int status = begin(); status != exit_status::ok) status_ = status;
   }
 }
 
-/// Skips all destructors. They would close the session, which would hand the resource to the next process at once.
-void command_loop::exit_without_release(std::string_view reason) const {
-  fmt::print(stderr, "zkr: {}; not releasing {}, which ends with the session timeout at the latest\n", reason,
-             resource());
-  std::_Exit(exit_status::failure);
+void command_loop::on_background_error(const error& problem) {
+  const auto text = problem.operation() == "scheduled_job" ? fmt::format("{}: {}", problem.path(), problem.detail())
+                                                           : problem.message();
+  if (std::exchange(last_warning_, text) != text) fmt::print(stderr, "zkr: warning: {}\n", printable(text));
+}
+
+time_point command_loop::explain_wait() {
+  const auto state = connecting_ ? session_state::connecting : client_.session().state;
+  if (status_ || state == session_state::closed) return no_deadline;
+  static const bool on_terminal = ::isatty(STDERR_FILENO) != 0;
+  const auto now = boot_clock::now();
+  const bool is_connected = state == session_state::connected;
+  if (std::exchange(was_connected_, is_connected) != is_connected) explain_at_ = now + (on_terminal ? 1s : 4s);
+  if (is_connected && std::exchange(has_reported_outage_, false)) fmt::print(stderr, "zkr: a server has answered\n");
+  if (now < explain_at_) return explain_at_;
+  explain_at_ = no_deadline;
+  if (!is_connected) {
+    has_reported_outage_ = true;
+    fmt::print(stderr, "zkr: {} at {}; still waiting\n",
+               connecting_ ? "no server has answered yet" : "the connection was lost, and no server answers",
+               printable(connection_.servers));
+  } else if (on_terminal && !options_.awaited.empty() && !std::exchange(has_waited_, true)) {
+    // Waiting for another holder is normal, and cron would mail this line.
+    fmt::print(stderr, "zkr: waiting for {}\n", options_.awaited);
+  }
+  return no_deadline;
+}
+
+// ---- waiting ----
+
+std::function<void()> command_loop::waker() const {
+  return [post = poster()] { post([] {}); };
+}
+
+void command_loop::new_deadline() {
+  const auto limit = connection_.timeout ? connection_.timeout : options_.default_wait;
+  deadline_ = limit ? deadline_after(boot_clock::now(), *limit) : no_deadline;
+}
+
+call_options command_loop::remaining_wait() const {
+  return {.timeout = deadline_ - boot_clock::now(), .stop = give_up_.get_token()};
+}
+
+call_options command_loop::request_wait() const {
+  return {.timeout = std::min(connection_.timeout.value_or(default_timeout), default_timeout)};
+}
+
+time_point command_loop::next_lease_poll() const {
+  return boot_clock::now() + std::clamp<duration>(client_.session().timeout / 40, 10ms, 100ms);
+}
+
+void command_loop::wait(time_point until) {
+  const auto left = std::clamp<duration>(until - boot_clock::now(), 0s, 24h);
+  std::vector<pollfd> polled{when_nobody_reads, {signals_.fd(), POLLIN, 0}, {mail_->fd(), POLLIN, 0}};
+  if (!options_.uses_output || stopping_) polled[0].fd = -1;
+  for (const auto& command : commands_) polled.push_back({command.fd(), POLLIN, 0});
+  poll(polled.data(), polled.size(), static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(left).count()));
+  mail_->wake().clear();
+  if (polled[0].revents != 0) output_works_ = false;
+}
+
+// ---- signals ----
+
+void command_loop::on_signal(int number) {
+  const auto running = running_commands();
+  if (number == SIGCONT) {
+    continued_ = true;
+  } else if (!is_termination_request(number)) {
+    // After Ctrl-Z the commands stop with us. Their supervisors keep running, and kill them if the lease runs out.
+    for (auto* command : running) command->forward(number == SIGTSTP ? SIGSTOP : number);
+    if (number == SIGTSTP) raise(SIGSTOP);
+  } else {
+    for (const auto& command : commands_) {
+      if (command.has_survivors())
+        exit_without_release("exiting although processes of the command are still running", command.resource());
+    }
+    stop(number);
+  }
+}
+
+void command_loop::stop(int signal) {
+  stopping_ = true;
+  stop_signal_ = signal != 0 ? signal : SIGTERM;
+  give_up_.request_stop();  // cancels a pending wait, whose handler then sets the status
+  if (!connecting_) on_stop(signal);
+}
+
+void command_loop::on_stop(int signal) {
+  if (command_runs()) return command_->forward(stop_signal_, signal != 0 && signals_.typed());
+  if (release()) status_ = exit_status::ok;
+}
+
+void command_loop::fail(int status) {
+  if (!failure_) failure_ = status;
+  if (!stopping_) stop(0);
+}
+
+// ---- the commands ----
+
+int command_loop::start_processes() {
+  if (options_.command.words.empty()) return exit_status::ok;
+  command_ = add_command(options_.command);
+  if (command_ == nullptr) return exit_status::failure;
+  all_clear_ = command_->runner().all_clear();
+  return exit_status::ok;
+}
+
+supervised_command* command_loop::add_command(const command_spec& command) {
+  auto runner = supervisor::start(command.words, command.signals, command.kind);
+  if (runner) return &commands_.emplace_back(*std::move(runner));
+  complain(runner.error());
+  return nullptr;
+}
+
+void command_loop::start(supervised_command& command, run_terms terms) {
+  has_waited_ = true;
+  if (terms.lease != nullptr) terms.warn_before = warn_before();
+  command.start(std::move(terms));
+}
+
+std::vector<supervised_command*> command_loop::running_commands() {
+  std::vector<supervised_command*> running;
+  for (auto& command : commands_) {
+    if (command.running() && command.runner().kind() != command_kind::probe) running.push_back(&command);
+  }
+  return running;
+}
+
+void command_loop::take_reports(supervised_command& command) {
+  command_end end;
+  switch (command.read_reports(end)) {
+    case supervised_command::event::none: break;
+    case supervised_command::event::ended:
+      if (end.interrupt != 0) {  // the command had the terminal, so the tool has not received the signal
+        stopping_ = true;
+        stop_signal_ = end.interrupt;
+        give_up_.request_stop();
+      }
+      command.finish(end);
+      break;
+    case supervised_command::event::vanished:
+      if (!failure_) failure_ = exit_status::failure;
+      stop(0);
+      break;
+    case supervised_command::event::unsupervised:
+      exit_without_release("both supervising processes were killed, so processes of the command may still be running",
+                           command.resource());
+  }
+}
+
+std::optional<command_loop::host_fault> command_loop::find_host_fault(const command_end& end) const {
+  if (end.status == exit_status::ok || end.terminated || stopping_) return std::nullopt;
+  if (const auto fault = surroundings_.fault())
+    return host_fault{"the command failed after " + *fault, exit_status::failure};
+  const bool may_not_have_started = end.status == exit_status::cannot_run || end.status == exit_status::no_such_command;
+  if (end.has_run && (!may_not_have_started || check_runnable(options_.command.words.front()) == exit_status::ok))
+    return std::nullopt;
+  return host_fault{"the command could not be started", end.status};
 }
 
 }  // namespace zkr::cli

@@ -1,20 +1,23 @@
 #pragma once
 
+#include <list>
 #include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <string_view>
+#include <vector>
 
 #include "cli/common/follow.hpp"
-#include "cli/run/supervisor.hpp"
+#include "cli/common/surroundings.hpp"
+#include "cli/run/supervised_command.hpp"
 
 namespace zkr::cli {
 
-/// One run of `zkr elect`, `lock` or `register`. It connects, and handles signals, standard output and the user's command.
-/// A derived class acquires and keeps the resource under which the command runs: a lock, leadership or registration.
+/// The event loop of every subcommand that runs commands for the user. It connects, and handles signals, standard output,
+/// the library's background errors and any number of commands. A derived class decides when a command runs, and acquires
+/// the resource that it runs under.
 ///
-/// One thread does all the work. Signals, the library's threads and the supervisor only wake it, and it then polls the
+/// One thread does all the work. Signals, the library's threads and the supervisors only wake it, and it then polls the
 /// current state, so nothing depends on the order in which notifications arrive.
 class command_loop {
  public:
@@ -22,73 +25,106 @@ class command_loop {
   command_loop& operator=(const command_loop&) = delete;
   virtual ~command_loop() = default;
 
-  /// @param warn_before  the client option of that name.
-  /// @return the tool's exit status.
-  int run(std::optional<duration> warn_before = std::nullopt);
+  /// Call it before this process starts threads or opens sockets. @return the tool's exit status.
+  int run();
 
  protected:
-  /// `runner` runs the command and outlives this object. It is nullptr if there is no command.
-  command_loop(const connection_settings& connection, supervisor* runner);
+  struct loop_options {
+    command_spec command;  ///< COMMAND. It has no words if the user gave none.
+    bool holds = true;     ///< The session holds something, so a companion closes it if the tool is killed.
+    time_limit default_wait = std::nullopt;  ///< The limit of remaining_wait() without --timeout.
+    time_limit warn_before = std::nullopt;
+    bool uses_output = false;  ///< The tool writes to standard output, and has to exit when the reader closes it.
+    int cancelled_status = 0;  ///< The exit status after a signal that arrives before there is a connection.
+    std::string awaited = {};  ///< What the first run waits for, as in "the lock on /jobs".
+  };
+  /// A failure of a run that is due to this host, and not to the task.
+  struct host_fault {
+    std::string reason;
+    int status;  ///< The tool's exit status.
+  };
 
-  /// Called once, when `client_` is connected. @return the result of `check_acl`.
-  [[nodiscard]] virtual int check_access() = 0;
-  /// Starts to acquire the resource.
-  virtual void begin() = 0;
+  command_loop(const connection_settings& connection, loop_options options);
+
+  /// Forks the supervising processes. By default it sets `command_`. @return an exit status.
+  [[nodiscard]] virtual int start_processes();
+  /// Called once, when `client_` is connected. @return an exit status, which ends the loop unless it is `ok`.
+  [[nodiscard]] virtual int begin() = 0;
   /// Called after each wake-up. @return the latest time for the next wake-up.
-  virtual time_point poll_state() = 0;
-  /// Releases the resource. @return false if it was not held.
-  virtual bool release() = 0;
-  /// Whether the resource is held now.
-  [[nodiscard]] virtual bool still_held() const = 0;
-  /// Names the resource for messages, as in "the lock on /jobs".
-  [[nodiscard]] virtual std::string resource() const = 0;
-  /// Called when the command and all of its descendants have exited.
-  virtual void on_command_end(const supervisor::report& end) = 0;
-  /// Prints why the resource was not acquired. @return the exit status.
-  [[nodiscard]] virtual int report_not_acquired(const error& why) const = 0;
-  /// Whether the tool writes to standard output, and therefore has to exit when the reader closes it.
-  [[nodiscard]] virtual bool uses_output() const { return supervisor_ == nullptr; }
-  /// Whether a stopped command may be resumed.
-  [[nodiscard]] virtual bool may_continue() const { return true; }
+  virtual time_point poll_state() { return no_deadline; }
+  /// Called when the tool has to exit. `signal` is 0 after fail(). By default it signals COMMAND, or else calls release().
+  virtual void on_stop(int signal);
+  /// Releases the resource. @return false if a pending call is going to set `status_`.
+  virtual bool release() { return true; }
+  /// Prints an error after which the library retries.
+  virtual void on_background_error(const error& problem);
+
+  /// Forks the supervisor of another command, and adds it to `commands_`. Prints the reason if it returns nullptr.
+  [[nodiscard]] supervised_command* add_command(const command_spec& command);
+  /// Starts a run. It sets `terms.warn_before`.
+  void start(supervised_command& command, run_terms terms);
+  /// Finds out whether this host is to blame for a failed run, in which case further runs would fail too.
+  [[nodiscard]] std::optional<host_fault> find_host_fault(const command_end& end) const;
+  /// Stops as after SIGTERM, and exits with this status.
+  void fail(int status);
 
   /// Returns a function with which the library's threads post work to the loop. It may outlive this object.
   [[nodiscard]] auto poster() const {
-    return [to = mail_](unique_function<void()> work) { to->put(std::move(work)); };
+    return [weak = std::weak_ptr(mail_)](unique_function<void()> work) {
+      if (const auto to = weak.lock()) to->put(std::move(work));
+    };
   }
+  /// Returns a function with which the library's threads wake the loop. It may outlive this object.
+  [[nodiscard]] std::function<void()> waker() const;
   /// Restarts the time limit of --timeout.
   void new_deadline();
-  /// Options for a call that waits until that time limit, or until a signal arrives.
+  /// Options for an asynchronous call that waits until that time limit, or until the tool stops.
   [[nodiscard]] call_options remaining_wait() const;
+  /// Options for a request that blocks the loop.
+  [[nodiscard]] call_options request_wait() const;
+  /// The library does not report renewals, so the loop has to look at a lease by this time.
+  [[nodiscard]] time_point next_lease_poll() const;
+  [[nodiscard]] duration warn_before() const { return options_.warn_before.value_or(client_.session().timeout / 10); }
+  [[nodiscard]] bool command_runs() const { return command_ != nullptr && command_->running(); }
 
   const connection_settings& connection_;
-  supervisor* const supervisor_;
+  const loop_options options_;
   client client_;
-  bool command_runs_ = false;  ///< True until the command and all of its descendants have exited.
+  std::list<supervised_command> commands_;
+  supervised_command* command_ = nullptr;  ///< COMMAND, if it runs once at a time.
+  int all_clear_ = -1;                     ///< See supervisor::all_clear().
   bool stopping_ = false;
   int stop_signal_ = 0;  ///< The signal that set `stopping_`.
   bool output_works_ = true;
-  std::optional<int> status_;  ///< Setting it ends the loop.
+  std::optional<int> status_;  ///< Setting it ends the loop, as soon as no COMMAND runs.
 
  private:
-  /// Whether processes of the command have survived SIGKILL, and what the user was last told about the resource.
-  enum class survivors { none, resource_held, resource_lost };
+  class loop_observer;
 
+  void connect();
   void wait(time_point until);
   void on_signal(int number);
   void stop(int signal);
   void take_connection();
-  void take_reports();
-  void on_report(supervisor::report report);
-  void warn_of_survivors();
-  [[noreturn]] void exit_without_release(std::string_view reason) const;
+  void take_reports(supervised_command& command);
+  /// Prints what the tool is waiting for, once that has taken a while. @return when to call it again.
+  time_point explain_wait();
+  /// The runs of COMMAND, as opposed to those of a health check.
+  [[nodiscard]] std::vector<supervised_command*> running_commands();
 
   signal_source signals_;
+  const surroundings surroundings_;
   const std::shared_ptr<inbox<unique_function<void()>>> mail_;
   std::stop_source give_up_;
   std::optional<background_connect> connecting_;
   time_point deadline_ = no_deadline;
-  bool continued_ = false;  ///< SIGCONT has arrived.
-  survivors survivors_ = survivors::none;
+  std::optional<int> failure_;  ///< The argument of the first fail().
+  bool continued_ = false;      ///< SIGCONT has arrived.
+  std::string last_warning_;
+  std::optional<bool> was_connected_;
+  time_point explain_at_ = no_deadline;
+  bool has_reported_outage_ = false;
+  bool has_waited_ = false;  ///< The first wait for `awaited` is over, or has been explained.
 };
 
 }  // namespace zkr::cli

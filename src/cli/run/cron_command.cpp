@@ -24,6 +24,8 @@ instant of the firing as ZKR_SCHEDULED (in UTC) and ZKR_SCHEDULED_MS (since 1970
 
 zkr keeps running until it gets SIGTERM or SIGINT. It then forwards the signal to COMMAND, if that
 is running, and exits with status 0. If Ctrl-C kills COMMAND, zkr ends by SIGINT too (status 130).
+If COMMAND fails while this host has a fault, such as a closed standard output, zkr exits with
+status 1, or with 126 or 127 if COMMAND cannot be started.
 
 Examples:
   zkr cron /jobs/backup '30 2 * * *' --time-zone Europe/Berlin -- backup --all
@@ -55,7 +57,7 @@ void add_cron_command(CLI::App& app, command_line& line) {
       settings.command = line.command;
       if (settings.path == "/") return reject("PATH: the root cannot be a job; name a znode below it");
       if (settings.command.empty()) return reject("no COMMAND was given; use zkr cron PATH SCHEDULE -- COMMAND");
-      set_default_id(settings);
+      set_default_id(settings.id);
       settings.not_acquired_status = exit_status::ok;
       if (const auto set = set_job(settings, given->job, recipes::job_wait::for_firing); !set) {
         return reject(set.error().detail());

@@ -6,7 +6,9 @@
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
+#include "cli/common/follow.hpp"
 #include "cli/run/crash_options.hpp"
+#include "cli/run/event_printer.hpp"
 #include "cli/run/holder.hpp"
 
 namespace zkr::cli {
@@ -36,7 +38,8 @@ When the leadership is handed off (zkr handoff, --failback) or --check fails, CO
 SIGTERM, and zkr resigns when it has exited. Add --restart to stay in the election afterwards.
 
 The command of --check runs with /bin/sh, both while zkr waits and while it leads. Its environment
-contains ZKR_PATH and ZKR_ID, and ZKR_FENCING_TOKEN only while zkr leads.
+contains ZKR_PATH and ZKR_ID, and ZKR_FENCING_TOKEN only while zkr leads. A waiting candidate leaves
+the election at its first failed check, so that it does not become the leader.
 
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:
@@ -73,11 +76,9 @@ const char* find_elect_usage_error(const elect_arguments& given) {
 
 void add_ranking_options(CLI::App& command, candidate_options& candidate) {
   const std::array options = {
-      command
-          .add_option("--priority", candidate.priority,
-                      "When the leadership is free, the highest priority gets it (0 to 1000000; default: 0)")
-          ->check(CLI::Range(0, leader_election_options::max_priority).description(""))
-          ->type_name("N"),
+      add_integer(command, "--priority", candidate.priority,
+                  "When the leadership is free, the highest priority gets it (0 to 1000000; default: 0)")
+          ->check(CLI::Range(0, leader_election_options::max_priority).description("")),
       add_duration(
           command, "--failback", [&candidate](duration span) { candidate.failback_after = span; },
           "Take over from a leader with a lower priority after waiting this long behind it"),
@@ -101,20 +102,39 @@ void add_check_options(CLI::App& command, health_check_settings& check) {
       command, "--check-timeout", [&check](duration span) { check.timeout = span; },
       "Kill a run of --check after this time, and count it as failed (default: 5s)")
       ->needs(main);
-  command
-      .add_option("--check-failures", check.failures, "Leave the election after N failed checks in a row (default: 3)")
+  add_integer(command, "--check-failures", check.failures,
+              "Give up the leadership after N failed checks in a row (default: 3)")
       ->check(CLI::Range(1, 1'000'000).description(""))
-      ->type_name("N")
       ->needs(main);
+}
+
+/// Prints the leader, at the start and after every change, until a signal arrives.
+int run_observe(const connection_settings& connection, const holder_settings& settings, election_kind kind) {
+  struct observation {
+    leader_change change;
+    time_point at;
+  };
+  event_printer printer(settings.events ? event_printer::style::events : event_printer::style::text,
+                        event_printer::output::standard, settings.acquisition, settings.path, {});
+  const auto begin = [&](const client& connected, inbox<observation>& seen) {
+    any_election election(connected, kind, settings);
+    auto watching = election.observe([&seen](const leader_change& change) { seen.put({change, boot_clock::now()}); });
+    return std::pair(std::move(election), std::move(watching));
+  };
+  return follow<observation>(connection, begin, [&printer](const observation& next) {
+    if (next.change.problem) return complain(*next.change.problem);
+    printer.leads(next.change.leader, next.at);
+    return printer.works() ? exit_status::ok : exit_status::failure;
+  });
 }
 
 }  // namespace
 
-void set_default_id(holder_settings& settings) {
-  if (!settings.id.empty()) return;
+void set_default_id(std::string& id) {
+  if (!id.empty()) return;
   char host[256] = "";
   gethostname(host, sizeof host - 1);
-  settings.id = fmt::format("{}-{}", host, getpid());
+  id = fmt::format("{}-{}", host, getpid());
 }
 
 void add_holder_options(CLI::App& command, holder_settings& settings) {
@@ -157,7 +177,7 @@ void add_elect_command(CLI::App& app, command_line& line) {
         return exit_status::usage;
       }
       const auto kind = given->claim ? election_kind::claim : election_kind::queue;
-      if (!given->observe) set_default_id(settings);
+      if (!given->observe) set_default_id(settings.id);
       settings.acquisition = leadership_acquisition(kind, settings, given->candidate);
       if (given->once || (!settings.command.empty() && !given->restart)) settings.when_lost = after_loss_action::exit;
       return given->observe ? run_observe(line.with, settings, kind) : run_holder(line.with, settings, line.signals);

@@ -3,9 +3,10 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <cerrno>
+#include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include "cli/common/surroundings.hpp"
 #include "cli/common/text.hpp"
 
 namespace zkr::cli {
@@ -80,17 +81,8 @@ void event_printer::leads(const std::optional<participant>& leader, time_point a
 }
 
 void event_printer::line(std::string text) {
-  text += '\n';
-  const int to = style_ == style::text && where_ == output::error ? STDERR_FILENO : STDOUT_FILENO;
-  std::string_view rest = text;
-  while (works_ && !rest.empty()) {  // one write() per line, so that the lines of several writers do not mix
-    const auto written = ::write(to, rest.data(), rest.size());
-    if (written > 0) {
-      rest.remove_prefix(static_cast<std::size_t>(written));
-    } else if (errno != EINTR) {
-      works_ = false;
-    }
-  }
+  if (style_ == style::text && where_ == output::error) return fmt::print(stderr, "{}\n", text);
+  works_ = works_ && print_line(std::move(text));
 }
 
 }  // namespace zkr::cli

@@ -7,6 +7,7 @@
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/follow.hpp"
+#include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/any_election.hpp"
 #include "cli/run/crash_options.hpp"
@@ -68,8 +69,8 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
     return complain(leader.error(),
                     may_go_on ? "the leader may already be resigning; `zkr elect --observe` shows when it has" : "");
   }
-  fmt::print("{} leads, fencing token {}\n", printable(leader->id), leader->fencing_token);
-  return exit_status::ok;
+  return print_after_change(fmt::format("{} leads, fencing token {}\n", printable(leader->id), leader->fencing_token),
+                            leader->id + " has become the leader");
 }
 
 }  // namespace

@@ -1,16 +1,11 @@
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
-#include <thread>
-#include <vector>
 
-#include "cli/common/descriptor.hpp"
-#include "zkrecipes/clock.hpp"
+#include "cli/run/supervised_command.hpp"
 
 namespace zkr::cli {
 
@@ -19,39 +14,35 @@ struct health_check_settings {
   std::string command;  ///< A shell command. If it is empty, there is no check.
   duration interval = std::chrono::seconds(1);
   duration timeout = std::chrono::seconds(5);
-  int failures = 3;  ///< This many failures in a row make the candidate unhealthy.
+  int failures = 3;  ///< This many failures in a row make a leader resign.
 };
 
-/// Runs a shell command again and again on a thread of its own, and keeps the verdict. The candidate is unhealthy until the
-/// command has succeeded once.
+/// Runs the command of --check again and again, and keeps the verdict.
+///
+/// A leader stays healthy through a few failures, because a resignation interrupts its work. A waiting candidate is
+/// healthy only if its latest check has passed, because a handoff or a failover could otherwise make it the leader.
 class health_check {
  public:
-  /// `environment` has `NAME=VALUE` entries to add. `changed` is called on the check's thread when healthy() has changed.
-  health_check(health_check_settings settings, std::vector<std::string> environment, std::function<void()> changed);
-  health_check(const health_check&) = delete;
-  health_check& operator=(const health_check&) = delete;
-  /// Kills a running command.
-  ~health_check();
+  health_check(health_check_settings settings, supervised_command& probe, supervisor::environment environment)
+      : settings_(std::move(settings)), probe_(probe), environment_(std::move(environment)) {}
 
-  [[nodiscard]] bool healthy() const noexcept { return healthy_.load(); }
-  /// Sets ZKR_FENCING_TOKEN for later runs, or removes it if `token` is 0.
-  void set_fencing_token(std::int64_t token) noexcept { token_.store(token); }
+  /// Starts the next run if it is due. `token` is the fencing token while this process leads.
+  /// @return when to call it again.
+  time_point poll(std::optional<std::int64_t> token);
+  /// The verdict as of the last poll().
+  [[nodiscard]] bool healthy() const noexcept { return healthy_; }
 
  private:
-  void run();
-  /// Returns how the command failed, or nothing if it succeeded.
-  [[nodiscard]] std::optional<std::string> run_once() const;
-  /// Waits until `fd` is readable, `span` has passed, or the check is being destroyed.
-  void wait(int fd, duration span) const;
+  void on_end(const command_end& end);
 
   const health_check_settings settings_;
-  const std::vector<std::string> environment_;
-  const std::function<void()> changed_;
-  const descriptor wake_;
-  std::atomic<bool> stopping_ = false;
-  std::atomic<bool> healthy_ = false;
-  std::atomic<std::int64_t> token_ = 0;
-  std::thread thread_;
+  supervised_command& probe_;
+  const supervisor::environment environment_;
+  time_point next_run_{};
+  std::optional<std::string> problem_ = "";  ///< How the latest run has failed. It is empty before the first run.
+  int failures_ = 0;
+  bool healthy_ = false;
+  bool has_complained_ = false;
 };
 
 }  // namespace zkr::cli

@@ -44,14 +44,11 @@ struct holder_settings : contender_options {
 int run_holder(const connection_settings& connection, const holder_settings& settings,
                const inherited_signals& signals);
 
-/// Prints the leader, at the start and after every change, until a signal arrives. @return the tool's exit status.
-int run_observe(const connection_settings& connection, const holder_settings& settings, election_kind kind);
-
 /// Adds the options that `elect`, `lock` and `cron` have in common.
 void add_holder_options(CLI::App& command, holder_settings& settings);
 /// Adds the options that `elect` and `lock` have in common. `restart` receives the value of --restart.
 void add_contender_options(CLI::App& command, holder_settings& settings, bool& restart);
-/// Sets the ID to HOST-PID if the user gave none.
-void set_default_id(holder_settings& settings);
+/// Sets `id` to HOST-PID if the user gave none.
+void set_default_id(std::string& id);
 
 }  // namespace zkr::cli

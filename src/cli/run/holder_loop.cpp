@@ -1,7 +1,4 @@
-#include "cli/run/holder_loop.hpp"
-
 #include <fmt/format.h>
-#include <signal.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -9,8 +6,10 @@
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/job_runs.hpp"
-#include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
+#include "cli/run/command_loop.hpp"
+#include "cli/run/event_printer.hpp"
+#include "cli/run/holder.hpp"
 #include "zkrecipes/turn.hpp"
 
 namespace zkr::cli {
@@ -20,7 +19,7 @@ using namespace std::chrono_literals;
 
 /// How long to wait for the server to confirm a release. Otherwise the znode is deleted when the session ends.
 constexpr duration resign_timeout = 5s;
-/// The timeout for reading and writing the job history.
+/// The timeout for recording a run.
 constexpr duration runs_timeout = 10s;
 
 event_printer::style choose_style(const connection_settings& connection, const holder_settings& settings) {
@@ -29,24 +28,92 @@ event_printer::style choose_style(const connection_settings& connection, const h
   return settings.command.empty() || connection.verbose ? event_printer::style::text : event_printer::style::silent;
 }
 
-}  // namespace
+/// `zkr elect`, `zkr lock` and `zkr cron`: acquires the leadership or lock, and holds it while the command runs.
+class holder_loop final : public command_loop {
+ public:
+  holder_loop(const connection_settings& connection, const holder_settings& settings, const inherited_signals& signals);
 
-holder_loop::holder_loop(const connection_settings& connection, const holder_settings& settings, supervisor* runner)
-    : command_loop(connection, runner),
+ private:
+  /// A grant that we hold or held.
+  struct term {
+    term(zkr::grant held, const std::function<void()>& wake) : grant(std::move(held)), lease(grant, wake) {}
+    zkr::grant grant;
+    lease_watch lease;
+    bool over = false;
+    bool is_unhealthy = false;  ///< The command is being terminated because of --check.
+  };
+
+  int start_processes() override;
+  int begin() override;
+  time_point poll_state() override;
+  bool release() override;
+  void on_background_error(const error& problem) override;
+
+  void acquire();
+  void on_acquired(result<grant> end, time_point at);
+  void begin_term(grant granted, time_point at);
+  void announce_end();
+  void close_term();
+  /// Passes the verdict of --check to the election, or first to the command if that is running.
+  void apply_health();
+  void acquire_again_or_exit(std::string_view why);
+  void report_not_due();
+  void on_command_end(const command_end& end);
+  /// Records the result of a job's run. @return the outcome, if it was recorded.
+  std::optional<job_outcome> record_run(int status, bool cut_off);
+  /// The command's exit status. For a job, it is 0 only if the command has done its work.
+  [[nodiscard]] int status_of(const command_end& end) const;
+  [[nodiscard]] int report_not_acquired(const error& why) const;
+  [[nodiscard]] bool holding() const { return term_ && !term_->over; }
+
+  const holder_settings& settings_;
+  const std::string resource_;
+  event_printer printer_;
+  std::optional<term> term_;
+  watchdog health_;
+  std::optional<health_check> check_;
+};
+
+std::string resource_of(const holder_settings& settings) {
+  return fmt::format("{} {}", settings.acquisition.resource_name, printable(settings.path));
+}
+
+holder_loop::holder_loop(const connection_settings& connection, const holder_settings& settings,
+                         const inherited_signals& signals)
+    : command_loop(connection, {.command = {settings.command, signals},
+                                .warn_before = settings.warn_before,
+                                .uses_output = settings.command.empty() || settings.events,
+                                .cancelled_status = settings.not_acquired_status,
+                                .awaited = settings.command.empty() ? ""
+                                           : settings.repeats       ? "the next firing of " + printable(settings.path)
+                                                                    : resource_of(settings)}),
       settings_(settings),
+      resource_(resource_of(settings)),
       printer_(choose_style(connection, settings),
                settings.command.empty() ? event_printer::output::standard : event_printer::output::error,
                settings.acquisition, settings.path, settings.id) {}
 
-int holder_loop::check_access() { return check_acl(client_, settings_.acl, settings_.acquisition.access); }
-
-void holder_loop::begin() {
-  if (!settings_.check.command.empty() && !check_) {
-    health_ = watchdog(client_, duration::max(), watchdog_scope::always);
-    check_.emplace(settings_.check, std::vector{"ZKR_PATH=" + settings_.path, "ZKR_ID=" + settings_.id},
-                   [post = poster()] { post(nullptr); });
+int holder_loop::start_processes() {
+  if (!settings_.check.command.empty()) {
+    auto* probe =
+        add_command({{"/bin/sh", "-c", settings_.check.command}, options_.command.signals, command_kind::probe});
+    if (probe == nullptr) return exit_status::failure;
+    check_.emplace(settings_.check, *probe,
+                   supervisor::environment{{"ZKR_PATH", settings_.path}, {"ZKR_ID", settings_.id}});
   }
-  apply_health();
+  return command_loop::start_processes();
+}
+
+int holder_loop::begin() {
+  const int status = check_acl(client_, settings_.acl, settings_.acquisition.access, request_wait());
+  if (status != exit_status::ok) return status;
+  if (check_) health_ = watchdog(client_, duration::max(), watchdog_scope::always);
+  acquire();
+  return exit_status::ok;
+}
+
+void holder_loop::acquire() {
+  if (check_) health_.fail();  // until poll_state() has applied the stricter rule for candidates
   printer_.waiting();
   auto done = [this, post = poster()](result<grant> end) {
     post([this, end = std::move(end), at = boot_clock::now()]() mutable { on_acquired(std::move(end), at); });
@@ -69,12 +136,20 @@ void holder_loop::on_acquired(result<grant> end, time_point at) {
 
 time_point holder_loop::poll_state() {
   if (!output_works_) printer_.give_up();
-  apply_health();
-  check_term();
+  const bool is_lost = holding() && !term_->lease.valid_until();
+  if (command_runs()) {
+    if (is_lost) announce_end();  // on_command_end() closes the term
+  } else if (is_lost || (holding() && term_->lease.at_risk() && detail::is_yielding(term_->grant))) {
+    close_term();
+    acquire_again_or_exit(is_lost ? "was lost" : "was handed off");
+  }
+  auto next = holding() ? next_lease_poll() : no_deadline;
+  if (health_.timeout() && !stopping_ && !status_) {
+    next = std::min(next, check_->poll(holding() ? std::optional(term_->grant.fencing_token()) : std::nullopt));
+    apply_health();
+  }
   output_works_ = printer_.works();
-  if (!holding()) return no_deadline;
-  // The library does not report renewals, so poll the lease often enough to print each of them promptly.
-  return boot_clock::now() + std::clamp<duration>(client_.session().timeout / 40, 10ms, 100ms);
+  return next;
 }
 
 bool holder_loop::release() {
@@ -83,24 +158,26 @@ bool holder_loop::release() {
   return true;
 }
 
-std::string holder_loop::resource() const {
-  return fmt::format("{} {}", settings_.acquisition.resource_name, printable(settings_.path));
+void holder_loop::on_background_error(const error& problem) {
+  // The recipe does not know kazoo's readers, which `lock --shared` ignores on purpose.
+  const bool is_reader = problem.path().find(contender_names::kazoos_reader) != std::string::npos;
+  if (!is_reader || problem.code() != errc::data_inconsistency) command_loop::on_background_error(problem);
 }
 
 void holder_loop::begin_term(grant granted, time_point at) {
-  term_.emplace(std::move(granted), [post = poster()] { post(nullptr); });
-  const auto& grant = term_->grant;
-  term_->announced = grant.valid_until();
-  if (!grant.held()) {  // it was lost before this thread got to it
+  const auto& grant = term_.emplace(std::move(granted), waker()).grant;
+  const auto valid_until = term_->lease.valid_until();
+  if (!valid_until) {  // it was lost before this thread got to it
     term_.reset();
-    begin();
-    return;
+    return acquire();
   }
-  printer_.granted(grant.fencing_token(), at, term_->announced);
-  if (check_) check_->set_fencing_token(grant.fencing_token());
-  if (supervisor_ == nullptr) return;
-  command_runs_ = true;
-  supervisor::environment added{{"ZKR_FENCING_TOKEN", fmt::to_string(grant.fencing_token())},
+  const auto token = grant.fencing_token();
+  printer_.granted(token, at, *valid_until);
+  term_->lease.on_change = [this, token](time_point before, time_point now) {
+    printer_.renewed(token, boot_clock::now(), now, now > before);
+  };
+  if (command_ == nullptr) return;
+  supervisor::environment added{{"ZKR_FENCING_TOKEN", fmt::to_string(token)},
                                 {"ZKR_PATH", settings_.path},
                                 {"ZKR_NODE", grant.path()},
                                 {"ZKR_ID", settings_.id}};
@@ -109,89 +186,47 @@ void holder_loop::begin_term(grant granted, time_point at) {
     added.emplace_back("ZKR_SCHEDULED_MS", fmt::to_string(run->scheduled().time_since_epoch().count()));
     added.emplace_back("ZKR_ATTEMPT", fmt::to_string(run->attempt()));
   }
-  supervisor_->run(term_->announced, kill_settings(), added);
-}
-
-void holder_loop::check_term() {
-  if (!holding()) return;
-  const auto& grant = term_->grant;
-  const auto valid_until = grant.valid_until();  // read first: the value is valid only if held() is true afterwards
-  if (!grant.held() || grant.lost().stop_requested()) {
-    on_loss();
-    return;
-  }
-  if (valid_until != term_->announced) {
-    const bool is_longer = valid_until > std::exchange(term_->announced, valid_until);
-    printer_.renewed(grant.fencing_token(), boot_clock::now(), valid_until, is_longer);
-    if (command_runs_) supervisor_->renewed(valid_until);
-  }
-  if (term_->warned || !grant.at_risk().stop_requested()) return;
-  if (detail::is_yielding(grant)) return on_handoff();
-  if (!command_runs_) return;
-  term_->warned = true;
-  supervisor_->at_risk();
-}
-
-/// The grant ends with the handoff's grace period, so the supervisor sends SIGKILL in time as it does for any lease.
-void holder_loop::on_handoff() {
-  constexpr std::string_view why = "was handed off";
-  if (!command_runs_) {
-    close_term();
-    return campaign_again_or_exit(why);
-  }
-  term_->warned = true;
-  term_->ended_early = why;
-  supervisor_->renewed(term_->grant.valid_until());
-  supervisor_->forward(SIGTERM);
+  // A handoff needs no grace period here, because the library ends the grant when --handoff-grace has passed.
+  start(*command_, {.environment = std::move(added),
+                    .resource = resource_,
+                    .lease = &term_->lease,
+                    .is_handed_over = [&grant] { return detail::is_yielding(grant); },
+                    .on_end = [this](const command_end& end) { on_command_end(end); }});
 }
 
 void holder_loop::apply_health() {
-  if (!check_) return;
   if (check_->healthy()) return health_.feed();
-  if (!command_runs_) return health_.fail();
-  if (!holding() || std::exchange(term_->warned, true)) return;
-  term_->ended_early = "was given up because the health check failed";
-  supervisor_->at_risk();
+  if (!command_runs()) return health_.fail();
+  if (holding() && !std::exchange(term_->is_unhealthy, true)) command_->terminate(term_->grant.remaining());
 }
 
 void holder_loop::announce_end() {
   if (std::exchange(term_->over, true)) return;
   const auto now = boot_clock::now();
   printer_.ended(term_->grant.fencing_token(), now,
-                 term_->grant.held()      ? end_reason::resigned
-                 : now < term_->announced ? end_reason::lost
-                                          : end_reason::expired);
+                 term_->grant.held()            ? end_reason::resigned
+                 : now < term_->lease.known_end ? end_reason::lost
+                                                : end_reason::expired);
 }
 
 /// Releases the grant. No process of the command may be left: even the znode of a lost grant can still be keeping the
 /// next holder out.
 void holder_loop::close_term() {
-  const bool held = still_held();
+  const bool held = holding() && term_->grant.held();
   announce_end();
   const auto released = term_->grant.release({.timeout = resign_timeout});
   if (held && !released) complain(released.error());
-  if (check_) check_->set_fencing_token(0);
   term_.reset();
 }
 
-void holder_loop::on_loss() {
-  if (command_runs_) {
-    supervisor_->lost();  // on_command_end() closes the term
-    announce_end();
-    return;
-  }
-  close_term();
-  campaign_again_or_exit("was lost");
-}
-
-void holder_loop::campaign_again_or_exit(std::string_view why) {
+void holder_loop::acquire_again_or_exit(std::string_view why) {
   if (settings_.when_lost == after_loss_action::exit || stopping_) {
-    fmt::print(stderr, "zkr: {} {}\n", resource(), why);
+    fmt::print(stderr, "zkr: {} {}\n", resource_, why);
     status_ = exit_status::leadership_lost;
     return;
   }
   new_deadline();
-  begin();
+  acquire();
 }
 
 // ---- scheduled jobs ----
@@ -199,7 +234,7 @@ void holder_loop::campaign_again_or_exit(std::string_view why) {
 void holder_loop::report_not_due() {
   status_ = exit_status::ok;
   if (settings_.may_give_up) {
-    const auto runs = read_runs(client_, settings_.path, {.timeout = runs_timeout});
+    const auto runs = read_runs(client_, settings_.path, request_wait());
     if (!runs) {
       status_ = complain(runs.error());
       return;
@@ -216,11 +251,10 @@ void holder_loop::report_not_due() {
   fmt::print(stderr, "zkr: the job is not due{}\n", health ? ": " + printable(health->text) : "");
 }
 
-int holder_loop::status_of(const supervisor::report& end) const {
-  const int status = end.wait_status ? exit_status_of(*end.wait_status) : exit_status::cannot_run;
-  if (status != 0 || !settings_.job) return status;
+int holder_loop::status_of(const command_end& end) const {
+  if (end.status != 0 || !settings_.job) return end.status;
   // A command that was told to exit has not done its work, even if its signal handler exits with status 0.
-  if (end.ended_by_us) return exit_status::leadership_lost;
+  if (end.terminated) return exit_status::leadership_lost;
   return stopping_ ? exit_status::signalled + stop_signal_ : 0;
 }
 
@@ -250,18 +284,20 @@ std::optional<job_outcome> holder_loop::record_run(int status, bool cut_off) {
 
 // ---- the command ----
 
-void holder_loop::on_command_end(const supervisor::report& end) {
+void holder_loop::on_command_end(const command_end& end) {
   const int status = status_of(end);
   const auto recorded = record_run(status, end.cut_off);
   const bool timed_out = recorded == job_outcome::timed_out;
-  const auto early = term_->ended_early;
-  const auto why = early.empty() ? "was lost or was about to be lost" : early;
+  const auto* const why = term_->is_unhealthy                 ? "was given up because the health check failed"
+                          : detail::is_yielding(term_->grant) ? "was handed off"
+                                                              : "was lost or was about to be lost";
   close_term();
   if (settings_.repeats) {
-    if (end.ended_by_us && !timed_out)
-      fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource(), why);
-    if (!stopping_) return begin();
-    status_ = exit_status::ok;
+    if (end.terminated && !timed_out) fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource_, why);
+    const auto fault = find_host_fault(end);
+    if (!fault && !stopping_) return acquire();
+    if (fault) fmt::print(stderr, "zkr: {}; exiting, so that this host uses up no further attempts\n", fault->reason);
+    status_ = fault ? fault->status : exit_status::ok;
   } else if (timed_out) {
     status_ = recipes::job_status::timed_out;
   } else if (settings_.is_behind && status == 0 && settings_.is_behind(settings_.job->scheduled())) {
@@ -270,25 +306,17 @@ void holder_loop::on_command_end(const supervisor::report& end) {
       return;
     }
     new_deadline();
-    begin();
-  } else if (!end.ended_by_us && early.empty()) {
+    acquire();
+  } else if (!end.terminated) {
     status_ = status;
   } else if (settings_.when_lost == after_loss_action::exit || stopping_) {
-    fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource(), why);
+    fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource_, why);
     status_ = exit_status::leadership_lost;
   } else {
-    fmt::print(stderr, "zkr: {} {}, so the command was terminated; waiting to restart it\n", resource(), why);
+    fmt::print(stderr, "zkr: {} {}, so the command was terminated; waiting to restart it\n", resource_, why);
     new_deadline();
-    begin();
+    acquire();
   }
-}
-
-kill_policy::settings holder_loop::kill_settings() const {
-  kill_policy::settings settings{.leftover_wait = default_leftover_wait};
-  // SIGTERM is sent `warn` before the lease ends. The command has three quarters of that time, and SIGKILL the rest.
-  const auto warn = settings_.warn_before.value_or(client_.session().timeout / 10);
-  settings.reserve = std::min(std::clamp<duration>(warn / 4, 50ms, 1s), warn / 2);
-  return settings;
 }
 
 // ---- failures ----
@@ -299,13 +327,20 @@ int holder_loop::report_not_acquired(const error& why) const {
     case errc::timed_out:
       if (settings_.lock_wait == 0s) return complain_about_connecting(why, connection_);
       fmt::print(stderr, "zkr: timed out after {} waiting for {}\n",
-                 format_duration(settings_.lock_wait.value_or(connection_.timeout.value_or(0s))), resource());
+                 format_duration(settings_.lock_wait.value_or(connection_.timeout.value_or(0s))), resource_);
       return settings_.not_acquired_status;
     case errc::invalid_argument:  // once there is a connection, the recipe has rejected something
       if (client_.session().id != 0) return complain(why);
       [[fallthrough]];
     default: return complain_about_connecting(why, connection_);
   }
+}
+
+}  // namespace
+
+int run_holder(const connection_settings& connection, const holder_settings& settings,
+               const inherited_signals& signals) {
+  return holder_loop(connection, settings, signals).run();
 }
 
 }  // namespace zkr::cli

@@ -11,9 +11,6 @@ namespace zkr::cli {
 /// Whether a signal asks a process to exit.
 [[nodiscard]] bool is_termination_request(int signal) noexcept;
 
-/// The tool's value for `kill_policy::settings::leftover_wait`.
-inline constexpr duration default_leftover_wait = std::chrono::seconds(3);
-
 /// Decides when to start a command that must not outlive its lease, and when to signal it. It does no I/O: it takes
 /// events and returns actions.
 ///

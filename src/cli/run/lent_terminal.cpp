@@ -19,6 +19,7 @@ bool lent_terminal::lend(pid_t group) noexcept {
   if (!tool_in_front()) return false;
   if (!lent_) tcgetattr(terminal_.get(), &modes_);
   lent_ = tcsetpgrp(terminal_.get(), group) == 0;
+  borrower_ = group;
   return lent_;
 }
 
@@ -27,7 +28,7 @@ void lent_terminal::take_back(bool restore_modes) noexcept {
   lent_ = false;
   // The command may have passed the terminal on to another group of its own. All of those groups are empty by now.
   const pid_t foreground = tcgetpgrp(terminal_.get());
-  if (foreground <= 0 || ::kill(-foreground, 0) == 0 || errno != ESRCH) return;
+  if (foreground <= 0 || (foreground != borrower_ && (::kill(-foreground, 0) == 0 || errno != ESRCH))) return;
   tcsetpgrp(terminal_.get(), tool_);
   if (restore_modes) tcsetattr(terminal_.get(), TCSANOW, &modes_);
 }

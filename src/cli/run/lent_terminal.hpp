@@ -20,14 +20,14 @@ class lent_terminal {
   bool lend(pid_t group) noexcept;
   /// Whether the terminal was lent and has not been taken back.
   [[nodiscard]] bool lent() const noexcept { return lent_; }
-  /// Returns the terminal to the tool's group after all processes of the command have exited, unless another job has
-  /// taken it meanwhile.
+  /// Returns the terminal to the tool's group after the command has exited, unless another job has taken it meanwhile.
   /// @param restore_modes  true if the command had no chance to restore the terminal's modes itself.
   void take_back(bool restore_modes) noexcept;
 
  private:
   descriptor terminal_;
   pid_t tool_ = 0;
+  pid_t borrower_ = 0;
   termios modes_{};
   bool lent_ = false;
 };

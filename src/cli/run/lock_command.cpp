@@ -124,10 +124,8 @@ void add_lock_command(CLI::App& app, command_line& line) {
                                    "Acquire a shared (read) lock, which several processes can hold together");
   command->add_flag("-x,-e,--exclusive", given->exclusive, "Acquire an exclusive (write) lock; this is the default")
       ->excludes(shared);
-  command
-      ->add_option("--permits", given->permits,
-                   "Use a semaphore with at most N holders; every process must give the same N")
-      ->type_name("N")
+  add_integer(*command, "--permits", given->permits,
+              "Use a semaphore with at most N holders; every process must give the same N")
       ->check(CLI::Range(1, INT32_MAX).description(""))
       ->excludes(shared);
   command->add_flag("--try,-n,--nonblock,--nb", given->only_try,
@@ -140,11 +138,9 @@ void add_lock_command(CLI::App& app, command_line& line) {
       ->check(CLI::Validator(
           [](const std::string& text) { return span_or_seconds(text) ? "" : "must be a duration, such as 10s"; }, ""))
       ->type_name("DURATION");
-  command
-      ->add_option("-E,--conflict-exit-code", given->settings.not_acquired_status,
-                   "Exit with status N instead of 110 if the lock is not acquired")
-      ->check(CLI::Range(0, 255).description(""))
-      ->type_name("N");
+  add_integer(*command, "-E,--conflict-exit-code", given->settings.not_acquired_status,
+              "Exit with status N instead of 110 if the lock is not acquired")
+      ->check(CLI::Range(0, 255).description(""));
   command->add_option("-c,--command", given->script, "Run LINE with /bin/sh as the COMMAND")->type_name("LINE");
   auto* schedule = command
                        ->add_option("--schedule", given->job.expression,
@@ -172,7 +168,7 @@ void add_lock_command(CLI::App& app, command_line& line) {
         return exit_status::usage;
       }
       if (!given->script.empty()) settings.command = {"/bin/sh", "-c", given->script};
-      set_default_id(settings);
+      set_default_id(settings.id);
       if (const auto set = set_waiting(*given, line.with); !set) {
         fmt::print(stderr, "zkr: lock: {}: {}\n", given->job.once_per ? "--once-per" : "--schedule",
                    printable(set.error().detail()));

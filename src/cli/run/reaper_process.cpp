@@ -51,18 +51,18 @@ void kill_orphans(int socket) {
 
 }  // namespace
 
-void run_reaper(descriptor socket, int all_clear, const std::vector<std::string>& command,
-                const inherited_signals& for_command) {
+void run_reaper(descriptor socket, int all_clear, const command_spec& command) {
   sigset_t all;
   sigfillset(&all);
-  sigprocmask(SIG_SETMASK, &all, nullptr);  // also for the supervisor: the tool decides which signals to forward
-  lent_terminal terminal;                   // must be created while we are still in the tool's process group
-  setpgid(0, 0);                            // Ctrl-Z, or a SIGKILL for the tool's group, must not reach us
+  sigprocmask(SIG_SETMASK, &all, nullptr);    // also for the supervisor: the tool decides which signals to forward
+  if (!command.may_use_terminal()) setsid();  // opening /dev/tty then fails, where reading it would stop the command
+  lent_terminal terminal;                     // must be created while we are still in the tool's process group
+  setpgid(0, 0);                              // Ctrl-Z, or a SIGKILL for the tool's group, must not reach us
   prctl(PR_SET_NAME, "zkr-reaper");
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t self = getpid();
   const pid_t supervisor = fork();
-  if (supervisor == 0) run_supervisor(std::move(socket), all_clear, self, terminal, command, for_command);
+  if (supervisor == 0) run_supervisor(std::move(socket), all_clear, self, terminal, command);
   if (supervisor < 0) fmt::print(stderr, "zkr: cannot start the supervisor process: {}\n", std::strerror(errno));
   if (supervisor < 0 || !wait_for_supervisor(supervisor)) {
     kill_orphans(socket.get());

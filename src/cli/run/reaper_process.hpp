@@ -1,10 +1,7 @@
 #pragma once
 
-#include <string>
-#include <vector>
-
 #include "cli/common/descriptor.hpp"
-#include "cli/common/signals.hpp"
+#include "cli/run/supervisor_messages.hpp"
 
 namespace zkr::cli {
 
@@ -15,7 +12,6 @@ namespace zkr::cli {
 /// could not tell from those of the command.
 ///
 /// @param all_clear  the write end of the pipe of `supervisor::all_clear()`.
-[[noreturn]] void run_reaper(descriptor socket, int all_clear, const std::vector<std::string>& command,
-                             const inherited_signals& for_command);
+[[noreturn]] void run_reaper(descriptor socket, int all_clear, const command_spec& command);
 
 }  // namespace zkr::cli

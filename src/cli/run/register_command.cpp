@@ -70,7 +70,8 @@ void add_register_command(CLI::App& app, command_line& line) {
   auto& instance = given->instance;
   add_path(*command, given->settings.path)
       ->description("Path of the znode; with --service, the base path of all services");
-  auto* data = command->add_option("DATA", given->settings.data, "Data to store in the znode")->type_name("");
+  auto* data =
+      allow_empty(command->add_option("DATA", given->settings.data, "Data to store in the znode")->type_name(""));
   const auto fail_on_rival = [given](std::int64_t) { given->settings.rival = rival_node::fail; };
   command->add_flag_function("--no-wait", fail_on_rival,
                              "Exit instead of waiting whenever another session owns the znode");
@@ -85,11 +86,14 @@ void add_register_command(CLI::App& app, command_line& line) {
   add_service_option("--id", instance.id, "ID of the service instance (default: a random UUID)", "ID");
   auto* address = add_service_option("--address", instance.address,
                                      "Address of the service instance (default: this host's name)", "HOST");
-  auto* port = add_service_option("--port", given->port, "Port of the service instance", "N")
+  auto* port = add_integer(*command, "--port", given->port, "Port of the service instance")
+                   ->needs(service)
                    ->check(CLI::Range(1, 65535).description(""));
-  auto* ssl_port = add_service_option("--ssl-port", given->ssl_port, "TLS port of the service instance", "N")
+  auto* ssl_port = add_integer(*command, "--ssl-port", given->ssl_port, "TLS port of the service instance")
+                       ->needs(service)
                        ->check(CLI::Range(1, 65535).description(""));
-  add_service_option("--payload", instance.payload, "Additional data of the service instance, as JSON", "JSON");
+  allow_empty(
+      add_service_option("--payload", instance.payload, "Additional data of the service instance, as JSON", "JSON"));
   add_service_option("--uri-spec", instance.uri_spec,
                      "URI template of the service instance, such as '{scheme}://{address}:{port}'", "SPEC");
   add_crash_options(*command, line.with);

@@ -1,14 +1,12 @@
-#include "cli/run/register_loop.hpp"
-
 #include <fmt/format.h>
 
 #include <cstdio>
 
 #include "cli/common/acl_check.hpp"
 #include "cli/common/exit_status.hpp"
-#include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
-#include "cli/run/crash_options.hpp"
+#include "cli/run/command_loop.hpp"
+#include "cli/run/register.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/service_discovery.hpp"
 
@@ -24,19 +22,46 @@ constexpr duration grace = 5s;
 
 std::string name_in(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
-}  // namespace
+/// `zkr register`: maintains the znode and reports its state. A registration is not a lease, so the command keeps running
+/// while the connection is lost or the znode is being recreated.
+class register_loop final : public command_loop {
+ public:
+  register_loop(const connection_settings& connection, const register_settings& settings,
+                const inherited_signals& signals)
+      : command_loop(
+            connection,
+            {.command = {settings.command, signals},
+             .uses_output = settings.command.empty(),
+             .cancelled_status = exit_status::not_elected,
+             .awaited = settings.command.empty() ? "" : "another session to release " + printable(settings.path)}),
+        settings_(settings) {}
 
-register_loop::register_loop(const connection_settings& connection, const register_settings& settings,
-                             supervisor* runner)
-    : command_loop(connection, runner), settings_(settings) {}
+ private:
+  int begin() override;
+  bool release() override;
 
-int register_loop::check_access() {
+  void start_registering();
+  void on_registered(result<registration> end);
+  void on_status(const registration_status& now);
+  void print_status(const std::string& line);
+  [[nodiscard]] int report_not_acquired(const error& why) const;
+  [[nodiscard]] std::string resource() const { return "the registration of " + printable(registered_.path()); }
+
+  const register_settings& settings_;
+  registration registered_;
+  subscription watching_;
+};
+
+int register_loop::begin() {
   const auto directory =
       settings_.service ? join_path(settings_.path, settings_.service->name) : std::string(parent_path(settings_.path));
-  return check_acl(client_, settings_.acl, {.directory = directory, .relied_on = {directory}});
+  const int status =
+      check_acl(client_, settings_.acl, {.directory = directory, .relied_on = {directory}}, request_wait());
+  if (status == exit_status::ok) start_registering();
+  return status;
 }
 
-void register_loop::begin() {
+void register_loop::start_registering() {
   auto done = [this, post = poster()](result<registration> end) {
     post([this, end = std::move(end)]() mutable { on_registered(std::move(end)); });
   };
@@ -76,11 +101,14 @@ void register_loop::on_registered(result<registration> end) {
   }
   watching_ = registered_.observe(
       [this, post = poster()](const registration_status& now) { post([this, now] { on_status(now); }); });
-  if (supervisor_ == nullptr) return;
-  command_runs_ = true;
+  if (command_ == nullptr) return;
   const auto& node = registered_.path();
-  supervisor_->run(no_deadline, kill_policy::settings{.reserve = 0s, .leftover_wait = default_leftover_wait},
-                   {{"ZKR_PATH", settings_.path}, {"ZKR_NODE", node}, {"ZKR_ID", name_in(node)}});
+  start(*command_, {.environment = {{"ZKR_PATH", settings_.path}, {"ZKR_NODE", node}, {"ZKR_ID", name_in(node)}},
+                    .resource = resource(),
+                    .on_end = [this](const command_end& ended) {
+                      release();
+                      status_ = ended.terminated ? exit_status::leadership_lost : ended.status;
+                    }});
 }
 
 void register_loop::on_status(const registration_status& now) {
@@ -93,37 +121,11 @@ void register_loop::on_status(const registration_status& now) {
     case presence::absent:
       return print_status(fmt::format("{} is not registered at the moment{}{}", node, now.problem ? ": " : "",
                                       now.problem ? now.problem->message() : ""));
-    case presence::ended: return on_ended(now);
+    case presence::ended: break;
   }
-}
-
-void register_loop::on_ended(const registration_status& now) {
   fmt::print(stderr, "zkr: {} was lost: {}\n", resource(), printable(now.problem ? now.problem->message() : "ended"));
-  if (command_runs_) {
-    supervisor_->at_risk();  // on_command_end() sets the status
-    kill_at_ = boot_clock::now() + grace;
-    return;
-  }
+  if (command_runs()) return command_->terminate(grace);
   status_ = exit_status::leadership_lost;
-}
-
-time_point register_loop::poll_state() {
-  if (command_runs_ && boot_clock::now() >= kill_at_) {
-    kill_at_ = no_deadline;
-    supervisor_->lost();
-  }
-  return kill_at_;
-}
-
-std::string register_loop::resource() const { return "the registration of " + printable(registered_.path()); }
-
-// ---- exiting ----
-
-void register_loop::on_command_end(const supervisor::report& end) {
-  release();
-  status_ = end.ended_by_us   ? exit_status::leadership_lost
-            : end.wait_status ? exit_status_of(*end.wait_status)
-                              : exit_status::cannot_run;
 }
 
 bool register_loop::release() {
@@ -150,16 +152,15 @@ int register_loop::report_not_acquired(const error& why) const {
 
 /// With a command, standard output belongs to the command, so the line goes to standard error, and only with --verbose.
 void register_loop::print_status(const std::string& line) {
-  if (supervisor_ != nullptr && !connection_.verbose) return;
-  auto* to = supervisor_ == nullptr ? stdout : stderr;
-  output_works_ = std::fputs((printable(line) + "\n").c_str(), to) >= 0 && std::fflush(to) == 0;
+  if (command_ == nullptr) output_works_ = output_works_ && print_line(printable(line));
+  if (command_ != nullptr && connection_.verbose) fmt::print(stderr, "{}\n", printable(line));
 }
+
+}  // namespace
 
 int run_register(const connection_settings& connection, const register_settings& settings,
                  const inherited_signals& signals) {
-  if (const int status = prepare_crash_options(connection); status != exit_status::ok) return status;
-  return with_supervisor(settings.command, signals,
-                         [&](supervisor* runner) { return register_loop(connection, settings, runner).run(); });
+  return register_loop(connection, settings, signals).run();
 }
 
 }  // namespace zkr::cli

@@ -29,8 +29,10 @@ result<supervising_child> supervising_child::start(const main_function& body) {
   const pid_t pid = fork();
   if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
   if (pid == 0) {
-    sockets->first.reset();
-    reader.reset();
+    // Close what exec would close. With a copy of another child's socket, that child would not notice the tool's exit.
+    for (int fd = STDERR_FILENO + 1; fd < writer.get(); ++fd) {
+      if (fd != sockets->second.get() && fcntl(fd, F_GETFD) == FD_CLOEXEC) close(fd);
+    }
     body(std::move(sockets->second), std::move(writer));
     _exit(0);
   }
@@ -48,6 +50,8 @@ supervising_child::~supervising_child() {
   }
 }
 
-void supervising_child::resume() const noexcept { ::kill(pid_, SIGCONT); }
+void supervising_child::resume() const noexcept {
+  if (pid_ != 0) ::kill(pid_, SIGCONT);
+}
 
 }  // namespace zkr::cli

@@ -23,6 +23,8 @@ class supervising_child {
   /// @par Errors  io_error.
   static result<supervising_child> start(const main_function& body);
 
+  /// Owns only the socket of a process that is the child of another one.
+  explicit supervising_child(descriptor socket) noexcept : socket_(std::move(socket)) {}
   supervising_child(supervising_child&& other) noexcept;
   supervising_child& operator=(supervising_child&&) = delete;
   /// Closes the socket, and waits until the child has exited.

@@ -1,24 +1,42 @@
 #include "cli/run/supervisor.hpp"
 
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstring>
 
-#include "cli/common/connection.hpp"
 #include "cli/common/exit_status.hpp"
-#include "cli/common/runnable.hpp"
 #include "cli/run/reaper_process.hpp"
 
 namespace zkr::cli {
+namespace {
 
-result<supervisor> supervisor::start(const std::vector<std::string>& command, const inherited_signals& for_command) {
+error input_error() { return error(errc::io_error, "prepare the command's standard input", {}, std::strerror(errno)); }
+
+/// Returns the signal with which the terminal has ended a command, or 0. Many programs catch it and exit with 128 + N.
+int terminal_signal(int wait_status) {
+  const int signal =
+      WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status) - exit_status::signalled;
+  return signal == SIGINT || signal == SIGQUIT || signal == SIGHUP ? signal : 0;
+}
+
+}  // namespace
+
+result<supervisor> supervisor::start(const std::vector<std::string>& command, const inherited_signals& for_command,
+                                     command_kind kind) {
+  if (kind == command_kind::fed) {
+    // Standard input becomes a file in memory. The supervisor and every command inherit it, together with its offset.
+    const descriptor file(memfd_create("zkr-input", MFD_CLOEXEC));
+    if (!file || dup2(file.get(), STDIN_FILENO) != STDIN_FILENO) return input_error();
+  }
   auto reaper = supervising_child::start([&](descriptor socket, descriptor all_clear) {
-    run_reaper(std::move(socket), all_clear.get(), command, for_command);
+    run_reaper(std::move(socket), all_clear.get(), {command, for_command, kind});
   });
   if (!reaper) return reaper.error();
-  return supervisor(std::move(*reaper));
+  return supervisor(std::move(*reaper), kind);
 }
 
 void supervisor::send(const to_supervisor& packet, const std::string& tail) const {
@@ -28,7 +46,7 @@ void supervisor::send(const to_supervisor& packet, const std::string& tail) cons
 
 void supervisor::run(time_point valid_until, const kill_policy::settings& settings, const environment& added) {
   std::string variables;
-  for (const auto& [name, value] : added) variables.append(name).append("=").append(value).push_back('\0');
+  for (const auto& [name, value] : added) variables.append(value ? name + "=" + *value : name).push_back('\0');
   send({.what = to_supervisor::kind::run, .valid_until = valid_until, .settings = settings}, variables);
 }
 
@@ -49,29 +67,16 @@ std::optional<supervisor::report> supervisor::read() {
   const auto packet = receive_packet(fd());
   if (!packet) return std::nullopt;
   from_supervisor head{};
-  report next;
-  if (packet->size() != sizeof head) return next;  // the socket was closed without a last report
+  if (packet->size() != sizeof head) return report{};  // the socket was closed without a last report
   std::memcpy(&head, packet->data(), sizeof head);
-  next.pid = head.pid;
-  switch (head.what) {
-    case from_supervisor::kind::started: next.what = report::kind::started; break;
-    case from_supervisor::kind::survivors: next.what = report::kind::survivors; break;
-    case from_supervisor::kind::vanished: next.what = report::kind::vanished; break;
-    case from_supervisor::kind::stopped:
-      next.what = report::kind::stopped;
-      next.signal = head.wait_status;
-      break;
-    case from_supervisor::kind::ended: {
-      next.what = report::kind::ended;
-      if (head.has_status) next.wait_status = head.wait_status;
-      next.ended_by_us = head.ended_by_us;
-      next.cut_off = head.cut_off;
-      const int last = head.has_status && WIFSIGNALED(head.wait_status) ? WTERMSIG(head.wait_status) : 0;
-      const bool interrupted = (last == SIGINT || last == SIGQUIT) && (head.had_terminal || last == typed_);
-      interrupted_by_ = interrupted ? last : 0;
-      break;
-    }
-  }
+  report next{.what = head.what, .pid = head.pid, .ended_by_us = head.ended_by_us, .cut_off = head.cut_off};
+  if (head.what == report::kind::stopped) next.signal = head.wait_status;
+  if (head.what != report::kind::ended) return next;
+  if (head.has_status) next.wait_status = head.wait_status;
+  const int last = terminal_signal(head.wait_status);
+  next.signal = head.had_terminal || last == typed_ ? last : 0;
+  const bool was_interrupted = WIFSIGNALED(head.wait_status) && last != SIGHUP && kind_ != command_kind::editor;
+  interrupted_by_ = was_interrupted ? next.signal : 0;
   return next;
 }
 
@@ -88,15 +93,12 @@ void supervisor::end_like_command() const noexcept {
   end_by(signal);
 }
 
-int with_supervisor(const std::vector<std::string>& command, const inherited_signals& for_command,
-                    const std::function<int(supervisor*)>& work) {
-  if (command.empty()) return work(nullptr);
-  if (const int problem = check_runnable(command.front()); problem != exit_status::ok) return problem;
-  auto runner = supervisor::start(command, for_command);  // before the library starts threads and opens sockets
-  if (!runner) return complain(runner.error());
-  const int status = work(&*runner);
-  runner->end_like_command();
-  return status;
+result<void> set_command_input(std::string_view data) {
+  errno = ENOSPC;  // the reason for a short write
+  const bool is_set = ftruncate(STDIN_FILENO, 0) == 0 &&
+                      pwrite(STDIN_FILENO, data.data(), data.size(), 0) == std::ssize(data) &&
+                      lseek(STDIN_FILENO, 0, SEEK_SET) == 0;
+  return is_set ? result<void>() : input_error();
 }
 
 }  // namespace zkr::cli

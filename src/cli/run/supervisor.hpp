@@ -2,9 +2,9 @@
 
 #include <sys/types.h>
 
-#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,29 +26,27 @@ namespace zkr::cli {
 /// The destructor kills the command, if it is running, and waits until all processes have exited.
 class supervisor {
  public:
-  using environment = std::vector<std::pair<std::string, std::string>>;
+  /// A variable without a value is removed.
+  using environment = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
   struct report {
-    enum class kind {
-      started,      ///< The command is running. `pid` is its PID and its process group.
-      stopped,      ///< The terminal has stopped the command. The tool should stop too, with `stop_like`.
-      survivors,    ///< Some processes have survived SIGKILL. `ended` or `vanished` follows when they have exited.
-      ended,        ///< The command and all of its descendants have exited.
-      vanished,     ///< The supervisor or the reaper was killed. The command and all of its descendants have exited.
-      unsupervised  ///< Both were killed. Descendants of the command may still be running.
-    };
+    using kind = from_supervisor::kind;
     kind what = kind::unsupervised;
     pid_t pid = 0;
-    std::optional<int> wait_status;  ///< For `ended`. Unset if the command was not started.
-    bool ended_by_us = false;        ///< For `ended`. True if the command was terminated because of the lease.
-    bool cut_off = false;            ///< For `ended`. True if the command left processes that had to be terminated.
-    int signal = 0;                  ///< For `stopped`. The signal that stopped the command.
+    std::optional<int> wait_status = {};  ///< For `ended`. Unset if the command was not started.
+    bool ended_by_us = false;             ///< For `ended`. True if the command was terminated because of the lease.
+    bool cut_off = false;  ///< For `ended`. True if the command left processes that had to be terminated.
+    int signal = 0;        ///< The signal that has `stopped` the command, or with which its terminal has `ended` it.
   };
 
   /// Forks the processes. Call it before this process starts threads or opens sockets.
   /// @par Errors  io_error.
-  static result<supervisor> start(const std::vector<std::string>& command, const inherited_signals& for_command);
+  static result<supervisor> start(const std::vector<std::string>& command, const inherited_signals& for_command,
+                                  command_kind kind = command_kind::foreground);
+  /// Takes over the socket of a supervisor that another process has started. It has no pid() and no all_clear().
+  supervisor(descriptor socket, command_kind kind) noexcept : reaper_(std::move(socket)), kind_(kind) {}
 
+  [[nodiscard]] command_kind kind() const noexcept { return kind_; }
   [[nodiscard]] int fd() const noexcept { return reaper_.socket(); }
   /// The read end of a pipe. It gets a byte once no process of the command is left and none can be started any more. If
   /// the reaper and the supervisor are both killed, it is closed without one.
@@ -73,17 +71,17 @@ class supervisor {
   [[nodiscard]] std::optional<report> read();
 
  private:
-  explicit supervisor(supervising_child reaper) noexcept : reaper_(std::move(reaper)) {}
+  supervisor(supervising_child reaper, command_kind kind) noexcept : reaper_(std::move(reaper)), kind_(kind) {}
   void send(const to_supervisor& packet, const std::string& tail = {}) const;
 
   supervising_child reaper_;
+  command_kind kind_;
   int typed_ = 0;           // the last signal that the terminal sent to the tool's process group
   int interrupted_by_ = 0;  // the signal from the terminal that terminated the command
 };
 
-/// Calls `work` with a supervisor for the command, or with nullptr if there is no command. Checks first that the command
-/// is executable, so that a mistake is reported before a long wait for the lock. @return the tool's exit status.
-int with_supervisor(const std::vector<std::string>& command, const inherited_signals& for_command,
-                    const std::function<int(supervisor*)>& work);
+/// Sets what the next run of a `command_kind::fed` command reads. Call it only while no process of the command exists.
+/// @par Errors  io_error.
+[[nodiscard]] result<void> set_command_input(std::string_view data);
 
 }  // namespace zkr::cli

@@ -8,6 +8,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "cli/common/signals.hpp"
 #include "cli/run/descendants.hpp"
 #include "cli/run/kill_policy.hpp"
 
@@ -15,18 +16,41 @@
 // structures are sent as they are.
 namespace zkr::cli {
 
+/// How a command is connected to the user.
+enum class command_kind {
+  foreground,  ///< It inherits standard input, and gets the terminal when it first uses it.
+  fed,         ///< Like `foreground`, but it reads the data of `set_command_input()`.
+  detached,    ///< It has no terminal and no input, because several commands run at the same time.
+  probe,       ///< Like `detached`, but its output is discarded, and its leftovers are killed without a message.
+  editor,  ///< It has the terminal from the start. If it exits by itself, the processes that it leaves keep running.
+};
+
+struct command_spec {
+  std::vector<std::string> words;
+  inherited_signals signals;  ///< The signal mask and the dispositions that the command starts with.
+  command_kind kind = command_kind::foreground;
+
+  [[nodiscard]] bool may_use_terminal() const { return kind != command_kind::detached && kind != command_kind::probe; }
+};
+
 struct to_supervisor {
   enum class kind : std::int32_t { run, renewed, at_risk, lost, forward };
   kind what = kind::lost;
   std::int32_t signal = 0;
   time_point valid_until{};
   kill_policy::settings settings{};
-  // A `run` packet is followed by "NAME=VALUE" and a zero byte for each environment variable.
+  // A `run` packet is followed by "NAME=VALUE" and a zero byte for each environment variable, or "NAME" to remove one.
 };
 
 struct from_supervisor {
-  /// See `supervisor::report::kind`.
-  enum class kind : std::int32_t { started, stopped, survivors, ended, vanished };
+  enum class kind : std::int32_t {
+    started,      ///< The command is running. `pid` is its PID and its process group.
+    stopped,      ///< The terminal has stopped the command. The tool should stop too, with `supervisor::stop_like`.
+    survivors,    ///< Some processes have survived SIGKILL. `ended` or `vanished` follows when they have exited.
+    ended,        ///< The command and all of its descendants have exited.
+    vanished,     ///< The supervisor or the reaper was killed. The command and all of its descendants have exited.
+    unsupervised  ///< Never sent: both were killed. Descendants of the command may still be running.
+  };
   kind what = kind::ended;
   pid_t pid = 0;
   std::int32_t wait_status = 0;  ///< For `stopped`, the signal.

@@ -39,9 +39,8 @@ std::optional<pid_t> forked_by_setsid(pid_t command, child_lookup lookup) {
 
 class supervisor_loop {
  public:
-  supervisor_loop(descriptor socket, pid_t reaper, lent_terminal& terminal, const std::vector<std::string>& command,
-                  const inherited_signals& for_command)
-      : socket_(std::move(socket)), reaper_(reaper), terminal_(terminal), command_(command), for_command_(for_command) {
+  supervisor_loop(descriptor socket, pid_t reaper, lent_terminal& terminal, const command_spec& command)
+      : socket_(std::move(socket)), reaper_(reaper), terminal_(terminal), command_(command) {
     sigset_t wanted;
     sigemptyset(&wanted);
     sigaddset(&wanted, SIGCHLD);
@@ -85,6 +84,7 @@ class supervisor_loop {
     std::optional<std::vector<process_info>> cut_off = {};  ///< The leftovers to report as terminated.
     bool group_terminated = false;                          ///< The command's process group has received SIGTERM.
     bool stopped = false;
+    bool spared = false;  ///< An editor has exited by itself, so the job does not wait for its leftovers.
     bool killing = false;
     bool survivors_reported = false;
   };
@@ -111,7 +111,7 @@ class supervisor_loop {
   /// Runs after every wake-up.
   void check_job() {
     reap_children();
-    if (!has_children()) {
+    if (job_->spared || !has_children()) {
       feed(kill_policy::all_exited{});
       if (job_->result) finish_job();
     } else if (job_->killing) {
@@ -137,7 +137,8 @@ class supervisor_loop {
   }
 
   void send_signal(int signal) {
-    if (policy_.sweeping() && (signal == SIGTERM || signal == SIGKILL)) note_cut_off();
+    const bool ends_leftovers = policy_.sweeping() && (signal == SIGTERM || signal == SIGKILL);
+    if (ends_leftovers && command_.kind != command_kind::probe) note_cut_off();
     if (signal == SIGKILL) {
       signal_group(SIGKILL);
       job_->killing = true;  // check_job() kills the other descendants
@@ -185,7 +186,7 @@ class supervisor_loop {
       return;
     }
     job_->stopped = true;
-    if (!wants_terminal && signal != SIGTSTP) return;
+    if (!command_.may_use_terminal() || (!wants_terminal && signal != SIGTSTP)) return;
     notify_tool(socket_.get(), {.what = from_supervisor::kind::stopped, .pid = job_->pid, .wait_status = signal});
   }
 
@@ -241,7 +242,9 @@ class supervisor_loop {
         job_->wait_status = status;
       }
     }
-    if (was_running && job_->wait_status) feed(kill_policy::command_ended{*job_->wait_status, has_children()});
+    if (!was_running || !job_->wait_status) return;
+    job_->spared = command_.kind == command_kind::editor && !policy_.asked_to_exit();
+    feed(kill_policy::command_ended{*job_->wait_status, !job_->spared && has_children()});
   }
 
   void set_timer(time_point at) const {
@@ -265,6 +268,12 @@ class supervisor_loop {
     }
     setpgid(pid, pid);  // the child does the same, because either process may run first
     job_->pid = pid;
+    if (command_.kind == command_kind::editor) {  // it may ignore the signals that ask for the terminal
+      siginfo_t stopped{};
+      waitid(P_PID, static_cast<id_t>(pid), &stopped, WSTOPPED | WEXITED | WNOWAIT);
+      terminal_.lend(pid);
+      ::kill(pid, SIGCONT);
+    }
     notify_tool(socket_.get(), {.what = from_supervisor::kind::started, .pid = pid});
   }
 
@@ -272,21 +281,22 @@ class supervisor_loop {
   [[noreturn]] void become_command(pid_t parent) {
     setpgid(0, 0);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent) _exit(exit_killed);  // the parent died before the line above
-    // The command gets the terminal when it first uses it. If the tool is in the background, there is no terminal to
-    // lend, and reading from it would stop the command for ever.
-    if (isatty(STDIN_FILENO) == 1 && !terminal_.tool_in_front()) {
-      const int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
-      dup2(null, STDIN_FILENO);
-    }
+    if (getppid() != parent) _exit(exit_killed);                // the parent died before the line above
+    if (command_.kind == command_kind::editor) raise(SIGSTOP);  // until spawn() has lent it the terminal
+    // If the tool is in the background, there is no terminal to lend, and reading from it would stop the command.
+    const bool reads_in_background =
+        command_.kind == command_kind::foreground && isatty(STDIN_FILENO) == 1 && !terminal_.tool_in_front();
+    const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    if (reads_in_background || !command_.may_use_terminal()) dup2(null, STDIN_FILENO);
+    if (command_.kind == command_kind::probe) dup2(null, STDOUT_FILENO);
     std::vector<char*> arguments;
-    for (const auto& argument : command_) arguments.push_back(const_cast<char*>(argument.c_str()));
+    for (const auto& argument : command_.words) arguments.push_back(const_cast<char*>(argument.c_str()));
     arguments.push_back(nullptr);
     for (std::size_t at = 0; at < added_.size(); at += std::strlen(&added_[at]) + 1) putenv(&added_[at]);
-    for_command_.restore();
+    command_.signals.restore();
     execvp(arguments[0], arguments.data());
     const int problem = errno;
-    print_start_error(command_[0].c_str(), problem);
+    print_start_error(arguments[0], problem);
     _exit(problem == ENOENT ? exit_not_found : exit_not_run);
   }
 
@@ -305,11 +315,10 @@ class supervisor_loop {
   descriptor timer_fd_;
   const pid_t reaper_;
   lent_terminal& terminal_;
-  const std::vector<std::string>& command_;
-  const inherited_signals& for_command_;
+  const command_spec& command_;
   const child_lookup lookup_ = best_child_lookup();
   kill_policy policy_{kill_policy::settings{}};
-  std::string added_;  // "NAME=VALUE" and a zero byte for each environment variable
+  std::string added_;  // the changes to the environment, as in the `run` packet
   std::optional<job> job_;
   bool tool_gone_ = false;
   bool reaper_gone_ = false;
@@ -318,8 +327,8 @@ class supervisor_loop {
 }  // namespace
 
 void run_supervisor(descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,
-                    const std::vector<std::string>& command, const inherited_signals& for_command) {
-  supervisor_loop loop(std::move(socket), reaper, terminal, command, for_command);
+                    const command_spec& command) {
+  supervisor_loop loop(std::move(socket), reaper, terminal, command);
   if (!loop.run()) _exit(1);
   report_all_clear(all_clear);
   _exit(0);

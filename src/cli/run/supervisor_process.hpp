@@ -2,12 +2,9 @@
 
 #include <sys/types.h>
 
-#include <string>
-#include <vector>
-
 #include "cli/common/descriptor.hpp"
-#include "cli/common/signals.hpp"
 #include "cli/run/lent_terminal.hpp"
+#include "cli/run/supervisor_messages.hpp"
 
 namespace zkr::cli {
 
@@ -20,6 +17,6 @@ inline constexpr int survivor_kill_interval_ms = 250;
 /// when the tool or the reaper has exited and no process of the command is left. It then reports that to `all_clear`.
 /// All signals must be blocked.
 [[noreturn]] void run_supervisor(descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,
-                                 const std::vector<std::string>& command, const inherited_signals& for_command);
+                                 const command_spec& command);
 
 }  // namespace zkr::cli

@@ -224,11 +224,11 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
 
   auto* making = add_action(*ensemble, "init",
                             "Create the servers' directories and configuration; never overwrites existing ones", asked);
-  making->add_option("N", asked->members, "Number of servers, from 1 to 9 (default: 3)")
+  add_integer(*making, "N", asked->members, "Number of servers, from 1 to 9 (default: 3)")
       ->check(CLI::Range(1, 9).description(""))
       ->type_name("");
   const auto port = [&](const char* name, int& into, const std::string& meaning) {
-    making->add_option(name, into, meaning)->check(CLI::Range(1, 65535).description(""))->type_name("PORT");
+    add_integer(*making, name, into, meaning)->check(CLI::Range(1, 65535).description(""))->type_name("PORT");
   };
   port("--client-port", asked->client_port,
        "First client port; each further server uses the next port (default: 2181)");
@@ -243,7 +243,7 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
   making->callback([&line, asked] { line.run = [asked] { return init(*asked); }; });
 
   const auto one_member = [&](CLI::App* action) {
-    action->add_option("--member", asked->member, "Act only on server K (default: all servers)")
+    add_integer(*action, "--member", asked->member, "Act only on server K (default: all servers)")
         ->check(CLI::Range(1, 255).description(""))
         ->type_name("K");
   };

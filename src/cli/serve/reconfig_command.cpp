@@ -174,6 +174,7 @@ const char* reconfig_advice(errc code) {
 /// Sends the change. A retry after a lost reply is safe, because the version allows at most one request to be applied.
 int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t version) {
   constexpr int max_attempts = 5;
+  constexpr const char* change = "the ensemble was reconfigured";
   const auto members = config_text_of(lines);
   for (int attempt = 1; attempt <= max_attempts; ++attempt) {
     const auto sent = send_reconfig(client, members, version);
@@ -182,11 +183,12 @@ int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t 
     }
     auto now = read_ensemble_config(client);
     if (!now) now = read_ensemble_config(client);  // A change of the leader can interrupt the first read.
-    if (sent) return print_raw(now ? *now + "\n" : members);
+    if (sent) return print_after_change(now ? *now + "\n" : members, change);
     if (!now) break;
     const auto config = testing::read_published_config(*now);
     if (config.version != version) {
-      if (has_same_servers(config, testing::read_published_config(members))) return print_raw(*now + "\n");
+      if (has_same_servers(config, testing::read_published_config(members)))
+        return print_after_change(*now + "\n", change);
       return reject_reconfig("the reply was lost, and the configuration is now a different one; see zkr reconfig");
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(200) * attempt);
@@ -253,7 +255,7 @@ void add_reconfig_command(CLI::App& app, command_line& line) {
       ->add_option("--add", given->add,
                    "Add or change a server: ID=HOST:QUORUM_PORT:ELECTION_PORT[:observer][;CLIENT_PORT]")
       ->type_name("SERVER");
-  command->add_option("--remove", given->remove, "Remove the server whose ID is N")->type_name("N");
+  add_integer(*command, "--remove", given->remove, "Remove the server whose ID is N");
   command->add_flag("-n,--dry-run", given->dry_run,
                     "Check the quorum and print the new configuration without applying it");
   command->footer(reconfig_footer);

@@ -175,7 +175,7 @@ class setting_options {
   }
 
   CLI::Option* number(const char* option, const char* key, const std::string& meaning, int most) {
-    return text(option, key, meaning, "N")->check(CLI::Range(0, most).description(""));
+    return read_as_decimal(text(option, key, meaning, "N"))->check(CLI::Range(0, most).description(""));
   }
 
   void span(const char* option, const char* key, const std::string& meaning) {
@@ -255,8 +255,8 @@ void add_server_command(CLI::App& app, command_line& line) {
              "Maximum number of connections from one IP address (default: 60; use 0 for no limit)", largest);
   add.number("--max-connections", "maxCnxns", "Maximum total number of connections (default: 0, which means no limit)",
              largest);
-  add.text("--four-letter-words", "4lw.commands.whitelist",
-           "Four-letter commands to allow, separated by commas (default: *, which allows all)", "WORDS");
+  allow_empty(add.text("--four-letter-words", "4lw.commands.whitelist",
+                       "Four-letter commands to allow, separated by commas (default: *, which allows all)", "WORDS"));
   add.span("--container-check-interval", "znode.container.checkIntervalMs",
            "How often to delete empty container znodes and expired TTL znodes (default: 1m)");
   add.number("--tls-port", "secureClientPort",

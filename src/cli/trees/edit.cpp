@@ -1,7 +1,5 @@
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <poll.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -11,11 +9,10 @@
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/read_file.hpp"
-#include "cli/common/runnable.hpp"
-#include "cli/common/shell_command.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/files/temporary_directory.hpp"
+#include "cli/run/command_loop.hpp"
 #include "cli/trees/tree_commands.hpp"
 #include "core/saved_text.hpp"
 #include "zkrecipes/path.hpp"
@@ -75,20 +72,47 @@ const char* editor() {
   return "vi";
 }
 
-/// Waits for the editor, or for a signal that ends us both. Ctrl-C is for the editor alone.
-/// @return its exit status, or that of a command which the signal has ended.
-int run_editor(const std::string& file, const inherited_signals& signals, signal_source& arriving) {
-  const pid_t child = start({.text = fmt::format("{} \"$@\"", editor()), .arguments = {file}}, signals);
-  if (child < 0) return exit_status::cannot_run;
-  for (;;) {
-    pollfd polled{arriving.fd(), POLLIN, 0};
-    ::poll(&polled, 1, -1);
-    const auto signal = arriving.read();
-    int status = 0;
-    if (signal == SIGCHLD && ::waitpid(child, &status, WNOHANG) == child) return exit_status_of(status);
-    if (signal == SIGHUP || signal == SIGTERM) return exit_status::signalled + *signal;
+/// Reads the znode into the file, and runs the editor on it.
+class editor_loop final : public command_loop {
+ public:
+  editor_loop(const connection_settings& connection, std::string path, const inherited_signals& signals)
+      : command_loop(connection, {.command = {{"/bin/sh", "-c", shell_line(), "sh"}, signals, command_kind::editor},
+                                  .holds = false,
+                                  .default_wait = default_timeout}),
+        path_(std::move(path)) {}
+
+  node before;
+  edited_file file;
+  std::optional<int> editor_status;  ///< Set if the editor was started. It is not 0 if the tool has terminated it.
+
+ private:
+  /// The supervisor is forked before the file exists, so it gets the file's name in the environment.
+  static std::string shell_line() { return fmt::format(R"(set -- "$ZKR_FILE"; unset ZKR_FILE; {} "$@")", editor()); }
+
+  int begin() override {
+    auto found = client_.get(path_);
+    if (!found) return complain(found.error());
+    before = *std::move(found);
+    client_.close();
+    if (!file.write(path_, before.data)) {
+      fmt::print(stderr, "zkr: cannot write {}: {}\n", printable(file.name()), std::strerror(errno));
+      return exit_status::failure;
+    }
+    editor_status = exit_status::signalled + SIGKILL;  // if its supervisor is killed
+    start(*command_, {.environment = {{"ZKR_FILE", file.name()}}, .on_end = [this](const command_end& end) {
+                        editor_status = end.terminated ? exit_status::signalled + stop_signal_ : end.status;
+                        status_ = exit_status::ok;
+                      }});
+    return exit_status::ok;
   }
-}
+
+  void on_stop(int /*signal*/) override {
+    status_ = exit_status::failure;
+    command_->terminate(std::chrono::seconds(5));
+  }
+
+  const std::string path_;
+};
 
 /// Removes what an editor adds on its own: a byte order mark, the encoding that the mark stands for, and a final line ending.
 void undo_editor_additions(const std::string& original, std::string& edited) {
@@ -119,21 +143,14 @@ int complain_of_text(const edited_file& file, const std::string& why) {
 }  // namespace
 
 int edit_node(const connection_settings& settings, const std::string& path, const inherited_signals& signals) {
-  node before;
-  {
-    auto with = connect_for_trees(settings);
-    if (!with) return exit_status::failure;
-    auto found = with->get(path);
-    if (!found) return complain(found.error());
-    before = *std::move(found);
-  }
-  signal_source arriving({SIGINT, SIGQUIT, SIGHUP, SIGTERM, SIGCHLD});  // none may end us before the file is dealt with
-  edited_file file;
-  if (!file.write(path, before.data)) {
-    fmt::print(stderr, "zkr: cannot write {}: {}\n", printable(file.name()), std::strerror(errno));
-    return exit_status::failure;
-  }
-  const int ended = run_editor(file.name(), signals, arriving);
+  auto for_any_size = settings;
+  for_any_size.other.max_request_bytes = unlimited_request_bytes;
+  editor_loop editing(for_any_size, path, signals);
+  editing.run();  // The signals stay blocked, so none ends the tool before the file is dealt with.
+  if (!editing.editor_status) return exit_status::failure;
+  const int ended = *editing.editor_status;
+  const node& before = editing.before;
+  edited_file& file = editing.file;
   auto after = read_file(file.name());
   if (!after) {
     file.keep(true);
@@ -160,7 +177,7 @@ int edit_node(const connection_settings& settings, const std::string& path, cons
   }
   if (!written) return complain_of_text(file, written.error().message());
   file.keep(false);
-  return print_raw(fmt::format("{}\n", written->version));
+  return print_after_change(fmt::format("{}\n", written->version), path + " was written");
 }
 
 }  // namespace zkr::cli

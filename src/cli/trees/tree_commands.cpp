@@ -37,6 +37,7 @@ With --exec, a shell runs COMMAND at the start if the znode exists, and after ea
 of the znode on standard input (empty after `removed`), and ZKR_PATH, ZKR_EVENT and ZKR_VERSION in its environment.
 ZKR_SERVERS is also set, so that a zkr inside COMMAND connects to the same servers.
 Only one COMMAND runs at a time. If changes arrive while it is running, it runs once more, for the latest change.
+Processes that COMMAND leaves running are terminated 3 s after it has exited.
 
 Examples:
   zkr watch /app/config
@@ -127,7 +128,8 @@ void add_find(CLI::App& app, command_line& line) {
 void add_grep(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("grep", "Search the data of a znode and its descendants");
   const auto given = std::make_shared<grep_request>();
-  command->add_option("PATTERN", given->pattern, "Regular expression to search for")->required()->type_name("");
+  allow_empty(
+      command->add_option("PATTERN", given->pattern, "Regular expression to search for")->required()->type_name(""));
   add_path(*command, given->path)->description("Root of the subtree to search");
   command->add_flag("-F,--fixed-strings", given->is_fixed,
                     "Treat PATTERN as a literal string, not as a regular expression");

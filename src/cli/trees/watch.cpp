@@ -1,24 +1,15 @@
 #include <fmt/format.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
 #include <limits>
 #include <memory>
-#include <variant>
 
-#include "cli/common/follow.hpp"
 #include "cli/common/job_runs.hpp"
-#include "cli/common/runnable.hpp"
-#include "cli/common/shell_command.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/run/command_loop.hpp"
 #include "cli/trees/tree_changes.hpp"
 #include "cli/trees/tree_commands.hpp"
-#include "core/thread.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
 namespace zkr::cli {
@@ -31,122 +22,89 @@ struct node_event {
   std::shared_ptr<const node> now;  ///< Null: there is none.
 };
 
-struct command_end {
-  int wait_status;
-};
-using observation = std::variant<node_change, tree_snapshot, command_end>;
-
-/// A file in memory, to be read from its beginning.
-descriptor file_with(std::string_view data) {
-  descriptor file(::memfd_create("zkr-data", MFD_CLOEXEC));
-  while (!data.empty()) {
-    const ssize_t written = ::write(file.get(), data.data(), data.size());
-    if (written < 0) return {};
-    data.remove_prefix(static_cast<std::size_t>(written));
-  }
-  ::lseek(file.get(), 0, SEEK_SET);
-  return file;
-}
-
-/// Runs a command for events: for one at a time, and then for the latest that has come meanwhile.
-class command_runner {
+/// `zkr watch`: derives events from the states that the library reports, prints them, and runs the command of --exec.
+class watch_loop final : public command_loop {
  public:
-  command_runner(const watch_request& asked, std::string servers, const inherited_signals& signals)
-      : command_(asked.command), servers_(std::move(servers)), signals_(signals) {}
-
-  /// Where the commands' ends are told.
-  void tell(inbox<observation>& where) noexcept { told_ = &where; }
-  /// @return the tool's exit status.
-  int run_for(node_event what);
-  int on_end(command_end how);
-  /// Ends the command, if one runs, and waits for that.
-  void stop();
+  watch_loop(const connection_settings& connection, const watch_request& asked, const inherited_signals& signals)
+      : command_loop(connection, {.command = {shell_words(asked.command), signals, command_kind::fed},
+                                  .holds = false,
+                                  .default_wait = default_timeout,
+                                  .uses_output = true}),
+        asked_(asked) {}
 
  private:
-  const std::string command_;
-  const std::string servers_;
-  const inherited_signals& signals_;
-  inbox<observation>* told_ = nullptr;
-  std::optional<node_event> next_;
-  pid_t child_ = 0;
-  std::thread waiting_;
-};
-
-int command_runner::run_for(node_event what) {
-  if (command_.empty()) return exit_status::ok;
-  if (child_ != 0) {
-    next_ = std::move(what);
-    return exit_status::ok;
+  static std::vector<std::string> shell_words(const std::string& line) {
+    return line.empty() ? std::vector<std::string>() : std::vector<std::string>{"/bin/sh", "-c", line, "sh"};
   }
-  const auto input = file_with(what.now ? std::string_view(what.now->data) : "");
-  const auto version = what.now ? std::to_string(what.now->stat.version) : "";
-  if (input) {
-    child_ = start({.text = command_,
-                    .environment = {"ZKR_PATH=" + what.path, fmt::format("ZKR_EVENT={}", what.what),
-                                    "ZKR_VERSION=" + version, "ZKR_SERVERS=" + servers_},
-                    .input = input.get(),
-                    .has_own_group = true},
-                   signals_);
-  }
-  if (!input || child_ < 0) {
-    fmt::print(stderr, "zkr: cannot run the command: {}\n", std::strerror(errno));
-    child_ = 0;
-    return exit_status::failure;
-  }
-  waiting_ = detail::start_thread("zkr-command", [child = child_, told = told_] {
-    int status = 0;
-    while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
-    }
-    told->put(command_end{status});
-  });
-  return exit_status::ok;
-}
 
-int command_runner::on_end(command_end how) {
-  waiting_.join();
-  child_ = 0;
-  if (const int status = exit_status_of(how.wait_status); status != exit_status::ok) {
-    fmt::print(stderr, "zkr: watch: the command exited with status {}\n", status);
-  }
-  return next_ ? run_for(*std::exchange(next_, std::nullopt)) : exit_status::ok;
-}
+  int begin() override;
+  void on_stop(int /*signal*/) override;
 
-void command_runner::stop() {
-  if (!waiting_.joinable()) return;
-  ::kill(-child_, SIGTERM);
-  waiting_.join();
-}
-
-/// Tells events from what the library reports, which are states.
-class event_teller {
- public:
-  event_teller(const watch_request& asked, command_runner& commands) : asked_(asked), commands_(commands) {}
-
-  // Each gives the tool's exit status.
-
-  int operator()(const node_change& now);
-  int operator()(const tree_snapshot& now);
-  int operator()(command_end how) { return commands_.on_end(how); }
-
- private:
+  // Each returns the tool's exit status.
+  int on_state(const node_change& now);
+  int on_state(const tree_snapshot& now);
   int tell(const std::string& path, const stat_t* was, std::shared_ptr<const node> is);
   int tell(node_event what);
 
+  /// Runs the command for the latest event, unless it is running.
+  void run_next();
+
   const watch_request& asked_;
-  command_runner& commands_;
+  std::optional<tree_cache> cache_;
+  subscription changes_;
   bool has_begun_ = false;
   std::optional<stat_t> known_;
   tree_snapshot tree_;
   std::string complaint_;
+  std::optional<node_event> next_;
 };
 
-int event_teller::operator()(const node_change& now) {
+int watch_loop::begin() {
+  const auto on_change = [this, post = poster()](const auto& now) {
+    post([this, now] {
+      if (const int status = stopping_ ? exit_status::ok : on_state(now); status != exit_status::ok) fail(status);
+    });
+  };
+  if (asked_.tree) {
+    cache_.emplace(client_,
+                   tree_cache_options{.path = asked_.path, .max_nodes = std::numeric_limits<std::size_t>::max()});
+    changes_ = cache_->observe(on_change);
+    cache_->async_start({}, {.timeout = duration::zero()});
+  } else {
+    changes_ = client_.watch(asked_.path, on_change);
+  }
+  return exit_status::ok;
+}
+
+void watch_loop::on_stop(int /*signal*/) {
+  status_ = exit_status::ok;
+  if (command_runs()) command_->forward(SIGTERM);
+}
+
+void watch_loop::run_next() {
+  if (command_ == nullptr || command_runs() || !next_) return;
+  const node_event what = *std::exchange(next_, std::nullopt);
+  if (const auto input = set_command_input(what.now ? std::string_view(what.now->data) : ""); !input)
+    return fail(complain(input.error()));
+  auto on_end = [this](const command_end& end) {
+    if (stopping_) return on_stop(0);
+    if (end.status != 0) fmt::print(stderr, "zkr: watch: the command exited with status {}\n", end.status);
+    run_next();
+  };
+  start(*command_, {.environment = {{"ZKR_PATH", what.path},
+                                    {"ZKR_EVENT", std::string(what.what)},
+                                    {"ZKR_VERSION", what.now ? std::to_string(what.now->stat.version) : ""},
+                                    {"ZKR_SERVERS", connection_.uri.empty() ? connection_.servers : connection_.uri}},
+                    .on_end = std::move(on_end)});
+}
+
+int watch_loop::on_state(const node_change& now) {
   if (now.problem) return complain(*now.problem);
   const auto was = std::exchange(known_, now.node ? std::optional(now.node->stat) : std::nullopt);
   return tell(now.path, was ? &*was : nullptr, now.node ? std::make_shared<const node>(*now.node) : nullptr);
 }
 
-int event_teller::operator()(const tree_snapshot& now) {
+int watch_loop::on_state(const tree_snapshot& now) {
   if (now.problem && !now.root) return complain(*now.problem);
   if (now.problem && std::exchange(complaint_, now.problem->message()) != now.problem->message()) {
     complain(*now.problem);
@@ -166,14 +124,14 @@ int event_teller::operator()(const tree_snapshot& now) {
   return status;
 }
 
-int event_teller::tell(const std::string& path, const stat_t* was, std::shared_ptr<const node> is) {
+int watch_loop::tell(const std::string& path, const stat_t* was, std::shared_ptr<const node> is) {
   if (!std::exchange(has_begun_, true)) return tell({is ? "exists" : "missing", path, std::move(is)});
   if (!is) return was == nullptr ? exit_status::ok : tell({"removed", path, nullptr});
   if (was == nullptr || was->czxid != is->stat.czxid) return tell({"created", path, std::move(is)});
   return was->mzxid == is->stat.mzxid ? exit_status::ok : tell({"changed", path, std::move(is)});
 }
 
-int event_teller::tell(node_event what) {
+int watch_loop::tell(node_event what) {
   const std::int64_t now_ms = wall_clock_ms();
   int printed = exit_status::ok;
   if (asked_.json_text) {
@@ -184,36 +142,15 @@ int event_teller::tell(node_event what) {
     printed = print_raw(fmt::format("{} {} {}\n", utc(now_ms), what.what, what.path));
   }
   if (printed != exit_status::ok || what.what == "missing") return printed;
-  return commands_.run_for(std::move(what));
+  next_ = std::move(what);
+  run_next();
+  return exit_status::ok;
 }
-
-/// What is kept while a node or a tree is watched.
-struct watching {
-  std::optional<tree_cache> tree;
-  subscription changes;
-  std::shared_ptr<void> end_of_command;
-};
 
 }  // namespace
 
 int watch_nodes(const connection_settings& settings, const watch_request& asked, const inherited_signals& signals) {
-  command_runner commands(asked, settings.uri.empty() ? settings.servers : settings.uri, signals);
-  event_teller teller(asked, commands);
-  const auto begin = [&](client& connected, inbox<observation>& seen) {
-    commands.tell(seen);
-    watching now;
-    now.end_of_command = std::shared_ptr<void>(nullptr, [&commands](void*) { commands.stop(); });
-    if (asked.tree) {
-      now.tree.emplace(connected,
-                       tree_cache_options{.path = asked.path, .max_nodes = std::numeric_limits<std::size_t>::max()});
-      now.changes = now.tree->observe([&seen](const tree_snapshot& one) { seen.put(one); });
-      now.tree->async_start({}, {.timeout = duration::zero()});
-    } else {
-      now.changes = connected.watch(asked.path, [&seen](const node_change& one) { seen.put(one); });
-    }
-    return now;
-  };
-  return follow<observation>(settings, begin, [&teller](const observation& one) { return std::visit(teller, one); });
+  return watch_loop(settings, asked, signals).run();
 }
 
 }  // namespace zkr::cli

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <optional>
+#include <string>
+
+// The standard streams and the directories that the tool shares with the commands that it runs.
+namespace zkr::cli {
+
+/// Makes every write to `stderr` succeed, so that a closed terminal or a full disk never ends the tool's work.
+void let_errors_be_lost();
+/// Also drops the messages that a stalled reader of `stderr` does not take, so that it cannot block an event loop.
+void limit_waits_for_stderr() noexcept;
+
+/// Writes a line to standard output in one piece, so that the lines of several writers do not mix.
+/// @return false if the write fails, or if a blocked termination signal arrives while the reader is stalled.
+[[nodiscard]] bool print_line(std::string line);
+
+/// Finds the faults of this host that make a command fail whatever its task is.
+class surroundings {
+ public:
+  surroundings();
+
+  /// Returns a clause such as "standard output was closed", or nothing if there is no such fault.
+  [[nodiscard]] std::optional<std::string> fault() const;
+
+ private:
+  bool had_temporary_directory_;
+};
+
+}  // namespace zkr::cli

@@ -38,6 +38,7 @@ class bystander:
     """Acts while the tool runs. The servers have answered every earlier request when `act` or `is_finished` is called."""
 
     is_polling = False  # The tool never exits by itself.
+    cuts_connections = False  # `is_finished` sets it to start an outage before the tool hears of anything new.
 
     def wants(self, frame):
         """Returns whether to act before the server receives this request."""
@@ -159,6 +160,9 @@ class relays:
                     if not ready and not any(one.unanswered for one in links) and other.is_finished(said):
                         process.terminate()
                         is_polling = False
+                    while other.cuts_connections and links:
+                        links.pop().close()
+                    other.cuts_connections = False
                     if not self.relay(ready, links, planned, other) or ended in ready:
                         break
             finally:

@@ -194,7 +194,7 @@ class live_scenario(bystander):
             return self.saved is None and self.requests > 2 and self.chance(0.2)
         if self.strikes_late:
             return self.turns > 0 and opcode in (DELETE, MULTI) and self.chance(0.4)
-        return self.turns > 0 and self.chance(0.1)
+        return self.turns > 0 and self.chance(0.03 if self.is_polling else 0.1)
 
     def act(self, frame):
         self.has_acted = True
@@ -314,8 +314,13 @@ class live_scenario(bystander):
         if self.saved is not None:
             assert self.saved.items() <= data_of(self.target.tree()).items(), "the mirror has destroyed the only copy"
             return "suspended" in errors
-        if self.turns > 0:
+        assert "suspended" not in errors, "the mirror doubts a source that has kept its data"
+        if self.turns > 0 and self.target.tree():
+            self.cuts_connections = self.chance(0.3)
+            self.seen["outage"] += self.cuts_connections
             self.act(b"")
+            while self.cuts_connections and self.turns > 0:
+                self.act(b"")
             return False
         wanted = {path: node for path, node in self.source.tree().items() if not self.is_ephemeral(path)}
         if not wanted or any(node.acl == PRIVATE for node in wanted.values()):

@@ -335,6 +335,14 @@ class live_applications(transfer_test):
                 self.assertEqual((status, self.data(top)), (1, {top: b"", leaf: b"new"}))
                 self.assertIn(f"2 remain in SOURCE (the first is {leaf})", said)
 
+    def test_a_modified_container_keeps_its_children(self):
+        self.here.succeed([create("/a", "old", **KINDS["container"]), create("/a/x"), create("/a/y")])
+        status, said = self.beside(lambda: self.here.succeed([set_data("/a", "new")]), deletion_of("/a/x"), "mv", "/a", "/b")
+        self.assertEqual((status, self.data("/a")), (1, {"/a": b"new", "/a/x": b"", "/a/y": b""}))
+        self.assertIn("3 remain in SOURCE (the first is /a)", said)
+        self.succeeds("mv", "/a", "/b", "--replace")
+        self.assertEqual(self.data("/b"), {"/b": b"new", "/b/x": b"", "/b/y": b""})
+
     def test_a_deletion_that_cannot_be_guarded_is_refused(self):
         self.here.write({"/a": znode(b"", ((1 | 8, b"world", b"anyone"),)), "/a/x": znode(b"1", READ_ONLY)})
         self.fails(1, "a safe deletion needs a temporary znode", "mv", "/a", "/b")

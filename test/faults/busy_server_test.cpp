@@ -59,8 +59,8 @@ TEST_F(busy_server, a_rejection_by_keeper_is_not_taken_for_a_session) {
   auto zk = client::connect({.hosts = keeper.address(),
                              .session_timeout = 4s,
                              .handshake_timeout = 200ms * time_factor(),
-                             .on_session_loss = session_loss::stay_closed,
-                             .start = start_mode::background})
+                             .start = start_mode::background,
+                             .on_session_loss = session_loss::stay_closed})
                 .value();
   ASSERT_TRUE(eventually([&] { return keeper.connections() > 1 || zk.session().id != 0; }));
   ASSERT_EQ(zk.session().id, 0);

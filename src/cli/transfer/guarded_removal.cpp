@@ -15,6 +15,7 @@
 
 #include "cli/common/future_handler.hpp"
 #include "cli/common/signals.hpp"
+#include "cli/trees/node_line.hpp"
 #include "client/null_data.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -88,6 +89,11 @@ class guarded_remover {
   };
 
   [[nodiscard]] std::string_view parent_of(std::size_t which) const { return parent_path(nodes_[which].path); }
+  [[nodiscard]] const seen_node* find(std::string_view path) const {
+    const auto found = std::partition_point(nodes_.begin(), nodes_.end(),
+                                            [path](const seen_node& one) { return comes_before(one.path, path); });
+    return found != nodes_.end() && found->path == path ? &*found : nullptr;
+  }
   [[nodiscard]] std::string_view guarded_by(const batch& one) const {
     return one.guards_inside ? nodes_[one.members.front()].path : parent_of(one.members.front());
   }
@@ -219,7 +225,13 @@ class guarded_remover {
     one.readings.clear();
     one.of.members = std::move(unchanged);
     if (one.of.members.empty() || report_.failure) return;
-    if (writes) return on_.async_commit(*std::move(writes), future_handler(one.commit));
+    if (writes) {
+      // Without its children, a container or TTL znode would be deleted with the data that a client has just written.
+      if (const seen_node* parent = find(parent_of(one.of.members.front()))) {
+        writes->check(parent->path, parent->state.version);
+      }
+      return on_.async_commit(*std::move(writes), future_handler(one.commit));
+    }
     if (retry(one.of, true)) return;
     fail(error(writes.error().code(), "remove", nodes_[one.of.members.front()].path,
                "a safe deletion needs a temporary znode under this znode or its parent, but the server rejects both; "
@@ -241,7 +253,10 @@ class guarded_remover {
       if (done) return finish(one);
       const errc code = done.error().code();
       if (done.error().outcome() == outcome::unknown) report_.unknown += one.of.members.size();
-      if (code != errc::no_node && code != errc::bad_version && code != errc::not_empty) {
+      if (code == errc::bad_version && done.error().path() == parent_of(one.of.members.front())) {
+        report_.changed.add(done.error().path());
+        report_.changed.count += one.of.members.size() - 1;
+      } else if (code != errc::no_node && code != errc::bad_version && code != errc::not_empty) {
         fail(done.error());
       } else if (!retry(one.of, false)) {
         report_.changed.add(nodes_[one.of.members.front()].path);

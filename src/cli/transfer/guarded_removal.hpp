@@ -62,12 +62,12 @@ struct node_tally {
 struct guarded_report {
   std::size_t done = 0;
   std::size_t unknown = 0;       ///< The number of znodes for which the outcome is unknown.
-  node_tally changed;            ///< They were left alone, because they have changed or have children.
+  node_tally changed;            ///< They were left alone, because they or their parents have changed.
   node_tally vanished;           ///< Another client or the server has deleted them.
   std::optional<error> failure;  ///< It ended the work.
 };
 
-/// Deletes the znodes that have not changed, children first.
+/// Deletes the znodes that have not changed, children first. The children of a znode whose data has changed stay too.
 /// @param nodes  in the order of `comes_before`.
 [[nodiscard]] guarded_report remove_unchanged(const operations& on, const std::vector<seen_node>& nodes,
                                               progress& shown);

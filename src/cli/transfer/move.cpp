@@ -58,7 +58,7 @@ int report_partial_removal(const guarded_report& report, std::size_t total) {
   }
   if (report.changed.count > 0) {
     text += fmt::format(
-        ", but {} remain in SOURCE (the first is {}) because they were modified or got new children during the move; "
+        ", but {} remain in SOURCE (the first is {}) because they or their parents changed during the move; "
         "stop the clients that write to SOURCE, and run the command again with --replace to move them",
         report.changed.count, printable(report.changed.first));
   } else if (report.failure) {

@@ -15,8 +15,8 @@ class client_core::delayed_close {
   delayed_close& operator=(const delayed_close&) = delete;
   ~delayed_close() {
     if (has_run_) return;
-    core_->options_.observer = std::make_shared<zkr::observer>();  // What the application's observer uses may be gone.
-    then_ = nullptr;
+    core_->options_.observer = std::make_shared<no_observer>();  // What the application's observer uses may be gone.
+    then_ = [] {};
     run();
   }
 
@@ -30,6 +30,8 @@ class client_core::delayed_close {
   }
 
  private:
+  struct no_observer final : zkr::observer {};
+
   const std::shared_ptr<client_core> core_;
   const std::shared_ptr<gate> ended_;
   unique_function<void()> then_;

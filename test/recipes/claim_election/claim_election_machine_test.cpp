@@ -38,7 +38,7 @@ reply_value us(std::int32_t version = 1) { return node{"me", stat_of(ours, token
 reply_value claimed(std::int64_t owner = ours) {
   return std::vector<transaction_result>{{"/c", {}}, {{}, stat_of(owner, token, 1)}, {{}, stat_of(0, 10, 4, token)}};
 }
-reply_value committed() { return std::vector<transaction_result>{{}, {}}; }
+reply_value both_applied() { return std::vector<transaction_result>{{}, {}}; }
 error refused(errc code, std::size_t index) {
   return error(code).set_sent(outcome::not_applied).set_failed_operation(index);
 }
@@ -335,7 +335,7 @@ TEST_F(ClaimElectionMachine, claiming_cancel_waits_for_the_reply_and_resigns) {
   claiming();
   EXPECT_EQ(m.tell(cancel{}), lines{});
   EXPECT_EQ(m.answer("commit", claimed()), (lines{resignation}));
-  EXPECT_EQ(m.answer("commit [check", committed()), ended_cancelled);
+  EXPECT_EQ(m.answer("commit [check", both_applied()), ended_cancelled);
   expect_silence_for_ever();
 }
 
@@ -394,7 +394,7 @@ TEST_F(ClaimElectionMachine, settling_ours_without_proof_is_removed_under_guard_
     m.answer("fence", reply_value{});
     m.answer("exists /epoch", stat_of(0, 10, 9));
     EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 1)), (lines{resignation_at(9, 1)}));
-    EXPECT_EQ(m.answer("commit [check", committed()), look);
+    EXPECT_EQ(m.answer("commit [check", both_applied()), look);
   }
 }
 
@@ -434,7 +434,7 @@ TEST_F(ClaimElectionMachine, settling_cancel_resigns_what_is_ours) {
   EXPECT_EQ(m.answer("read /c", us()), examine);
   m.answer("exists /epoch", stat_of(0, 10, 4));
   EXPECT_EQ(m.answer("exists /c", stat_of(ours, token, 1)), (lines{resignation}));
-  EXPECT_EQ(m.answer("commit [check", committed()), ended_cancelled);
+  EXPECT_EQ(m.answer("commit [check", both_applied()), ended_cancelled);
 }
 
 TEST_F(ClaimElectionMachine, settling_cancel_ends_where_nothing_is_ours) {
@@ -494,13 +494,13 @@ TEST_F(ClaimElectionMachine, granting_given_is_held) { held(); }
 TEST_F(ClaimElectionMachine, granting_ended_resigns_and_looks_again) {
   granting();
   EXPECT_EQ(m.tell(grant_ended{error(errc::ownership_lost)}), (lines{resignation}));
-  EXPECT_EQ(m.answer("commit [check", committed()), look);
+  EXPECT_EQ(m.answer("commit [check", both_applied()), look);
 }
 
 TEST_F(ClaimElectionMachine, granting_impossible_resigns_and_fails) {
   granting();
   EXPECT_EQ(m.tell(grant_ended{error(errc::unsupported)}), (lines{resignation}));
-  EXPECT_EQ(m.answer("commit [check", committed()), (lines{"cold", "emit failed unsupported", "finish"}));
+  EXPECT_EQ(m.answer("commit [check", both_applied()), (lines{"cold", "emit failed unsupported", "finish"}));
 }
 
 TEST_F(ClaimElectionMachine, granting_cancel_ends_the_grant_and_resigns) {
@@ -508,7 +508,7 @@ TEST_F(ClaimElectionMachine, granting_cancel_ends_the_grant_and_resigns) {
   EXPECT_EQ(m.tell(cancel{}), (lines{"end_grant", resignation}));
   EXPECT_EQ(m.tell(grant_given{}), lines{});
   EXPECT_EQ(m.tell(release{}), lines{}) << "the late grant's own";
-  EXPECT_EQ(m.answer("commit [check", committed()), ended_cancelled);
+  EXPECT_EQ(m.answer("commit [check", both_applied()), ended_cancelled);
 }
 
 TEST_F(ClaimElectionMachine, granting_without_its_node_ends_the_grant_and_looks_again) {
@@ -528,7 +528,7 @@ TEST_F(ClaimElectionMachine, granting_session_over_looks_in_the_next) {
 
 TEST_F(ClaimElectionMachine, held_release_resigns) {
   resigning();
-  EXPECT_EQ(m.answer("commit [check", committed()), (lines{"cold", "emit released", "finish"}));
+  EXPECT_EQ(m.answer("commit [check", both_applied()), (lines{"cold", "emit released", "finish"}));
   EXPECT_TRUE(claims->take(ours, token));
   expect_silence_for_ever();
 }
@@ -572,7 +572,7 @@ TEST_F(ClaimElectionMachine, held_data_that_the_leader_has_set_are_resigned_by_t
 TEST_F(ClaimElectionMachine, held_ended_resigns_and_ends) {
   held();
   EXPECT_EQ(m.tell(grant_ended{error(errc::ownership_lost)}), (lines{resignation}));
-  EXPECT_EQ(m.answer("commit [check", committed()), (lines{"cold", "emit released ownership_lost", "finish"}));
+  EXPECT_EQ(m.answer("commit [check", both_applied()), (lines{"cold", "emit released ownership_lost", "finish"}));
 }
 
 TEST_F(ClaimElectionMachine, held_session_over_or_shut_down_ends) {

@@ -36,7 +36,7 @@ void await(const std::stop_token& token) {
 struct run_loops : ::testing::Test {
   client open() {
     return client::connect(
-               {.hosts = host.connect_string(), .session_timeout = 20s, .observer = thrown, .close_timeout = 60s})
+               {.hosts = host.connect_string(), .session_timeout = 20s, .close_timeout = 60s, .observer = thrown})
         .value();
   }
   std::string checkpoint(int number) {

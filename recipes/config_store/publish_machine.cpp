@@ -22,27 +22,27 @@ void publish_machine::begin() {
   enter("uploading");
   uploading_ = true;
   unanswered_ = settings_.parts.size() + 1;
-  for (std::size_t part = 0; part < settings_.parts.size(); ++part) upload(part);
-}
-
-void publish_machine::upload(std::size_t part) {
-  const auto node = below(part_node(entry_.uuid, part));
-  const create_options options{.acl = settings_.acl};
-  if (part != 0)
-    return ask<operation>(create_node{node, settings_.parts[part], options}, &publish_machine::on_uploaded);
-  // So a part without a mark is nobody's.
   transaction first;
   first.create(below(publisher_node(entry_.uuid)), {}, {.mode = create_mode::ephemeral, .acl = settings_.acl});
-  first.create(node, settings_.parts[part], options);
+  first.create(below(part_node(entry_.uuid, 0)), settings_.parts.front(), {.acl = settings_.acl});
   ask<operation>(commit{std::move(first)}, &publish_machine::on_uploaded);
   ask_behind(check_exists{path()}, &publish_machine::on_marked);
 }
 
 /// While the mark exists, the index cannot be deleted. It may have been created again before, with the same version.
+///
+/// Other publishers delete a part that has no mark. The further parts wait for this reply, because they would overtake a
+/// mark that the server has throttled.
 void publish_machine::on_marked(settled<stat_t> index) {
-  if (index && index->czxid == settings_.seen_stat.czxid) return count_upload();
-  index ? conclude({emit_beaten}) : failed(own_error(index.error()));
-  clear();
+  if (!index || index->czxid != settings_.seen_stat.czxid) {
+    index ? conclude({emit_beaten}) : failed(own_error(index.error()));
+    return clear();
+  }
+  for (std::size_t part = 1; part < settings_.parts.size(); ++part) {
+    ask<operation>(create_node{below(part_node(entry_.uuid, part)), settings_.parts[part], {.acl = settings_.acl}},
+                   &publish_machine::on_uploaded);
+  }
+  count_upload();
 }
 
 void publish_machine::on_uploaded(settled<reply_value> made) {

@@ -41,7 +41,6 @@ class publish_machine final : public settled_machine {
   void on_cancel() override;
   void on_session_over() override;
 
-  void upload(std::size_t part);
   void on_uploaded(settled<reply_value> made);
   void on_marked(settled<stat_t> index);
   void count_upload();

@@ -45,7 +45,10 @@ void leave_machine::decide(std::vector<std::string> members) {
   others_are_there_ = !members.empty();
   std::sort(members.begin(), members.end());
   if (std::exchange(first_look_, false)) {
-    if (!own_is_there_) return fail(own_error(errc::ownership_lost, "another client deleted the member's znode"));
+    if (!own_is_there_) {
+      discard(path());
+      return fail(own_error(errc::ownership_lost, "another client deleted the member's znode"));
+    }
     round_ = members;
   }
   // Who is not of our round has entered since: somebody who has left already may be in again, waiting for us.
@@ -80,14 +83,17 @@ void leave_machine::clear() {
     remove_at(guarded.writes, join_path(directory_, ready_name), ready_->version);
     remove(std::move(guarded));
   }
-  if (own_is_there_) remove(remove_node{path()});
+  // Even if another client has deleted our znode: the reply tells our client to delete it again if a restore brings it back.
+  if (own_is_there_ || !has_removed_own_) remove(remove_node{path()});
   go_on_when_answered();
 }
 
 /// Our node, or ready.
 void leave_machine::remove(operation which) {
   ++removing_;
-  const auto removed = [this, own = std::holds_alternative<remove_node>(which)](settled<reply_value> gone) {
+  const bool own = std::holds_alternative<remove_node>(which);
+  has_removed_own_ = has_removed_own_ || own;
+  const auto removed = [this, own](settled<reply_value> gone) {
     if (own && !gone && !gone.is(errc::no_node)) return fail(own_error(gone.error()));
     if (gone.is(errc::no_auth)) report(gone.error());
     --removing_;

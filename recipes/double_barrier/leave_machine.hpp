@@ -31,6 +31,7 @@ class leave_machine final : public settled_machine {
   const std::int64_t owner_;
 
   bool first_look_ = true;
+  bool has_removed_own_ = false;
   bool own_is_there_ = true;        // as the last look saw it
   bool others_are_there_ = false;   // anybody but us, also those whom we do not wait for
   std::vector<std::string> round_;  // who was in at the first look, without us: whom we wait for

@@ -164,6 +164,7 @@ void ranked_machine::restart_stable_period() {
 }
 
 void ranked_machine::on_reconnected() {
+  queue_machine::on_reconnected();
   if (!stable_leader_.empty()) restart_stable_period();
 }
 

@@ -148,6 +148,21 @@ std::optional<error> semaphore_machine::find_other_limit(const child_list& child
   return std::nullopt;
 }
 
+/// No watch reports the leases that a restore has removed.
+void semaphore_machine::on_reconnected() {
+  state_name() == "watching" ? list_leases() : queue_machine::on_reconnected();
+}
+
+void semaphore_machine::check_turn() {
+  ask_lasting(list_children{directory_}, [this](settled<child_list> children) {
+    if (!children || !has_turn()) return;
+    const auto all = sort_contenders(children->names, {std::string(lease_marker)}).ordered;
+    const auto is_ours = [this](const contender& one) { return leases_.contains(join_path(directory_, one.name)); };
+    const auto place = all.rend() - std::find_if(all.rbegin(), all.rend(), is_ours);
+    if (place > permits_) lose_turn();
+  });
+}
+
 /// The lock goes to the next in line.
 void semaphore_machine::on_grant_given() {
   discard(std::exchange(own_, std::nullopt)->path);

@@ -30,6 +30,8 @@ class semaphore_machine final : public queue_machine {
   void on_grant_given() override;
   void on_grant_ended() override;
   void withdraw() override;
+  void on_reconnected() override;
+  void check_turn() override;
 
   void on_lease(settled<created> made);
   void list_leases();

@@ -187,6 +187,11 @@ void native_session::on_frame(std::string_view frame) {
          .reason = "the server accepts requests only after SASL authentication"});
     return to_sink([&](sink& to) { fail(to, {what.of}, errc::auth_failed, now); });
   }
+  // The replies that follow would overtake the events of these watches, and a cache would count as current without them.
+  if (what.header.xid == wire::xid_set_watches && what.header.code == errc::throttled) {
+    lose_connection("the server throttled the request that restores the watches");
+    return to_sink([&](sink& to) { fail(to, {what.of}, errc::connection_loss, now); });
+  }
   auto code = errc::ok;
   if (what.what != kind::nothing) {
     to_sink([&](sink& to) { code = report(to, what, protocol_.connection(), now, options_.chroot); });

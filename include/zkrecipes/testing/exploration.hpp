@@ -65,6 +65,9 @@ struct exploration_subject {
   std::vector<std::string> trees = {};
   /// Optionally starts an operation that changes the data of a grant's znode, for step_kind::rewrite.
   std::function<void(const operations& client, grant& held)> rewrite = {};
+  /// If true, `only_while` compares a version that repeats after step_kind::delete_tree, so it does not stop the late write of
+  /// a grant from before that event.
+  bool condition_repeats = false;
 };
 
 /// Whether the faults of a schedule respect the assumptions in docs/promises.md.

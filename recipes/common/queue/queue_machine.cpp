@@ -179,9 +179,34 @@ void queue_machine::on_change(watch_event_type change) {
   arm();  // the one-shot watch is spent on something else
 }
 
-/// Restored servers may have lost our znode, and the next in line would get the grant without another look.
+/// Restored servers may have lost our znode, and the next in line would get the grant without another look. They may also have
+/// brought back a znode that a holder has waited for.
 void queue_machine::on_reconnected() {
+  if (has_turn()) return check_turn();
   if (predecessor_is_first_ && !settings_.list_when_woken) list_if_waiting();
+}
+
+bool queue_machine::has_turn() const noexcept { return holds_grant() || state_name() == "granting"; }
+
+/// The lease renewals notice if our own znode is missing. A downgrade changes its name, but not its number.
+void queue_machine::check_turn() {
+  ask_lasting(list_children{settings_.path}, [this](settled<child_list> children) {
+    if (!children || !own_ || !has_turn()) return;
+    const auto own = sort_contenders({std::string(node_name(own_->path))}, settings_.markers).ordered;
+    for (const auto& other : sort_contenders(children->names, settings_.markers).ordered) {
+      if (own.empty() || !sequence_before(other.sequence, own.front().sequence)) return;
+      if (!passes(other)) return lose_turn();
+    }
+  });
+}
+
+void queue_machine::lose_turn() {
+  if (was_granted()) {
+    blame(own_error(errc::ownership_lost,
+                    "an earlier contender is in the queue again; the servers may have been restored from a backup"));
+  }
+  drop_grant();
+  on_grant_ended();
 }
 
 /// The predecessor is gone.

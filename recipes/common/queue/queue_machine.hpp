@@ -75,6 +75,8 @@ class queue_machine : public settled_machine {
   virtual void take_turn(const std::vector<contender>& turns);
   /// Nobody stands in our way.
   virtual void on_turn();
+  /// Lists the contenders after a reconnect, and calls lose_turn() if one stands in our way again.
+  virtual void check_turn();
   /// Removes what is ours, also where it seems to be gone: a removal too many costs nothing.
   virtual void withdraw();
   void on_cancel() override;
@@ -91,6 +93,9 @@ class queue_machine : public settled_machine {
   void leave();
   void leave_with(error why);
   void decline();
+  /// Whether a grant has been requested or given, and has not ended.
+  [[nodiscard]] bool has_turn() const noexcept;
+  void lose_turn();
   [[nodiscard]] const queue_settings& settings() const noexcept { return settings_; }
 
   std::optional<own_node> own_;

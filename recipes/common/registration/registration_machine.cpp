@@ -52,8 +52,9 @@ void registration_machine::on_reconnected() {
   // An election or a restart closes every connection, and gives every session its full timeout again, also the rival's.
   if (wait_.limit > duration::zero()) restart_wait();
   if (node_.czxid() && was_present_ && !is_over()) say_present();
-  // Servers that were restored from a backup may have earlier data, which no watch reports.
-  if (stage_ == stage::present && has_stored_ && !sent_ && !removing_) settle();
+  // Servers that were restored from a backup may have earlier data or an earlier owner's znode, which no watch reports.
+  if (stage_ == stage::present && !sent_ && !removing_)
+    has_stored_ ? settle() : on_change(watch_event_type::data_changed);
 }
 
 void registration_machine::on_told(const std::any& what) {
@@ -256,6 +257,7 @@ void registration_machine::take(const node& found) {
 
 void registration_machine::store() {
   sent_ = wanted_;
+  has_stored_ = true;
   write(node_.change(wanted_.data), &registration_machine::on_stored, &registration_machine::settle);
 }
 
@@ -265,7 +267,6 @@ void registration_machine::on_stored(settled<reply_value> stored) {
   auto sent = *std::exchange(sent_, std::nullopt);
   if (stored) {
     node_.on_changed(*stored);
-    has_stored_ = true;
     stored_ = std::move(sent.data);
   } else if (sent.serial == wanted_.serial) {
     wanted_.data = stored_;  // what cannot be stored now could not be stored in the next session either

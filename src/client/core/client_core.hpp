@@ -25,7 +25,6 @@ class gate;
 class inner_call;
 class question_call;
 class session_link;
-class set_watches_call;
 class stat_call;
 
 /// How long the client waits before it retries one of the requests that precede the use of a session.
@@ -227,7 +226,6 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] bool has_tree_watch(std::string_view root) const;
   void on_sending_tree_watch(const std::string& root);
   void on_sending_tree_removal(const std::string& root);
-  void spare_tree_watches(set_watches_call& one);
   void restore_watch(const std::string& path, wire::opcode by);
   [[nodiscard]] errc on_tree_watched(section& held, const std::shared_ptr<call>& one);
   void on_tree_refused(section& held, const std::string& root);

@@ -31,7 +31,6 @@ transport::watch_mode client_core::watch_left_by(call& one) {
     one.has_watch ? on_sending_tree_watch(one.path) : on_sending_tree_removal(one.path);
     return transport::watch_mode::none;
   }
-  if (one.type == wire::opcode::set_watches) spare_tree_watches(static_cast<set_watches_call&>(one));
   const bool served_by_tree = one.has_watch && one.type != wire::opcode::get_children2 && has_tree_watch(one.path);
   return one.has_watch && !served_by_tree ? transport::watch_mode::one_shot : transport::watch_mode::none;
 }
@@ -52,13 +51,6 @@ void client_core::on_sending_tree_removal(const std::string& root) {
   if (const auto found = trees_.find(root); found != trees_.end()) found->second = {};
   restore_watch(root, wire::opcode::exists);
   restore_watch(root, wire::opcode::get_children2);
-}
-
-// A throttled setWatches is retried later, when it could replace a recursive watch that has been set since.
-void client_core::spare_tree_watches(set_watches_call& one) {
-  for (const auto& [root, tree] : trees_) {
-    if (tree.requested && one.drop_data_watch(root)) restore_watch(root, wire::opcode::exists);
-  }
 }
 
 // Sets a one-shot watch of a path again, if it has one or a request in flight is setting one. `by` is `exists` for the

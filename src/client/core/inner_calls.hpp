@@ -221,12 +221,10 @@ class set_watches_call final : public inner_call {
   }
   void succeed(const wire::reply&) override { answered_ = true; }
   void deliver() override;
-  /// @return Whether the request had a data watch for the path.
-  bool drop_data_watch(const std::string& of) { return std::erase(piece_.data, of) + std::erase(piece_.exist, of) > 0; }
 
  private:
   const std::int64_t zxid_;
-  watched_paths piece_;
+  const watched_paths piece_;
   bool answered_ = false;
 };
 

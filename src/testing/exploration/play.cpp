@@ -220,7 +220,7 @@ class player final : public stage {
       (void)one->close();
     }
     clean_up(recipe_.own_nodes);
-    if (!failed()) judge_.landed(landed());
+    if (!failed()) judge_.landed(landed(), recipe_.condition_repeats);
   }
 
   /// The writes in the server's order: /w/TOKEN-TASK-NUMBER.

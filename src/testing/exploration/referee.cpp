@@ -72,10 +72,11 @@ void referee::restored() {
   for (auto& one : calls_) one.may_be_undone = true;
 }
 
-void referee::landed(const std::vector<landed_write>& writes) {
+void referee::landed(const std::vector<landed_write>& writes, bool condition_repeats) {
   marks before;
   for (const auto& [token, task] : writes) {
-    if (aftermath_.restored && predates_loss(token)) continue;  // the znode of a former holder may have returned
+    // The znode of a former holder, or the version of its epoch, may have returned.
+    if ((aftermath_.restored || condition_repeats) && predates_loss(token)) continue;
     const auto mode = mode_of(token);
     const auto floor = before.floor_of(mode);
     if (ordered() && token < floor) {

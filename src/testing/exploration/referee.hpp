@@ -48,7 +48,7 @@ class referee {
     std::int64_t token;
     std::size_t task;
   };
-  void landed(const std::vector<landed_write>& writes);
+  void landed(const std::vector<landed_write>& writes, bool condition_repeats = false);
   /// All are closed: nothing is owed any more.
   void finished();
 

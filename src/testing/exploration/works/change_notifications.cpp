@@ -98,7 +98,8 @@ class change_notifications_work final : public exploration_work {
   [[nodiscard]] bool heard_all(const announcer& one) const {
     return one.missed && std::all_of(published_.begin(), published_.end(), [&](const publication& each) {
              const auto heard = one.heard.find(each.name);
-             return heard == one.heard.end() ? each.began <= *one.missed : heard->second == each.zxid;
+             if (heard == one.heard.end()) return each.began <= *one.missed;
+             return heard->second == each.zxid || restored();  // a restore may have undone the attempt that was heard
            });
   }
 

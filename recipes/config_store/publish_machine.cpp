@@ -124,7 +124,10 @@ void publish_machine::on_index(settled<node> index) {
   const auto names = now ? leftovers(children_, *now) : std::vector<std::string>();
   unanswered_ = names.size();
   for (const auto& name : names) {
-    ask(remove_node{below(name)}, [this] {
+    // A restored index may name the part again. If another publisher has changed the index, that one deletes the part.
+    transaction unless_changed;
+    unless_changed.check(path(), index->stat.version).remove(below(name));
+    ask(commit{std::move(unless_changed)}, [this] {
       if (--unanswered_ == 0) end();
     });
   }

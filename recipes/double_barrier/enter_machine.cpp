@@ -66,12 +66,13 @@ void enter_machine::on_change() {
 }
 
 void enter_machine::on_listed(settled<child_list> children) {
-  if (children.is(errc::no_node)) return create();  // which makes the directory again
+  // After a deletion the member joins under a new name, since a restore may bring back the znode with the old one.
+  if (children.is(errc::no_node)) return begin();
   if (!children) return give_up(children.error());
   auto members = children->names;
   std::erase(members, ready_name);
   const auto own = std::find(members.begin(), members.end(), node_name(own_->path));
-  if (own == members.end()) return create();  // somebody has removed it
+  if (own == members.end()) return begin();
   if (ready_ && ready_->mzxid > own_->stat.czxid) return succeed();
   if (members.size() >= static_cast<std::size_t>(options_.member_count)) return open(members);
   members.erase(own);

@@ -100,12 +100,12 @@ void client_core::count_create(const call& by, const wire::create_request& creat
   if (!is_ephemeral_create(create)) return;
   creates_in_doubt_ = creates_in_doubt_ || made == nullptr;
   const bool sequential = is_ephemeral_sequential(create);
+  // A recipe's prefix is unique, and the recipe uses it again only after a fence has shown that the first create failed.
+  if (sequential && by.internal) ephemerals_.remove_unnamed(create.path);
   if (sequential && made == nullptr) {
     if (by.internal) recipe_znodes_.created(create.path, 0);  // for name_ephemeral()
     return ephemerals_.add_unnamed(create.path);
   }
-  // A recipe's prefix is unique, and the recipe uses it again only after a fence has shown that the first create failed.
-  if (sequential && by.internal) ephemerals_.remove_unnamed(create.path);
   const auto path = sequential ? made->path : create.path;
   if (!by.internal) {
     recipe_znodes_.disown(path);

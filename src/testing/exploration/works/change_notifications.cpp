@@ -99,7 +99,7 @@ class change_notifications_work final : public exploration_work {
     return one.missed && std::all_of(published_.begin(), published_.end(), [&](const publication& each) {
              const auto heard = one.heard.find(each.name);
              if (heard == one.heard.end()) return each.began <= *one.missed;
-             return heard->second == each.zxid || restored();  // a restore may have undone the attempt that was heard
+             return heard->second == each.zxid || data_lost();  // The attempt that was heard may be gone.
            });
   }
 

@@ -42,7 +42,9 @@ struct identity {
   /// The rules of PROTOCOL.md.
   [[nodiscard]] std::any judge(const node& rival, bool waited) const {
     const auto owner = rival.stat.ephemeral_owner;
-    if (waited || owner == client.session().id) return registration_machine::give_way{taken(path, rival)};
+    if (waited) return registration_machine::give_way{taken(path, rival)};
+    // A registration of this client that has just ended is still deleting its znode.
+    if (owner == client.session().id) return registration_machine::await_rival{rival.stat, std::chrono::seconds(1)};
     if (file && owner != 0 && owner == file->former()) return registration_machine::replace_rival{rival.stat};
     const auto record = recipes::parse_incarnation(rival.data);
     if (record && recipes::proven_dead(*record, ours)) return registration_machine::replace_rival{rival.stat};

@@ -124,7 +124,7 @@ void async_idempotent_commit(const operations& client, transaction writes, idemp
 /// `seen` identifies the znode by its czxid and owner; its data may change in the meantime. The retries continue across
 /// reconnects and new sessions, unless the znode is an ephemeral znode of the current session and disappears with it.
 /// They stop when the znode is gone, when it has been replaced (it has a different czxid), or when the client is
-/// closed. The requests do not count towards client_options::max_in_flight.
+/// closed; client::close() first waits briefly for the deletion. The requests do not count towards client_options::max_in_flight.
 ///
 /// If the server rejects the deletion (`no_auth`, `not_empty` and so on), or the client is closed first, the function
 /// gives up and calls observer::on_background_error().

@@ -8,7 +8,8 @@ target_sources(
     member_machine.cpp
     partition_admin.cpp
     partition_group.cpp
-    partition_map.cpp partition_threads.cpp
+    partition_map.cpp
+    partition_threads.cpp
     planner.cpp
     planner_machine.cpp)
 

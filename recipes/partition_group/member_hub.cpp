@@ -121,6 +121,14 @@ void member_hub::leave(leave_request how, handler<void> done) {
   if (member) member->tell(how);
 }
 
+void member_hub::await_end(handler<void> done) {
+  std::unique_lock lock(mutex_);
+  const auto verdict = ended_;
+  if (!verdict) std::swap(on_end_, done);
+  lock.unlock();
+  if (verdict) done(*verdict);
+}
+
 void member_hub::stop() noexcept {
   if (client_.session().state == session_state::closed) return;  // already over, or a forked child's copy
   planning_.request_stop();
@@ -153,11 +161,14 @@ void member_hub::on_emit(const emit& what) {
 void member_hub::on_finish() {
   planning_.request_stop();
   std::vector<handler<void>> waiting;
+  handler<void> on_end;
   {
     const std::scoped_lock lock(mutex_);
     ended_ = verdict_;
     waiting.swap(leaving_);
+    std::swap(on_end, on_end_);
   }
+  on_end(verdict_);
   std::exchange(joining_, nullptr)(verdict_ ? error(errc::closed, "join", options_.path) : verdict_.error());
   answer_leaving(std::move(waiting));
 }
@@ -205,7 +216,8 @@ void member_hub::on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int
 }
 
 void member_hub::hand_out(const std::shared_ptr<const grant>& lease, const std::shared_ptr<claim>& one) {
-  if (one->revoked.stop_requested() || one->over.stop_requested()) return tell_member(*one, std::nullopt, {});
+  const bool closes = client_.session().state == session_state::closed;
+  if (closes || one->revoked.stop_requested() || one->over.stop_requested()) return tell_member(*one, std::nullopt, {});
   const group_paths paths{options_.path};
   auto part = zkr::detail::make_part(
       lease, {paths.of("owners", one->number), paths.of("epochs", one->number), one->epoch}, one->over.get_token(),

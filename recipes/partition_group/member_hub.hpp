@@ -21,9 +21,11 @@ class member_hub final : public driver::listener,
 
   /// The callbacks run for as long as the result exists.
   [[nodiscard]] subscription callbacks() const { return gate_.handle(); }
-  // Both handlers run on the client's inner strand, or inside the call.
+  // These handlers run on the client's inner strand, or inside the call.
   void join(handler<void> done, call_options wait);
   void leave(leave_request how, handler<void> done);
+  /// Calls `done` when the member has left, for whatever reason. Call the function at most once.
+  void await_end(handler<void> done);
   /// Leaves without waiting.
   void stop() noexcept;
   [[nodiscard]] bool has_failed() const noexcept { return failed_.load(); }
@@ -70,6 +72,7 @@ class member_hub final : public driver::listener,
   std::optional<result<void>> ended_;
   std::optional<duration> first_grace_;  ///< Of the first request to leave, which is the one that counts.
   std::vector<handler<void>> leaving_;
+  handler<void> on_end_;
 };
 
 }  // namespace zkr::recipes::partitions

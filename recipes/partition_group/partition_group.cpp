@@ -7,7 +7,6 @@
 #include "recipes/common/work_loop.hpp"
 #include "recipes/partition_group/member_hub.hpp"
 #include "recipes/partition_group/partition_threads.hpp"
-#include "zkrecipes/timer.hpp"
 
 namespace zkr {
 namespace recipes::partitions {
@@ -81,7 +80,9 @@ result<void> partition::set_checkpoint(std::string data) {
   if (auto why = recipes::partitions::why_not_checkpoint(*this, data)) return *std::move(why);
   claim_->store_before_close(client());
   (void)claim_->stage(std::move(data));
-  return {};
+  // A client that has begun to close may not have seen the checkpoint.
+  if (client().session().state != session_state::closed && held()) return {};
+  return error(errc::ownership_lost, "checkpoint", path()).set_sent(outcome::unknown);
 }
 
 result<void> partition::save_checkpoint(std::string data, call_options wait) {
@@ -119,6 +120,12 @@ class partition_group::state {
 
   [[nodiscard]] const operations& client() const noexcept { return client_; }
 
+  /// Returns null before the first call of join().
+  [[nodiscard]] std::shared_ptr<recipes::partitions::member_hub> hub() {
+    const std::scoped_lock lock(mutex_);
+    return hub_;
+  }
+
   void join(partition_handlers handlers, const operations& for_handlers, handler<void> done, call_options wait) {
     if (auto why = recipes::partitions::why_not_join(options_, handlers)) return done(*std::move(why));
     if (client_.session().state == session_state::closed) return done(error(errc::closed, "join", options_.path));
@@ -128,31 +135,29 @@ class partition_group::state {
       options.id_wait =
           std::max(options.id_wait, std::min<duration>(*delay, partition_limits::grace) + std::chrono::seconds(1));
     }
-    const auto hub = std::make_shared<recipes::partitions::member_hub>(client_, std::move(options), std::move(handlers),
-                                                                       for_handlers);
-    auto callbacks = hub->callbacks();
+    const auto fresh = std::make_shared<recipes::partitions::member_hub>(client_, std::move(options),
+                                                                         std::move(handlers), for_handlers);
+    auto callbacks = fresh->callbacks();
     std::unique_lock lock(mutex_);
     if (hub_ && !hub_->has_failed()) {
       lock.unlock();
       return done(error(errc::invalid_state, "join", options_.path,
                         "this object has already joined; create a new partition_group to join again"));
     }
-    hub_ = hub;
+    hub_ = fresh;
     std::swap(callbacks_, callbacks);
     lock.unlock();
-    hub->join(std::move(done), std::move(wait));
+    fresh->join(std::move(done), std::move(wait));
   }
 
   void leave(recipes::partitions::leave_request how, handler<void> done, const call_options& wait) {
     if (auto why = recipes::partitions::why_not_span(options_.path, "grace", how.grace)) return done(*std::move(why));
-    std::unique_lock lock(mutex_);
-    const auto hub = hub_;
-    lock.unlock();
-    if (!hub) {
+    const auto member = hub();
+    if (!member) {
       return done(error(errc::invalid_state, "leave", options_.path, "the member has not joined; call join first"));
     }
     recipes::limit_write(client_, "leave", std::move(done), wait,
-                         [&](handler<void> answer) { hub->leave(how, std::move(answer)); });
+                         [&](handler<void> answer) { member->leave(how, std::move(answer)); });
   }
 
  private:
@@ -190,12 +195,16 @@ result<void> partition_group::run(const std::function<void(partition&)>& work, c
     own.join({.on_assigned = [inbox](partition given) { inbox->add(std::move(given)); }}, inside, std::move(done),
              {.timeout = wait.timeout.value_or(duration::max()), .stop = wait.stop});
   });
-  if (!joined) return joined;
+  if (!joined) {
+    inbox->close(joined.error());
+    return joined;
+  }
 
   const auto on_end = [inbox](const result<void>& end) {
-    inbox->close(error(end ? errc::timed_out : end.error().code(), "run"));
+    inbox->close(end ? error(errc::cancelled, "run", {}, "another call has made the member leave") : end.error());
   };
-  detail::start_wait(inside, duration::max(), on_end, loop.left());
+  recipes::limit(inside, "run", on_end, loop.left(),
+                 [&](handler<void> done) { own.hub()->await_end(std::move(done)); });
   recipes::partitions::partition_threads threads(own.client(), work);
   for (;;) {
     auto next = inbox->take();

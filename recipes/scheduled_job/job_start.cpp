@@ -87,6 +87,9 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
     if (!got.has_value()) return done_(std::move(got).error());
     auto& held = *got;
     if (!held) return done_(error(errc::cancelled, "scheduled_job", options_.path, "the job's lock is taken"));
+    if (client_.session().state == session_state::closed) {  // It is closing, so the run would be interrupted.
+      return done_(error(errc::closed, "scheduled_job", options_.path));
+    }
     lock_ = *std::move(held);
     fence_ = {};
     fence_.only_while(lock_);

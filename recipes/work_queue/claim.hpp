@@ -28,14 +28,14 @@ struct claim_link {
   std::weak_ptr<driver> receiver;  // set before the grant is given
   unique_function<void()> answer;  // the machine sets it, and its listener completes a finish() with it
   std::mutex mutex;
-  std::optional<failure> verdict;       // guarded by mutex; the arguments of the first fail()
-  std::shared_ptr<void> open;           // guarded by mutex; the result of keep_open() for the verdict
-  bool has_ended = false;               // guarded by mutex; the machine has ended
+  std::optional<failure> verdict;  // guarded by mutex; the arguments of the first fail()
+  std::atomic<bool> was_finish_called = false;
   std::atomic<bool> is_unseen = false;  // the application may never have received the task; see may_be_discarded()
 };
 
 /// Starts the machine that holds a claim. When the last such machine of `call` has its grant or has ended, the call is
 /// completed, or submitted again if it has no task. The caller counts the claim in queue_call::granting.
-void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim);
+/// @param open The result of keep_open() from before the claim was sent.
+void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim, std::shared_ptr<void> open);
 
 }  // namespace zkr::recipes::tasks

@@ -11,8 +11,8 @@ constexpr int emit_task_finished = 1;
 
 /// One call of finish(). It answers by itself if the machine has ended, and therefore drops the message.
 struct finish_call {
-  finish_call(const operations& client, transaction what, handler<void> to, std::string of)
-      : writes(std::move(what)), done(std::move(to)), claim(std::move(of)), open(keep_open(client)) {}
+  finish_call(transaction what, handler<void> to, std::string of)
+      : writes(std::move(what)), done(std::move(to)), claim(std::move(of)) {}
   finish_call(const finish_call&) = delete;
   finish_call& operator=(const finish_call&) = delete;
   ~finish_call() {
@@ -27,21 +27,30 @@ struct finish_call {
   transaction writes;
   handler<void> done;
   std::string claim;
-  std::shared_ptr<void> open;
 };
 
-/// Holds one claim until the task is finished or given up.
+/// The message that the client has begun to close. It follows every call that the application has made before.
+struct client_closes {};
+
+/// Holds one claim until the task is finished or given up. A closing client waits for that, unless the application is still
+/// working on the task, because a claim that outlives its session counts as a failed attempt.
 class claim_holder_machine final : public task_machine {
  public:
-  claim_holder_machine(std::shared_ptr<queue_service> service, std::shared_ptr<claim_link> link)
+  claim_holder_machine(std::shared_ptr<queue_service> service, std::shared_ptr<claim_link> link,
+                       std::shared_ptr<void> open)
       : task_machine(service->setup()),
         service_(std::move(service)),
         link_(std::move(link)),
+        open_(std::move(open)),
         claim_path_(at().taken + '/' + link_->claim.name.text()) {}
 
  private:
   void begin() override {
     if (session_id() != link_->claim.session_id) return end();
+    open_ = keep_open(setup_->client, [own = link_->receiver] {
+      if (const auto receiver = own.lock()) receiver->tell(client_closes{});
+    });
+    if (setup_->is_closed()) return stop_holding({});
     ask_for_grant({claim_path_, link_->claim.fencing_token, claim_path_});
   }
   void on_grant_given() override {
@@ -57,16 +66,20 @@ class claim_holder_machine final : public task_machine {
     answer_in_doubt(errc::closed);
     link_->claim.attended->erase(link_->claim.name.text());
     service_.reset();
-    std::shared_ptr<void> open;
-    const std::scoped_lock lock(link_->mutex);
-    link_->has_ended = true;
-    open.swap(link_->open);
+    open_.reset();
+  }
+  void on_close() {
+    if (finishing_ || unfinished_) return;
+    if (was_granted() && !link_->is_unseen) return open_.reset();
+    drop_grant();
+    stop_holding({});
   }
 
   // ---- finishing ----
 
   void on_told(const std::any& what) override {
     if (const auto* shared = std::any_cast<shared_outcome>(&what)) return on_shared(*shared);
+    if (std::any_cast<client_closes>(&what) != nullptr) return on_close();
     const auto& call = std::any_cast<const std::shared_ptr<finish_call>&>(what);
     if (!holds_grant()) return;
     if (finishing_) return call->answer(own_error(errc::invalid_state, "wait for the earlier call of finish()"));
@@ -118,6 +131,7 @@ class claim_holder_machine final : public task_machine {
     } else {
       go_on("held");
       act(move_grant{claim_path_, claim_path_});  // resumes the checks
+      if (setup_->is_closed()) on_close();
     }
     answer_later(call, is_lost ? call->lost() : as_error_of_writes(results.error()));
   }
@@ -173,6 +187,7 @@ class claim_holder_machine final : public task_machine {
 
   std::shared_ptr<queue_service> service_;
   const std::shared_ptr<claim_link> link_;
+  std::shared_ptr<void> open_;
   const std::string claim_path_;
   time_point deadline_ = no_deadline;
   std::shared_ptr<finish_call> finishing_;
@@ -224,32 +239,31 @@ const claim_record& seen(claim_link& link) noexcept {
   return link.claim;
 }
 
-void note_failure(const operations& client, const std::shared_ptr<claim_link>& link, std::string reason,
-                  after_failure next) {
+void note_failure(const std::shared_ptr<claim_link>& link, std::string reason, after_failure next) {
   if (!link) return;
   if (reason.size() > longest_text) reason.resize(longest_text);
   const std::scoped_lock lock(link->mutex);
-  if (link->verdict || link->has_ended) return;
-  link->verdict = failure{next, std::move(reason)};
-  link->open = keep_open(client);
+  if (!link->verdict) link->verdict = failure{next, std::move(reason)};
 }
 
 /// `done` runs on a thread of the library, or inside this call.
 void begin_finish(const operations& client, const grant& held, claim_link& link, transaction writes, handler<void> done,
                   const call_options& wait) {
   link.is_unseen = false;
+  link.was_finish_called = true;
   limit_write(client, "finish", std::move(done), with_default_timeout(wait), [&](handler<void> limited) {
-    auto call = std::make_shared<finish_call>(client, std::move(writes), std::move(limited), held.path());
+    auto call = std::make_shared<finish_call>(std::move(writes), std::move(limited), held.path());
     if (const auto receiver = link.receiver.lock(); receiver && held.held()) receiver->tell(std::move(call));
   });
 }
 
 }  // namespace
 
-void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim) {
+void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim, std::shared_ptr<void> open) {
   claim.attended->insert(claim.name.text());
   const auto link = std::make_shared<claim_link>(std::move(claim));
-  driver::run(call->service->setup()->client, std::make_unique<claim_holder_machine>(call->service, link),
+  driver::run(call->service->setup()->client,
+              std::make_unique<claim_holder_machine>(call->service, link, std::move(open)),
               std::make_shared<claim_listener>(call, link));
 }
 
@@ -289,12 +303,12 @@ void claimed_task::async_finish(transaction writes, handler<void> done,
 }
 
 result<void> claimed_task::fail(std::string reason, after_failure next, call_options wait) {
-  recipes::tasks::note_failure(client(), link_, std::move(reason), next);
+  recipes::tasks::note_failure(link_, std::move(reason), next);
   return release(recipes::tasks::with_default_timeout(std::move(wait)));
 }
 
 void claimed_task::async_fail(std::string reason, after_failure next, handler<void> done, call_options wait) {
-  recipes::tasks::note_failure(client(), link_, std::move(reason), next);
+  recipes::tasks::note_failure(link_, std::move(reason), next);
   if (!done) return (void)release();
   detail::async_release(*this, std::move(done), recipes::tasks::with_default_timeout(std::move(wait)));
 }

@@ -45,7 +45,7 @@ void queue_call::put_tasks_back() {
 
 void queue_service::submit(const std::shared_ptr<queue_call>& call) {
   const auto& path = setup_->options.path;
-  if (setup_->client.session().state == session_state::closed) return call->done(error(errc::closed, recipe, path));
+  if (setup_->is_closed()) return call->done(error(errc::closed, recipe, path));
   const auto& inbox = call->takes() ? takes_ : puts_;
   bool was_running = false;
   {

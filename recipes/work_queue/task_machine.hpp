@@ -21,6 +21,9 @@ struct queue_setup {
   operations client;
   work_queue_options options;
   layout at{options.path};
+
+  /// Returns true if the client is closed, or is waiting to close.
+  [[nodiscard]] bool is_closed() const { return client.session().state == session_state::closed; }
 };
 
 /// The base class of the queue's machines.

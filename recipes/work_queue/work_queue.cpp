@@ -4,6 +4,7 @@
 
 #include "recipes/common/moved_from.hpp"
 #include "recipes/common/work_loop.hpp"
+#include "recipes/work_queue/claim.hpp"
 #include "recipes/work_queue/inspection.hpp"
 #include "recipes/work_queue/queue_service.hpp"
 #include "zkrecipes/path.hpp"
@@ -45,7 +46,7 @@ std::optional<error> why_unusable(const queue_setup& setup) {
     return invalid("retry_delay must be from 0 to max_retry_delay");
   if (options.task_time_limit && *options.task_time_limit <= duration::zero())
     return invalid("task_time_limit must be greater than 0; leave it unset for no limit");
-  if (setup.client.session().state == session_state::closed) return error(errc::closed, recipe, options.path);
+  if (setup.is_closed()) return error(errc::closed, recipe, options.path);
   return std::nullopt;
 }
 
@@ -199,6 +200,11 @@ result<void> work_queue::run(unique_function<void(claimed_task&)> work, call_opt
     claim = recipes::make_term(std::move(claim), loop.left(), std::nullopt, {});
     auto thrown = recipes::exception_of(client, work, *task);
     if (!task->held()) continue;
+    // The task must not be finished without the function's writes. If that call is still pending, it takes precedence.
+    if (task->link_->was_finish_called) {
+      (void)task->fail(thrown.value_or("the worker's call of finish() failed"));
+      continue;
+    }
     if (const auto ended = tasks::end_attempt(*task, std::move(thrown), loop.ended().has_value()); !ended) {
       recipes::report_problem(client, ended.error());
       if (task->held()) (void)task->fail(ended.error().message());

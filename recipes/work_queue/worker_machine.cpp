@@ -20,7 +20,7 @@ class worker_machine final : public serving_machine {
   static constexpr std::size_t key_length = 16;
 
   void serve() override {
-    service_.reset();
+    claiming_ = {};
     if (worker_is_gone_) forget_worker();
     if (std::exchange(has_reconnected_, false) && !worker_path_.empty()) return clear_restored();
     if (waiting_.empty()) return leave_line();
@@ -34,7 +34,7 @@ class worker_machine final : public serving_machine {
   }
 
   void forget_session() override {
-    service_.reset();
+    claiming_ = {};
     place_.clear();
     watches_ = {};
     forget_worker();
@@ -43,6 +43,7 @@ class worker_machine final : public serving_machine {
     std::exchange(sweeper_, {}).request_stop();
     worker_path_.clear();
     worker_is_gone_ = false;
+    for (const auto& call : waiting_) call->has_swept = false;  // The sweep may have been cut short.
     leave_line();
   }
   /// The server may have been restored from a backup, and no watch reports that a znode has become older.
@@ -58,7 +59,7 @@ class worker_machine final : public serving_machine {
   }
   void on_end() override {
     sweeper_.request_stop();
-    service_.reset();
+    claiming_ = {};
     serving_machine::on_end();
   }
 
@@ -170,6 +171,7 @@ class worker_machine final : public serving_machine {
   }
 
   void on_ends(settled<node> tail_node) {
+    if (setup_->is_closed()) return fail_calls(own_error(errc::closed));
     if (!head_ || !tail_node) {
       const auto why = head_ ? tail_node.error() : head_.error();
       watches_ = {};
@@ -222,7 +224,7 @@ class worker_machine final : public serving_machine {
 
   void claim(const head& advanced) {
     saw_nothing_ = false;
-    service_ = waiting_.front()->service;
+    claiming_ = {waiting_.front()->service, keep_open(setup_->client)};
     sent_at_ = now();
     transaction writes;
     writes.check(worker_path_);  // It is older than the read of the head, so the queue is still the same.
@@ -298,14 +300,14 @@ class worker_machine final : public serving_machine {
       const auto left = static_cast<std::size_t>(claims_.end() - next);
       if (waiting_.empty()) {
         auto& surplus = *waiting_.emplace_back(std::make_shared<queue_call>());
-        surplus.service = service_;
+        surplus.service = claiming_.service;
         surplus.abandoned = true;
         surplus.most = left;
       }
       const auto call = std::move(waiting_.front());
       waiting_.pop_front();
       call->granting = std::min(call->most, left);
-      for (auto count = call->granting; count > 0; --count) start_claim(call, std::move(*next++));
+      for (auto count = call->granting; count > 0; --count) start_claim(call, std::move(*next++), claiming_.open);
     }
     step_done();
   }
@@ -327,8 +329,11 @@ class worker_machine final : public serving_machine {
   int conflicts_ = 0;
 
   result<node> head_ = error(errc::no_node);
-  std::vector<claim_record> claims_;        // Those of the current step.
-  std::shared_ptr<queue_service> service_;  // Keeps the worker alive while these claims have no machines.
+  std::vector<claim_record> claims_;  // Those of the current step.
+  struct {
+    std::shared_ptr<queue_service> service;
+    std::shared_ptr<void> open;
+  } claiming_;  // Keeps the worker and its session alive while these claims have no machines.
   time_point sent_at_;
   std::size_t head_result_ = 0;  // The index of the head in the results of the current transaction.
   std::size_t unread_ = 0;

@@ -161,6 +161,7 @@ class background_remover final : public std::enable_shared_from_this<background_
     const auto now = core_->session();
     own_ephemeral_ = seen.ephemeral_owner != 0 && seen.ephemeral_owner == now.id;
     steps_ = operations(core_, core_->inner_executor(), own_ephemeral_ ? now.generation : 0);
+    if (!own_ephemeral_) open_ = core_->keep_open({});
   }
 
   void look() {
@@ -211,6 +212,7 @@ class background_remover final : public std::enable_shared_from_this<background_
   const stat_t seen_;
   bool own_ephemeral_ = false;
   operations steps_;
+  std::shared_ptr<void> open_;
 };
 
 }  // namespace

@@ -341,7 +341,7 @@ TEST(guaranteed_remove, tells_the_observer_what_it_could_not_do) {
     at.process.cut();
     guaranteed_remove(at.zk, "/a", before);
     at.zk.close();
-    at.world.run_for(1s);
+    at.world.run_for(client_options().close_timeout);
     ASSERT_EQ(at.seen->problems.size(), 3U);
     EXPECT_EQ(at.seen->problems.back().code(), errc::closed);
   }

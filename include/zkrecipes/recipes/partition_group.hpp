@@ -60,7 +60,7 @@ class [[nodiscard]] partition : public grant {
   /// request, so the value is lost if the process crashes or its session expires first. Closing the client stores it.
   ///
   /// @par Errors
-  /// `too_large` (see partition_limits), or `ownership_lost` if held() is false.
+  /// `too_large` (see partition_limits), or `ownership_lost` if held() is false or the client has begun to close.
   result<void> set_checkpoint(std::string data);
   /// Stores a checkpoint now, and discards an earlier value of set_checkpoint(). After a success, the next owner
   /// receives this checkpoint or a later one. The client retries the write after a lost reply.
@@ -148,7 +148,7 @@ class partition_group {
   ~partition_group();
 
   /// Joins the group, and calls `work` on a new thread for each partition that the member acquires. When `wait` ends, it
-  /// drains the member and waits for those threads.
+  /// drains the member and waits for those threads. It also ends if another thread calls drain() or leave_for_restart().
   ///
   /// `work` should return when grant::at_risk() fires. The partition is then released, which stores its last
   /// partition::set_checkpoint(). If `work` returns earlier, it is called again after 100 ms. If it throws, the exception
@@ -157,7 +157,7 @@ class partition_group {
   ///
   /// @param work What to do with a partition. Several threads call it at the same time.
   /// @param wait Timeout (default: no limit) and stop token.
-  /// @return `cancelled` or `timed_out` after a successful drain. Otherwise an error of join() or drain(), or
+  /// @return `cancelled` or `timed_out` after the member has left in order. Otherwise an error of join() or drain(), or
   ///   `invalid_argument` if `work` is empty.
   result<void> run(const std::function<void(partition&)>& work, call_options wait = {});
 

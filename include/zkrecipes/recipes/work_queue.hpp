@@ -108,6 +108,7 @@ class [[nodiscard]] claimed_task : public grant {
   void async_fail(std::string reason, after_failure next, handler<void> done, call_options wait = {});
 
  private:
+  friend class work_queue;
   /// Marks a task that the application may never receive. zkr::async_start() calls this function.
   friend void may_be_discarded(claimed_task& task) noexcept;
 
@@ -186,7 +187,7 @@ class work_queue {
   ///
   /// The task is finished if `work` returns, and the attempt fails if it throws. The exception also goes to
   /// observer::on_callback_exception(), and the loop goes on. `work` may call claimed_task::finish() or
-  /// claimed_task::fail() itself.
+  /// claimed_task::fail() itself. If its last call of claimed_task::finish() fails, so does the attempt.
   ///
   /// When `wait` ends during a task, grant::at_risk() fires, and the function returns after `work` has. If `work` has asked
   /// for that token and it has fired, a return does not finish the task. The task is then put back if `wait` has ended, and

@@ -53,6 +53,7 @@ void registration_keeper::remove(handler<void> done) {
     const std::scoped_lock lock(mutex_);
     if (status_.presence != presence::ended) {
       if (done) removals_.push_back(std::move(done));
+      if (!leaving_ && settings_.mode == create_mode::persistent) open_ = keep_open(client_);
       const auto runs = driver_.lock();
       if (!std::exchange(leaving_, true) && runs) runs->post(release{});
       return;
@@ -119,11 +120,13 @@ void registration_keeper::on_finish() {
   handler<void> ready;
   std::map<std::int32_t, handler<void>> stores;
   std::vector<handler<void>> removals;
+  std::shared_ptr<void> open;
   {
     const std::scoped_lock lock(mutex_);
     ready = std::exchange(ready_, nullptr);
     stores.swap(stores_);
     removals.swap(removals_);
+    open.swap(open_);
     driver_.reset();
     observers_.clear();
   }

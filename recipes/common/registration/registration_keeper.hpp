@@ -70,6 +70,7 @@ class registration_keeper final : public driver::listener, public std::enable_sh
   std::map<std::int32_t, handler<void>> stores_;
   std::vector<handler<void>> removals_;
   bool leaving_ = false;
+  std::shared_ptr<void> open_;  // while a persistent znode is being deleted, which would outlive the session
   std::vector<observer> observers_;
 };
 

@@ -121,6 +121,36 @@ TEST_F(application, a_task_that_may_be_discarded_costs_an_attempt_only_once_it_w
   EXPECT_EQ(take(queue).attempt(), 2);
 }
 
+TEST_F(application, a_closing_client_puts_back_a_task_that_may_be_discarded_and_does_not_wait_for_another) {
+  work_queue queue(zk, {.path = "/q", .retry_delay = 0s});
+  queue.async_put_many({"unseen", "in work"}, {});
+  auto unseen = take(queue);
+  const auto in_work = take(queue);
+  may_be_discarded(unseen);
+  const auto began = world.now();
+  EXPECT_TRUE(call([&](auto done) { zk.async_close(std::move(done)); }));
+  EXPECT_LT(world.now() - began, 100ms);
+  std::map<std::string, claimed_task> again;
+  for (int i = 0; i < 2; ++i) {
+    auto task = try_take(other).value();
+    auto& place = again[task.data()];
+    place = std::move(task);
+  }
+  EXPECT_EQ(again["unseen"].attempt(), 1);
+  EXPECT_EQ(again["in work"].attempt(), 2);
+}
+
+TEST_F(application, a_closing_client_accepts_no_checkpoint_that_it_would_not_store) {
+  std::map<int, partition> owned;
+  partition_group group(zk, {.path = "/g", .id = "a", .count = 2});
+  ASSERT_EQ(join(group, owned), errc::ok);
+  EXPECT_TRUE(owned[0].set_checkpoint("in time"));
+  zk.close();
+  EXPECT_EQ(code_of(owned[1].set_checkpoint("late")), errc::ownership_lost);
+  world.run_for(100ms);
+  EXPECT_EQ(world.find("/g/checkpoints/0").value().data, "in time");
+}
+
 TEST_F(application, a_finish_that_fails_for_another_grant_does_not_say_that_the_task_is_lost) {
   work_queue queue(zk, {.path = "/q"});
   queue.async_put("x", {});

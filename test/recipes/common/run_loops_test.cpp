@@ -24,6 +24,8 @@ using namespace std::chrono_literals;
 
 struct exceptions final : observer {
   std::atomic<int> count = 0;
+  std::atomic<int> problems = 0;
+  void on_background_error(const error& /*problem*/) override { ++problems; }
   void on_callback_exception(std::string_view /*what*/) override { ++count; }
 };
 
@@ -67,6 +69,20 @@ TEST_F(run_loops, a_queue_finishes_a_task_whose_function_returns_and_fails_one_w
   EXPECT_TRUE(zk.exists("/done"));
   EXPECT_EQ(queue.status().value().stored, 1U);
   EXPECT_EQ(queue.dead_letters(5).value().at(0).reason, "cannot decode");
+}
+
+TEST_F(run_loops, a_queue_does_not_finish_a_task_without_the_writes_of_its_function) {
+  work_queue queue(zk, {.path = "/q", .max_attempts = 1});
+  ASSERT_TRUE(queue.put_many({"pending", "rejected"}));
+  const auto work = [&](claimed_task& task) {
+    if (task.data() == "pending") return task.async_finish(transaction().create("/done"), {});
+    EXPECT_EQ(code_of(task.finish(transaction().create("/done"))), errc::node_exists);
+    stop.request_stop();
+  };
+  EXPECT_EQ(code_of(queue.run(work, until_stop)), errc::cancelled);
+  EXPECT_EQ(queue.status().value().stored, 1U);
+  EXPECT_EQ(queue.dead_letters(5).value().at(0).data, "rejected");
+  EXPECT_EQ(thrown->problems, 0);
 }
 
 TEST_F(run_loops, a_queue_puts_back_a_task_whose_function_was_told_to_stop) {
@@ -164,6 +180,23 @@ TEST_F(run_loops, a_group_stores_the_checkpoints_when_it_is_stopped) {
   EXPECT_EQ(code_of(group.run(work, until_stop)), errc::cancelled);
   for (const int number : {0, 1, 2}) EXPECT_EQ(checkpoint(number), "stored");
   EXPECT_FALSE(zk.exists("/g/members/a"));
+}
+
+TEST_F(run_loops, a_group_ends_when_another_thread_makes_the_member_leave) {
+  std::atomic<bool> begun = false;
+  const std::function<void(partition&)> work = [&](partition& owned) {
+    begun = true;
+    await(owned.at_risk());
+    (void)owned.set_checkpoint("stored");
+  };
+  partition_group group(zk, {.path = "/g", .id = "a", .drain_timeout = 60s, .initial_count = 1});
+  auto ended = std::async(std::launch::async, [&] { return code_of(group.run(work, until_stop)); });
+  EXPECT_TRUE(eventually([&] { return begun.load(); }));
+  EXPECT_TRUE(group.leave_for_restart(5min));
+  EXPECT_TRUE(eventually([&] { return ended.wait_for(0s) == std::future_status::ready; }));
+  stop.request_stop();
+  EXPECT_EQ(ended.get(), errc::cancelled);
+  EXPECT_EQ(checkpoint(0), "stored");
 }
 
 TEST_F(run_loops, close_stores_the_checkpoints_of_released_and_of_held_partitions) {

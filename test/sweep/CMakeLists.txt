@@ -16,6 +16,8 @@ add_library(
   rows/rows.cpp
   rows/values.cpp)
 set_target_properties(zkr_sweep PROPERTIES EXCLUDE_FROM_ALL TRUE)
+# These check the guarantees after every event of the simulation.
+set_source_files_properties(party.cpp scene.cpp PROPERTIES COMPILE_OPTIONS -O1)
 target_include_directories(zkr_sweep PRIVATE $<TARGET_PROPERTY:zkr_test_support,INTERFACE_INCLUDE_DIRECTORIES>)
 target_link_libraries(zkr_sweep PUBLIC zkrecipes_testing fmt::fmt)
 

@@ -197,6 +197,29 @@ TEST(checks, a_new_grant_needs_its_znode) {
   EXPECT_THAT(failures(deleted, "none-1"), ElementsAre(HasSubstr("without a znode")));
 }
 
+TEST(checks, a_rival_must_not_depend_on_the_victims_handlers) {
+  const auto marks = [](party& p) {
+    p.client.async_create("/n/busy", {}, {}, [&p, done = p.done()](const result<created>&) mutable {
+      p.client.async_remove("/n/busy", any_version, std::move(done));
+    });
+  };
+  auto stalls = alone({"mark", {}, marks});
+  stalls.rivals.front().progress = [](party& p) { return !p.world.exists("/n/busy"); };
+  EXPECT_THAT(failures(stalls, "none-1"), IsEmpty());
+  EXPECT_THAT(failures(stalls, "stuck"), ElementsAre(HasSubstr("independence: waited in vain until b goes on")));
+}
+
+TEST(checks, an_accepted_write_has_to_be_stored_despite_a_close) {
+  auto hesitant = accepting(creating(tell_the_truth));
+  hesitant.start = [](party& p) {
+    p.client.async_sync("/n", [&p, done = p.done<created>()](const result<void>&) mutable {
+      create(p, create_mode::persistent_sequential, std::move(done));
+    });
+  };
+  EXPECT_THAT(failures(alone(hesitant), "destroy"), IsEmpty());
+  EXPECT_THAT(failures(alone(hesitant), "*close"), ElementsAre(HasSubstr("truth: waited in vain until what a's call")));
+}
+
 TEST(replay, a_name_selects_one_case_whose_events_are_always_the_same) {
   const auto liar = alone(creating(claim_failure));
   std::vector<std::string> histories;

@@ -17,6 +17,7 @@ void refuse_connections(scene& world, bool on) {
 }
 
 void await_expiry(scene& world) {
+  world.remember(scene::session_was_lost);
   const auto session = world.victim().client.session().id;
   world.require(check::recovery, "a's session expires", [&] { return !world.sim.has_session(session); });
 }
@@ -59,6 +60,7 @@ std::function<void(scene&)> delay(bool slow) {
 
 /// A companion closes the session of the dead process at once.
 void kill_and_close(scene& world) {
+  world.remember(scene::session_was_lost);
   world.sim.expire_sessions(world.victim().process);
   world.victim().kill();
 }
@@ -87,6 +89,15 @@ void cancel_offline(scene& world) {
   reconnect_slowly(world);
 }
 
+/// The second call meets whatever the first one is still cleaning up.
+void cancel_and_call_again(scene& world) {
+  auto& victim = world.victim();
+  cancel(world);
+  if (!victim.is_pending()) return;
+  world.pass_until([&] { return !victim.is_pending(); }, scene::moment);
+  if (victim.has_failed()) victim.call_again({errc::ownership_lost, errc::invalid_state, errc::no_node});
+}
+
 void limit_and_lose_request(scene& world, std::size_t passing) {
   world.victim().wait.timeout = outage - 200ms;
   lose_request(world, passing);
@@ -96,10 +107,14 @@ void destroy_objects(scene& world) { world.victim().forget_all(); }
 
 void close_client(scene& world) {
   auto& victim = world.victim();
-  victim.forget_all();
-  victim.client.close();
+  victim.close();
   world.require(check::truth, "what a's call has accepted is stored",
                 [&] { return victim.has_stored_what_it_accepted(); });
+}
+
+void destroy_all(scene& world) {
+  destroy_objects(world);
+  close_client(world);
 }
 
 }  // namespace
@@ -107,6 +122,7 @@ void close_client(scene& world) {
 const std::vector<fault>& all_faults() {
   const std::vector<errc> lease = {errc::ownership_lost};
   const std::vector<errc> session = {errc::ownership_lost, errc::session_lost};
+  const std::vector<errc> ended = {errc::ownership_lost, errc::closed, errc::cancelled};
   static const std::vector<fault> all = {
       {"lost-request-fast", lose_request},
       {"lost-request-slow", lose_request, reconnect_slowly, lease},
@@ -124,9 +140,11 @@ const std::vector<fault>& all_faults() {
       {"stuck", {}, block_handlers, lease},
       {"cancel", allow_cancelling, cancel, {errc::cancelled}},
       {"cancel-offline", allow_cancelling, cancel_offline, {errc::cancelled, errc::ownership_lost}},
+      {"cancel-again", allow_cancelling, cancel_and_call_again, {errc::cancelled}},
       {"timeout", limit_and_lose_request, reconnect_slowly, {errc::timed_out, errc::ownership_lost}, 1, true},
-      {"destroy", {}, destroy_objects, {errc::closed, errc::cancelled, errc::ownership_lost}},
-      {"close", {}, close_client, {errc::closed, errc::cancelled, errc::ownership_lost}},
+      {"destroy", {}, destroy_objects, ended},
+      {"destroy-close", {}, destroy_all, ended},
+      {"close", {}, close_client, ended},
   };
   return all;
 }

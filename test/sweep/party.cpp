@@ -24,6 +24,17 @@ void party::start(const operation& what, const std::vector<errc>& also_allowed) 
   what.start(*this);
 }
 
+void party::call_again(const std::vector<errc>& also_allowed) {
+  auto again = call_;
+  auto applied = std::exchange(again.applied, {});
+  if (applied && !again.achieved) again.achieved = [applied](party& p) { return applied(p) > 0; };
+  std::erase(again.errors, errc::cancelled);
+  expectations_.clear();
+  wait = {};
+  index = 3;
+  start(again, also_allowed);
+}
+
 void party::forget_call() {
   call_ = {};
   state_ = state::idle;
@@ -100,7 +111,7 @@ void party::eventually(std::string what, condition is_true) {
 
 const std::string* party::unmet() const {
   for (const auto& [what, is_true] : expectations_) {
-    if (alive_ && !is_true()) return &what;
+    if (alive_ && client.session().state != session_state::closed && !is_true()) return &what;
   }
   return nullptr;
 }
@@ -145,6 +156,11 @@ void party::connect() {
   client = process.connect({.session_timeout = scene::session_timeout, .observer = world.observer_for(name)}).value();
   world.require(check::completion, name + " connects",
                 [this] { return client.session().state == session_state::connected; });
+}
+
+void party::close() {
+  if (state_ == state::pending && !has_handler_) forget_call();
+  client.close();
 }
 
 void party::kill() {

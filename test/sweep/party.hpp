@@ -36,8 +36,8 @@ struct operation {
   std::vector<errc> errors = {};
   /// True if the call may have to wait until another party releases what it has.
   bool waits = false;
-  /// True if the call accepts a write that has to be stored even if the application closes its client next.
-  bool accepts = false;
+  /// If the call accepts a write, whether the server has stored it. A closing client has to wait for that.
+  std::function<bool(party&)> is_stored = {};
   /// What has to become true besides the completion of the call, even if another party's handlers are stuck.
   std::function<bool(party&)> progress = {};
 };
@@ -55,7 +55,7 @@ class party {
   testing::simulation::process& process;
   zkr::client client;
   call_options wait;
-  /// Tells the calls of a case apart: 0 for the swept call, 1 for its rival, and 2 for the repetition.
+  /// Tells the calls of a case apart: 0 for the swept call, 1 for its rival, 2 for the repetition, and 3 for call_again().
   int index;
   /// Free for an operation, to pass a path and a number from `prepare` to its other functions.
   std::string target;
@@ -130,6 +130,8 @@ class party {
   void forget_all();
   /// Replaces the client with a new one, in a new process if the party was killed.
   void connect();
+  /// Closes the client, after which no subscription or registration has to work.
+  void close();
   void kill();
   [[nodiscard]] bool is_alive() const noexcept { return alive_; }
 
@@ -139,14 +141,17 @@ class party {
   /// Starts a call, whose result the party compares with the server's state from now on.
   /// @param also_allowed Errors that a fault explains.
   void start(const operation& what, const std::vector<errc>& also_allowed = {});
+  /// Makes the last call once more, without preparing it. The earlier call may still have its effect meanwhile.
+  void call_again(const std::vector<errc>& also_allowed);
+  [[nodiscard]] bool has_failed() const noexcept { return state_ == state::not_applied || state_ == state::unknown; }
   [[nodiscard]] state outcome() const noexcept { return state_; }
   [[nodiscard]] bool is_pending() const noexcept { return alive_ && state_ == state::pending; }
   [[nodiscard]] bool waits() const noexcept { return call_.waits; }
   /// Returns true if the call has completed and made its progress, or waits for a release.
   [[nodiscard]] bool goes_on() { return waits() || (!is_pending() && (!call_.progress || call_.progress(*this))); }
-  [[nodiscard]] bool has_stored_what_it_accepted() const noexcept {
-    return !call_.accepts || achieved_ || most_applied_ > 0;
-  }
+  [[nodiscard]] bool has_stored_what_it_accepted() { return !call_.is_stored || call_.is_stored(*this); }
+  /// Returns true if the server has shown the effect of the call at some time.
+  [[nodiscard]] bool has_had_effect() const noexcept { return achieved_ || most_applied_ > 0; }
   /// Runs after every event of the simulation.
   void look();
   /// Returns the description of an eventually() that is still false, or null.

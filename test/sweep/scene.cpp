@@ -42,7 +42,8 @@ std::optional<std::size_t>& countdown_of(party& whom) {
 std::string on_one_line(std::string data) {
   std::replace_if(
       data.begin(), data.end(), [](char one) { return one < ' '; }, '|');
-  return data.size() > 120 ? data.substr(0, 120) + "..." : data;
+  return data.size() > 120 ? fmt::format("{}... (hash {:x})", data.substr(0, 120), std::hash<std::string>()(data))
+                           : data;
 }
 
 }  // namespace

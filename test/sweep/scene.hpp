@@ -32,6 +32,9 @@ class scene {
   /// How long anything may take before it counts as stuck.
   static constexpr duration patience = 40s;
 
+  /// A fact: the fault has ended the victim's session against its will.
+  static constexpr const char* session_was_lost = "a has lost its session";
+
   /// The functions that advance time throw this once a check has failed.
   struct ended {};
 
@@ -79,6 +82,8 @@ class scene {
   void always(std::string what, condition is_true);
   /// Requires that nobody states the same fact twice.
   void once(const std::string& fact);
+  void remember(const std::string& fact) { facts_.insert(fact); }
+  [[nodiscard]] bool knows(const std::string& fact) const { return facts_.contains(fact); }
   /// Checks a new grant: its znode exists, and the token of an exclusive grant is higher than all earlier ones.
   void granted(party& to, const grant& what, const std::string& resource, double share);
   /// Returns a party that holds the resource, or null.

@@ -210,10 +210,13 @@ operation commit_once() {
           .applied = own_children};
 }
 
-void remove_in_background(party& p) {
-  guaranteed_remove(p.client, "/n/c", p.get<stat_t>());
-  p.eventually("the znode is gone", [&p] { return child_is_gone(p); });
-  p.succeed();
+operation remove_in_background() {
+  const auto start = [](party& p) {
+    guaranteed_remove(p.client, "/n/c", p.get<stat_t>());
+    p.eventually("the znode is gone", [&p] { return child_is_gone(p); });
+    p.succeed();
+  };
+  return {.name = "idempotent.guaranteed_remove", .prepare = see_child, .start = start, .is_stored = child_is_gone};
 }
 
 // ---- Trees ----
@@ -310,7 +313,7 @@ table client_rows() {
       {on, set_once(), {set_once(), set_child}},
       {on, remove_once(), {set_child}},
       {on, commit_once(), {commit_once()}},
-      {on, {"idempotent.guaranteed_remove", see_child, remove_in_background}, {set_child}},
+      {on, remove_in_background(), {set_child}},
       {on, make_path(), {make_path()}},
       {on, create_deep(), {create_deep()}},
       {on, erase_tree(), {create_znode("/n/t/u/new")}},

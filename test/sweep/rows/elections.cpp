@@ -44,7 +44,9 @@ struct verbs {
         p.hold(p.keep(std::move(term)), lock_path);
         p.succeed();
       };
-      const auto ended = [&p, stop](const result<void>&) { p.expect(stop.stop_requested(), "run() goes on"); };
+      const auto ended = [&p, stop](const result<void>& why) {
+        p.expect(stop.stop_requested() || why.error().code() == errc::closed, "run() goes on");
+      };
       of(p).async_run(lead, ended, {.stop = stop});
     };
     return {.name = name + ".run", .start = start, .waits = true};

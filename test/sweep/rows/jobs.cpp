@@ -70,7 +70,8 @@ operation finish() {
                 aim_at(p, p);
               },
           .start = [](party& p) { p.get<job_run>().async_finish(0, p.done<job_outcome>(), p.wait); },
-          .applied = own_successes};
+          .applied = own_successes,
+          .errors = {errc::invalid_argument}};  // of a second call
 }
 
 operation history() {

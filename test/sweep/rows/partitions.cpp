@@ -41,11 +41,9 @@ void join(party& p) {
       if (held.resource == resource(number)) (void)held.what->release();
     }
   };
-  p
-      .keep(partition_group(
-          p.client,
-          {.path = "/g", .id = p.name, .drain_timeout = 1s, .id_wait = scene::patience, .initial_count = first_count}))
-      .async_join({on_assigned, on_revoked}, p.done(), p.wait);
+  const partition_group_options options{
+      .path = "/g", .id = p.name, .drain_timeout = 1s, .id_wait = scene::patience, .initial_count = first_count};
+  p.keep(partition_group(p.client, options)).async_join({on_assigned, on_revoked}, p.done(), p.wait);
 }
 
 bool is_member(party& p) { return p.world.exists("/g/members/" + p.name); }

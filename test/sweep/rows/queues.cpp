@@ -37,6 +37,10 @@ void supply(party& p) { p.world.who("x").run({"work_queue.put", {}, put}); }
 // ---- Workers ----
 
 void hold_task(party& p, claimed_task& task) {
+  const auto attempt = [&task](int number) { return task_path(task.id()) + " had attempt " + std::to_string(number); };
+  p.expect(task.attempt() == 1 || p.world.knows(attempt(task.attempt() - 1)) || p.world.knows(scene::session_was_lost),
+           "only attempts that a worker has received count");
+  p.world.remember(attempt(task.attempt()));
   p.expect(p.world.exists(task_path(task.id())), "a claimed task is not finished");
   p.hold(task, "task " + std::to_string(task.id()));
 }
@@ -168,10 +172,10 @@ table queue_rows() {
       {on, {"work_queue.take_many", supply_two, take_many}, {taking()}},
       {on, {"work_queue.try_take", supply, try_take}, {taking()}},
       {on, accepting(finish()), {taking()}},
-      {on, fail("retry", after_failure::retry), {taking({})}},
-      {on, fail("put_back", after_failure::put_back), {taking({})}},
+      {on, accepting(fail("retry", after_failure::retry)), {taking({})}},
+      {on, accepting(fail("put_back", after_failure::put_back)), {taking({})}},
       {on, accepting(fail("dead_letter", after_failure::dead_letter)), {taking()}},
-      {on, release("work_queue", taking()), {taking({})}},
+      {on, accepting(release("work_queue", taking())), {taking({})}},
       {on, retry(), {discard()}},
       {on, discard(), {retry()}},
       {on, {"work_queue.status", supply, of_queues::status}, {puts_one}},

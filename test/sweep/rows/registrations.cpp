@@ -86,6 +86,17 @@ operation sets_data() {
 
 void remove_node(party& p) { p.get<registration>().async_remove(p.done(), p.wait); }
 
+/// A persistent znode would outlive the session.
+operation remove_persistent() {
+  const auto start = [](party& p) {
+    p.keep(persistent_node(p.client, {.path = p.target, .data = p.token(), .mode = create_mode::persistent}))
+        .async_start(p.done<registration>(), p.wait);
+  };
+  auto made = accepting(on_node("registration.remove/persistent", remove_node, std::not_fn(has_own_data)));
+  made.prepare = [start](party& p) { p.run(registering("persistent_node.start", node_path, start)); };
+  return made;
+}
+
 void observe_node(party& p) {
   const auto see = reports(p, [&p] {
     const auto found = p.world.sim.find(p.target);
@@ -121,7 +132,7 @@ broker_registry& registry_of(party& p) { return p.object<broker_registry>(broker
 int broker_id(const party& p) { return p.name.front() - 'a' + 10; }
 
 void register_broker(party& p) {
-  const broker_info info{.endpoints = {{.host = "host", .port = 9092}}, .rack = p.token(), .timestamp = 1};
+  const broker_info info{.endpoints = {{.host = "host", .port = 9092}}, .rack = p.token()};
   registry_of(p).async_register_broker(broker_id(p), info, registers(p), p.wait);
 }
 
@@ -143,7 +154,7 @@ void observe_brokers(party& p) {
 service_discovery& discovery_of(party& p) { return p.object<service_discovery>(service_discovery_options{"/r"}); }
 
 service_instance instance_at(const party& p, std::string address) {
-  return {.name = "s", .id = p.name, .address = std::move(address), .registration_time = 1};
+  return {.name = "s", .id = p.name, .address = std::move(address)};
 }
 
 void register_service(party& p) {
@@ -214,6 +225,7 @@ table registration_rows() {
       {on, starts, {starts, deletes}},
       {on, sets_data(), {starts, deletes}},
       {on, on_node("registration.remove", remove_node, std::not_fn(has_own_data)), {starts}},
+      {on, remove_persistent(), {deletes}},
       {on, on_node("registration.observe", observe_node, {}), {deletes}},
 
       {on, joins, {joins}},

@@ -20,7 +20,7 @@ operation named(std::string name, operation what) {
 }
 
 operation accepting(operation what) {
-  what.accepts = true;
+  what.is_stored = &party::has_had_effect;
   return what;
 }
 

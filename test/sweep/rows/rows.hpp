@@ -23,7 +23,7 @@ table partition_rows();
 /// Returns the operation under another name. A name is `class.function`, with `/variant` if there are several.
 operation named(std::string name, operation what);
 
-/// Returns the operation with operation::accepts.
+/// Returns the operation with its own effect as operation::is_stored.
 operation accepting(operation what);
 
 [[nodiscard]] inline bool contains(const std::string& text, std::string_view part) {

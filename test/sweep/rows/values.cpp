@@ -1,5 +1,7 @@
 // counter, shared_value, barrier and double_barrier.
 
+#include <array>
+
 #include "sweep/rows/rows.hpp"
 #include "zkrecipes/recipes/barrier.hpp"
 #include "zkrecipes/recipes/counter.hpp"
@@ -17,7 +19,7 @@ counter& counter_of(party& p) { return p.object<counter>(counter_options{"/v", 0
 std::int64_t count(party& p) { return p.world.exists("/v") ? std::stoll("0" + p.world.data("/v")) : 0; }
 
 /// Each call has its own decimal digit, which shows how often the call was applied.
-std::int64_t digit(const party& p) { return p.index == 0 ? 1 : p.index == 1 ? 10 : 100; }
+std::int64_t digit(const party& p) { return std::array{1, 10, 100, 1000}.at(static_cast<std::size_t>(p.index)); }
 int own_digit(party& p) { return static_cast<int>(count(p) / digit(p) % 10); }
 
 operation counting(const std::string& verb, step start) {

@@ -60,13 +60,13 @@ class input_test(tool_test):
 
 
 class arguments(input_test):
-    def options_with_values(self, *command):
+    def options_with_values(self, *command, placeholder="[A-Z]+"):
         """Yields (command, option) for the command and those below it, as --help lists them."""
         options, _, below = self.succeeds(*command, "--help").partition("Subcommands:")
-        for option in re.findall(r"^  (?:-\w,)?(--[a-z-]+) [A-Z]+\b", options, re.MULTILINE):
+        for option in re.findall(rf"^  (?:-\w,)?(--[a-z-]+) {placeholder}\b", options, re.MULTILINE):
             yield command, option
         for name in re.findall(r"^  ([a-z]+) {2,}", below.partition("\n\n")[0], re.MULTILINE):
-            yield from self.options_with_values(*command, name)
+            yield from self.options_with_values(*command, name, placeholder=placeholder)
 
     def test_every_option_rejects_an_empty_value(self):
         found = list(self.options_with_values())
@@ -75,6 +75,14 @@ class arguments(input_test):
         for command, option in found:
             if option not in ("--payload", "--four-letter-words"):
                 self.fails(2, f"{option}: the value must not be empty", *(command or ["whoami"]), option, "")
+
+    def test_no_integer_option_is_octal(self):
+        found = list(self.options_with_values(placeholder="(?:N|K|PORT)"))
+        self.assertIn((("cron",), "--attempts"), found)
+        for command, option in found:  # 08 is no octal number, and the unknown option keeps the command from running
+            run = self.zkr(*command, option, "08", "--unknown")
+            self.assertEqual(run.returncode, 2, (command, option))
+            self.assertNotIn(b"08", run.stderr)
 
     def test_an_empty_value_changes_nothing(self):
         self.succeeds("create", "/a", "precious")

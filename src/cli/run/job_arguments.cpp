@@ -70,12 +70,11 @@ void add_job_options(CLI::App& command, job_arguments& into) {
   noted(add_duration(
       command, "--start-within", [&options](duration span) { options.start_within = span; },
       "A firing is on time if it starts within DURATION (default: 1m)"));
-  noted(command.add_option("--attempts", options.max_attempts,
-                           fmt::format("Start at most N runs of a firing on all hosts together; 0 means no limit\n"
-                                       "(default: {})",
-                                       options.max_attempts)))
-      ->check(CLI::Range(0, 50).description(""))
-      ->type_name("N");
+  noted(add_integer(command, "--attempts", options.max_attempts,
+                    fmt::format("Start at most N runs of a firing on all hosts together; 0 means no limit\n"
+                                "(default: {})",
+                                options.max_attempts)))
+      ->check(CLI::Range(0, 50).description(""));
   noted(add_duration(
       command, "--retry-delay", [&options](duration span) { options.retry_delay = span; },
       fmt::format("Do not repeat a failed run until DURATION has passed (default: {})",

@@ -22,6 +22,13 @@ int milliseconds_until(time_point when) {
   return static_cast<int>(std::clamp<std::chrono::milliseconds::rep>(left, 0, 60'000));
 }
 
+/// How much a failure to connect says about the server. The order is that of the client's `connect_failures`.
+int weight_of(const std::string& why) {
+  const auto is = [&](int code) { return why == std::strerror(code); };
+  if (why.empty() || is(ENETUNREACH) || is(EADDRNOTAVAIL) || is(EAFNOSUPPORT)) return 0;
+  return is(ECONNREFUSED) || is(EHOSTUNREACH) ? 1 : 2;
+}
+
 }  // namespace
 
 bool four_letter_reply::forbidden() const noexcept {
@@ -145,9 +152,13 @@ void four_letter_query::fail_as_closed(std::string tls_reason) {
 
 void four_letter_query::fail(std::string why) {
   // Try the next address only if this one has not accepted a connection.
-  if (!current_.accepted && replies_.empty() && address_ + 1 < target_.addresses.size() && boot_clock::now() < until_) {
-    ++address_;
-    return connect();
+  if (!current_.accepted && replies_.empty()) {
+    if (weight_of(why) < weight_of(connect_failure_)) why = connect_failure_;
+    connect_failure_ = why;
+    if (address_ + 1 < target_.addresses.size() && boot_clock::now() < until_) {
+      ++address_;
+      return connect();
+    }
   }
   disconnect();
   current_.text.clear();

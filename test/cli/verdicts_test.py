@@ -353,9 +353,11 @@ class metrics(fake_ensemble):
             self.assertIn('"' + re.sub("_(bucket|sum|count)$", "", name) + '"', source)
 
 
-# Makes the lookup of the name "slow.invalid" hang, without any DNS traffic.
+# Makes the lookup of the name "slow.invalid" hang, without any DNS traffic. "both.invalid" has two addresses on a host
+# without IPv6.
 SLOW_LOOKUP = r"""
 #include <dlfcn.h>
+#include <errno.h>
 #include <netdb.h>
 #include <string.h>
 #include <unistd.h>
@@ -366,16 +368,32 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
     sleep(30);
     return EAI_AGAIN;
   }
-  return reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, "getaddrinfo"))(host, service, hints, found);
+  const auto next = reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, "getaddrinfo"));
+  if (strcmp(host, "both.invalid") != 0) return next(host, service, hints, found);
+  return next("127.0.0.1", service, hints, found) != 0 ? EAI_FAIL : next("::1", service, hints, &(*found)->ai_next);
+}
+
+extern "C" int socket(int family, int type, int protocol) noexcept {
+  if (family == AF_INET6) return errno = EAFNOSUPPORT, -1;
+  return reinterpret_cast<decltype(&socket)>(dlsym(RTLD_NEXT, "socket"))(family, type, protocol);
 }
 """
 
 
 class slow_names(fake_ensemble):
-    def test_a_slow_name_costs_only_its_own_deadline(self):
+    def preload_lookups(self):
         library = self.folder / "slow.so"
         subprocess.run(["c++", "-shared", "-fPIC", "-x", "c++", "-", "-o", library], input=SLOW_LOOKUP.encode(), check=True)
         self.env["LD_PRELOAD"] = str(library)
+
+    def test_the_most_telling_failure_of_a_name_is_reported(self):
+        self.preload_lookups()
+        with socket.socket() as unused:
+            unused.bind(("127.0.0.1", 0))
+            self.assertIn(b"Connection refused", self.zkr("status", f"both.invalid:{unused.getsockname()[1]}").stdout)
+
+    def test_a_slow_name_costs_only_its_own_deadline(self):
+        self.preload_lookups()
         servers = self.make()
         started = time.monotonic()
         listed = ["slow.invalid", servers[1], servers[2]]

@@ -70,7 +70,7 @@ struct apache_ensemble::impl {
   impl& operator=(const impl&) = delete;
   ~impl() {
     for (const auto& one : members) one.signal(SIGKILL);
-    for (const auto& one : members) one.stop(10s);
+    for (const auto& one : members) (void)one.stop(10s);
     std::error_code ignored;
     if (temporary) fs::remove_all(folder, ignored);
   }
@@ -174,7 +174,7 @@ std::optional<std::size_t> apache_ensemble::leader() const {
 
 void apache_ensemble::kill(std::size_t member) {
   impl_->members.at(member).signal(SIGKILL);
-  impl_->members[member].stop(10s);
+  (void)impl_->members[member].stop(10s);
   impl_->paused.erase(member);
 }
 

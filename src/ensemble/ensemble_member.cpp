@@ -392,16 +392,24 @@ void ensemble_member::signal(int number) const {
   if (const auto pid = process()) ::kill(*pid, number);
 }
 
-void ensemble_member::stop(std::chrono::milliseconds timeout) const {
+result<void> ensemble_member::stop(std::chrono::milliseconds timeout) const {
   const auto gone = [this] { return !process(); };
-  signal(SIGTERM);
+  const auto pid = process();
+  if (pid && ::kill(*pid, SIGTERM) != 0 && errno == EPERM) {
+    return failed(folder_,
+                  fmt::format("the server (PID {}) is still running; stop it as the user who started it", *pid));
+  }
   signal(SIGCONT);
   if (!wait_until(gone, timeout)) {
     signal(SIGKILL);
-    wait_until(gone, 10s);
+    if (!wait_until(gone, 10s)) {
+      return failed(folder_, fmt::format("the server (PID {}) is still running 10s after SIGKILL; check its disk",
+                                         pid.value_or(0)));
+    }
   }
   std::error_code ignored;
   fs::remove(folder_ / "pid", ignored);
+  return {};
 }
 
 void ensemble_member::stop_stray(std::chrono::milliseconds timeout) const {

@@ -91,8 +91,8 @@ class ensemble_member {
   [[nodiscard]] result<void> start() const;
   /// Sends a signal, if it runs.
   void signal(int number) const;
-  /// SIGTERM, and SIGKILL where that does not help within `patience`. Returns when the process is gone.
-  void stop(std::chrono::milliseconds timeout) const;
+  /// Sends SIGTERM, and SIGKILL after `timeout`. It fails, and keeps the file `pid`, if the process does not exit.
+  [[nodiscard]] result<void> stop(std::chrono::milliseconds timeout) const;
   /// The same for a process that runs with this member's zoo.cfg, but is not known here: its folder was removed.
   void stop_stray(std::chrono::milliseconds timeout) const;
 

@@ -208,6 +208,20 @@ class files(ensemble_test):
         self.assertEqual(self.ensemble("stop").returncode, 0)
         self.assertEqual(server.poll(), -signal.SIGTERM)
 
+    @unittest.skipUnless(os.geteuid() == 0 and shutil.which("setpriv"), "only root can start a process as another user")
+    def test_stop_fails_if_a_server_keeps_running(self):
+        self.ensemble("init", "1")
+        server = self.start("setpriv", "--reuid=65534", "sleep", "1000")
+        stat = Path(f"/proc/{server.pid}/stat")
+        wait_until(lambda: "(sleep)" in stat.read_text(), "the change of user")
+        (self.folder / "member-1/pid").write_text(f"{server.pid} {stat.read_text().split()[21]}\n")
+        tool = self.start("setpriv", "--bounding-set=-kill", "--inh-caps=-kill", TOOL, "ensemble", "stop", "--dir", self.folder,
+                          env=self.env)
+        self.assertEqual(tool.wait(30), 1)
+        self.assertIn(f"the server (PID {server.pid}) is still running", tool.err())
+        self.assertEqual(self.ensemble("stop").returncode, 0)
+        self.assertFalse(server.running())
+
     def test_a_pid_that_is_somebody_elses_is_left_alone(self):
         self.ensemble("init", "1", "--client-port", str(free_ports(1)))
         bystander = self.start("sleep", "1000")

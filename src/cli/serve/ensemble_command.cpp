@@ -138,7 +138,7 @@ int init(const ensemble_request& asked) {
     text += fmt::format("{} servers tolerate no more failures than {}, because their quorum is {}\n", asked.members,
                         asked.members - 1, asked.members / 2 + 1);
   }
-  return print_raw(text);
+  return print_after_change(text, "the servers' files were created in " + asked.folder);
 }
 
 /// The members. Unset: standard error says why.
@@ -190,10 +190,12 @@ int stop(const ensemble_request& asked) {
   for (const auto& one : *members) {
     if (is_meant(asked, one)) one.signal(SIGTERM);
   }
+  int status = exit_status::ok;
   for (const auto& one : *members) {
-    if (is_meant(asked, one)) one.stop(10s);
+    if (const auto stopped = is_meant(asked, one) ? one.stop(10s) : result<void>(); !stopped)
+      status = complain(stopped.error());
   }
-  return exit_status::ok;
+  return status;
 }
 
 int show(const connection_settings& with, const ensemble_request& asked) {

@@ -62,7 +62,7 @@ class starter {
         if (started_.contains(one)) return give_up("a server has exited", answers);
         if (const int tried = try_to_start(*one, answers); tried != exit_status::ok) return tried;
       }
-      if (all_run && are_up(answers)) return print_raw(member_table(answers));
+      if (all_run && are_up(answers)) return print_after_change(member_table(answers), "the servers are running");
       if (std::chrono::steady_clock::now() > until_)
         return give_up("timed out waiting for all servers to start serving", answers);
       std::this_thread::sleep_for(std::chrono::milliseconds(100));

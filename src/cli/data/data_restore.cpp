@@ -139,8 +139,10 @@ int restore_folder(const folder_request& asked) {
   backend::database state;
   if (const auto loaded = backend::load_moment(at.folder(), *zxid, state); !loaded) return complain(loaded.error());
   if (const int status = write_restored(state, asked.output); status != exit_status::ok) return status;
-  return print_raw(fmt::format("{} has the state after transaction {}: {} sessions, {} nodes\n",
-                               printable(asked.output), hex(*zxid), state.sessions().size(), state.nodes().size()));
+  return print_after_change(
+      fmt::format("{} has the state after transaction {}: {} sessions, {} nodes\n", printable(asked.output), hex(*zxid),
+                  state.sessions().size(), state.nodes().size()),
+      asked.output + " has the restored state");
 }
 
 }  // namespace zkr::cli

@@ -23,7 +23,7 @@ int copy_tree(tree_ends& ends, const copy_wishes& how) {
   if (const auto checked = check_copied_source(from, *tree, purpose.verb); !checked) {
     return complain(checked.error(), work.done() + ", but TARGET may be incomplete or inconsistent; do not use it");
   }
-  return print_raw(work.done() + ephemerals_left_out(*tree) + "\n");
+  return print_after_change(work.done() + ephemerals_left_out(*tree) + "\n", work.done());
 }
 
 }  // namespace zkr::cli

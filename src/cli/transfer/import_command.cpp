@@ -57,7 +57,7 @@ int import_nodes(const connection_settings& settings, const import_arguments& gi
   constexpr copy_purpose purpose{"import", "already exist", "--keep to skip them or --replace to overwrite them",
                                  "--keep"};
   if (const auto ended = make_nodes(work, given.how, purpose, shown)) return *ended;
-  return print_raw(work.done() + ephemerals_left_out(*from) + "\n");
+  return print_after_change(work.done() + ephemerals_left_out(*from) + "\n", work.done());
 }
 
 }  // namespace

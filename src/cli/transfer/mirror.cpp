@@ -45,7 +45,7 @@ int mirror_once(const tree_end& from, tree_end& to, const mirror_request& asked)
   shown.end();
   if (done) pass.warn_about_target();
   if (done) done = pass.check_source();
-  return done ? print_raw(pass.done() + "\n") : complain(done.error(), pass.to_go_on());
+  return done ? print_after_change(pass.done() + "\n", pass.done()) : complain(done.error(), pass.to_go_on());
 }
 
 /// Ends whatever two clients wait for as soon as a signal comes.

@@ -87,7 +87,8 @@ int remove_source(const tree_ends& ends, live_tree& tree, progress& shown) {
   }
   if (!is_complete) return status;
   warn_about_quotas(ends.from, to_move.verb);
-  return print_raw(fmt::format("moved {} nodes\n", report.done));
+  const auto moved = fmt::format("moved {} nodes", report.done);
+  return print_after_change(moved + "\n", moved);
 }
 
 }  // namespace

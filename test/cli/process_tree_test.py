@@ -338,6 +338,19 @@ class survivors(tree_test):
         self.assert_reported(holder, "may run at the same time as the next holder")
         self.assertEqual((len(holder.events("granted")), self.znodes()), (1, []))
 
+    def test_check_that_cannot_be_killed_fails(self):
+        hangs = self.folder / "hangs"
+        check = f"[ ! -e {hangs} ] || {{ echo $$ >{self.folder}/survivor.pid; exec {self.as_other_user}; }}"
+        options = ("--session-timeout", "60s", "elect", "/e", "--session-file", self.folder / "session")
+        leader = self.start(*self.tool, *options, "--check", check, "--check-timeout", f"{FACTOR}s", "--check-interval", "50ms",
+                            "--check-failures", "3", "--", "sh", "-c", f"touch {hangs}; exec sleep 600", env=self.env)
+        wait_until(lambda: "cannot kill" in leader.err(), "the check to survive")
+        survivor = self.adopt("survivor")
+        self.assertEqual(leader.wait(), 111)
+        self.assertIn("because the health check failed", leader.err())
+        self.assertTrue(alive(survivor))
+        self.succeeds(*options, "--", "true")
+
     def test_survivor_of_a_killed_supervisor(self):
         holder = self.run_survivor()
         self.assert_handoff(holder, 1, lambda: self.kill_supervisor_then_survivor(holder))

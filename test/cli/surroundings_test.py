@@ -15,6 +15,7 @@ import signal
 import socket
 import subprocess
 import unittest
+from pathlib import Path
 
 from tool import FACTOR, PLAIN, TOOL, alive, companion_of, stopped, tool_test, wait_until
 
@@ -272,6 +273,18 @@ class streams(tool_test):
             tool.send(signal.SIGTERM)
             self.assertIn(tool.wait(), (0, 1, 110))  # it is 1 unless the signal has arrived before the first line
 
+    def test_stalled_reader_of_standard_output_does_not_keep_watch_running(self):
+        tool = self.start(TOOL, "watch", "/", env=self.env, stdout=self.stalled_pipe())
+        wait_until(lambda: "Total watches:1" in self.four_letters(b"wchs"), "its watch")
+        tool.send(signal.SIGTERM)
+        self.assertIn(tool.wait(), (0, 1))
+
+    def four_letters(self, word):
+        host, port = self.servers.split(":")
+        with socket.create_connection((host, int(port))) as server, server.makefile() as reply:
+            server.sendall(word)
+            return reply.read()
+
     @for_each_command()
     def test_closed_input(self, one):
         one.start(f"cat && {SLEEPS}", line="exec {} <&-")
@@ -300,6 +313,22 @@ class directories(tool_test):
         wait_until(directory.exists, "the directory to return")
         one.ends_after(signal.SIGTERM)
         self.assertEqual(self.zkr("shard", one.path, "--", "sh", "-c", 'cat "$ZKR_CHECKPOINT_FILE"').stdout, b"4711")
+
+
+class programs(tool_test):
+    def test_program_that_cannot_be_loaded_costs_no_attempt(self):
+        program = self.folder / "program"
+        program.write_bytes(Path("/bin/true").read_bytes().replace(b"/ld-", b"/no-", 1))  # its loader is missing
+        program.chmod(0o700)
+        self.succeeds("queue", "put", "/q", "task")
+        for words in (("queue", "work", "/q", "--until-empty", "--attempts", "1"), ("cron", "/c", "@every 1s"),
+                      ("shard", "/g", "--count", "1", "--restart")):
+            tool = self.start(TOOL, *words, "--", program, env=self.env)
+            self.assertEqual(tool.wait(), 127, words)
+            self.assertIn("the command could not be started", tool.err())
+        run = self.zkr("queue", "work", "/q", "--until-empty", "--attempts", "1", "--", "sh", "-c", "exit 127")
+        self.assertEqual(run.returncode, 0)
+        self.assertIn(b"attempt 1: the command exited with status 127; it becomes a dead letter", run.stderr)
 
 
 class servers(tool_test):
@@ -336,6 +365,14 @@ class servers(tool_test):
         self.assertEqual(run.returncode, 1)
         self.assertRegex(run.stderr.decode(), r"warning: .*no_auth(?s:.*)lacks the permission to store that result")
         self.assertNotIn(b"will be retried", run.stderr)
+
+    def test_denied_watch_is_reported_once(self):
+        self.succeeds("create", "/a", "--acl", "world:anyone:a")
+        self.fails(1, "no_auth", "watch", "/a", "--tree")
+
+    def test_other_children_of_a_lock_cause_no_warning(self):
+        self.succeeds("create", "-p", "/jobs/nightly")
+        self.succeeds("lock", "/jobs", "true")
 
     def test_terminal_shows_what_a_command_waits_for(self):
         self.succeeds("create", "-p", f"/lock0/x/{'0' * 32}__lock__0000000000")
@@ -391,14 +428,51 @@ class other_processes(tool_test):
         one.says("<three>")
         self.assertEqual(self.succeeds("get", "/a"), "two")
 
+    def edit_on_terminal(self, editor, **more):
+        self.succeeds("create", "/a", "one")
+        (self.folder / "editor").write_text(editor)
+        self.env["VISUAL"] = f"sh {self.folder}/editor"
+        one = trial(self, row("edit", "edit"), 0)
+        self.addCleanup(one.end)
+        one.start_on_terminal("/a", **more)
+        return one
+
+    def test_editor_may_handle_ctrl_c(self):
+        one = self.edit_on_terminal("""trap 'echo two >"$1"; exit 0' INT; echo "<ready>"; while :; do sleep 0.05; done""")
+        one.says("<ready>")
+        os.write(one.screen, b"\x03")
+        one.exits_with(0)
+        self.assertEqual(self.succeeds("get", "/a"), "two")
+
+    def test_editor_gets_the_terminal_under_a_lock(self):
+        one = self.edit_on_terminal('head -n 1 >"$1"', line=f"set -m; {ZKR} lock /l -- {{}}; exit $?")
+        os.write(one.screen, b"two\n")
+        one.exits_with(0)
+        self.assertEqual(self.succeeds("get", "/a"), "two")
+
+    def test_ctrl_c_ends_edit_while_it_connects(self):
+        with socket.socket() as unused:
+            unused.bind(("127.0.0.1", 0))
+            one = self.edit_on_terminal("", options=["--servers", f"127.0.0.1:{unused.getsockname()[1]}", "--timeout", "10m"])
+            one.says("still waiting")
+            os.write(one.screen, b"\x03")
+            one.exits_with(-signal.SIGINT)
+
 
 class changes(tool_test):
     def test_change_is_reported_if_its_result_cannot_be_printed(self):
+        saved = self.folder / "saved"
+        self.succeeds("create", "/s")
+        self.zkr("export", "/s", "-o", saved)
         with open("/dev/full", "wb") as full:
             for says, *words in [("/a was created", "create", "/a"), ("/a was written", "set", "/a", "x"),
                                  ("tasks 1 to 2 were added", "queue", "put", "/q", "a", "b"),
                                  ("retried 0 dead letters", "queue", "retry", "/q", "--all"),
-                                 ("generation 1 of /c is the current one", "config", "set", "/c", "a=1")]:
+                                 ("generation 1 of /c is the current one", "config", "set", "/c", "a=1"),
+                                 ("created 1 nodes", "cp", "/a", "/b"), ("moved 1 nodes", "mv", "/b", "/d"),
+                                 ("created 1 nodes", "mirror", "/a", "/e"),
+                                 ("created 1 nodes", "import", saved, "--under", "/d"),
+                                 (f"the servers' files were created in {self.folder}", "ensemble", "init", "--dir", self.folder)]:
                 tool = self.start(TOOL, *words, env=self.env, stdout=full)
                 self.assertEqual(tool.wait(), 1, words)
                 self.assertIn(f"zkr: {says}, but", tool.err())

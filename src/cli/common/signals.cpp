@@ -39,8 +39,8 @@ void let_through(int signal) noexcept {
 
 }  // namespace
 
-bool stop_group() noexcept {
-  ::kill(0, SIGTSTP);
+bool stop_group(int signal) noexcept {
+  ::kill(0, signal);
   let_through(SIGTSTP);
   sigset_t pending;
   sigpending(&pending);

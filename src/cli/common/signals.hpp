@@ -24,9 +24,9 @@ class inherited_signals {
   struct sigaction output_ {};
 };
 
-/// Stops the process group that we are in, as Ctrl-Z does; returns when it goes on. SIGTSTP and SIGCONT are blocked.
+/// Stops the process group that we are in, with SIGTSTP or SIGTTIN, until it goes on. SIGTSTP and SIGCONT are blocked.
 /// @return false where it was not stopped: there is no shell that could let it go on.
-bool stop_group() noexcept;
+bool stop_group(int signal) noexcept;
 /// Whether a blocked signal that asks the tool to exit is waiting to be read.
 [[nodiscard]] bool is_termination_pending() noexcept;
 /// Ends this process by a signal that is blocked.

@@ -11,8 +11,10 @@ void let_errors_be_lost();
 /// Also drops the messages that a stalled reader of `stderr` does not take, so that it cannot block an event loop.
 void limit_waits_for_stderr() noexcept;
 
+/// Waits while the reader of standard output is stalled. @return false if a blocked termination signal arrives.
+[[nodiscard]] bool wait_for_output();
 /// Writes a line to standard output in one piece, so that the lines of several writers do not mix.
-/// @return false if the write fails, or if a blocked termination signal arrives while the reader is stalled.
+/// @return false if the write or wait_for_output() fails.
 [[nodiscard]] bool print_line(std::string line);
 
 /// Finds the faults of this host that make a command fail whatever its task is.

@@ -92,11 +92,11 @@ class work_loop final : public command_loop {
       return;
     }
     const auto& task = attempt_.emplace(*std::move(taken), waker()).task;
-    if (const auto input = set_command_input(task.data()); !input) return fail(complain(input.error()));
     if (stopping_ || !task.held()) {
       release();
       return take_next();
     }
+    if (const auto input = set_command_input(task.data()); !input) return fail(complain(input.error()));
     if (const auto limit = settings_.queue.task_time_limit) attempt_->limit = deadline_after(boot_clock::now(), *limit);
     start(*command_, {.environment = {{"ZKR_FENCING_TOKEN", fmt::to_string(task.fencing_token())},
                                       {"ZKR_PATH", settings_.queue.path},

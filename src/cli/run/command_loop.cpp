@@ -195,9 +195,9 @@ void command_loop::on_signal(int number) {
     for (auto* command : running) command->forward(number == SIGTSTP ? SIGSTOP : number);
     if (number == SIGTSTP) raise(SIGSTOP);
   } else {
-    for (const auto& command : commands_) {
-      if (command.has_survivors())
-        exit_without_release("exiting although processes of the command are still running", command.resource());
+    for (const auto* command : running) {
+      if (command->has_survivors())
+        exit_without_release("exiting although processes of the command are still running", command->resource());
     }
     stop(number);
   }
@@ -275,12 +275,10 @@ void command_loop::take_reports(supervised_command& command) {
 
 std::optional<command_loop::host_fault> command_loop::find_host_fault(const command_end& end) const {
   if (end.status == exit_status::ok || end.terminated || stopping_) return std::nullopt;
-  if (const auto fault = surroundings_.fault())
-    return host_fault{"the command failed after " + *fault, exit_status::failure};
-  const bool may_not_have_started = end.status == exit_status::cannot_run || end.status == exit_status::no_such_command;
-  if (end.has_run && (!may_not_have_started || check_runnable(options_.command.words.front()) == exit_status::ok))
-    return std::nullopt;
-  return host_fault{"the command could not be started", end.status};
+  if (!end.has_run) return host_fault{"the command could not be started", end.status};
+  const auto fault = surroundings_.fault();
+  if (!fault) return std::nullopt;
+  return host_fault{"the command failed after " + *fault, exit_status::failure};
 }
 
 }  // namespace zkr::cli

@@ -10,14 +10,19 @@
 namespace zkr::cli {
 
 time_point health_check::poll(std::optional<std::int64_t> token) {
+  const auto now = boot_clock::now();
+  // A run that survives SIGKILL, as on a hung disk, prevents further runs. They count as if each had timed out.
+  if (probe_.has_survivors() && now >= next_run_) {
+    on_end({.terminated = true});
+    next_run_ = deadline_after(next_run_, settings_.timeout);
+  }
   healthy_ = !problem_ || (healthy_ && token && failures_ < settings_.failures);
   if (problem_ != "" && std::exchange(has_complained_, !healthy_) == healthy_) {
     fmt::print(stderr, "zkr: the health check {}\n",
                problem_ ? *problem_ + ", so this process does not take part in the election" : "passes now");
   }
-  const auto now = boot_clock::now();
   if (now < next_run_) return next_run_;
-  next_run_ = no_deadline;
+  if (probe_.running()) return no_deadline;
   auto environment = environment_;
   environment.emplace_back("ZKR_FENCING_TOKEN", token ? std::optional(fmt::to_string(*token)) : std::nullopt);
   probe_.start({.environment = std::move(environment),

@@ -159,9 +159,10 @@ bool holder_loop::release() {
 }
 
 void holder_loop::on_background_error(const error& problem) {
-  // The recipe does not know kazoo's readers, which `lock --shared` ignores on purpose.
-  const bool is_reader = problem.path().find(contender_names::kazoos_reader) != std::string::npos;
-  if (!is_reader || problem.code() != errc::data_inconsistency) command_loop::on_background_error(problem);
+  // Other children, such as nested locks or kazoo's readers, are harmless, and cron would mail a line for each of them.
+  const bool is_other_child =
+      problem.code() == errc::data_inconsistency && problem.detail().find("znode is ignored") != std::string::npos;
+  if (!is_other_child || connection_.verbose) command_loop::on_background_error(problem);
 }
 
 void holder_loop::begin_term(grant granted, time_point at) {
@@ -215,7 +216,7 @@ void holder_loop::close_term() {
   const bool held = holding() && term_->grant.held();
   announce_end();
   const auto released = term_->grant.release({.timeout = resign_timeout});
-  if (held && !released) complain(released.error());
+  if (held && !released) complain(released.error(), resource_ + " ends with the session at the latest");
   term_.reset();
 }
 

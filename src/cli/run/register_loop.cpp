@@ -133,7 +133,7 @@ bool register_loop::release() {
   watching_ = {};
   if (registered_.status().presence != presence::ended) {
     const auto removed = registered_.remove({.timeout = remove_timeout});
-    if (!removed) complain(removed.error());
+    if (!removed) complain(removed.error(), resource() + " ends with the session at the latest");
   }
   return true;
 }

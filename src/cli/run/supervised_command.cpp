@@ -73,7 +73,7 @@ supervised_command::event supervised_command::read_reports(command_end& end) {
       case kind::survivors: warn_of_survivors(); break;
       case kind::ended:
         end = {.status = report->wait_status ? exit_status_of(*report->wait_status) : exit_status::cannot_run,
-               .has_run = report->wait_status.has_value(),
+               .has_run = report->wait_status && !report->exec_failed,
                .terminated = report->ended_by_us || terminating_,
                .cut_off = report->cut_off,
                .interrupt = report->signal};
@@ -100,7 +100,7 @@ supervised_command::event supervised_command::read_reports(command_end& end) {
 /// The tool keeps the resource for as long as it can, because the survivors may still be using it.
 void supervised_command::warn_of_survivors() {
   const auto now = holds_resource() ? survivors::resource_held : survivors::resource_lost;
-  if (std::exchange(survivors_, now) == now) return;
+  if (std::exchange(survivors_, now) == now || supervisor_.kind() == command_kind::probe) return;
   const auto format = resource().empty()                ? "waiting until these processes exit"
                       : now == survivors::resource_held ? "keeping {} until these processes exit"
                                                         : "{} was lost, so these processes may run at the same time as "

@@ -1,6 +1,7 @@
 #include "cli/run/supervising_child.hpp"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -40,12 +41,16 @@ result<supervising_child> supervising_child::start(const main_function& body) {
 }
 
 supervising_child::supervising_child(supervising_child&& other) noexcept
-    : socket_(std::move(other.socket_)), all_clear_(std::move(other.all_clear_)), pid_(std::exchange(other.pid_, 0)) {}
+    : socket_(std::move(other.socket_)),
+      all_clear_(std::move(other.all_clear_)),
+      pid_(std::exchange(other.pid_, 0)),
+      wait_ms_(other.wait_ms_) {}
 
 supervising_child::~supervising_child() {
   if (pid_ == 0) return;
   socket_.reset();
   resume();  // A stopped child would never exit.
+  if (pollfd cleared{all_clear_.get(), POLLIN, 0}; wait_ms_ >= 0 && poll(&cleared, 1, wait_ms_) == 0) return;
   while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
   }
 }

@@ -34,6 +34,8 @@ class supervising_child {
   /// The read end of the pipe; see `supervisor::all_clear()`.
   [[nodiscard]] int all_clear() const noexcept { return all_clear_.get(); }
   [[nodiscard]] pid_t pid() const noexcept { return pid_; }
+  /// Makes the destructor leave the child behind if it has not reported that all is clear within `timeout_ms`.
+  void limit_wait(int timeout_ms) noexcept { wait_ms_ = timeout_ms; }
   /// Resumes the child if it has been stopped.
   void resume() const noexcept;
 
@@ -44,6 +46,7 @@ class supervising_child {
   descriptor socket_;
   descriptor all_clear_;
   pid_t pid_ = 0;
+  int wait_ms_ = -1;
 };
 
 }  // namespace zkr::cli

@@ -33,9 +33,14 @@ result<supervisor> supervisor::start(const std::vector<std::string>& command, co
     if (!file || dup2(file.get(), STDIN_FILENO) != STDIN_FILENO) return input_error();
   }
   auto reaper = supervising_child::start([&](descriptor socket, descriptor all_clear) {
+    // A check that cannot be killed must not keep the lock of --session-file.
+    for (int fd = STDERR_FILENO + 1; kind == command_kind::probe && fd < all_clear.get(); ++fd) {
+      if (fd != socket.get()) close(fd);
+    }
     run_reaper(std::move(socket), all_clear.get(), {command, for_command, kind});
   });
   if (!reaper) return reaper.error();
+  if (kind == command_kind::probe) reaper->limit_wait(2000);  // it holds nothing that the tool has to protect
   return supervisor(std::move(*reaper), kind);
 }
 
@@ -73,6 +78,7 @@ std::optional<supervisor::report> supervisor::read() {
   if (head.what == report::kind::stopped) next.signal = head.wait_status;
   if (head.what != report::kind::ended) return next;
   if (head.has_status) next.wait_status = head.wait_status;
+  next.exec_failed = head.exec_failed;
   const int last = terminal_signal(head.wait_status);
   next.signal = head.had_terminal || last == typed_ ? last : 0;
   const bool was_interrupted = WIFSIGNALED(head.wait_status) && last != SIGHUP && kind_ != command_kind::editor;
@@ -81,7 +87,8 @@ std::optional<supervisor::report> supervisor::read() {
 }
 
 void supervisor::stop_like(const report& command) {
-  if (stop_group()) return;  // SIGCONT is the next signal that we read
+  // After SIGTTIN, a zkr that runs this one lends it the terminal. The tool ignores SIGTTOU.
+  if (stop_group(command.signal == SIGTSTP ? SIGTSTP : SIGTTIN)) return;  // SIGCONT is the next signal that we read
   // Our process group is orphaned, so no shell could resume it. A command that needs the terminal gets a hangup.
   forward(command.signal == SIGTSTP ? SIGCONT : SIGHUP);
 }

@@ -34,9 +34,10 @@ class supervisor {
     kind what = kind::unsupervised;
     pid_t pid = 0;
     std::optional<int> wait_status = {};  ///< For `ended`. Unset if the command was not started.
-    bool ended_by_us = false;             ///< For `ended`. True if the command was terminated because of the lease.
-    bool cut_off = false;  ///< For `ended`. True if the command left processes that had to be terminated.
-    int signal = 0;        ///< The signal that has `stopped` the command, or with which its terminal has `ended` it.
+    bool exec_failed = false;  ///< For `ended`. True if the status is ours, because the program could not be loaded.
+    bool ended_by_us = false;  ///< For `ended`. True if the command was terminated because of the lease.
+    bool cut_off = false;      ///< For `ended`. True if the command left processes that had to be terminated.
+    int signal = 0;  ///< The signal that has `stopped` the command, or with which its terminal has `ended` it.
   };
 
   /// Forks the processes. Call it before this process starts threads or opens sockets.

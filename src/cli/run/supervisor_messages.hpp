@@ -55,6 +55,7 @@ struct from_supervisor {
   pid_t pid = 0;
   std::int32_t wait_status = 0;  ///< For `stopped`, the signal.
   bool has_status = false;
+  bool exec_failed = false;
   bool ended_by_us = false;
   bool had_terminal = false;
   bool cut_off = false;

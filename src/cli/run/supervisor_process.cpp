@@ -47,6 +47,10 @@ class supervisor_loop {
     sigaddset(&wanted, SIGCONT);
     signal_fd_ = descriptor(signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK));
     timer_fd_ = descriptor(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK));
+    if (int ends[2] = {-1, -1}; pipe2(ends, O_CLOEXEC | O_NONBLOCK) == 0) {
+      exec_failures_ = descriptor(ends[0]);
+      exec_failure_writer_ = descriptor(ends[1]);
+    }
     prctl(PR_SET_NAME, "zkr-supervisor");
     prctl(PR_SET_CHILD_SUBREAPER, 1);  // the command's orphans become our children, so none can escape
     prctl(PR_SET_PDEATHSIG, SIGCONT);  // wakes us when the reaper dies, even if we are stopped
@@ -123,10 +127,12 @@ class supervisor_loop {
 
   void finish_job() {
     const auto status = job_->wait_status;
+    char byte = 0;
     const from_supervisor packet{.what = from_supervisor::kind::ended,
                                  .pid = job_->pid,
                                  .wait_status = status.value_or(0),
                                  .has_status = status.has_value(),
+                                 .exec_failed = ::read(exec_failures_.get(), &byte, 1) == 1,
                                  .ended_by_us = job_->result->ended_by_us,
                                  .had_terminal = terminal_.lent(),
                                  .cut_off = job_->cut_off.has_value()};
@@ -296,6 +302,7 @@ class supervisor_loop {
     command_.signals.restore();
     execvp(arguments[0], arguments.data());
     const int problem = errno;
+    [[maybe_unused]] const auto written = ::write(exec_failure_writer_.get(), "!", 1);
     print_start_error(arguments[0], problem);
     _exit(problem == ENOENT ? exit_not_found : exit_not_run);
   }
@@ -313,6 +320,8 @@ class supervisor_loop {
   descriptor socket_;
   descriptor signal_fd_;
   descriptor timer_fd_;
+  descriptor exec_failures_;  // a pipe, because a command can exit with 126 or 127 by itself too
+  descriptor exec_failure_writer_;
   const pid_t reaper_;
   lent_terminal& terminal_;
   const command_spec& command_;

@@ -81,13 +81,17 @@ class editor_loop final : public command_loop {
                                   .default_wait = default_timeout}),
         path_(std::move(path)) {}
 
+  using command_loop::stop_signal_;
   node before;
   edited_file file;
   std::optional<int> editor_status;  ///< Set if the editor was started. It is not 0 if the tool has terminated it.
 
  private:
-  /// The supervisor is forked before the file exists, so it gets the file's name in the environment.
-  static std::string shell_line() { return fmt::format(R"(set -- "$ZKR_FILE"; unset ZKR_FILE; {} "$@")", editor()); }
+  /// The supervisor is forked before the file exists, so it gets the file's name in the environment. The traps
+  /// keep the shell alive while the editor handles a signal: in Emacs, Ctrl-G sends SIGINT.
+  static std::string shell_line() {
+    return fmt::format(R"(trap : INT QUIT TERM; set -- "$ZKR_FILE"; unset ZKR_FILE; {} "$@")", editor());
+  }
 
   int begin() override {
     auto found = client_.get(path_);
@@ -147,6 +151,7 @@ int edit_node(const connection_settings& settings, const std::string& path, cons
   for_any_size.other.max_request_bytes = unlimited_request_bytes;
   editor_loop editing(for_any_size, path, signals);
   editing.run();  // The signals stay blocked, so none ends the tool before the file is dealt with.
+  if (!editing.editor_status && editing.stop_signal_ != 0) end_by(editing.stop_signal_);  // stops a calling script too
   if (!editing.editor_status) return exit_status::failure;
   const int ended = *editing.editor_status;
   const node& before = editing.before;

@@ -39,6 +39,9 @@ class watch_loop final : public command_loop {
 
   int begin() override;
   void on_stop(int /*signal*/) override;
+  void on_background_error(const error& problem) override {
+    if (problem.code() != errc::no_auth) command_loop::on_background_error(problem);  // on_state() reports that
+  }
 
   // Each returns the tool's exit status.
   int on_state(const node_change& now);
@@ -133,6 +136,7 @@ int watch_loop::tell(const std::string& path, const stat_t* was, std::shared_ptr
 
 int watch_loop::tell(node_event what) {
   const std::int64_t now_ms = wall_clock_ms();
+  if (!wait_for_output()) return exit_status::failure;
   int printed = exit_status::ok;
   if (asked_.json_text) {
     nlohmann::ordered_json object{{"time_ms", now_ms}, {"event", what.what}, {"path", what.path}};

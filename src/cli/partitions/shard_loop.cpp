@@ -21,8 +21,6 @@ namespace {
 
 /// The pause before a command that has exited by itself is run again.
 constexpr duration shard_restart_delay = std::chrono::seconds(1);
-/// How long the tool waits for the server after its last command has exited. Then it closes the session regardless.
-constexpr duration shard_leave_timeout = std::chrono::seconds(5);
 
 /// A partition that this member owns, and the one run of the command for it.
 struct partition_job {
@@ -68,13 +66,9 @@ class shard_loop final : public command_loop {
     options.drain_timeout = std::nullopt;
     const auto timeout = connection_.timeout.value_or(default_timeout) + options.id_wait;
     group_.emplace(client_, std::move(options));
-    auto on_assigned = [this, post = poster()](partition owned) {
-      post([this, owned = std::move(owned)]() mutable { start_job(std::move(owned)); });
-    };
-    group_->async_join(
-        {.on_assigned = std::move(on_assigned), .on_revoked = [wake = waker()](int) { wake(); }},
-        [this, post = poster()](result<void> end) { post([this, end = std::move(end)] { on_joined(end); }); },
-        {.timeout = timeout});
+    auto on_assigned = on_loop([this](partition owned) { start_job(std::move(owned)); });
+    group_->async_join({.on_assigned = std::move(on_assigned), .on_revoked = [wake = waker()](int) { wake(); }},
+                       on_loop([this](const auto& end) { on_joined(end); }), {.timeout = timeout});
     return exit_status::ok;
   }
 
@@ -86,7 +80,7 @@ class shard_loop final : public command_loop {
     jobs_.remove_if([this](partition_job& job) { return advance(job); });
     if (!jobs_.empty()) return next_lease_poll();
     if (!leaving_) return recreated_by_;
-    exit_by_ = std::min(exit_by_, now + shard_leave_timeout);
+    exit_by_ = std::min(exit_by_, now + release_timeout);
     if ((is_member_ || !releases_.empty()) && now < exit_by_) return exit_by_;
     for (const auto& [key, fate] : releases_) on_unconfirmed(key.first, fate, "the server has not answered");
     status_ = leaving_;
@@ -112,11 +106,10 @@ class shard_loop final : public command_loop {
 
   /// A running member never creates its group again. So that a service manager can restart it, the tool exits instead.
   void watch_group() {
-    auto on_change = [this, post = poster()](const node_change& config) {
-      post([this, is_gone = !config.node && !config.problem] {
-        recreated_by_ = is_gone ? std::min(recreated_by_, boot_clock::now() + client_.session().timeout) : no_deadline;
-      });
-    };
+    auto on_change = on_loop([this](const node_change& config) {
+      const bool is_gone = !config.node && !config.problem;
+      recreated_by_ = is_gone ? std::min(recreated_by_, boot_clock::now() + client_.session().timeout) : no_deadline;
+    });
     config_watch_ = client_.watch(join_path(settings_.group.path, "config"), std::move(on_change));
   }
 
@@ -161,12 +154,10 @@ class shard_loop final : public command_loop {
     const std::pair key(job.owned.number(), job.owned.fencing_token());
     const auto fate =
         job.command != nullptr ? files_.collect(job.owned, job.status) : checkpoint_files::fate::unchanged;
-    job.owned.async_release([this, post = poster(), key](result<void> end) {
-      post([this, key, end = std::move(end)] {
-        const auto release = releases_.extract(key);
-        if (release && !end) on_unconfirmed(key.first, release.mapped(), end.error().message());
-      });
-    });
+    job.owned.async_release(on_loop([this, key](const result<void>& end) {
+      const auto release = releases_.extract(key);
+      if (release && !end) on_unconfirmed(key.first, release.mapped(), end.error().message());
+    }));
     releases_[key] = fate;
     if (fate == checkpoint_files::fate::dropped) fail_departure();
     return true;
@@ -214,7 +205,7 @@ class shard_loop final : public command_loop {
     if (leaving_) return;
     leaving_ = status;
     if (!is_member_) return;
-    auto done = [this, post = poster()](result<void> end) { post([this, end = std::move(end)] { on_left(end); }); };
+    auto done = on_loop([this](const auto& end) { on_left(end); });
     const call_options wait{.timeout = connection_.timeout.value_or(default_timeout)};
     if (grace) return group_->async_leave_for_restart(*grace, std::move(done), wait);
     group_->async_drain(std::move(done), wait);

@@ -26,8 +26,6 @@ class work_loop final : public command_loop {
  private:
   /// How often --until-empty checks whether other workers have finished the remaining tasks.
   static constexpr duration empty_poll = 200ms;
-  /// However short --timeout is, the server has this long to store the result of an attempt.
-  static constexpr duration result_timeout = 5s;
 
   struct attempt {
     attempt(claimed_task claimed, const std::function<void()>& wake) : task(std::move(claimed)), lease(task, wake) {}
@@ -35,14 +33,6 @@ class work_loop final : public command_loop {
     lease_watch lease;
     time_point limit = no_deadline;  ///< When the command gets SIGTERM because of --time-limit.
   };
-
-  /// Returns a handler that calls `next` on the loop's thread.
-  template <typename Result>
-  auto posted(void (work_loop::*next)(Result)) {
-    return [this, next, post = poster()](std::decay_t<Result> end) {
-      post([this, next, end = std::move(end)]() mutable { (this->*next)(std::move(end)); });
-    };
-  }
 
   int begin() override {
     if (settings_.until_empty) {  // a mistyped path would look like a queue whose work is done
@@ -64,16 +54,17 @@ class work_loop final : public command_loop {
       status_ = exit_status::ok;
       return;
     }
-    auto done = posted(&work_loop::on_taken);
-    auto wait = remaining_wait();
-    if (!settings_.until_empty) return queue_->async_take(std::move(done), std::move(wait));
-    queue_->async_try_take(
-        [this, post = poster(), done](result<std::optional<claimed_task>> taken) mutable {
-          if (!taken.has_value()) return done(std::move(taken).error());
-          if (*taken) return done(std::move(**taken));
-          post([this] { queue_->async_status(posted(&work_loop::exit_if_empty), remaining_wait()); });
-        },
-        std::move(wait));
+    if (settings_.until_empty) {
+      queue_->async_try_take(on_loop([this](auto taken) { on_tried(std::move(taken)); }), remaining_wait());
+    } else {
+      queue_->async_take(on_loop([this](auto taken) { on_taken(std::move(taken)); }), remaining_wait());
+    }
+  }
+
+  void on_tried(result<std::optional<claimed_task>> taken) {
+    if (!taken.has_value()) return on_taken(std::move(taken).error());
+    if (*taken) return on_taken(std::move(**taken));
+    queue_->async_status(on_loop([this](const auto& now) { exit_if_empty(now); }), remaining_wait());
   }
 
   void exit_if_empty(const result<work_queue_status>& now) {
@@ -139,8 +130,9 @@ class work_loop final : public command_loop {
     } else if (end.cut_off) {
       give_up("the command left processes that had to be terminated", after_failure::retry);
     } else {  // without --timeout, the call ends with the session at the latest
-      attempt_->task.async_finish({}, posted(&work_loop::on_finished),
-                                  {.timeout = std::max(connection_.timeout.value_or(duration::max()), result_timeout)});
+      attempt_->task.async_finish(
+          {}, on_loop([this](const auto& stored) { on_finished(stored); }),
+          {.timeout = std::max(connection_.timeout.value_or(duration::max()), release_timeout)});
     }
   }
 
@@ -155,11 +147,9 @@ class work_loop final : public command_loop {
   }
 
   void give_up(const std::string& reason, after_failure next) {
-    auto done = [this, reason, next, post = poster()](result<void> stored) {
-      post([this, reason, next, stored = std::move(stored)] { on_given_up(reason, next, stored); });
-    };
+    auto done = on_loop([this, reason, next](const auto& stored) { on_given_up(reason, next, stored); });
     attempt_->task.async_fail(reason, next, std::move(done),
-                              {.timeout = result_timeout, .stop = storing_->get_token()});
+                              {.timeout = release_timeout, .stop = storing_->get_token()});
   }
 
   void on_given_up(const std::string& reason, after_failure next, const result<void>& stored) {
@@ -192,7 +182,7 @@ class work_loop final : public command_loop {
 
   bool release() override {
     if (!attempt_ || storing_) return false;
-    (void)attempt_->task.fail({}, after_failure::put_back, {.timeout = result_timeout});
+    (void)attempt_->task.fail({}, after_failure::put_back, {.timeout = release_timeout});
     attempt_.reset();
     return true;
   }

@@ -44,6 +44,9 @@ class command_loop {
     int status;  ///< The tool's exit status.
   };
 
+  /// However short --timeout is, the server has this long to confirm a release or to store a result.
+  static constexpr duration release_timeout = std::chrono::seconds(5);
+
   command_loop(const connection_settings& connection, loop_options options);
 
   /// Forks the supervising processes. By default it sets `command_`. @return an exit status.
@@ -73,6 +76,12 @@ class command_loop {
     return [weak = std::weak_ptr(mail_)](unique_function<void()> work) {
       if (const auto to = weak.lock()) to->put(std::move(work));
     };
+  }
+  /// Returns a handler for the library that calls `next` with its argument on the loop's thread.
+  template <typename Function>
+  [[nodiscard]] auto on_loop(Function next) const {
+    return
+        [post = poster(), next](auto end) { post([next, end = std::move(end)]() mutable { next(std::move(end)); }); };
   }
   /// Returns a function with which the library's threads wake the loop. It may outlive this object.
   [[nodiscard]] std::function<void()> waker() const;

@@ -17,8 +17,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// How long to wait for the server to confirm a release. Otherwise the znode is deleted when the session ends.
-constexpr duration resign_timeout = 5s;
 /// The timeout for recording a run.
 constexpr duration runs_timeout = 10s;
 
@@ -127,7 +125,7 @@ void holder_loop::on_acquired(result<grant> end, time_point at) {
   } else if (!end->valid()) {
     report_not_due();
   } else if (stopping_) {
-    (void)end->release({.timeout = resign_timeout});
+    (void)end->release({.timeout = release_timeout});
     status_ = settings_.not_acquired_status;
   } else {
     begin_term(*std::move(end), at);
@@ -215,7 +213,7 @@ void holder_loop::announce_end() {
 void holder_loop::close_term() {
   const bool held = holding() && term_->grant.held();
   announce_end();
-  const auto released = term_->grant.release({.timeout = resign_timeout});
+  const auto released = term_->grant.release({.timeout = release_timeout});
   if (held && !released) complain(released.error(), resource_ + " ends with the session at the latest");
   term_.reset();
 }

@@ -15,8 +15,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// How long to wait for the server to confirm the deletion. Otherwise the znode is deleted when the session ends.
-constexpr duration remove_timeout = 5s;
 /// The time that the command has between SIGTERM and SIGKILL if its registration is permanently lost.
 constexpr duration grace = 5s;
 
@@ -62,9 +60,7 @@ int register_loop::begin() {
 }
 
 void register_loop::start_registering() {
-  auto done = [this, post = poster()](result<registration> end) {
-    post([this, end = std::move(end)]() mutable { on_registered(std::move(end)); });
-  };
+  auto done = on_loop([this](result<registration> end) { on_registered(std::move(end)); });
   auto wait = remaining_wait();
   if (!settings_.service) {
     persistent_node(client_, {.path = settings_.path,
@@ -81,9 +77,9 @@ void register_loop::start_registering() {
       .async_register_service(
           *settings_.service,
           [done = std::move(done)](result<service_registration> end) mutable {
-            if (!end) return done(std::move(end).error());
+            if (!end) return done(result<registration>(std::move(end).error()));
             registration& kept = *end;  // the derived class only adds the instance data
-            done(registration(std::move(kept)));
+            done(result<registration>(std::move(kept)));
           },
           std::move(wait));
 }
@@ -99,8 +95,7 @@ void register_loop::on_registered(result<registration> end) {
     status_ = exit_status::not_elected;
     return;
   }
-  watching_ = registered_.observe(
-      [this, post = poster()](const registration_status& now) { post([this, now] { on_status(now); }); });
+  watching_ = registered_.observe(on_loop([this](const registration_status& now) { on_status(now); }));
   if (command_ == nullptr) return;
   const auto& node = registered_.path();
   start(*command_, {.environment = {{"ZKR_PATH", settings_.path}, {"ZKR_NODE", node}, {"ZKR_ID", name_in(node)}},
@@ -132,7 +127,7 @@ bool register_loop::release() {
   if (!registered_.valid()) return false;
   watching_ = {};
   if (registered_.status().presence != presence::ended) {
-    const auto removed = registered_.remove({.timeout = remove_timeout});
+    const auto removed = registered_.remove({.timeout = release_timeout});
     if (!removed) complain(removed.error(), resource() + " ends with the session at the latest");
   }
   return true;

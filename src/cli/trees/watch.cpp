@@ -63,11 +63,9 @@ class watch_loop final : public command_loop {
 };
 
 int watch_loop::begin() {
-  const auto on_change = [this, post = poster()](const auto& now) {
-    post([this, now] {
-      if (const int status = stopping_ ? exit_status::ok : on_state(now); status != exit_status::ok) fail(status);
-    });
-  };
+  const auto on_change = on_loop([this](const auto& now) {
+    if (const int status = stopping_ ? exit_status::ok : on_state(now); status != exit_status::ok) fail(status);
+  });
   if (asked_.tree) {
     cache_.emplace(client_,
                    tree_cache_options{.path = asked_.path, .max_nodes = std::numeric_limits<std::size_t>::max()});

@@ -650,6 +650,12 @@ template <typename Object, typename Class, typename... Parameters>
   return detail::asio_function<Object, decltype(which), std::tuple<>, Parameters...>(of, which);
 }
 
+/// Adapts a function of idempotent.hpp or tree.hpp, in the same way as the other overloads. `client` is its first argument.
+template <typename... Parameters>
+[[nodiscard]] auto async(const operations& client, void (*which)(const operations&, Parameters...)) {
+  return detail::asio_function<const operations, decltype(which), std::tuple<>, Parameters...>(client, which);
+}
+
 /// Adapts grant::async_release(), in the same way as the other overloads. The callable also accepts call_options.
 template <typename Object>
 [[nodiscard]] auto async(Object& of, void (grant::* /*async_release*/)(handler<void>)) {

@@ -21,6 +21,7 @@
 #include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
+#include "zkrecipes/recipes/work_queue.hpp"
 #include "zkrecipes/server.hpp"
 #include "zkrecipes/timer.hpp"
 
@@ -96,6 +97,18 @@ TEST_F(async_forms, take_completion_tokens) {
   cancel();
   io.run();
   EXPECT_EQ(ends, (std::vector{errc::cancelled, errc::cancelled}));
+}
+
+TEST_F(async_forms, free_functions_take_completion_tokens) {
+  EXPECT_TRUE(async(client, &async_idempotent_create)("/once", "data", {}, asio::use_future).get());
+  EXPECT_EQ(client.get("/once").value().data, "data");
+}
+
+TEST_F(async_forms, a_task_that_asio_discards_costs_no_attempt) {
+  work_queue queue(client, {.path = "/q", .retry_delay = duration::zero()});
+  ASSERT_TRUE(queue.put("x"));
+  EXPECT_TRUE(async(queue, &work_queue::async_take)(asio::use_future).get());
+  EXPECT_EQ(queue.take().value().attempt(), 1);
 }
 
 TEST_F(async_forms, a_timer_blocks_for_its_span) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that zkr::async() accepts every asynchronous member function of the recipes, as docs/asio.md says.
+"""Checks that zkr::async() accepts every asynchronous function that needs a client, as docs/asio.md says.
 
 Usage: check_asio_forms.py PROJECT_ROOT COMPILER [FLAG ...]. It writes one call for each function, and compiles them.
 """
@@ -12,23 +12,32 @@ from pathlib import Path
 CLASS = re.compile(r"^(template <typename T>\n)?class (?:\[\[nodiscard\]\] )?(\w+)[^;{]*\{\n(.*?)^\};", re.MULTILINE | re.DOTALL)
 
 include = Path(sys.argv[1]) / "include"
-lines = ["#include <zkrecipes/asio.hpp>"]
+lines = ["""#include <zkrecipes/asio.hpp>
+template <typename T> T some();
+template <typename Object, typename Function, typename... Before, typename T, typename... After>
+void call(const zkr::detail::asio_function<Object, Function, std::tuple<Before...>, zkr::handler<T>, zkr::call_options, After...>& adapted) {
+  adapted(some<Before>()..., some<void (*)(zkr::result<T>)>(), zkr::call_options(), some<After>()...);
+}"""]
 calls = []
-for header in [*sorted(include.glob("zkrecipes/recipes/*.hpp")), include / "zkrecipes/grant.hpp", include / "zkrecipes/timer.hpp"]:
+for header in [*sorted(include.glob("zkrecipes/recipes/*.hpp")), *(include / f"zkrecipes/{name}.hpp" for name in ("client", "grant", "timer", "idempotent", "tree"))]:
     lines.append(f"#include <{header.relative_to(include)}>")
-    for template, name, body in CLASS.findall(header.read_text(encoding="utf-8")):
+    text = header.read_text(encoding="utf-8")
+    for function in re.findall(r"^void (async_\w+)\(const operations&", text, re.MULTILINE):
+        calls.append(f"void f{len(calls)}(zkr::client& it) {{ call(zkr::async(it, &zkr::{function})); }}")
+    for template, name, body in CLASS.findall(text):
         of = f"zkr::{name}<int>" if template else f"zkr::{name}"
         for function in sorted(set(re.findall(r"^  void (async_\w+)\(", body.split("\n private:")[0], re.MULTILINE))):
-            calls.append(f"void f{len(calls)}({of}& it) {{ (void)zkr::async(it, &{of}::{function}); }}")
+            if function != "async_hand_off":  # Its two forms follow below.
+                calls.append(f"void f{len(calls)}({of}& it) {{ call(zkr::async(it, &{of}::{function})); }}")
 lines += [*calls, """
 void both_handoffs(zkr::leader_election& election, zkr::leadership& own) {
   const auto hand_off = zkr::async(election, &zkr::leader_election::async_hand_off);
   hand_off("b", [](zkr::result<zkr::participant>) {});
   hand_off(own, "b", [](zkr::result<zkr::participant>) {}, {.timeout = zkr::duration::max()});
-}
-void with_a_lock(zkr::shared_mutex& mutex, zkr::held_lock& lock) {
-  zkr::async(mutex, &zkr::shared_mutex::async_downgrade)(lock, [](zkr::result<void>) {});
 }"""]
 done = subprocess.run([*sys.argv[2:], "-std=c++20", "-fsyntax-only", f"-I{include}", "-x", "c++", "-"], input="\n".join(lines), text=True, check=False)
-print(f"{len(calls)} functions")
-sys.exit(done.returncode or len(calls) < 80)
+# The client's own operations are the members of zkr::async(client).
+operations = set(re.findall(r"void (async_\w+)\(", (include / "zkrecipes/operations.hpp").read_text(encoding="utf-8")))
+missing = operations - set(re.findall(r"async_\w+", (include / "zkrecipes/asio.hpp").read_text(encoding="utf-8")))
+print(f"asio.hpp does not adapt {', '.join(sorted(missing))}" if missing else f"{len(calls) + len(operations)} functions")
+sys.exit(done.returncode or bool(missing) or len(calls) < 100)

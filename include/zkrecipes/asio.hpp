@@ -153,6 +153,12 @@ template <typename T>
 void expect_discarding(std::vector<T>& values) noexcept {
   for (auto& one : values) expect_discarding(one);
 }
+template <typename T>
+void expect_discarding(result<T>& answer) noexcept {
+  if constexpr (!std::is_void_v<T>) {
+    if (answer.has_value()) expect_discarding(*answer);
+  }
+}
 
 /// A handler bound to its result, ready to be posted to an executor. It keeps the handler's allocator.
 template <typename T, typename Handler>
@@ -183,9 +189,7 @@ class asio_operation final : public asio_waiter {
     return waiters_->add(*this);
   }
   void complete(result<T> answer) {
-    if constexpr (!std::is_void_v<T>) {
-      if (answer.has_value()) expect_discarding(*answer);
-    }
+    expect_discarding(answer);
     waiters_->take(*this, [&] {
       auto own = *std::move(own_);
       own_.reset();
@@ -255,6 +259,7 @@ constexpr bool is_without_context =
 template <typename T, typename Handler>
 struct asio_plain_handler {
   void operator()(result<T> answer) {
+    expect_discarding(answer);
     const auto executor = asio::get_associated_executor(handler);
     asio_completion<T, Handler> whole{std::move(handler), std::move(answer)};
     if (asio_initiating::here()) {

@@ -108,6 +108,10 @@ TEST_F(async_forms, a_task_that_asio_discards_costs_no_attempt) {
   work_queue queue(client, {.path = "/q", .retry_delay = duration::zero()});
   ASSERT_TRUE(queue.put("x"));
   EXPECT_TRUE(async(queue, &work_queue::async_take)(asio::use_future).get());
+  asio::io_context io;
+  async(queue, &work_queue::async_take_many)(2,
+                                             asio::bind_executor(io, [](const result<std::vector<claimed_task>>&) {}));
+  io.run();
   EXPECT_EQ(queue.take().value().attempt(), 1);
 }
 

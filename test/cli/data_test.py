@@ -157,7 +157,7 @@ class explaining(folder_test):
         self.flip("log.1", os.path.getsize(self.path("log.1")) - 10)
         live = self.data("check")
         self.assertEqual(live.returncode, 1)
-        self.assertIn("change no file, and save its znodes with zkr export", live.stdout)
+        self.assertIn("change no file, stop its clients, and save its znodes with zkr export", live.stdout)
         self.server.kill()
         zxid = re.search(r"zkr data restore DIR --to (\w+) -o NEW_DIR", self.data("check").stdout)[1]
         with tempfile.TemporaryDirectory() as restored:

@@ -136,12 +136,22 @@ class live_directory(unittest.TestCase):
         self.assertEqual(stopped.returncode, 1)
         self.assertRegex(stopped.stdout, "(?s)the snapshot is incomplete.*torn end")
 
+    def test_a_forgotten_log_directory_is_reported(self):
+        logs = self.top / "logs"
+        server = durable_server(str(self.folder), "--data-log", str(logs))
+        self.addCleanup(server.process.end)
+        self.enterContext(contextlib.closing(tree_client(server.address))).succeed([create("/app")])
+        for verb in ("check", "dump", "export", "log"):
+            run = subprocess.run([TOOL, "data", verb, self.folder], capture_output=True, text=True, env=PLAIN, check=False)
+            self.assertIn("if the server has a dataLogDir, pass it with --data-log", run.stderr)
+        self.assertIn('"/app"', self.data("export", "--data-log", logs))
+
     def test_a_snapshot_that_is_ahead_of_the_logs_is_reported(self):
         snapshot, _ = self.stopped_directory()
         snapshot.rename(snapshot.with_suffix(f".{int(snapshot.suffix[1:], 16) - 1:x}"))
         for log in self.folder.glob("version-2/log.*"):
             log.unlink()
-        self.assertIn("the snapshot holds parts of the transactions up to", self.data("check"))
+        self.assertIn("the snapshot holds parts of the transactions up to", self.data("check", "--data-log", self.folder))
 
 
 if __name__ == "__main__":

@@ -36,6 +36,12 @@ looked_at::looked_at(const folder_request& asked)
     : files_(backend::make_posix_file_system()),
       folder_(backend::data_folder::at(*files_, asked.data_dir, asked.log_dir)),
       first_times_(read_times()) {
+  if (asked.log_dir.empty() && lacks_logs()) {
+    fmt::print(stderr,
+               "zkr: data: warning: {} has no transaction log, so all changes after its newest snapshot are missing; "
+               "if the server has a dataLogDir, pass it with --data-log\n",
+               printable(asked.data_dir));
+  }
   if (!is_locked() && !is_open_for_writing()) return;
   is_in_use_ = true;
   fmt::print(stderr, "zkr: data: a server is using {}; the output may not include its latest changes\n",
@@ -49,6 +55,14 @@ void looked_at::print_notes(const backend::recovered& loaded) {
   if (const std::string warning = fuzzy_warning(loaded); !warning.empty()) {
     fmt::print(stderr, "zkr: data: warning: {}\n", warning);
   }
+}
+
+// A restore and a downloaded snapshot give a single file, which is complete without a log. A server starts with snapshot.0.
+bool looked_at::lacks_logs() const {
+  const auto snapshots = folder_.list_snapshots();
+  const auto logs = folder_.list_logs();
+  if (!snapshots || !logs || snapshots->empty() || !logs->empty()) return false;
+  return first_times_.size() > 1 || snapshots->front().zxid == 0;
 }
 
 bool looked_at::is_in_use() const {
@@ -107,8 +121,7 @@ std::string fuzzy_warning(const backend::recovered& loaded) {
   if (!loaded.incomplete_until) return {};
   return fmt::format(
       "the snapshot holds parts of the transactions up to {}, but the logs end earlier, so the state is not that of "
-      "one "
-      "moment; the files may have been copied from a running server",
+      "one moment; the files may have been copied from a running server",
       hex(*loaded.incomplete_until));
 }
 

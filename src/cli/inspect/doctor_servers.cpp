@@ -22,8 +22,7 @@ constexpr std::int64_t many_outstanding = 100;  // it takes no more at 1000
 constexpr double most_descriptors = 0.8;
 constexpr const char* stray_server_advice =
     "stop its clients, whose locks the other servers do not see, and remove it from the server list; keep its data, "
-    "which "
-    "has the only copy of what they wrote there";
+    "which has the only copy of what they wrote there";
 
 /// Reports how the server list is wrong about `one`.
 void examine_entry(const ensemble_survey& survey, const surveyed_server& one, diagnosis& found) {
@@ -127,8 +126,7 @@ void examine_quorum(const ensemble_survey& survey, diagnosis& found) {
   } else if (survey.quorum() == quorum_state::lost && members.size() > 1) {
     found.add("ensemble", survey.verdict(),
               "start the servers that are down, each with its own data directory; a quorum that includes an emptied "
-              "server can "
-              "lose committed writes");
+              "server can lose committed writes");
   } else if (survey.quorum() == quorum_state::unknown && members.size() > 1) {
     found.skip(survey.verdict());
   } else if (together.leaders > 1) {
@@ -228,10 +226,10 @@ void examine_data(const check_context& context, const data_survey& data, diagnos
         compared.majority.empty()
             ? "copy the data directory of every server to a safe place, and compare the copies with zkr data dump; "
               "empty no server yet"
-            : fmt::format("stop {}, wait until zkr status shows a leader, move its version-2 directories to a safe "
-                          "place, and start "
-                          "it again; keep those files, which may have the only copy of some committed writes",
-                          fmt::join(compared.suspects, " and ")));
+            : fmt::format(
+                  "stop {}, wait until zkr status shows a leader, move its version-2 directories to a safe "
+                  "place, and start it again; keep those files, which may have the only copy of some committed writes",
+                  fmt::join(compared.suspects, " and ")));
   }
   if (!data.without_hash.empty()) {
     found.warn(fmt::format("{}", fmt::join(data.without_hash, ", ")),

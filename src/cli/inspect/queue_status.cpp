@@ -46,11 +46,14 @@ void examine_queue(client& connection, const std::string& path, diagnosis& found
     found.warn(
         path,
         fmt::format("the work queue uses {} of its {} places; puts fail when it is full", now->stored, now->capacity),
-        "add workers, or discard dead letters");
+        "add workers, or retry the dead letters; discarding them frees their places too, but deletes their tasks");
   }
   if (now->dead > 0) {
-    found.warn(path, fmt::format("the work queue has {} dead letter{}", now->dead, now->dead == 1 ? "" : "s"),
-               fmt::format("see zkr queue status {} --dead, and then zkr queue retry or zkr queue discard", word));
+    found.warn(
+        path, fmt::format("the work queue has {} dead letter{}", now->dead, now->dead == 1 ? "" : "s"),
+        fmt::format(
+            "see zkr queue status {} --dead, and then zkr queue retry; zkr queue discard deletes the tasks for good",
+            word));
   }
   if (const auto open = now->ready + now->running + now->delayed; open > 0 && now->workers == 0) {
     found.warn(path, fmt::format("the work queue has {} unfinished task{} and no worker", open, open == 1 ? "" : "s"),

@@ -168,9 +168,8 @@ class loader {
   // No advice may change the folder: the log can hold later transactions, and a server may be writing to it.
   std::string way_on() const {
     if (may_be_written()) {
-      return "; a server may be using this directory, and its memory may hold the only intact copy; change no file, "
-             "and "
-             "save its znodes with zkr export before you stop it";
+      return "; a server may be using this directory, and its memory may hold the only intact copy; change no "
+             "file, stop its clients, and save its znodes with zkr export before you stop it";
     }
     return fmt::format(
         "; a crash cannot cause this damage, so a transaction may be lost. No file was changed. Use another copy of "

@@ -143,6 +143,7 @@ target_sources(
     transfer/move.cpp
     transfer/node_removal.cpp
     transfer/node_source.cpp
+    transfer/queue_merges.cpp
     transfer/sequence_counters.cpp
     transfer/source_checks.cpp
     transfer/target_types.cpp

@@ -48,7 +48,7 @@ class bystander:
         pass
 
     def is_finished(self, errors):
-        """Called if `is_polling` whenever the tool is idle, with its standard error so far. True sends it SIGTERM."""
+        """Called if `is_polling` whenever the tool is idle, with its output so far. True sends it SIGTERM."""
         return True
 
 
@@ -144,9 +144,10 @@ class relays:
             listener.close()
 
     def run(self, words, env, planned=None, other=bystander()):
-        """Returns the exit status and the standard error of a command."""
+        """Returns the exit status and the standard error of a command, and also its standard output if `other.is_polling`."""
         with tempfile.TemporaryFile() as errors:
-            process = subprocess.Popen(words, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=errors)
+            process = subprocess.Popen(words, env=env, stdin=subprocess.DEVNULL,
+                                       stdout=errors if other.is_polling else subprocess.DEVNULL, stderr=errors)
             ended = os.pidfd_open(process.pid)
             links = []
             try:

@@ -20,7 +20,7 @@ from durable import acl, string
 from faulty_relay import PING, bystander, fault, relays
 from node_requests import CREATE_CONTAINER, CREATE_TTL, DELETE, MULTI, SET_ACL, SET_DATA, create
 from tool import PLAIN, TOOL
-from tree_model import ANY_VERSION, digest_entry, is_guard, is_within, join, parent, subtree, tree_client
+from tree_model import ANY_VERSION, digest_entry, is_guard, is_within, join, parent, subtree, take_string, tree_client
 
 OWNER = b"owner:secret"
 PRIVATE = (digest_entry(OWNER),)
@@ -115,6 +115,7 @@ class live_scenario(bystander):
         self.source, self.target = end(here, f"/from{seed}/a", stack), end(there, f"/to{seed}/b", stack)
         self.setup = self.random.getstate()
         self.fill_source()
+        self.lock_parent = None  # A target znode that exists only because a lock has created it, and that would get data.
         self.fill_target()
         self.first_source, self.first_target = self.source.tree(), self.target.tree()
         self.history = [self.first_source]  # The states that the source has had.
@@ -123,7 +124,7 @@ class live_scenario(bystander):
         self.turns = self.random.choice([0, 1, 1, 1, 2, 4]) if self.verb != "import" else 0
         self.strikes_late = self.verb == "mv" and self.chance(0.6)
         self.requests = 0
-        self.has_acted = self.is_deleting = self.has_backup = False
+        self.has_acted = self.is_deleting = self.has_backup = self.has_gone_on = False
         self.saved = None  # The target's data at the moment of the disaster.
 
     def chance(self, probability):
@@ -175,7 +176,12 @@ class live_scenario(bystander):
                 is_equal = not self.replaces or self.chance(0.3)
                 target.make(path, wanted[path].decode() if is_equal else next(self.values), self.random_kind(0.5))
         if self.chance(0.4):  # as `zkr lock TARGET/lock` does
-            above = self.random.choice(sorted(target.tree()))
+            there = target.tree()
+            absent = [path for path in leaves(wanted) if path not in there and parent(path) in there]
+            if absent and self.replaces and self.verb != "export" and self.chance(0.5):
+                self.lock_parent = self.random.choice(absent)
+                target.make(self.lock_parent, "", "container")
+            above = self.lock_parent or self.random.choice(sorted(there))
             target.make(join(above, "/lock"), "", "container")
             target.make(join(above, "/lock/holder"), "", "ephemeral")
         target.written = {}
@@ -231,7 +237,9 @@ class live_scenario(bystander):
         where.make(join(path, "/" + next(self.values)), next(self.values))
 
     def lock(self, where, _, path):
-        where.client.call_all([create(where.whole(join(path, "/lock-")), flags=3)])
+        (code, reply), = where.client.call_all([create(where.whole(join(path, "/lock-")), flags=3)])
+        if code == 0:
+            where.kinds[where.client.stat(take_string(reply, 0)[0].decode())[0]] = "ephemeral"
 
     @staticmethod
     def deletions(where, path):
@@ -309,12 +317,24 @@ class live_scenario(bystander):
         source.written = moved | {path: data for path, data in data_of(self.history[-1]).items() if path not in moved}
         self.touched |= set(self.first_source) | set(source.written)
 
+    def go_on(self):
+        """The application does not know about the disaster. Its writes give every znode new zxids."""
+        self.has_gone_on = True
+        for path in sorted(self.source.tree()):
+            self.source.commit(*((set_data, path, next(self.values)) for _ in range(3)))
+            self.source.make(join(path, "/after"), next(self.values))
+
     def is_finished(self, errors):
         """Drives `mirror --follow`: the application's turns, and then the disaster, each once the target has caught up."""
         if self.saved is not None:
             assert self.saved.items() <= data_of(self.target.tree()).items(), "the mirror has destroyed the only copy"
-            return "suspended" in errors
+            if "suspended" in errors and not self.has_gone_on:
+                self.go_on()
+                return False
+            return self.has_gone_on
         assert "suspended" not in errors, "the mirror doubts a source that has kept its data"
+        if "created " not in errors:
+            return False  # The first pass has not ended.
         if self.turns > 0 and self.target.tree():
             self.cuts_connections = self.chance(0.3)
             self.seen["outage"] += self.cuts_connections
@@ -330,6 +350,9 @@ class live_scenario(bystander):
         self.has_acted = True
         if self.disaster == "restore" and not self.has_backup:
             self.back_up()
+        elif self.disaster == "restore" and "/later" not in wanted:
+            # A pass can copy a znode before the mirror's cache has it. The pass that copies this one comes after that.
+            self.source.make("/later", next(self.values))
         else:
             self.strike()
         return False
@@ -365,6 +388,9 @@ class live_scenario(bystander):
         status, errors = self.run(words, planned, self)
         self.seen[f"{self.verb} {status}"] += 1
         is_doubted = self.verb == "mv" and ("may be a container or TTL" in errors or "is a scheduled job" in errors)
+        is_doubted = is_doubted or (self.lock_parent and "may be a container" in errors)
+        assert status != 0 or not self.lock_parent or self.has_acted, "it has written to a container that only a lock keeps alive"
+        self.seen["lock parent"] += bool(self.lock_parent)
         assert status == 0 or self.has_acted or is_doubted or (planned and planned.skip < 0), "it failed without a reason"
         if self.verb == "mv":
             self.check_move(status)

@@ -376,9 +376,60 @@ class live_applications(transfer_test):
                    "--replace")
         self.assertEqual((self.succeeds("get", "/old"), self.succeeds("get", "/app")), ("precious", ""))
         for words in (["cp", "/old", "/app", "--replace"], ["import", "--replace"], ["mirror", "/old", "/app"]):
-            self.here.succeed([set_data("/app", "")])
-            self.assertIn("(such as /app) keep their type",
-                          self.warnings(*locked, *words, data=json_lines({"path": "/app", "data": "precious"})))
+            with self.subTest(words[0]):
+                self.succeeds("rm", "-r", "/app")
+                lines = json_lines({"path": "/app", "data": "precious"})
+                self.fails(1, "nothing was done: /app has no data and only ephemeral znodes", *locked, *words, data=lines)
+                self.assertEqual(self.succeeds("get", "/app"), "")
+                self.succeeds("set", "/app", "persistent")
+                self.assertIn("(such as /app) keep their type", self.warnings(*locked, *words, data=lines))
+
+    def test_two_states_of_a_queue_are_not_mixed(self):
+        self.succeeds("queue", "put", "/q", "first")
+        backup = self.succeeds("export", "/q").encode()
+        self.warnings("cp", "/q", "/older")
+        self.succeeds("queue", "put", "/q", "second")
+        before = self.here.tree()
+        self.fails(1, "another state of the work queue /q (see /q/tasks/2)", "import", "--replace", data=backup)
+        self.fails(1, "another state of the work queue /older (see /older/tasks)", "cp", "/q", "/older", "--keep")
+        self.assertEqual(self.here.tree(), before)
+        self.warnings("import", "--keep", data=backup)  # It writes nothing.
+        self.warnings("cp", "/q", "/newer")
+        self.here.succeed([delete("/newer/tasks/2")])
+        self.warnings("cp", "/q", "/newer", "--keep")  # as after an interruption
+        self.assertEqual(self.succeeds("queue", "put", "/newer", "third"), "3\n")
+        self.assertIn("warning: the target already has another state", self.warnings("mv", "/older", "/q", "--replace"))
+
+    def test_the_advice_for_a_queue_that_changes_during_a_move(self):
+        for task in ("first", "second"):
+            self.succeeds("queue", "put", "/q", task)
+        status, said = self.beside(lambda: self.here.succeed([delete("/q/tasks/1")]), lambda frame: b"/moved/tasks/2" in frame,
+                                   "mv", "/q", "/moved")
+        self.assertEqual(status, 1)
+        self.assertIn("correct the copy of the work queue /q with zkr mirror, and run the command again", said)
+        self.warnings("mirror", "/q", "/moved")
+        self.warnings("mv", "/q", "/moved", "--replace")
+        self.assertEqual(list(self.data("/moved/tasks")), ["/moved/tasks", "/moved/tasks/2"])
+
+    def test_a_wiped_ensemble_with_the_same_zxids_suspends_its_mirror(self):
+        def start(data, port=0):
+            return self.second_server("--data", self.folder / data, port=port)
+
+        for data in ("default", "precious"):
+            server, address = start(data)
+            client = self.client(address)
+            client.write({"/app": znode(data.encode())})
+            if data == "default":
+                client.call_all([delete("/none")] * 100)  # With these zxids the server accepts the mirror at once.
+                server.send(signal.SIGKILL)
+                server.wait()
+        follower = self.start(TOOL, "mirror", f"{address}/", "/copy", "--follow", env=self.env)
+        wait_until(follower.out, "the first pass")
+        server.send(signal.SIGKILL)
+        server.wait()
+        start("default", address.split(":")[1])
+        wait_until(lambda: "suspended" in follower.err() or follower.out().count("\n") > 1, "the mirror's reaction", limit=60)
+        self.assertEqual(self.data("/copy/app"), {"/copy/app": b"precious"})
 
     def test_a_server_without_ttl_znodes_needs_no_doubt(self):
         config = self.folder / "zoo.cfg"

@@ -277,6 +277,11 @@ class mirroring(trees_test):
             return found.replace(f'"{target}', f'"{source}') == wanted
         wait_until(equal, "both to be equal")
 
+    def wait_until_idle(self, follower):
+        """The target can be equal before the pass has ended."""
+        self.make("/a/last")
+        wait_until(lambda: "+ /b/last\n" in follower.out(), "the end of the pass")
+
     def test_follows(self):
         self.make("/a", "/a/b", "/a/c", data="x")
         follower = self.follow("/a", f"{self.other}/b")
@@ -304,6 +309,7 @@ class mirroring(trees_test):
         self.wait_for_equality()
         self.succeeds("rm", "/a/c")
         self.wait_for_equality()
+        self.wait_until_idle(follower)
         follower.send(signal.SIGINT)
         self.assertEqual(follower.wait(), 0)
 
@@ -316,8 +322,44 @@ class mirroring(trees_test):
         self.assertIn("", self.nodes("/b", at=self.other))
         self.make("/a", "/a/new")
         self.wait_for_equality()
+        self.wait_until_idle(follower)
         follower.send(signal.SIGTERM)
         self.assertEqual(follower.wait(), 0)
+
+    def test_a_follower_that_cannot_write_does_not_end_with_success(self):
+        self.make("/a", "/a/b")
+        follower = self.follow("/a", f"{self.other}/b")
+        self.succeeds("--servers", self.other, "acl", "set", "/b/b", "world:anyone:r")
+        self.succeeds("set", "/a/b", "y")
+        wait_until(lambda: "retrying" in follower.err(), "the failure")
+        follower.send(signal.SIGTERM)
+        self.assertEqual(follower.wait(), 1)
+        self.assertIn("interrupted before TARGET was complete", follower.err())
+
+    def test_a_suspension_lasts_until_the_data_returns(self):
+        server, source = self.second_server("--data", self.folder / "whole")
+        self.make("/a", "/a/old", at=source)
+        shutil.copytree(self.folder / "whole", self.folder / "backup")
+        self.make("/a/precious", at=source)
+        follower = self.follow(f"{source}/a", f"{self.other}/b")
+
+        def restart(name):
+            """Starts the source on another directory, with zxids that are high enough for its clients."""
+            outages = follower.err().count("disconnected from SOURCE")
+            server.send(signal.SIGKILL)
+            server.wait()
+            wait_until(lambda: follower.err().count("disconnected from SOURCE") > outages, "the report of the outage")
+            started, _ = self.second_server("--data", self.folder / name, port=source.split(":")[1])
+            self.make(*(f"/{name}{i}" for i in range(100 * (outages + 1))), at=source)
+            return started
+
+        server = restart("backup")
+        wait_until(lambda: "suspended" in follower.err(), "the suspension", limit=60)
+        self.make("/a/unaware", at=source)
+        server = restart("whole")
+        self.make("/a/new", at=source)
+        wait_until(lambda: "+ /b/new\n" in follower.out(), "the mirror to resume", limit=60)
+        self.assertNotRegex(follower.out(), "precious|unaware")
 
 
 class searching(trees_test):

@@ -8,6 +8,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/transfer/queue_merges.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -18,9 +19,8 @@ constexpr const char* counter_consequence =
 
 void warn_about_tokens(const importer& work) {
   constexpr const char* consequence =
-      "a resource that checks fencing tokens would reject new lock holders and accept old ones; see \"Fencing tokens\" "
-      "in "
-      "docs/copying.md";
+      "a resource that checks fencing tokens would reject new lock holders and accept old ones; "
+      "see \"Fencing tokens\" in docs/copying.md";
   const auto& entries = work.source().entries();
   const auto highest = work.source().highest_token();
   if (highest && *highest > work.target_zxid()) {
@@ -41,6 +41,12 @@ void warn_about_tokens(const importer& work) {
 int refuse_copy(std::string_view verb, std::string_view why, int status) {
   fmt::print(stderr, "zkr: {}: nothing was done: {}\n", verb, printable(why));
   return status;
+}
+
+int stop_before_writing(std::string_view verb, const error& why, progress& shown) {
+  shown.end();
+  const bool is_refusal = (why.code() == errc::invalid_state || why.code() == errc::too_large) && why.path().empty();
+  return is_refusal ? refuse_copy(verb, why.detail()) : complain(why);
 }
 
 void warn_about_copy(std::string_view verb, std::string_view what) {
@@ -113,10 +119,10 @@ std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy
     return refuse_copy(purpose.verb, fmt::format("{} of {} znodes {} (the first is {}); use {}", in_the_way, total,
                                                  purpose.exist, work.first_in_the_way(), purpose.ways));
   }
-  if (const auto checked = check_counters_and_tokens(work, how.counters); !checked) {
-    shown.end();
-    return refuse_copy(purpose.verb, checked.error().detail());
-  }
+  auto checked = work.check_lock_parents();
+  if (checked) checked = check_queue_merges(work);
+  if (checked) checked = check_counters_and_tokens(work, how.counters);
+  if (!checked) return stop_before_writing(purpose.verb, checked.error(), shown);
   if (how.dry_run) {
     shown.end();
     const auto plan = work.plan();

@@ -25,6 +25,9 @@ struct copy_wishes {
 
 /// Prints "zkr: VERB: nothing was done: WHY". @return `status`.
 int refuse_copy(std::string_view verb, std::string_view why, int status = exit_status::failure);
+/// Reports why a command has stopped before its first write, and returns the exit status. The codes `invalid_state` and
+/// `too_large` stand for a refusal of the tool itself, whose detail says everything.
+int stop_before_writing(std::string_view verb, const error& why, progress& shown);
 /// Prints "zkr: VERB: warning: WHAT".
 void warn_about_copy(std::string_view verb, std::string_view what);
 

@@ -79,7 +79,8 @@ void import_file::add(const exported_node& node, line_reader::position at, const
                       .offset = at.offset,
                       .line = at.line,
                       .next_sequence = node.next_sequence,
-                      .public_perms = public_permissions(node.acl)});
+                      .public_perms = public_permissions(node.acl),
+                      .has_data = node.data && !node.data->empty()});
 }
 
 // Earlier releases did not export the counters.

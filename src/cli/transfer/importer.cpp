@@ -67,6 +67,7 @@ result<void> importer::note_existing(std::size_t which, const stat_t& stat) {
   if (stat.ephemeral_owner != 0 && there_ == existing_nodes::replaced)
     return ephemeral_target(verb_, entry(which).path);
   found_.emplace_back(which, stat);
+  if (entry(which).has_data && !entry(which).has_descendants && is_bare_parent(stat)) bare_parents_.push_back(which);
   counters_[which] = next_sequence_number(stat);
   states_[which] = state::exists;
   return {};
@@ -192,6 +193,14 @@ result<void> importer::require_persistent_leaves(bool may_write) {
     is_restricted = is_restricted || entry(one.which).is_restricted();
   }
   return is_restricted ? login_.authenticate() : result<void>();
+}
+
+result<void> importer::check_lock_parents() const {
+  for (const std::size_t which : bare_parents_) {
+    if (is_move() || !is_to_be_written(which) || entry(which).path == "/") continue;
+    if (auto checked = check_lock_parent(with_, entry(which).path); !checked) return checked;
+  }
+  return {};
 }
 
 std::size_t importer::in_the_way() const {

@@ -48,6 +48,13 @@ class importer {
   /// be a container or TTL znode. That also keeps two moves in opposite directions from deleting each other's only copy.
   /// See `select_for_recreation` for the parameter and the errors.
   result<void> require_persistent_leaves(bool may_write);
+  /// Fails if the data of a childless source would go into a znode that is probably a container; see `check_lock_parent`.
+  [[nodiscard]] result<void> check_lock_parents() const;
+  /// Whether `write` creates or overwrites the znode with this index.
+  [[nodiscard]] bool is_to_be_written(std::size_t which) const;
+  [[nodiscard]] bool is_missing(std::size_t which) const { return states_[which] == state::missing; }
+  /// Whether the source will be deleted, so that an interrupted run may have deleted a part of it.
+  [[nodiscard]] bool is_move() const noexcept { return recreated_.has_value(); }
   /// Returns the number of existing znodes that are in the way.
   [[nodiscard]] std::size_t in_the_way() const;
   [[nodiscard]] std::string first_in_the_way() const;
@@ -73,6 +80,8 @@ class importer {
   /// Returns the credentials that a second run needs to apply the deferred ACLs, or "".
   [[nodiscard]] std::string login_to_continue() const { return deferred_acls_.empty() ? "" : login_.to_continue(); }
   [[nodiscard]] const node_source& source() const noexcept { return from_; }
+  [[nodiscard]] node_source& source() noexcept { return from_; }
+  [[nodiscard]] const operations& target() const noexcept { return with_; }
   [[nodiscard]] std::string_view verb() const noexcept { return verb_; }
   /// Returns the latest zxid that the client has seen from the target's servers.
   [[nodiscard]] std::int64_t target_zxid() const;
@@ -92,7 +101,6 @@ class importer {
   [[nodiscard]] const node_source::entry& entry(std::size_t which) const { return from_.entries()[which]; }
   result<void> prepare();
   result<void> note_existing(std::size_t which, const stat_t& stat);
-  [[nodiscard]] bool is_to_be_written(std::size_t which) const;
   [[nodiscard]] bool has_temporary_acl(acl_list there, const acl_list& wanted) const;
   [[nodiscard]] bool needs_temporary_acl(std::size_t which, const acl_list& list) const;
   void recreate_leaves(const std::vector<existing_leaf>& leaves);
@@ -120,6 +128,7 @@ class importer {
   std::vector<std::int64_t> counters_;                   ///< The counter of each target znode, or 0 if it is unknown.
   std::vector<std::pair<std::size_t, stat_t>> found_;    ///< The existing znodes whose metadata is readable, in order.
   std::optional<std::vector<existing_leaf>> recreated_;  ///< Set by `require_persistent_leaves`.
+  std::vector<std::size_t> bare_parents_;                ///< The znodes for `check_lock_parents`.
   /// The znodes that were overwritten with data and get no children. Those that have never had children are not containers
   /// that the server would delete.
   node_tally used_leaves_;

@@ -81,8 +81,9 @@ result<live_tree> live_tree::open(const operations& from, std::vector<tree_node>
   tree.entries_.reserve(nodes.size());
   tree.known_.reserve(nodes.size());
   for (tree_node& one : nodes) {
-    tree.entries_.push_back(
-        {.path = moved_path(one.path, tree.top_, tree.as_), .next_sequence = next_sequence_number(one.stat)});
+    tree.entries_.push_back({.path = moved_path(one.path, tree.top_, tree.as_),
+                             .next_sequence = next_sequence_number(one.stat),
+                             .has_data = one.stat.data_length > 0});
     tree.known_.push_back({node_state(one.stat), one.stat.data_length, 0, one.stat.ephemeral_owner != 0});
     std::string().swap(one.path);  // The next path can use its memory.
   }
@@ -185,30 +186,6 @@ result<void> live_tree::check_top_remains(std::string_view verb) {
   if (!now && now.error().code() != errc::no_node) return now.error();
   if (now && now->czxid == *top_czxid_) return {};
   return error(errc::no_node, verb, top_, "another client deleted the subtree while it was being read");
-}
-
-// One transaction checks many znodes. Only if it fails does each of them need a request.
-result<void> live_tree::check_copies_remain(operations target, std::string_view verb) const {
-  constexpr std::size_t most_check_bytes = std::size_t{64} << 10U;
-  stat_pipeline stats(target, most_nodes_asked, [&](std::size_t which, const result<stat_t>& found) -> result<void> {
-    if (found || found.error().code() == errc::no_auth) return {};  // no_auth: the znode exists
-    if (found.error().code() != errc::no_node) return found.error();
-    return error(errc::no_node, verb, entries_[which].path,
-                 "another client, such as zkr mirror --follow, deleted this copy from TARGET");
-  });
-  for (std::size_t first = 0, end = 0; first < entries_.size(); first = end) {
-    transaction checks;
-    for (std::size_t bytes = 0; end < entries_.size() && bytes < most_check_bytes; ++end) {
-      bytes += entries_[end].path.size() + 20;
-      checks.check(entries_[end].path);
-    }
-    if (target.commit(std::move(checks))) continue;
-    if (auto synced = target.sync(); !synced) return synced;
-    for (std::size_t i = first; i < end; ++i) {
-      if (auto asked = stats.ask(i, entries_[i].path); !asked) return asked;
-    }
-  }
-  return stats.finish();
 }
 
 std::string live_tree::source_path(std::size_t which) const { return moved_path(entries_[which].path, as_, top_); }

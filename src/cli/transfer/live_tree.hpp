@@ -42,9 +42,6 @@ class live_tree final : public node_source {
   /// arbitrary part of the subtree.
   [[nodiscard]] result<void> check_top_remains(std::string_view verb);
 
-  /// Fails if `target` lacks the copy of a znode.
-  [[nodiscard]] result<void> check_copies_remain(operations target, std::string_view verb) const;
-
   /// A znode that is no longer as it was listed. Changes of ephemeral znodes are left out.
   struct change {
     std::size_t which;

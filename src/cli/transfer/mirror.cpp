@@ -34,8 +34,7 @@ int mirror_once(const tree_end& from, tree_end& to, const mirror_request& asked)
   mirror_pass pass(from, to, login, asked.counters, shown);
   auto done = pass.compare(asked.allow_empty);
   if (const auto checked = done ? pass.check() : result<void>(); !checked) {
-    shown.end();
-    return refuse_copy("mirror", checked.error().detail());
+    return stop_before_writing("mirror", checked.error(), shown);
   }
   if (done && asked.dry_run) {
     shown.end();
@@ -104,7 +103,10 @@ class follower {
   [[nodiscard]] bool has_begun() const noexcept { return !is_first_; }
   [[nodiscard]] const std::string& to_go_on() const noexcept { return to_go_on_; }
   /// Whether the source has lost data that the target may still have.
-  [[nodiscard]] bool is_suspended() const noexcept { return is_suspended_; }
+  [[nodiscard]] bool is_suspended() const noexcept { return !lost_.empty(); }
+  /// Whether the target is known to lack changes, because no pass has succeeded since a failure or an interrupted write.
+  [[nodiscard]] bool is_behind() const noexcept { return is_behind_; }
+  void note_failure() noexcept { is_behind_ = true; }
 
  private:
   using connection_id = std::pair<std::uint64_t, std::uint64_t>;
@@ -129,7 +131,8 @@ class follower {
   connection_id target_connection_;                ///< The connection over which it was written.
   std::shared_ptr<const tree_snapshot> trusted_;   ///< The latest state of the source that has passed `check_history`.
   connection_id source_connection_;                ///< The connection over which it was read.
-  bool is_suspended_ = false;
+  std::string lost_;                               ///< The znode that has shown a loss of data, or "".
+  bool is_behind_ = true;
   tree_cache cache_;
   subscription changes_;
   subscription sessions_;
@@ -137,11 +140,14 @@ class follower {
 
 // The source may have been wiped or restored during an outage, and then the target can have the only copy.
 result<void> follower::check_history(const tree_snapshot& now) {
-  const auto lost = find_lost_data(from_.session, *trusted_, now);
-  if (!lost) return lost.error();
-  is_suspended_ = !lost->empty();
-  if (!is_suspended_) return {};
-  return error(errc::data_inconsistency, "mirror", *lost,
+  // Later writes give new zxids to whatever has shown the loss, so only the return of the data itself ends a suspension.
+  if (!is_suspended() || find_replaced_data(*trusted_, now).empty()) {
+    auto lost = find_lost_data(from_.session, *trusted_, now);
+    if (!lost) return std::move(lost).error();
+    lost_ = *std::move(lost);
+  }
+  if (!is_suspended()) return {};
+  return error(errc::data_inconsistency, "mirror", lost_,
                "SOURCE was wiped, restored or replaced during an outage, so mirroring is suspended and TARGET is left "
                "unchanged; save TARGET, and restart the command only if SOURCE has the data that you want");
 }
@@ -154,7 +160,7 @@ result<std::string> follower::catch_up() {
   auto now = cache_.snapshot();
   const bool follows_outage = trusted_ && source_connection != source_connection_;
   // The cache may not have noticed the outage yet. A refresh that follows a failed check would report itself as news.
-  if (follows_outage && !is_suspended_ && now->state == freshness::fresh && !now->problem) {
+  if (follows_outage && !is_suspended() && now->state == freshness::fresh && !now->problem) {
     const auto refreshed = cache_.refresh();
     is_to_be_repeated_ = !refreshed;
     if (!refreshed) return refreshed.error();
@@ -163,7 +169,7 @@ result<std::string> follower::catch_up() {
   if (now->problem) return *now->problem;
   if (now->state != freshness::fresh || connection_of(from_.with) != source_connection) return std::string();
   if (const auto kept = follows_outage ? check_history(*now) : result<void>(); !kept) {
-    is_to_be_repeated_ = !is_suspended_;
+    is_to_be_repeated_ = !is_suspended();
     return kept.error();
   }
   if (!now->root) {
@@ -183,12 +189,14 @@ result<std::string> follower::catch_up() {
   }
   if (done && is_first_) done = pass.check();  // Later passes carry the counters over at any cost.
   std::string lines = done ? pass.lines() : "";
+  if (!lines.empty()) is_behind_ = true;
   if (done) done = pass.write();
   shown_.end();
   to_go_on_ = pass.to_go_on();
   mirrored_ = done ? trusted_ : nullptr;
   is_to_be_repeated_ = !done;
   if (!done) return std::move(done).error();
+  is_behind_ = false;
   target_connection_ = target_connection;
   if (is_first_) pass.warn_about_target();
   may_empty_ = true;  // what goes from now on is seen to go
@@ -227,14 +235,19 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
     return signals.has_come() ? interrupted_before_complete("") : complain(started.error());
   }
   std::string complaint;
+  bool was_away = false;
   int pause = first_pause_ms;
   for (;;) {
     follow.news().clear();
     const auto lines = follow.catch_up();
-    if (signals.has_come() || (!lines && lines.error().code() == errc::cancelled)) {
-      break;
-    }
+    const bool is_away = from.with.session().state != session_state::connected;
+    if (signals.has_come() || (!lines && lines.error().code() == errc::cancelled)) break;
     if (!lines && !follow.has_begun()) return complain(lines.error(), follow.to_go_on());
+    if (is_away != std::exchange(was_away, is_away)) {
+      fmt::print(stderr, "zkr: mirror: {}\n",
+                 is_away ? "disconnected from SOURCE; TARGET is not updated meanwhile" : "reconnected to SOURCE");
+    }
+    if (!lines) follow.note_failure();
     if (lines) {
       complaint.clear();
       pause = first_pause_ms;
@@ -251,7 +264,7 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
     if (repeat) pause = std::min(2 * pause, longest_pause_ms);
   }
   if (follow.is_suspended()) return exit_status::failure;
-  return follow.has_begun() ? exit_status::ok : interrupted_before_complete(follow.to_go_on());
+  return follow.is_behind() ? interrupted_before_complete(follow.to_go_on()) : exit_status::ok;
 }
 
 }  // namespace

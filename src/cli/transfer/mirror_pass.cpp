@@ -69,6 +69,11 @@ result<void> mirror_pass::compare(bool may_empty) {
   return work_->compare();
 }
 
+result<void> mirror_pass::check() {
+  if (auto checked = work_->check_lock_parents(); !checked) return checked;
+  return check_counters_and_tokens(*work_, counters_);
+}
+
 result<void> mirror_pass::take(std::vector<tree_node> written, std::vector<std::string> removed,
                                std::set<std::string> parents) {
   if (counters_ != counter_policy::skip) parents_ = std::move(parents);

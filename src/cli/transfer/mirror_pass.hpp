@@ -22,8 +22,8 @@ class mirror_pass {
   /// @param may_empty  the target may lose all of its nodes because the source has none.
   /// @par Errors       no_node: there is no source.
   result<void> compare(bool may_empty);
-  /// Decides about the counters and prints warnings; see `check_counters_and_tokens`.
-  result<void> check() { return check_counters_and_tokens(*work_, counters_); }
+  /// Checks the target, decides about the counters and prints warnings; see `check_counters_and_tokens`.
+  result<void> check();
   /// Takes the differences from a watcher instead of comparing.
   /// @param written  source znodes that are new or changed.
   /// @param removed  target znodes to delete.

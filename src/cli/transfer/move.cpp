@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <optional>
+#include <vector>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
@@ -10,6 +12,7 @@
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/source_checks.hpp"
+#include "cli/transfer/stat_pipeline.hpp"
 
 // `zkr mv`: a copy, a check that neither end has changed, and then the deletion of the source.
 namespace zkr::cli {
@@ -40,13 +43,19 @@ std::string stale_copies(const node_tally& vanished) {
 
 int report_changed_source(const live_tree& tree) {
   node_tally vanished;
+  std::string recipe;
   for (const auto& one : tree.changes()) {
     if (one.is_gone && tree.was_read(one.which)) vanished.add(tree.source_path(one.which));
+    if (recipe.empty()) recipe = torn_recipe(tree, one);
   }
+  // A second run would keep the copies of finished tasks, for example.
+  const std::string repair =
+      recipe.empty() ? "" : fmt::format("correct the copy of {} with zkr mirror, ", printable(recipe));
   fmt::print(stderr,
              "zkr: mv: no source znode was deleted, because {} of them changed during the copy (the first is {}); stop "
-             "the clients that write to SOURCE, and run the command again with --replace{}\n",
-             tree.changes().size(), printable(tree.source_path(tree.changes().front().which)), stale_copies(vanished));
+             "the clients that write to SOURCE, {}and run the command again with --replace{}\n",
+             tree.changes().size(), printable(tree.source_path(tree.changes().front().which)), repair,
+             stale_copies(vanished));
   return exit_status::failure;
 }
 
@@ -68,20 +77,86 @@ int report_partial_removal(const guarded_report& report, std::size_t total) {
   return exit_status::failure;
 }
 
-int remove_source(const tree_ends& ends, live_tree& tree, progress& shown) {
-  auto checked = tree.check_top_remains(to_move.verb);
-  if (checked) checked = tree.find_changes(shown);
-  if (checked && tree.changes().empty()) checked = tree.check_copies_remain(ends.to.session, to_move.verb);
-  if (!checked || !tree.changes().empty()) shown.end();
-  if (!checked) return complain(checked.error(), source_is_intact);
-  if (!tree.changes().empty()) return report_changed_source(tree);
+/// Fails if the target lacks the copy of a znode. One transaction checks many znodes, and only if it fails does each of them
+/// need a request.
+result<void> check_copies_remain(tree_ends& ends, const std::vector<seen_node>& sources) {
+  constexpr std::size_t most_check_bytes = std::size_t{64} << 10U;
+  constexpr std::size_t most_checks_in_flight = 1000;
+  operations& target = ends.to.session;
+  const auto copy_of = [&](std::size_t which) { return moved_path(sources[which].path, ends.from.path, ends.to.path); };
+  stat_pipeline stats(target, most_checks_in_flight,
+                      [&](std::size_t which, const result<stat_t>& found) -> result<void> {
+                        if (found || found.error().code() == errc::no_auth) return {};  // no_auth: the znode exists
+                        if (found.error().code() != errc::no_node) return found.error();
+                        return error(errc::no_node, to_move.verb, copy_of(which),
+                                     "another client, such as zkr mirror --follow, deleted this copy from TARGET");
+                      });
+  for (std::size_t first = 0, end = 0; first < sources.size(); first = end) {
+    transaction checks;
+    for (std::size_t bytes = 0; end < sources.size() && bytes < most_check_bytes; ++end) {
+      std::string path = copy_of(end);
+      bytes += path.size() + 20;
+      checks.check(std::move(path));
+    }
+    if (target.commit(std::move(checks))) continue;
+    if (auto synced = target.sync(); !synced) return synced;
+    for (std::size_t i = first; i < end; ++i) {
+      if (auto asked = stats.ask(i, copy_of(i)); !asked) return asked;
+    }
+  }
+  return stats.finish();
+}
 
-  const auto report = remove_unchanged(ends.from.session, tree.sources(), shown);
+/// Returns the exit status if the command ends with the copy.
+std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_wishes& how, progress& shown) {
+  helper_login login(to);
+  importer work(to, tree, to_move.verb, how.existing(), login, shown);
+  auto looked = work.look();
+  if (looked) looked = work.compare(true);  // An interrupted move has already created some znodes.
+  if (looked) looked = work.examine_root();
+  if (looked && (how.replace || work.in_the_way() == 0)) looked = work.require_persistent_leaves(!how.dry_run);
+  if (!looked) return stop_before_writing(to_move.verb, looked.error(), shown);
+  return make_nodes(work, how, to_move, shown);
+}
+
+/// Copies the source and checks that it has not changed. Returns the exit status if the command ends here.
+/// @param sources  receives the znodes to delete. They take much less memory than the tree, which ends with the function.
+std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::vector<seen_node>& sources,
+                                  progress& shown) {
+  auto& [from, to] = ends;
+  auto nodes = list_for_move(from, !how.dry_run, shown);
+  if (!nodes) return shown.fail(nodes.error());
+  const auto ephemeral =
+      std::find_if(nodes->begin(), nodes->end(), [](const tree_node& one) { return one.stat.ephemeral_owner != 0; });
+  if (ephemeral != nodes->end()) {
+    shown.end();
+    return refuse_copy("mv",
+                       ephemeral->path + " is an ephemeral znode, which belongs to its session and cannot be moved");
+  }
+  auto tree = live_tree::open(from.session, *std::move(nodes), from.path, to.path, live_tree::kinds::lasting, shown);
+  if (!tree) return shown.fail(tree.error());
+  if (const auto ended = write_copies(to, *tree, how, shown)) return ended;
+  auto checked = tree->check_top_remains(to_move.verb);
+  if (checked) checked = tree->find_changes(shown);
+  if (!checked || !tree->changes().empty()) {
+    shown.end();
+    return checked ? report_changed_source(*tree) : complain(checked.error(), source_is_intact);
+  }
+  sources = tree->sources();
+  return std::nullopt;
+}
+
+int remove_source(tree_ends& ends, const std::vector<seen_node>& sources, progress& shown) {
+  if (const auto whole = check_copies_remain(ends, sources); !whole) {
+    shown.end();
+    return complain(whole.error(), source_is_intact);
+  }
+  const auto report = remove_unchanged(ends.from.session, sources, shown);
   shown.end();
   const bool is_complete = !report.failure && report.changed.count == 0 && report.vanished.count == 0;
-  const int status = is_complete ? exit_status::ok : report_partial_removal(report, tree.entries().size());
+  const int status = is_complete ? exit_status::ok : report_partial_removal(report, sources.size());
   if (report.failure) return status;
-  if (const auto whole = tree.check_copies_remain(ends.to.session, to_move.verb); !whole) {
+  if (const auto whole = check_copies_remain(ends, sources); !whole) {
     return complain(whole.error(),
                     "the copy was complete and SOURCE has been deleted, but TARGET may now be incomplete");
   }
@@ -105,30 +180,9 @@ int move_tree(tree_ends& ends, const copy_wishes& how) {
                                    from.path, *history, to.path + history->substr(from.path.size())));
   }
   progress shown;
-  auto nodes = list_for_move(from, !how.dry_run, shown);
-  if (!nodes) return shown.fail(nodes.error());
-  const auto ephemeral =
-      std::find_if(nodes->begin(), nodes->end(), [](const tree_node& one) { return one.stat.ephemeral_owner != 0; });
-  if (ephemeral != nodes->end()) {
-    shown.end();
-    return refuse_copy("mv",
-                       ephemeral->path + " is an ephemeral znode, which belongs to its session and cannot be moved");
-  }
-  auto tree = live_tree::open(from.session, *std::move(nodes), from.path, to.path, live_tree::kinds::lasting, shown);
-  if (!tree) return shown.fail(tree.error());
-  helper_login login(to);
-  importer work(to, *tree, to_move.verb, how.existing(), login, shown);
-  auto looked = work.look();
-  if (looked) looked = work.compare(true);  // An interrupted move has already created some znodes.
-  if (looked) looked = work.examine_root();
-  if (looked && (how.replace || work.in_the_way() == 0)) looked = work.require_persistent_leaves(!how.dry_run);
-  if (!looked && looked.error().code() == errc::invalid_state) {
-    shown.end();
-    return refuse_copy("mv", looked.error().detail());
-  }
-  if (!looked) return shown.fail(looked.error());
-  if (const auto ended = make_nodes(work, how, to_move, shown)) return *ended;
-  return remove_source(ends, *tree, shown);
+  std::vector<seen_node> sources;
+  if (const auto ended = copy_unchanged(ends, how, sources, shown)) return *ended;
+  return remove_source(ends, sources, shown);
 }
 
 }  // namespace zkr::cli

@@ -23,6 +23,13 @@ std::size_t node_source::link_parents() {
   return no_parent;
 }
 
+std::optional<std::size_t> node_source::find(std::string_view path) const {
+  const auto found = std::partition_point(entries_.begin(), entries_.end(),
+                                          [path](const entry& one) { return comes_before(one.path, path); });
+  if (found == entries_.end() || found->path != path) return std::nullopt;
+  return static_cast<std::size_t>(found - entries_.begin());
+}
+
 std::int32_t public_permissions(const acl_list& list) noexcept {
   std::int32_t all = 0;
   for (const acl_entry& one : list) {

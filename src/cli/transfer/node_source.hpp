@@ -5,6 +5,7 @@
 #include <limits>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/trees/node_line.hpp"
@@ -24,6 +25,7 @@ class node_source {
     std::int64_t next_sequence = 0;
     std::int32_t children = 0;      ///< The number of entries whose parent this is.
     std::int32_t public_perms = 0;  ///< The permissions that its ACL gives to world:anyone.
+    bool has_data = false;
     bool has_descendants = false;
 
     /// Whether the znode has had children that are not copied, because they were deleted or are ephemeral.
@@ -38,6 +40,8 @@ class node_source {
   virtual ~node_source() = default;
 
   [[nodiscard]] const std::vector<entry>& entries() const noexcept { return entries_; }
+  /// Returns the index of the entry with this path.
+  [[nodiscard]] std::optional<std::size_t> find(std::string_view path) const;
   /// How many were left out, for such nodes end with their sessions.
   [[nodiscard]] std::size_t ephemerals() const noexcept { return ephemerals_; }
   /// Whether the source has no record of the counters, so that they were inferred from the names of sequential znodes.

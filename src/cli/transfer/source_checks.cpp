@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
+#include <map>
 
 #include "cli/common/job_runs.hpp"
 #include "cli/transfer/copying.hpp"
@@ -24,20 +24,14 @@ constexpr std::array spread_recipes{
     spread_recipe{"partition group", {"config", "epochs", "plan", "checkpoints", "drained"}},
 };
 
-bool has_entry_at(const node_source& tree, const std::string& path) {
-  const auto& entries = tree.entries();
-  const auto found = std::partition_point(entries.begin(), entries.end(),
-                                          [&path](const auto& one) { return comes_before(one.path, path); });
-  return found != entries.end() && found->path == path;
-}
-
 /// The pieces of a configuration store are named data-<uuid>-<n>.
 bool is_config_piece(std::string_view name) {
   constexpr std::size_t last_dash = std::string_view("data-").size() + 36;
   return name.starts_with("data-") && name.rfind('-') == last_dash && std::count(name.begin(), name.end(), '-') == 6;
 }
 
-/// Returns "the work queue /q" if the change may have made the copy of that recipe inconsistent, and otherwise "".
+}  // namespace
+
 std::string torn_recipe(const live_tree& tree, const live_tree::change& changed) {
   const auto& entries = tree.entries();
   const auto describe = [&tree](std::string_view recipe, std::size_t top) {
@@ -49,7 +43,7 @@ std::string torn_recipe(const live_tree& tree, const live_tree::change& changed)
     const std::size_t top = entries[part].parent;
     const auto name = node_name(entries[part].path);
     if (is_config_piece(name)) return describe("configuration store", top);
-    const auto has = [&](std::string_view child) { return has_entry_at(tree, join_path(entries[top].path, child)); };
+    const auto has = [&](std::string_view child) { return tree.find(join_path(entries[top].path, child)).has_value(); };
     for (const auto& [recipe, parts] : spread_recipes) {
       const bool is_part = std::find(parts.begin(), parts.end(), name) != parts.end();
       if (is_part && has(parts[0]) && has(parts[1])) return describe(recipe, top);
@@ -58,8 +52,6 @@ std::string torn_recipe(const live_tree& tree, const live_tree::change& changed)
   }
   return {};
 }
-
-}  // namespace
 
 result<void> check_copied_source(const tree_end& from, live_tree& tree, std::string_view verb) {
   if (auto remains = tree.check_top_remains(verb); !remains) return remains;
@@ -118,10 +110,12 @@ result<std::string> find_lost_data(operations on, const tree_snapshot& before, c
   if (!top) return top.error().code() == errc::no_node ? result<std::string>(now.path) : top.error();
   if (top->ctime != before.root->node->stat.ctime) return now.path;
   std::string lost;
-  std::set<std::string> shrunk;
+  std::map<std::string, std::int64_t> shrunk;  // Each parent, and a zxid at which it still had its missing children.
   for_each_change(before, now, [&](const std::string& path, const cached_node* was, const cached_node* is) {
     if (is == nullptr) {
-      if (now.find(parent_path(path)) != nullptr) shrunk.emplace(parent_path(path));
+      if (now.find(parent_path(path)) == nullptr) return;
+      std::int64_t& zxid = shrunk[std::string(parent_path(path))];
+      zxid = std::max({zxid, before.as_of, was->node->stat.mzxid});
       return;
     }
     const stat_t& stat = is->node->stat;
@@ -129,17 +123,26 @@ result<std::string> find_lost_data(operations on, const tree_snapshot& before, c
     const bool is_new = was == nullptr || stat.czxid != old.czxid || stat.ctime != old.ctime;
     const std::int64_t known = std::max(before.as_of, old.mzxid);
     const bool has_same_data = stat.mzxid == old.mzxid && stat.mtime == old.mtime;
+    const bool has_newer_data = stat.mzxid > known && stat.version > old.version;
     const bool is_plausible = is_new ? stat.czxid > known && path != now.path
-                                     : (has_same_data || stat.mzxid > known) && stat.aversion >= old.aversion;
+                                     : (has_same_data || has_newer_data) && stat.aversion >= old.aversion;
     if (!is_plausible && lost.empty()) lost = path;
   });
   if (!lost.empty()) return lost;
-  for (const std::string& path : shrunk) {
+  for (const auto& [path, zxid] : shrunk) {
     const auto found = on.exists(path);  // A cache does not refresh the stat of a znode whose children change.
     if (!found && found.error().code() != errc::no_node) return found.error();
-    if (found && found->pzxid <= before.as_of) return path;
+    if (found && found->pzxid <= zxid) return path;
   }
   return lost;
+}
+
+std::string find_replaced_data(const tree_snapshot& before, const tree_snapshot& now) {
+  std::string first;
+  for_each_change(before, now, [&first](const std::string& path, const cached_node* was, const cached_node*) {
+    if (first.empty() && was != nullptr && was->node->stat.ephemeral_owner == 0) first = path;
+  });
+  return first;
 }
 
 }  // namespace zkr::cli

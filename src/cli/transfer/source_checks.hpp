@@ -16,6 +16,9 @@ namespace zkr::cli {
 /// znodes must fit together. It prints a warning about any other change, and about a job history that is left out.
 [[nodiscard]] result<void> check_copied_source(const tree_end& from, live_tree& tree, std::string_view verb);
 
+/// Returns "the work queue /q" if a change may have made the copy of that recipe inconsistent, and otherwise "".
+[[nodiscard]] std::string torn_recipe(const live_tree& tree, const live_tree::change& changed);
+
 /// Returns the path of the history if the source is a scheduled job. The history is a sibling of the job's znode.
 [[nodiscard]] std::optional<std::string> job_history_beside(const tree_end& from);
 
@@ -25,5 +28,8 @@ void warn_about_quotas(const tree_end& from, std::string_view verb);
 /// Returns a znode which shows that the servers have lost data between two snapshots, or "" if there is none. A top znode that
 /// was recreated counts too, so compare only snapshots that have an outage between them.
 [[nodiscard]] result<std::string> find_lost_data(operations on, const tree_snapshot& before, const tree_snapshot& now);
+
+/// Returns a persistent znode of `before` that `now` lacks or has in another state, or "" if there is none.
+[[nodiscard]] std::string find_replaced_data(const tree_snapshot& before, const tree_snapshot& now);
 
 }  // namespace zkr::cli

@@ -38,7 +38,24 @@ descendants classify_descendants(const std::vector<tree_node>& nodes, const std:
   return best;
 }
 
+result<std::vector<tree_node>> list_readable(const operations& on, const std::string& path) {
+  return read_tree(on, path,
+                   {.max_in_flight = 1000, .max_nodes = std::numeric_limits<std::size_t>::max(), .keep_going = true},
+                   {.timeout = duration::max()});
+}
+
 }  // namespace
+
+result<void> check_lock_parent(const operations& on, const std::string& path) {
+  const auto nodes = list_readable(on, path);
+  if (!nodes) return nodes.error();
+  if (classify_descendants(*nodes, path) != descendants::ephemeral) return {};
+  return error(errc::invalid_state, {}, {},
+               fmt::format("{} has no data and only ephemeral znodes below it, so it may be a container, which the "
+                           "server would delete with the new data; stop the clients that use it and delete it, or, if "
+                           "you know that it is persistent, first write to it with zkr set",
+                           path));
+}
 
 bool may_have_ttl_nodes(operations on) {
   // A server checks the type before it looks for the parent.
@@ -54,10 +71,7 @@ result<std::vector<existing_leaf>> select_for_recreation(const tree_end& to, std
   if (std::none_of(leaves.begin(), leaves.end(), [](const auto& one) { return one.stat.num_children > 0; })) {
     return leaves;
   }
-  auto nodes =
-      read_tree(to.session, to.path,
-                {.max_in_flight = 1000, .max_nodes = std::numeric_limits<std::size_t>::max(), .keep_going = true},
-                {.timeout = duration::max()});
+  auto nodes = list_readable(to.session, to.path);
   if (!nodes) return std::move(nodes).error();
   if (auto removed = may_write ? remove_guards(to.session, *nodes) : result<void>(); !removed) return removed.error();
   std::erase_if(*nodes, is_removal_guard);

@@ -14,6 +14,14 @@ namespace zkr::cli {
 /// Returns false if the server is known to reject TTL znodes, as Apache ZooKeeper does by default. It writes nothing.
 [[nodiscard]] bool may_have_ttl_nodes(operations on);
 
+/// Whether a znode looks like a parent that a recipe has created: it has children, and has never had data.
+[[nodiscard]] inline bool is_bare_parent(const stat_t& stat) noexcept {
+  return stat.num_children > 0 && stat.data_length == 0 && stat.version == 0;
+}
+
+/// Fails with invalid_state if only ephemeral znodes keep a bare parent alive, as those of `zkr lock PATH/name` do.
+[[nodiscard]] result<void> check_lock_parent(const operations& on, const std::string& path);
+
 /// A target znode that exists, and whose source has no children.
 struct existing_leaf {
   std::size_t which;  ///< The index of its source.

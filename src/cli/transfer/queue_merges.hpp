@@ -1,0 +1,12 @@
+#pragma once
+
+#include "cli/transfer/importer.hpp"
+
+namespace zkr::cli {
+
+/// Checks that `work` does not mix a work queue with another state of a queue that the target already has. The head and the tail
+/// of the result would not fit its tasks. A move only prints a warning, because the target has the rest of an interrupted move.
+/// @par Errors  invalid_state: its detail names the queue and says what to do.
+[[nodiscard]] result<void> check_queue_merges(importer& work);
+
+}  // namespace zkr::cli

@@ -307,9 +307,10 @@ class directories(tool_test):
         one.start(f"""trap 'printf 4711 >"$ZKR_CHECKPOINT_FILE"; exit' TERM; {BEGIN}; sleep 600 & wait""")
         one.pid()
         directory, = one.folder.glob("tmp/*")
-        shutil.rmtree(directory)
-        with contextlib.suppress(OSError):  # unless the tool was faster
-            directory.parent.rmdir()
+        one.process.send_signal(signal.SIGSTOP)  # or it would recreate the directory in the middle of the removal
+        wait_until(lambda: stopped(one.process.pid), "the tool to stop")
+        shutil.rmtree(directory.parent)
+        one.process.send_signal(signal.SIGCONT)
         wait_until(directory.exists, "the directory to return")
         one.ends_after(signal.SIGTERM)
         self.assertEqual(self.zkr("shard", one.path, "--", "sh", "-c", 'cat "$ZKR_CHECKPOINT_FILE"').stdout, b"4711")
@@ -479,10 +480,13 @@ class changes(tool_test):
 
     def test_lease_at_risk_costs_no_attempt(self):
         self.succeeds("queue", "put", "/q", "task")
-        script = (f"[ -e {self.folder}/ran ] && exit; touch {self.folder}/ran; trap 'kill -CONT {self.server.pid}; exit 1' TERM; "
-                  f"kill -STOP {self.server.pid}; sleep 600 & wait")
+        script = (f"[ -e {self.folder}/ran ] && exit; echo $$ >{self.folder}/ran; "
+                  f"kill -STOP {self.server.pid}; exec sleep 600")
         worker = self.elect("work", "/q", "--until-empty", "--attempts", "1", "--", "sh", "-c", script, verb="queue",
                             session_ms=4000 * FACTOR)
+        ran = self.folder / "ran"
+        wait_until(lambda: ran.exists() and ran.read_text() and not alive(int(ran.read_text())), "the command to be terminated")
+        self.server.send(signal.SIGCONT)
         self.assertEqual(worker.wait(), 0)
         dead = json.loads(self.succeeds("queue", "status", "/q", "--json"))["dead"]
         # On a busy machine the lease can run out before the worker has stored the result, and the worker has to say that.

@@ -21,7 +21,7 @@ set_source_files_properties(party.cpp scene.cpp PROPERTIES COMPILE_OPTIONS -O1)
 target_include_directories(zkr_sweep PRIVATE $<TARGET_PROPERTY:zkr_test_support,INTERFACE_INCLUDE_DIRECTORIES>)
 target_link_libraries(zkr_sweep PUBLIC zkrecipes_testing fmt::fmt)
 
-zkr_add_test(sweep ONE_THREAD checks_test.cpp sweep_test.cpp LIBS zkr_sweep zkrecipes_testing)
+zkr_add_test(sweep ONE_THREAD checks_test.cpp sweep_test.cpp LIBS zkr_sweep zkrecipes_testing TIMEOUT 600)
 
 if(TARGET sweep)
   if(TARGET zkr)

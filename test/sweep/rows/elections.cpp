@@ -86,10 +86,16 @@ struct verbs {
   }
 
   [[nodiscard]] operation set_data() const {
+    const auto has_data = [](party& p) { return contains(p.world.data(p.target), p.token()); };
+    // A follower can apply this write and the deletion after a break in one event.
+    const auto may_have_had_data = [has_data](party& p) {
+      return has_data(p) || (p.world.sim.server_count() > 1 && target_is_gone(p));
+    };
     return {.name = "leadership.set_data/" + name,
             .prepare = resign().prepare,
             .start = [](party& p) { p.get<leadership>().async_set_data(p.token(), p.done(), p.wait); },
-            .applied = [](party& p) { return contains(p.world.data(p.target), p.token()); },
+            .applied = has_data,
+            .achieved = may_have_had_data,
             .errors = {errc::connection_loss, errc::ownership_lost}};
   }
 

@@ -85,7 +85,7 @@ class live_directory(unittest.TestCase):
         restored = self.top / "restored"
         run = subprocess.run([TOOL, "data", "restore", self.folder, "--to", str(zxid), "-o", restored], capture_output=True,
                              text=True, env=PLAIN, check=False, timeout=120 * FACTOR)
-        if run.returncode == 1 and "only go back to" in run.stderr:
+        if run.returncode == 1 and ("only go back to" in run.stderr or "no snapshot is old enough" in run.stderr):
             return  # The server has purged that moment.
         self.assertEqual(run.returncode, 0, run.stderr)
         self.check_state(self.data("export", folder=restored), least)
@@ -145,6 +145,19 @@ class live_directory(unittest.TestCase):
             run = subprocess.run([TOOL, "data", verb, self.folder], capture_output=True, text=True, env=PLAIN, check=False)
             self.assertIn("if the server has a dataLogDir, pass it with --data-log", run.stderr)
         self.assertIn('"/app"', self.data("export", "--data-log", logs))
+
+    def test_a_gap_between_two_logs_is_reported(self):
+        for name in "abc":  # Each start begins a log.
+            server = durable_server(str(self.folder))
+            self.addCleanup(server.process.end)
+            with contextlib.closing(tree_client(server.address)) as client:
+                client.succeed([create(f"/{name}")])
+            server.kill()
+        first, after = sorted(int(one.suffix[1:], 16) for one in self.folder.glob("version-2/log.*"))[-2:]
+        self.data("log")
+        (self.folder / f"version-2/log.{first:x}").unlink()
+        run = subprocess.run([TOOL, "data", "log", self.folder], capture_output=True, text=True, env=PLAIN, check=False)
+        self.assertEqual(run.stderr, f"zkr: data: warning: no readable log has the transactions {first:#x} to {after - 1:#x}\n")
 
     def test_a_snapshot_that_is_ahead_of_the_logs_is_reported(self):
         snapshot, _ = self.stopped_directory()

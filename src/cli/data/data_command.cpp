@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <optional>
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
@@ -13,6 +14,7 @@
 #include "cli/transfer/whole_trees.hpp"
 #include "server/storage/checksum.hpp"
 #include "server/storage/inspection.hpp"
+#include "server/storage/log_file.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -154,10 +156,17 @@ int dump(const folder_request& asked) {
 int log(const folder_request& asked) {
   const looked_at at(asked);
   output out(asked.json_text);
+  std::optional<std::int64_t> previous;
   const auto logs = visit_log(
       at.folder(),
       [&](const backend::transaction& what) {
-        if (what.header.zxid < asked.from || what.header.zxid > asked.to) return;
+        const std::int64_t zxid = what.header.zxid;
+        if (previous && leaves_gap(*previous, zxid) && zxid > asked.from && *previous < asked.to) {
+          fmt::print(stderr, "zkr: data: warning: no readable log has the transactions {} to {}\n", hex(*previous + 1),
+                     hex(zxid - 1));
+        }
+        previous = zxid;
+        if (zxid < asked.from || zxid > asked.to) return;
         if (asked.path == "/" || concerns(what, asked.path)) out.add(transaction_json(what));
       },
       at.probe());

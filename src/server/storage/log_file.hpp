@@ -27,6 +27,11 @@ struct entry_head {
 /// A length is a signed number. How long an entry may be is nobody's choice once it is written.
 inline constexpr std::uint32_t largest_entry_bytes = 0x7FFF'FFFF;
 
+/// Whether transactions are missing between two that follow each other. Only a new epoch of an ensemble skips zxids.
+[[nodiscard]] constexpr bool leaves_gap(std::int64_t before, std::int64_t next) noexcept {
+  return next > before && next - 1 != before && next >> 32U == before >> 32U;
+}
+
 /// An error about what a file holds: names it and the place.
 [[nodiscard]] error damage(const std::string& path, std::uint64_t offset, const std::string& what);
 

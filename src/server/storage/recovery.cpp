@@ -21,8 +21,6 @@ class no_watchers final : public change_sink {
   void data_changed(std::string_view, acl_id) override {}
 };
 
-std::int64_t epoch_of(std::int64_t zxid) noexcept { return zxid >> 32U; }
-
 class loader {
  public:
   loader(const data_folder& from, database& into, load_options options)
@@ -127,8 +125,7 @@ class loader {
     if (zxid <= before) {
       return damage(log.path, offset, fmt::format("transaction {:#x} comes after {:#x}", zxid, before));
     }
-    // Only a new epoch of an ensemble begins elsewhere than behind the transaction before.
-    if (zxid != before + 1 && epoch_of(zxid) == epoch_of(before)) {
+    if (leaves_gap(before, zxid)) {
       return damage(log.path, offset, fmt::format("transactions {:#x} to {:#x} are missing", before + 1, zxid - 1));
     }
     no_watchers nobody;

@@ -400,7 +400,8 @@ class live_scenario(bystander):
             self.check_follower(status)
         elif status == 0 and self.verb == "export":
             lines = map(json.loads, file.read_text("ascii").splitlines())
-            self.check_copy(subtree({line["path"]: line["data"].encode() for line in lines}, self.source.top), errors)
+            self.check_copy(subtree({line["path"]: line.get("data", "").encode() for line in lines}, self.source.top),
+                            errors)
         elif status == 0:
             self.check_copy(data_of(self.target.tree() if "keep their type" in errors else self.target.lasting_tree()), errors)
         assert status != 0 or not self.is_job or self.disaster or self.verb in ("follow", "import") or "-runs" in errors, \

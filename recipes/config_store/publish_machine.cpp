@@ -124,10 +124,11 @@ void publish_machine::on_index(settled<node> index) {
   const auto names = now ? leftovers(children_, *now) : std::vector<std::string>();
   unanswered_ = names.size();
   for (const auto& name : names) {
-    // A restored index may name the part again. If another publisher has changed the index, that one deletes the part.
+    // The index may name the part again if the servers are restored before this request arrives.
     transaction unless_changed;
     unless_changed.check(path(), index->stat.version).remove(below(name));
-    ask(commit{std::move(unless_changed)}, [this] {
+    ask(commit{std::move(unless_changed)}, [this](settled<committed> removed) {
+      if (removed.is(errc::bad_version)) return clear();
       if (--unanswered_ == 0) end();
     });
   }

@@ -88,10 +88,11 @@ if(TARGET zkr)
   add_executable(negative_id_server negative_id_server.cpp)
   target_link_libraries(negative_id_server PRIVATE zkrecipes_server)
   add_python_test(negative_ids negative_ids_test.py $<TARGET_FILE:zkr> $<TARGET_FILE:negative_id_server>)
-  add_test(NAME cli.break COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/break_test.py" $<TARGET_FILE:zkr>
-                                  $<TARGET_FILE:lock_holder>)
-  set_tests_properties(cli.break PROPERTIES LABELS cli COST 10 TIMEOUT 600 ENVIRONMENT "${environment}")
-  add_python_test(rm_holders rm_holders_test.py $<TARGET_FILE:zkr> $<TARGET_FILE:lock_holder>)
+  foreach(name IN ITEMS break rm_holders) # Debian's python3 has kazoo.
+    add_test(NAME cli.${name} COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py" $<TARGET_FILE:zkr>
+                                      $<TARGET_FILE:lock_holder>)
+    set_tests_properties(cli.${name} PROPERTIES LABELS cli COST 10 TIMEOUT 600 ENVIRONMENT "${environment}")
+  endforeach()
   foreach(class IN ITEMS check sessions top doctor ensemble_files apache)
     add_python_test(operators.${class} operators_test.py $<TARGET_FILE:zkr> ${class})
   endforeach()

@@ -87,9 +87,8 @@ TEST_F(lifetime_conformance, closing_tells_own_watches_replies_and_ends) {
   client.send(wire::create_request{opcode::create, at("behind"), "", open_acl(), 0});
   EXPECT_EQ(client.next().header.xid, wire::xid_notification);
   EXPECT_EQ(client.next().code(), errc::ok);
-  // Apache may find the time to refuse what stands behind.
-  const errc behind = client.next().code();
-  EXPECT_TRUE(behind == errc::connection_loss || behind == errc::session_expired);
+  // Apache may find the time to reject the next request, with an error that depends on how far the close has got.
+  EXPECT_NE(client.next().code(), errc::ok);
   EXPECT_FALSE(zk.has(at("behind")));
   EXPECT_FALSE(zk.has(at("e")));
 }

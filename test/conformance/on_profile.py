@@ -29,8 +29,8 @@ DIFFERENCES = [
     ("events do not need READ", f"3.5 {KEEPERS}", "events_go_to_those_who_may_read"),
     ("a later watch replaces an earlier one", "3.8.4", "a_standard_one_on_the_path_of_a_persistent_one"),
     ("events have a zxid", "3.9", "events_have_neither_a_request_nor_a_zxid own_events_precede_the_reply_of_the_write"),
-    ("create2 in a multi returns a Stat, and watches have more types", f"3.9 {KEEPERS}",
-     "containers_and_create2_answer_in_their_way are_checked_and_removed_by_kind"),
+    ("create2 in a multi returns a Stat", f"3.8.4 3.9 {KEEPERS}", "containers_and_create2_answer_in_their_way"),
+    ("watches have more types", f"3.9 {KEEPERS}", "are_checked_and_removed_by_kind"),
     ("an unknown request gets no reply", KEEPERS,
      """unknown_types_are_unimplemented_and_end_the_connection types_that_servers_use_among_themselves a_check_of_its_own
         sasl_and_reconfig_are_not_there"""),

@@ -43,7 +43,7 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(sim_async ONE_THREAD async_forms_test.cpp lost_commit_test.cpp LIBS zkrecipes_testing)
-zkr_add_test(sim_sessions ONE_THREAD session_lifetime_test.cpp strays_test.cpp LIBS zkrecipes_testing)
+zkr_add_test(sim_sessions ONE_THREAD restores_test.cpp session_lifetime_test.cpp strays_test.cpp LIBS zkrecipes_testing)
 zkr_add_test(sim_profiles ONE_THREAD profiles_test.cpp LIBS zkrecipes_testing)
 zkr_add_test(sim_network ONE_THREAD ephemeral_limit_test.cpp load_balancer_test.cpp rare_faults_test.cpp LIBS zkrecipes_testing)
 

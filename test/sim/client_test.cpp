@@ -341,6 +341,9 @@ TEST(sim_client, subscriptions_see_what_servers_that_lost_everything_have_under_
   };
   const auto make = [&](const std::string& name) {
     auto& by = others.front();
+    while (at.world.last_zxid() < 20) {  // Clients use up some zxids when they find their sessions gone.
+      wait_for<stat_t>(at.world, [&](auto done) { by.async_set("/", "", any_version, std::move(done)); }).value();
+    }
     const auto under =
         wait_for<created>(at.world, [&](auto done) { by.async_create("/a", name, {}, std::move(done)); });
     return wait_for<created>(at.world, [&](auto done) { by.async_create("/a/" + name, "", {}, std::move(done)); })

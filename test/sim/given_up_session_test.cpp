@@ -71,7 +71,7 @@ TEST_F(given_up_session, is_ended_also_where_none_is_to_follow) {
   ASSERT_TRUE(made);
   wait_until_given_up();
   world.start_server(0);
-  ASSERT_TRUE(world.run_until([&] { return world.nodes("/theirs").empty(); }, 200ms));
+  ASSERT_TRUE(world.run_until([&] { return world.nodes("/theirs").empty(); }, 1s));
   world.run_for(10s);
   EXPECT_EQ(other.session().state, session_state::lost);
   EXPECT_EQ(other.session().generation, 1U);

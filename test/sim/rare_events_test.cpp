@@ -25,6 +25,17 @@ TEST_P(RareEventsOf, every_kind_is_survived) {
 INSTANTIATE_TEST_SUITE_P(Recipes, RareEventsOf, ::testing::ValuesIn(own_subjects()),
                          [](const auto& of) { return of.param.name; });
 
+// Each of these seeds needs a safeguard that random runs reach about once in 10,000 seeds. test/mutants names the safeguards.
+TEST(RareEvents, the_rarest_sequences_are_survived) {
+  const std::vector<std::pair<exploration_subject, std::uint64_t>> cases{
+      {multi_lock_subject(), 205265},      {double_barrier_subject(), 206901}, {double_barrier_subject(), 209792},
+      {persistent_node_subject(), 205851}, {config_store_subject(), 211041},   {config_store_subject(), 214758}};
+  for (const auto& [recipe, seed] : cases) {
+    const auto run = play(recipe, draw_schedule(seed, {.rare_events = recipe.rare_events}));
+    EXPECT_FALSE(run.violated) << timeline(run);
+  }
+}
+
 TEST(RareEvents, every_kind_takes_effect_in_random_schedules) {
   for (const auto kind : all_rare_events()) {
     std::size_t done = 0;

@@ -619,7 +619,7 @@ TEST_F(ClaimElectionMachine, resigning_refused_is_reported_once_and_tried_again)
 TEST_F(ClaimElectionMachine, resigning_session_over_or_shut_down_ends_without_a_verdict) {
   resigning();
   EXPECT_EQ(m.answer("commit [check", errc::session_expired), lines{});
-  EXPECT_EQ(m.tell(session_over{}), (lines{"cold", "emit released ownership_lost", "finish"}));
+  EXPECT_EQ(m.tell(session_over{}), (lines{"cold", "emit released ownership_lost?", "finish"}));
   restart();
   resigning();
   EXPECT_EQ(m.tell(shut_down{}), (lines{"cold", "emit released closed", "finish"}));
@@ -710,7 +710,7 @@ TEST_F(ClaimElectionMachine, repairing_makes_the_epochs_parents_too) {
 TEST_F(ClaimElectionMachine, pausing_ends_with_the_session) {
   pausing();
   EXPECT_EQ(m.tell(cancel{}), lines{});
-  EXPECT_EQ(m.tell(session_over{}), (lines{"stop_timer", "cold", "emit released ownership_lost", "finish"}));
+  EXPECT_EQ(m.tell(session_over{}), (lines{"stop_timer", "cold", "emit released ownership_lost?", "finish"}));
 }
 
 }  // namespace

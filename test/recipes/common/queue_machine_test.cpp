@@ -614,7 +614,7 @@ TEST_P(QueueMachine, leaving_refused_is_reported_once_and_tried_again) {
 TEST_P(QueueMachine, leaving_session_over_ends_without_a_verdict) {
   releasing();
   EXPECT_EQ(m.answer("remove", errc::session_expired), lines{});
-  EXPECT_EQ(m.tell(session_over{}), (lines{"emit released ownership_lost", "finish"}));
+  EXPECT_EQ(m.tell(session_over{}), (lines{"emit released ownership_lost?", "finish"}));
 }
 
 TEST_P(QueueMachine, leaving_shut_down_ends_without_a_verdict) {

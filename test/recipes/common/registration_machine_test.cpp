@@ -304,7 +304,7 @@ TEST_F(RegistrationMachine, present_bad_version_looks_and_stores) {
 TEST_F(RegistrationMachine, present_suspended_and_reconnected_are_told) {
   reach_present();
   EXPECT_EQ(m.tell(suspended{}), lines{"emit 2 0 ''"});
-  EXPECT_EQ(m.tell(reconnected{}), lines{present});
+  EXPECT_EQ(m.tell(reconnected{}), (lines{present, "read /d/n watch"}));
 }
 
 TEST_F(RegistrationMachine, present_a_node_that_was_replaced_during_an_outage_is_not_removed) {

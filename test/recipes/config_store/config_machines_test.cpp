@@ -47,16 +47,17 @@ struct PublishMachine : ::testing::Test {
   [[nodiscard]] std::string switching(std::size_t history = 2) const {
     return "commit [set /s '" + index_of(history) + "' 3, remove /s/publisher-u1 -1]";
   }
+  static std::string removal(const std::string& part) { return "commit [check /s 4, remove /s/" + part + " -1]"; }
   static error refused(errc code, std::size_t at) { return error(code).set_failed_operation(at); }
   static reply_value committed() { return std::vector<transaction_result>(2); }
 
   lines upload(std::int64_t czxid = 20) {
-    EXPECT_EQ(m.tell(start{}), (lines{first, "exists /s", second}));
+    EXPECT_EQ(m.tell(start{}), (lines{first, "exists /s"}));
+    EXPECT_EQ(m.answer("commit", committed()), lines{});
     return m.answer("exists", stat_of(0, czxid, 3));
   }
   void switch_over() {
     upload();
-    EXPECT_EQ(m.answer("commit", committed()), lines{});
     EXPECT_EQ(m.answer(second, created{}), lines{switching()});
   }
   void clear_in_doubt() {
@@ -78,15 +79,16 @@ struct PublishMachine : ::testing::Test {
   }
 };
 
-TEST_F(PublishMachine, idle_start_writes_a_mark_with_the_first_part_and_all_parts_at_once) {
-  upload();
+TEST_F(PublishMachine, idle_start_writes_a_mark_with_the_first_part_and_then_the_other_parts) {
+  EXPECT_EQ(upload(), lines{second});
   EXPECT_FALSE(m.may_have_written());
 }
 
 TEST_F(PublishMachine, idle_takes_the_acl_of_all_nodes_from_the_settings) {
   m.restart(make(3, {{perms::all, "digest", "user"}}));
   const auto has_acl = ::testing::HasSubstr(" acl user");
-  EXPECT_THAT(m.tell(start{}), ::testing::ElementsAre(has_acl, "exists /s", has_acl));
+  EXPECT_THAT(m.tell(start{}), ::testing::ElementsAre(has_acl, "exists /s"));
+  EXPECT_THAT(m.answer("exists", stat_of(0, 20, 3)), ::testing::ElementsAre(has_acl));
 }
 
 TEST_F(PublishMachine, uploading_to_a_recreated_index_with_the_same_version_is_beaten) {
@@ -105,9 +107,10 @@ TEST_F(PublishMachine, uploading_all_there_switches_and_takes_the_mark_away) {
 }
 
 TEST_F(PublishMachine, uploading_a_part_whose_reply_was_lost_is_sent_again_and_ours_where_it_is_there) {
-  upload();
-  EXPECT_EQ(m.lose("commit"), lines{first});
+  m.tell(start{});
+  EXPECT_EQ(m.lose("commit"), (lines{first, "exists /s"}));
   EXPECT_EQ(m.answer("commit", refused(errc::node_exists, 0)), lines{});
+  EXPECT_EQ(m.answer("exists", stat_of(0, 20, 3)), lines{second});
   EXPECT_EQ(m.answer(second, errc::connection_loss), lines{second});
   EXPECT_EQ(m.answer(second, errc::node_exists), lines{switching()});
 }
@@ -246,16 +249,22 @@ TEST_F(PublishMachine, clearing_removes_the_parts_of_nobody_and_leaves_those_of_
   clear_in_doubt();
   const auto said = answer_clearing(index_of(), {"data-u1-0", "data-u1-1", "data-old-0", "data-dead-0", "data-dead-17",
                                                  "data-alive-0", "publisher-alive", "publisher-other", "mine"});
-  EXPECT_EQ(said, (lines{published, "remove /s/data-dead-0 -1", "remove /s/data-dead-17 -1"}));
-  EXPECT_EQ(m.answer("remove /s/data-dead-0", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("remove /s/data-dead-17", reply_value{}), lines{"finish"});
+  EXPECT_EQ(said, (lines{published, removal("data-dead-0"), removal("data-dead-17")}));
+  EXPECT_EQ(m.answer(removal("data-dead-0"), errc::no_node), lines{});
+  EXPECT_EQ(m.answer(removal("data-dead-17"), committed()), lines{"finish"});
+}
+
+TEST_F(PublishMachine, clearing_starts_again_if_the_index_has_changed) {
+  clear_in_doubt();
+  answer_clearing(index_of(), {"data-dead-0"});
+  EXPECT_EQ(m.answer(removal("data-dead-0"), refused(errc::bad_version, 0)), clearing);
 }
 
 TEST_F(PublishMachine, clearing_a_removal_that_was_lost_is_cleared_again) {
   clear_in_doubt();
   answer_clearing(index_of(), {"data-dead-0"});
-  EXPECT_EQ(m.lose("remove /s/data-dead-0"), lines{"remove /s/data-dead-0 -1"});
-  EXPECT_EQ(m.answer("remove /s/data-dead-0", errc::no_node), lines{"finish"});
+  EXPECT_EQ(m.lose(removal("data-dead-0")), lines{removal("data-dead-0")});
+  EXPECT_EQ(m.answer(removal("data-dead-0"), errc::no_node), lines{"finish"});
 }
 
 TEST_F(PublishMachine, clearing_session_over_with_the_verdict_given_ends_it) {

@@ -150,13 +150,16 @@ TEST_F(EnterMachine, looking_alone_with_a_forgotten_ready_waits) {
   EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::removed), look);
 }
 
-TEST_F(EnterMachine, looking_own_node_gone_joins_again) {
+TEST_F(EnterMachine, looking_own_node_gone_joins_again_under_a_new_name) {
+  const auto joins_again = [](const std::string& before, const std::string& now) {
+    return lines{"remove " + before + " -1", "create " + now + " ephemeral 'me'", "exists /b/ready watch", "list /b"};
+  };
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("list", names({"a"})), joining_lines);
-  EXPECT_EQ(m.answer("create", created{"/b/u1", stat_of(ours, 75)}), lines{});
+  EXPECT_EQ(m.answer("list", names({"a"})), joins_again("/b/u1", "/b/u2"));
+  EXPECT_EQ(m.answer("create", created{"/b/u2", stat_of(ours, 75)}), lines{});
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("list", errc::no_node), joining_lines) << "the directory too";
+  EXPECT_EQ(m.answer("list", errc::no_node), joins_again("/b/u2", "/b/u3")) << "the directory too";
 }
 
 TEST_F(EnterMachine, looking_a_ready_that_changes_meanwhile_is_looked_at_again) {
@@ -293,7 +296,8 @@ TEST_F(LeaveMachine, idle_another_session_has_lost_its_place) {
 }
 
 TEST_F(LeaveMachine, looking_own_node_gone_has_lost_its_place) {
-  EXPECT_EQ(begins_and_sees({"ready", "a"}), (lines{"emit failed ownership_lost", "finish"}));
+  EXPECT_EQ(begins_and_sees({"ready", "a"}), lines{"remove /b/m -1"});
+  EXPECT_EQ(m.answer("remove", errc::no_node), (lines{"emit failed ownership_lost", "finish"}));
 }
 
 TEST_F(LeaveMachine, looking_not_the_lowest_goes_and_waits_for_the_lowest) { waiting(); }

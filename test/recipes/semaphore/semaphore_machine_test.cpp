@@ -334,11 +334,11 @@ TEST_F(SemaphoreMachine, waiting_still_all_taken_arms_again) {
   EXPECT_EQ(m.answer("list", names({first, second, lease})), (lines{"list /s/leases watch"}));
 }
 
-TEST_F(SemaphoreMachine, waiting_ignores_what_the_session_has_to_say) {
+TEST_F(SemaphoreMachine, waiting_lists_the_leases_again_only_after_a_reconnect) {
   waiting();
   EXPECT_EQ(m.fire("list", watch_event_type::session_lost), lines{});
   EXPECT_EQ(m.tell(suspended{}), lines{});
-  EXPECT_EQ(m.tell(reconnected{}), lines{});
+  EXPECT_EQ(m.tell(reconnected{}), lines{"list /s/leases"});
 }
 
 TEST_F(SemaphoreMachine, waiting_cancel_removes_lock_and_lease) {
@@ -413,7 +413,7 @@ TEST_F(SemaphoreMachine, leaving_a_removal_whose_outcome_is_unknown_is_repeated)
 
 TEST_F(SemaphoreMachine, leaving_session_over_does_not_know_the_verdict) {
   releasing();
-  EXPECT_EQ(m.tell(session_over{}), (lines{"emit released ownership_lost", "finish"}));
+  EXPECT_EQ(m.tell(session_over{}), (lines{"emit released ownership_lost?", "finish"}));
 }
 
 // ---- sessions -------------------------------------------------------------------------------------------------------

@@ -211,7 +211,7 @@ TEST_F(SharedMutexMachine, downgrading_and_reviewing_shut_down_ends) {
 TEST_F(SharedMutexMachine, downgrading_goes_on_over_a_reconnect) {
   downgrading();
   EXPECT_EQ(m.tell(suspended{}), lines{});
-  EXPECT_EQ(m.tell(reconnected{}), lines{});
+  EXPECT_EQ(m.tell(reconnected{}), lines{"list /s"});
   EXPECT_EQ(m.answer("commit", std::vector<transaction_result>{}), shared);
 }
 

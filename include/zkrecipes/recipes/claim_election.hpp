@@ -64,6 +64,7 @@ class claim_election {
     std::optional<participant> other;  ///< The current leader, if it is another candidate.
   };
   /// Becomes the leader if there is none, and otherwise returns the current leader without waiting for it to leave.
+  /// That can be an earlier call of this client that was cancelled, and that is still deleting its znode.
   ///
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @par Errors

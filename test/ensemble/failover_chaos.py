@@ -291,7 +291,7 @@ class scenarios:
         self.servers.signal(member, signal.SIGKILL)
         request.communicate(timeout=PATIENCE_S)
         self.election.leader()
-        self.servers.start(member)
+        self.servers.start("--member", member)
         self.counts["servers killed and restarted"] += 1
 
     def play_burst(self, _):

@@ -41,10 +41,10 @@ class row_test final : public ::testing::Test {
     if (is_replay_) {
       EXPECT_EQ(cases_, 1U) << "there is no case " << pattern_;
     }
-    if (pattern_ != "*") return;
-    EXPECT_GT(most_requests_, 0U) << "the operation sends no request, so no fault has struck";
     const test_case plain{&row_, &row_.rivals.front(), timing::together, first, 1};
     EXPECT_EQ(events_of(plain), events_of(plain)) << "the same seed has to give the same history";
+    if (pattern_ != "*") return;
+    EXPECT_GT(most_requests_, 0U) << "the operation sends no request, so no fault has struck";
     for (const auto& known : row_.known) {
       EXPECT_TRUE(seen_.contains(&known)) << "this known failure is gone, so remove its line: " << known.reason;
     }

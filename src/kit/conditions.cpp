@@ -17,11 +17,13 @@ constexpr std::string_view guard_prefix = "_guard_";
 std::size_t set_at(transaction& writes, std::string path, std::string data, std::int32_t version) {
   const auto first = writes.operations().size();
   if (version == version_before_any) {
-    writes.set(path, {}, version).set(std::move(path), std::move(data));
+    writes.set(path, {}, version);
+    writes.set(std::move(path), std::move(data));
     return first + 1;
   }
   if (version == any_version) {
-    writes.set(path, std::move(data)).check(std::move(path), 0);
+    writes.set(path, std::move(data));
+    writes.check(std::move(path), 0);
   } else {
     writes.set(std::move(path), std::move(data), version);
   }

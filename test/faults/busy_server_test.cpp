@@ -17,7 +17,7 @@ namespace busy_server_test {
 using namespace std::chrono_literals;
 
 struct busy_server : ::testing::Test {
-  fault_id inject(const fault_rule& rule) { return zookeeper.faults().add(rule).value(); }
+  fault_id inject(const fault_rule& rule) const { return zookeeper.faults().add(rule).value(); }
 
   server zookeeper = server::start({.tick_time = 2s}).value();
 };

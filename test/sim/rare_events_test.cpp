@@ -8,9 +8,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class RareEventsOf : public ::testing::TestWithParam<exploration_subject> {};
+class rare_events_of : public ::testing::TestWithParam<exploration_subject> {};
 
-TEST_P(RareEventsOf, every_kind_is_survived) {
+TEST_P(rare_events_of, every_kind_is_survived) {
   std::size_t runs = 0;
   for (const auto kind : GetParam().rare_events) {
     for (std::uint64_t seed = 1; seed <= 4; ++seed) {
@@ -22,11 +22,11 @@ TEST_P(RareEventsOf, every_kind_is_survived) {
   EXPECT_GT(runs, 0U);
 }
 
-INSTANTIATE_TEST_SUITE_P(Recipes, RareEventsOf, ::testing::ValuesIn(own_subjects()),
+INSTANTIATE_TEST_SUITE_P(each_recipe, rare_events_of, ::testing::ValuesIn(own_subjects()),
                          [](const auto& of) { return of.param.name; });
 
 // Each of these seeds needs a safeguard that random runs reach about once in 10,000 seeds. test/mutants names the safeguards.
-TEST(RareEvents, the_rarest_sequences_are_survived) {
+TEST(random_rare_events, the_rarest_sequences_are_survived) {
   const std::vector<std::pair<exploration_subject, std::uint64_t>> cases{
       {multi_lock_subject(), 205265},      {double_barrier_subject(), 206901}, {double_barrier_subject(), 209792},
       {persistent_node_subject(), 205851}, {config_store_subject(), 211041},   {config_store_subject(), 214758}};
@@ -36,7 +36,7 @@ TEST(RareEvents, the_rarest_sequences_are_survived) {
   }
 }
 
-TEST(RareEvents, every_kind_takes_effect_in_random_schedules) {
+TEST(random_rare_events, every_kind_takes_effect_in_random_schedules) {
   for (const auto kind : all_rare_events()) {
     std::size_t done = 0;
     for (std::uint64_t seed = 1; seed <= 4; ++seed) {
@@ -47,7 +47,7 @@ TEST(RareEvents, every_kind_takes_effect_in_random_schedules) {
   }
 }
 
-TEST(RareEvents, a_schedule_has_only_those_that_it_asks_for) {
+TEST(random_rare_events, a_schedule_has_only_those_that_it_asks_for) {
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     for (const auto& one : draw_schedule(seed, {.rare_events = {step_kind::throttle}}).steps) {
       EXPECT_TRUE(!is_rare(one.kind) || one.kind == step_kind::throttle);
@@ -61,7 +61,7 @@ std::string_view wrong_with(const exploration_subject& recipe, std::vector<step>
   return run.violated ? run.violated->invariant : "nothing";
 }
 
-TEST(RareEvents, a_holder_whose_znode_was_deleted_may_overlap_only_until_its_lease_has_passed) {
+TEST(random_rare_events, a_holder_whose_znode_was_deleted_may_overlap_only_until_its_lease_has_passed) {
   const std::vector<step> steps{{.at = 0ms, .kind = step_kind::acquire, .whom = 0},
                                 {.at = 1000ms, .kind = step_kind::pause, .whom = 0, .span = 2s},
                                 {.at = 1010ms, .kind = step_kind::delete_tree},
@@ -70,7 +70,7 @@ TEST(RareEvents, a_holder_whose_znode_was_deleted_may_overlap_only_until_its_lea
   EXPECT_EQ(wrong_with(mutex_subject(), steps, {.recovery_timeouts = 0.1}), "one holder");
 }
 
-TEST(RareEvents, holders_whose_znodes_are_younger_than_the_deletion_never_overlap) {
+TEST(random_rare_events, holders_whose_znodes_are_younger_than_the_deletion_never_overlap) {
   auto lax = semaphore_subject();
   lax.permits = 1;
   EXPECT_EQ(wrong_with(lax, {{.at = 0ms, .kind = step_kind::delete_tree},
@@ -80,7 +80,7 @@ TEST(RareEvents, holders_whose_znodes_are_younger_than_the_deletion_never_overla
             "one holder");
 }
 
-TEST(RareEvents, a_session_that_outlives_the_limit_is_reported) {
+TEST(random_rare_events, a_session_that_outlives_the_limit_is_reported) {
   const std::vector<step> steps{{.at = 0ms, .kind = step_kind::acquire, .whom = 0},
                                 {.at = 1s, .kind = step_kind::drop_replies, .whom = 0, .span = 3s}};
   EXPECT_EQ(wrong_with(mutex_subject(), steps), "nothing");

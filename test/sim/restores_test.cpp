@@ -74,6 +74,7 @@ struct two_clients {
 
 struct restored_queue : ::testing::TestWithParam<rivals>, two_clients {
   held_flag first;
+  held_flag between;
   held_flag second;
 };
 
@@ -90,6 +91,21 @@ TEST_P(restored_queue, a_holder_gives_way_to_a_predecessor_that_has_returned) {
   EXPECT_EQ(other.session().state, session_state::connected);
   EXPECT_FALSE(second());
   early.resume();
+}
+
+TEST_P(restored_queue, a_waiter_whose_znode_is_gone_joins_again) {
+  GetParam().first(one, first);
+  ASSERT_TRUE(world.run_until([&] { return first != nullptr; }));
+  GetParam().first(one, between);
+  GetParam().second(one, between);
+  world.run_for(1s);
+  const auto snapshot = world.take_snapshot();
+  GetParam().second(other, second);
+  world.run_for(1s);
+  const auto znodes = world.nodes("/r").size();
+  world.restore_snapshot(snapshot);
+  world.run_for(3s);
+  EXPECT_EQ(world.nodes("/r").size(), znodes);
 }
 
 TEST_P(restored_queue, a_holder_keeps_its_grant_after_an_ordinary_reconnect) {
@@ -142,7 +158,8 @@ TEST_F(after_a_reconnect, a_refresh_shows_the_latest_data_whichever_request_is_t
     world.drop_connections(early);
     wait_for<void>(world, [&](auto done) { kept.async_set_data(data, std::move(done)); }).value();
     wait_for<void>(world, [&](auto done) { cache.async_refresh(std::move(done)); }).value();
-    EXPECT_EQ(cache.snapshot()->node->data, data);
+    const auto now = cache.snapshot();
+    EXPECT_EQ(now.node->data, data);
   }
 }
 

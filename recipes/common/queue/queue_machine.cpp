@@ -179,11 +179,15 @@ void queue_machine::on_change(watch_event_type change) {
   arm();  // the one-shot watch is spent on something else
 }
 
-/// Restored servers may have lost our znode, and the next in line would get the grant without another look. They may also have
-/// brought back a znode that a holder has waited for.
+/// Restored servers may have lost our znode, which no watch reports. They may also have brought back a znode that a holder has
+/// waited for. The next in line lists the queue, because it would get the grant without another look.
 void queue_machine::on_reconnected() {
   if (has_turn()) return check_turn();
-  if (predecessor_is_first_ && !settings_.list_when_woken) list_if_waiting();
+  if (state_name() != "arming" && state_name() != "waiting") return;
+  if (predecessor_is_first_ && !settings_.list_when_woken) return list();
+  ask_lasting(check_exists{own_->path}, [this](settled<stat_t> own) {
+    if (own.is(errc::no_node)) list_if_waiting();
+  });
 }
 
 bool queue_machine::has_turn() const noexcept { return holds_grant() || state_name() == "granting"; }

@@ -85,8 +85,9 @@ result<std::vector<file_report>> visit_log(const data_folder& folder, visitor vi
     logs.emplace_back().file = one;
     // What is wrong with the file itself comes up when it is read.
     auto opened = open(folder, logs.back());
-    held.push_back(opened && logs.size() <= most_open_logs ? *std::move(opened) : nullptr);
-    if (!opened && was_purged(folder, one.path)) {
+    const bool is_open = opened.has_value();
+    held.push_back(is_open && logs.size() <= most_open_logs ? *std::move(opened) : nullptr);
+    if (!is_open && was_purged(folder, one.path)) {
       logs.clear();
       held.clear();
     }

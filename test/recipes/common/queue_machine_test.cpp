@@ -490,7 +490,8 @@ TEST_P(QueueMachine, waiting_ignores_the_end_of_its_watch) {
 TEST_P(QueueMachine, waiting_stays_in_line_over_a_reconnect) {
   waiting();
   EXPECT_EQ(m.tell(suspended{}), lines{});
-  EXPECT_EQ(m.tell(reconnected{}), lines{});
+  EXPECT_EQ(m.tell(reconnected{}), lines{"exists " + own_path});
+  EXPECT_EQ(m.answer("exists", stat_t{}), lines{});
   EXPECT_EQ(m.fire("read", watch_event_type::removed), (lines{"list /e"}));
 }
 
@@ -498,7 +499,8 @@ TEST_P(QueueMachine, waiting_next_in_line_looks_for_its_znode_after_a_reconnect)
   waiting_next_in_line();
   EXPECT_EQ(m.tell(suspended{}), lines{});
   auto sent = m.tell(reconnected{});
-  if (sent.empty()) sent = m.fire("read", watch_event_type::removed);  // for the recipes that always list
+  if (sent == lines{"exists " + own_path})
+    sent = m.answer("exists", errc::no_node);  // for the recipes that always list
   EXPECT_EQ(sent, lines{"list /e"});
 }
 

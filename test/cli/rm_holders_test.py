@@ -3,6 +3,7 @@
 
 import signal
 import sys
+import time
 import unittest
 
 from kazoo.client import KazooClient
@@ -90,6 +91,64 @@ class removing(tool_test):
         self.assertEqual(run.wait(), 0)
         self.assertNotIn("warning", run.err())
         self.assert_deleted()
+
+    def lose_every_race(self):
+        """Starts the command beside followers that leave it no gap. Returns it, and a time before it replaced the leader."""
+        self.client.create("/app/leader_epoch", b"0")
+        self.client.create("/app/leader", ephemeral=True)
+        run = None
+        for epoch in (b"1", b"2", b"3"):
+            began = time.monotonic()
+            claim = self.client.transaction()
+            claim.delete("/app/leader")
+            claim.create("/app/leader", ephemeral=True)
+            claim.set_data("/app/leader", b"a")
+            claim.set_data("/app/leader_epoch", epoch)
+            written = claim.commit()[-1].version
+            run = run or self.start(TOOL, "rm", "-r", "/app", env=self.env)
+            wait_until(lambda: getattr(self.client.exists("/app/leader_epoch"), "version", None) != written, "the next step")
+        wait_until(lambda: "taking the place of a" in run.err(), "the replacement")
+        return run, began
+
+    def assert_occupied_for_a_lease(self, began):
+        wait_until(lambda: self.client.exists("/app/leader") is None, "the end of the replacement")
+        self.assertGreaterEqual(time.monotonic() - began, SESSION_MS / 1000)
+
+    def test_a_claim_is_replaced_if_the_followers_are_faster(self):
+        run, began = self.lose_every_race()
+        self.assert_occupied_for_a_lease(began)
+        self.assertEqual(run.wait(), 0)
+        self.assertNotIn("warning", run.err())
+        self.assert_deleted()
+
+    def test_a_replaced_claim_stays_occupied_after_an_interruption(self):
+        run, began = self.lose_every_race()
+        run.send(signal.SIGINT)
+        self.assert_occupied_for_a_lease(began)
+
+    def test_deleting_one_contender_leaves_the_others_alone(self):
+        self.contenders("mutex", 4)
+
+        def queue():
+            return [f"/app/mutex/{name}" for name in sorted(self.client.get_children("/app/mutex"), key=lambda name: name[-10:])]
+
+        first, second, third, fourth = queue()
+        self.succeeds("rm", "-r", third)
+        self.assertEqual(queue(), [first, second, fourth])
+        self.assertIn(b"is next in the queue", self.zkr("rm", "-r", second).stderr)
+        self.assertEqual(queue()[:2], [first, fourth])  # the third may have joined again
+        self.assertEqual(self.client.exists(first).version, 0)
+        self.assertRegex(self.zkr("rm", "-r", first).stderr.decode(), r"^zkr: asking [^\n]*\n$")
+        self.assertIsNone(self.client.exists(first))
+
+    def test_an_unreadable_directory_is_not_blamed_on_other_clients(self):
+        self.client.create("/app/hidden/child", makepath=True)
+        self.client.create("/app/hidden_member", ephemeral=True)
+        self.client.set_acls("/app/hidden", [make_acl("world", "anyone", admin=True)])
+        run = self.zkr("rm", "-r", "/app")
+        self.assertEqual(run.returncode, 1)
+        self.assertIn(b"/app/hidden: no_auth", run.stderr)
+        self.assertNotIn(b"keep changing", run.stderr)
 
     def test_partitions_are_released_first(self):
         # When it is stopped, the command notes whether the tree is still there.

@@ -8,8 +8,10 @@
 #include <map>
 
 #include "cli/common/contender_names.hpp"
+#include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "cli/partitions/group_text.hpp"
+#include "core/duration_text.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -22,6 +24,8 @@ namespace {
 constexpr const char* remover_id = "zkr rm";
 /// A waiter whose predecessor was first takes the lock without listing the queue again. No waiter behind two blockers does.
 constexpr std::ptrdiff_t blockers_per_queue = 2;
+/// After this many leaders of a claim election have been followed by another candidate, the next one is replaced.
+constexpr int most_leaders_asked = 2;
 
 bool has_marker(std::string_view path, std::string_view marker) {
   return recipes::parse_sequence(node_name(path), marker).has_value();
@@ -40,6 +44,12 @@ std::string_view exclusive_marker_beside(std::string_view other) {
   if (is_kazoos(node_name(other))) return contender_names::kazoos_lock;
   return is_reader(other) || has_marker(other, contender_names::writer) ? contender_names::writer
                                                                         : contender_names::mutex;
+}
+
+/// Returns how many contenders at the front of a queue must not be deleted. The next waiter takes the lock without listing
+/// the queue again, unless it is a ranked candidate.
+std::size_t count_staying(const std::vector<std::string>& queue, std::size_t holders) {
+  return recipes::priority_in(node_name(queue[holders])) ? holders : holders + 1;
 }
 
 /// The holder of a permit is in `<path>/leases`, and the queue for permits is `<path>/locks`.
@@ -61,6 +71,7 @@ takeover::takeover(const connection_settings& settings, client& with, operations
 
 bool takeover::advance(const scanned_tree& tree) {
   has_acted_ = false;
+  const auto& root = tree.znodes.front().path;
   std::set<std::string> queues;
   for (const auto& [path, stat] : tree.ephemerals) {
     if (stat.ephemeral_owner == session_ || !has_contender_name(path)) continue;
@@ -69,13 +80,13 @@ bool takeover::advance(const scanned_tree& tree) {
       queues.insert(directory);
     } else if (can_ask(directory, path)) {
       ask(directory, {.path = path});
-      if (node_name(directory) == "leases") queues.insert(join_path(parent_path(directory), "locks"));
+      if (node_name(directory) == "leases" && path != root) queues.insert(join_path(parent_path(directory), "locks"));
     }
   }
   for (const auto& directory : queues) {
     const auto leases = join_path(parent_path(directory), "leases");
     if (stop_.stop_requested() || given_up_.contains(directory)) continue;
-    take_queue(directory, node_name(directory) == "locks" && on_.exists(leases).has_value());
+    take_queue(directory, node_name(directory) == "locks" && on_.exists(leases).has_value(), root);
   }
   take_claims(tree);
   await_answers();
@@ -85,10 +96,18 @@ bool takeover::advance(const scanned_tree& tree) {
 
 // ---- queues ---------------------------------------------------------------------------------------------------------
 
+bool takeover::is_own(const stat_t& stat) const {
+  const auto owner = stat.ephemeral_owner;
+  return owner == session_ || (owner != 0 && occupant_ && owner == occupant_->session().id);
+}
+
 bool takeover::is_blocker(std::string_view path) const { return node_name(path).starts_with(blocker_prefix_); }
 
-void takeover::take_queue(const std::string& directory, bool is_of_semaphore) {
+void takeover::take_queue(const std::string& directory, bool is_of_semaphore, const std::string& root) {
   const auto children = on_.children(directory);
+  if (!children && children.error().code() == errc::no_auth)
+    return give_up(directory, "a client",
+                   "its contenders could not be listed: " + printable(children.error().message()));
   // Without a listing, nothing says that the contenders may be deleted.
   has_acted_ = has_acted_ || (!children && children.error().code() != errc::no_node);
   if (!children) return;
@@ -108,11 +127,36 @@ void takeover::take_queue(const std::string& directory, bool is_of_semaphore) {
   // The first in a semaphore's queue holds nothing yet. It goes on to a permit, and is asked then.
   const bool may_block =
       std::none_of(queue.begin(), queue.end(), [](const auto& one) { return is_kazoos(node_name(one)); });
+  if (parent_path(root) == directory) {
+    if (!is_of_semaphore) take_contender(directory, {.path = root, .may_block = may_block}, std::move(ahead), holders);
+    return;
+  }
   for (std::size_t i = 0; i < holders && !is_of_semaphore; ++i) {
     if (!can_ask(directory, ahead[i])) return;
     ask(directory, {.path = ahead[i], .may_block = may_block});
   }
   if (is_blocked || add_blockers(directory, queue)) send_back(ahead, holders);
+}
+
+/// For a tree that is one contender's znode. The lock stays, so its other contenders are left alone.
+void takeover::take_contender(const std::string& directory, detail::break_request contender,
+                              std::vector<std::string> queue, std::size_t holders) {
+  const auto position = static_cast<std::size_t>(std::find(queue.begin(), queue.end(), contender.path) - queue.begin());
+  if (position == queue.size()) return;
+  if (position < holders) {
+    if (can_ask(directory, contender.path)) ask(directory, std::move(contender));
+  } else if (const auto staying = count_staying(queue, holders); position >= staying) {
+    queue.resize(std::max(staying, holders + 1));
+    if (position >= queue.size()) queue.push_back(std::move(contender.path));
+    delete_waiters(queue, holders, queue.size() - 1);
+  } else {
+    given_up_.insert(directory);
+    fmt::print(
+        stderr,
+        "zkr: warning: deleting the znode of {}, which is next in the queue of {}. When the holder releases it, that "
+        "waiter may hold it beside another process until it notices the deletion; stop the waiter's process\n",
+        name_of(contender.path), printable(directory));
+  }
 }
 
 /// Queues up, so that no contender that comes later gets the lock.
@@ -133,16 +177,19 @@ bool takeover::add_blockers(const std::string& directory, const std::vector<std:
 
 /// Deletes the waiters that are certain to list the queue again. They join it behind the blockers, and never get the lock.
 void takeover::send_back(const std::vector<std::string>& ahead, std::size_t holders) {
+  if (ahead.size() > holders) delete_waiters(ahead, holders, count_staying(ahead, holders));
+}
+
+/// Deletes all but the first `staying` contenders, on the condition that the queue has not advanced.
+void takeover::delete_waiters(const std::vector<std::string>& ahead, std::size_t holders, std::size_t staying) {
   constexpr std::size_t most_at_once = 1000;
-  if (ahead.size() <= holders) return;
-  // The next waiter has to stay, unless it is a ranked candidate: those always list the queue.
-  const auto staying = recipes::priority_in(node_name(ahead[holders])) ? holders : holders + 1;
   for (auto end = ahead.size(); end > staying;) {
     transaction writes;
     writes.check(ahead.front()).check(ahead[holders]);
     for (std::size_t count = 0; count < most_at_once && end > staying; ++count) writes.remove(ahead[--end]);
-    has_acted_ = true;
-    if (!on_.commit(std::move(writes))) return;
+    const auto deleted = on_.commit(std::move(writes));
+    has_acted_ = has_acted_ || deleted || deleted.error().code() != errc::no_auth;
+    if (!deleted) return;
   }
 }
 
@@ -171,15 +218,65 @@ void takeover::take_claims(const scanned_tree& tree) {
     if (epoch && epoch->mzxid >= by_czxid.begin()->first) consider(outside, epoch->mzxid);
   }
 
+  bool has_replaced = false;
   for (const auto& [claim, epoch] : epochs) {
     if (!can_ask(claim, claim)) continue;
-    // The followers read before they claim, so this znode usually comes first. If it does not, the next leader is asked.
+    if (leaders_asked_[claim]++ >= most_leaders_asked) {
+      has_replaced = replace_claim(claim, epoch) || has_replaced;
+      continue;
+    }
+    // The followers read before they claim, so this znode comes first unless they are closer to the servers.
     auto occupy = [on = on_, path = claim, over = over_.get_token()](const watch_event& event) mutable {
       if (event.type != watch_event_type::removed || over.stop_requested()) return;
       on.async_create(path, remover_id, create_options{.mode = create_mode::ephemeral}, {});
     };
     (void)on_.children(claim, read_options{.watch = std::move(occupy)});  // new data does not use up such a watch
     ask(claim, {.path = claim, .epoch_path = epoch, .czxid = tree.ephemerals.at(claim).czxid});
+  }
+  if (has_replaced) outlast_leases();
+}
+
+/// Takes the leader's place in one transaction, which leaves the followers no gap. The new znode belongs to a session with the
+/// longest timeout, so it outlasts the leader's lease even if this process is killed.
+///
+/// @return True if the transaction may have been applied.
+bool takeover::replace_claim(const std::string& claim, const std::string& epoch_path) {
+  has_acted_ = true;
+  const auto name = name_of(claim);
+  const auto fail = [&](const error& why) {
+    if (!occupant_ || why.code() == errc::no_auth)
+      give_up(claim, name, "it could not be replaced: " + printable(why.message()));
+    return false;
+  };
+  if (!occupant_) {
+    auto settings = settings_;
+    settings.session_timeout = longest_session_request;
+    auto connected = client::connect(make_client_options(settings));
+    if (!connected) return fail(connected.error());
+    occupant_ = *std::move(connected);
+  }
+  const auto epoch = occupant_->get(epoch_path);
+  if (!epoch) return fail(epoch.error());
+  transaction writes;
+  recipes::set_at(writes, epoch_path, epoch->data, epoch->stat.version);  // fails the leader's renewals
+  writes.remove(claim).create(claim, remover_id, create_options{.mode = create_mode::ephemeral});
+  const auto replaced = occupant_->commit(std::move(writes));
+  if (!replaced && replaced.error().outcome() != outcome::unknown) return fail(replaced.error());
+  fmt::print(stderr, "zkr: taking the place of {} in {}; waiting about {} until its lease has ended\n", name,
+             printable(claim), format_duration(occupant_->session().timeout));
+  return true;
+}
+
+void takeover::outlast_leases() {
+  session_limit limit(settings_, *occupant_);
+  const auto began = boot_clock::now();
+  while (boot_clock::now() - began < limit.known() * 11 / 10) {
+    if (!is_interrupted(signals_, std::chrono::milliseconds(100))) continue;
+    fmt::print(stderr, "zkr: interrupted by a signal; the next leader is elected in about {}\n",
+               format_duration(occupant_->session().timeout));
+    with_.close();
+    std::fflush(stdout);
+    std::_Exit(exit_status::failure);  // closing the occupant's session would let a follower lead during the lease
   }
 }
 
@@ -204,8 +301,12 @@ void takeover::take_partitions(const scanned_tree& tree) {
 /// their election by now.
 void takeover::empty_group(const std::string& group) {
   const auto plans = on_.children(join_path(group, "plan"));
+  std::optional<error> denied;
+  if (!plans && plans.error().code() == errc::no_auth) denied = plans.error();
   for (std::size_t i = 0; plans && i < plans->names.size(); ++i) {
-    if (on_.remove(join_path(join_path(group, "plan"), plans->names[i]))) has_acted_ = true;
+    const auto removed = on_.remove(join_path(join_path(group, "plan"), plans->names[i]));
+    if (removed) has_acted_ = true;
+    if (!removed && removed.error().code() == errc::no_auth) denied = removed.error();
   }
   const auto find_owner = [&]() -> std::optional<std::string> {
     const auto owners = join_path(group, "owners");
@@ -215,6 +316,9 @@ void takeover::empty_group(const std::string& group) {
     return claim == claims->names.end() ? std::nullopt : std::optional(join_path(owners, *claim));
   };
   if (!find_owner()) return;
+  if (denied) return give_up(group, "a member", "it could not be asked: " + printable(denied->message()));
+  if (given_up_.contains(join_path(group, "planner")))
+    return give_up(group, "a member", "the planner could not be stopped, so it assigns the partitions again");
   has_acted_ = true;
   fmt::print(
       stderr,
@@ -269,11 +373,15 @@ void takeover::await_answers() {
   const auto outcomes = run_breaks(settings_, with_, std::move(requests), signals_, stop_);
   for (std::size_t i = 0; i < outcomes.size() && !stop_.stop_requested(); ++i) {
     const auto& [lock, holder] = asked[i];
-    if (!outcomes[i]) {
+    if (!outcomes[i])
       give_up(lock, name_of(holder), "it could not be asked: " + printable(outcomes[i].error().message()));
-    } else if (*outcomes[i] == detail::break_result::unanswered) {
+  }
+  // A client that waits for a permit does not respond while a holder that could not be asked keeps that permit.
+  const auto not_asked = given_up_;
+  for (std::size_t i = 0; i < outcomes.size() && !stop_.stop_requested(); ++i) {
+    const auto& [lock, holder] = asked[i];
+    if (outcomes[i] && *outcomes[i] == detail::break_result::unanswered && !not_asked.contains(lock))
       give_up(lock, name_of(holder), "its session is alive and has not responded, so it may be a client of Curator");
-    }
   }
 }
 
@@ -295,10 +403,10 @@ void takeover::give_up(const std::string& lock, const std::string& name, std::st
 void takeover::warn_of_others(const scanned_tree& tree) {
   std::vector<std::string_view> others;
   for (const auto& [path, stat] : tree.ephemerals) {
-    const bool is_dealt_with =
-        stat.ephemeral_owner == session_ || given_up_.contains(path) || given_up_.contains(parent_path(path)) ||
-        groups_.contains(parent_path(parent_path(path))) || (has_contender_name(path) && has_protected_name(path)) ||
-        recipes::tree_guard::is_guard_name(node_name(path));
+    const bool is_dealt_with = is_own(stat) || given_up_.contains(path) || given_up_.contains(parent_path(path)) ||
+                               groups_.contains(parent_path(parent_path(path))) ||
+                               (has_contender_name(path) && has_protected_name(path)) ||
+                               recipes::tree_guard::is_guard_name(node_name(path));
     if (!is_dealt_with) others.emplace_back(path);
   }
   if (others.empty() || std::exchange(has_warned_of_others_, true)) return;

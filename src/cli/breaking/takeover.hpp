@@ -1,5 +1,7 @@
 #pragma once
 
+#include <map>
+#include <optional>
 #include <set>
 #include <stop_token>
 #include <string>
@@ -29,10 +31,15 @@ class takeover {
   void warn_of_others(const scanned_tree& tree);
 
  private:
-  void take_queue(const std::string& directory, bool is_of_semaphore);
+  void take_queue(const std::string& directory, bool is_of_semaphore, const std::string& root);
+  void take_contender(const std::string& directory, detail::break_request contender, std::vector<std::string> queue,
+                      std::size_t holders);
   [[nodiscard]] bool add_blockers(const std::string& directory, const std::vector<std::string>& queue);
   void send_back(const std::vector<std::string>& ahead, std::size_t holders);
+  void delete_waiters(const std::vector<std::string>& ahead, std::size_t holders, std::size_t staying);
   void take_claims(const scanned_tree& tree);
+  [[nodiscard]] bool replace_claim(const std::string& claim, const std::string& epoch_path);
+  void outlast_leases();
   void take_partitions(const scanned_tree& tree);
   void empty_group(const std::string& group);
   [[nodiscard]] bool can_ask(const std::string& lock, const std::string& holder);
@@ -40,6 +47,7 @@ class takeover {
   void await_answers();
   void give_up(const std::string& lock, const std::string& name, std::string_view reason);
 
+  [[nodiscard]] bool is_own(const stat_t& stat) const;
   [[nodiscard]] bool is_blocker(std::string_view path) const;
   [[nodiscard]] std::string name_of(const std::string& holder);
 
@@ -51,6 +59,8 @@ class takeover {
   std::stop_source over_;  // ends the watches that wait for the end of a claim
   const std::int64_t session_;
   const std::string blocker_prefix_;
+  std::optional<client> occupant_;            // owns the znodes that have replaced claims
+  std::map<std::string, int> leaders_asked_;  // by the path of the claim
 
   // A lock is named by the directory of its holders, by the znode of its claim, or by its group.
   std::set<std::string, std::less<>> given_up_;

@@ -30,6 +30,8 @@ result<void> tree_removal::remove(const std::string& root) {
 result<void> tree_removal::remove_in_rounds(const std::string& root) {
   constexpr int most_rounds = 32;
   const auto on = with_.pinned();  // the znodes with which the command holds a lock end with this session
+  constexpr int most_denials = 3;
+  int denials = 0;
   std::optional<takeover> locks;
   for (int round = 0; round < most_rounds; ++round) {
     if (was_interrupted()) return error(errc::cancelled, "remove", root, "interrupted by a signal");
@@ -43,6 +45,8 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
     const auto deleted = delete_scanned(on, *tree, with_.session().id, [this] { return was_interrupted(); });
     if (!deleted.has_value()) return deleted.error();
     if (*deleted) return {};
+    // An unreadable znode that outlasts several deletions has children, which no round will find.
+    if (tree->denied && ++denials == most_denials) return *tree->denied;
   }
   if (locks) {
     fmt::print(stderr,

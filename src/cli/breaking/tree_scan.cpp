@@ -57,7 +57,11 @@ class tree_scanner : public std::enable_shared_from_this<tree_scanner> {
 
   void on_error(const scanned_tree::znode& one, const error& why) {
     if (why.code() == errc::no_auth) {
-      if (one.mzxid == 0 && has_contender_name(one.path)) found_.ephemerals.emplace(one.path, stat_t{});
+      if (one.mzxid == 0 && has_contender_name(one.path)) {
+        found_.ephemerals.emplace(one.path, stat_t{});
+      } else {
+        found_.denied = why;
+      }
     } else if (!failure_ && (why.code() != errc::no_node || &one == &found_.znodes.front())) {
       failure_ = why;
     }

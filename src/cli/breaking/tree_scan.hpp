@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "zkrecipes/operations.hpp"
@@ -19,6 +20,7 @@ struct scanned_tree {
   /// The ephemeral znodes by path. A znode whose metadata the server hides counts as one if it has the name of a contender, and
   /// its stat is all zero.
   std::map<std::string, stat_t, std::less<>> ephemerals;
+  std::optional<error> denied;  ///< The failed read of a znode that may have children which the scan could not list.
 };
 
 /// Whether a znode's name ends like that of a contender for a lock, a permit or a leadership.

@@ -3,6 +3,7 @@
 #include <signal.h>
 
 #include <memory>
+#include <thread>
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
@@ -11,6 +12,7 @@
 #include "cli/common/text.hpp"
 #include "cli/run/any_election.hpp"
 #include "cli/run/crash_options.hpp"
+#include "recipes/leader_election/ranks.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -50,6 +52,19 @@ result<participant> await_handoff(leader_election& election, const handoff_argum
   }
 }
 
+/// The library deletes the request in the background, and closing a client does not wait for a reconnect.
+void await_request_removal(client& with, std::int64_t session, const std::string& election) {
+  const auto request = recipes::handoff_path(election);
+  const auto deadline = boot_clock::now() + std::chrono::seconds(5);
+  while (boot_clock::now() < deadline) {
+    const auto found = with.exists(request, {}, {.timeout = deadline - boot_clock::now()});
+    if (found ? found->ephemeral_owner != session : found.error().code() != errc::timed_out) return;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  fmt::print(stderr, "zkr: warning: the request {} may block other handoffs until this command's session expires\n",
+             printable(request));
+}
+
 int hand_off(const connection_settings& with, const handoff_arguments& given) {
   // With a companion, the request of a killed zkr does not block other handoffs.
   auto client =
@@ -63,7 +78,9 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
   }
   signal_source signals({SIGTERM, SIGINT, SIGHUP});
   leader_election election(*client, {.path = given.path, .extra_lock_patterns = others_than(contender_names::latch)});
+  const auto session = client->session().id;
   const auto leader = await_handoff(election, given, with.timeout, signals);
+  await_request_removal(*client, session, given.path);
   if (!leader) {
     const bool may_go_on = leader.error().outcome() == outcome::unknown;
     return complain(leader.error(),

@@ -23,7 +23,9 @@ class reading_machine : public task_machine {
  protected:
   void fail_read(const error& why) {
     if (why.code() != errc::no_node) return fail(why);
-    fail(own_error(errc::no_node, "there is no work queue at this path; the first put or take creates it"));
+    fail(own_error(errc::no_node,
+                   "there is no work queue at this path, or the queue has lost its znode " + why.path() +
+                       "; the first put or take creates a new queue, and zkr doctor examines a damaged one"));
   }
 
   Value value_;

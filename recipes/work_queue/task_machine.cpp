@@ -51,9 +51,11 @@ void task_machine::await_first(const std::string& own, const std::function<bool(
 }
 
 error task_machine::damaged(const std::string& znode) const {
-  return error(errc::data_inconsistency, recipe, znode,
-               "the znode is missing or does not belong to a work queue; use another path, or delete " + path() +
-                   " while no client uses it");
+  return error(
+      errc::data_inconsistency, recipe, znode,
+      "the znode is missing or does not belong to a work queue; if " + path() +
+          " has just been deleted, try again, because a producer may have created a new queue there; otherwise "
+          "use another path, or stop all clients and save the tasks with zkr export before you delete it");
 }
 
 }  // namespace zkr::recipes::tasks

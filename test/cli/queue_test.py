@@ -85,6 +85,7 @@ class queue(tool_test):
     def test_limits_and_mistakes_are_reported(self):
         self.fails(1, "there is no work queue", "queue", "status", "/q")
         self.succeeds("queue", "put", "/q", "--capacity", "2", "a", "b")
+        self.fails(1, "is a work queue", "break", "/q")
         self.fails(75, "capacity of 2", "queue", "put", "/q", "--capacity", "2", "c")
         self.assertIn(b"uses 2 of its 2 places", self.zkr("doctor", "/q").stdout)
         self.fails(1, "4097 bytes", "queue", "put", "/q", "x" * 4097)

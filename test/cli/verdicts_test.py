@@ -241,7 +241,9 @@ class differing_data(fake_ensemble):
         for reply, kind in (("80: 1\n", "warnings"), ("", "problems")):
             servers = self.with_digests(reply, reply, reply)
             servers[2].answers["mntr"] = "zk_digest_mismatches_count\t3\n"
-            self.assertIn("empty no server", self.doctor(servers, kind, "mismatches")[0]["advice"])
+            advice = self.doctor(servers, kind, "mismatches")[0]["advice"]
+            self.assertIn("empty no server", advice)
+            self.assertEqual("now agree" in advice, kind == "warnings")
 
     def test_versions_that_lose_writes_are_a_warning(self):
         servers = self.make()

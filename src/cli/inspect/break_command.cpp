@@ -12,6 +12,7 @@
 #include "cli/common/signals.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/lock_status.hpp"
+#include "cli/inspect/queue_status.hpp"
 #include "cli/partitions/group_text.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -125,6 +126,12 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   }
   const auto found = read_lock_status(*with, given.path, {}, if_being_broken::include);
   if (!found) return complain(found.error());
+  if (found->contenders.empty() && is_work_queue(given.path, found->unknown)) {
+    return refuse_break(
+        "{} is a work queue, whose running tasks cannot be broken; stop the worker's process, which "
+        "`zkr who` shows",
+        printable(given.path));
+  }
   const auto holder = find_holder(*found, given);
   if (!holder) return exit_status::failure;
   const auto path = printable(given.path);

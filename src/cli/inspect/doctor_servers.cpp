@@ -239,13 +239,14 @@ void examine_data(const check_context& context, const data_survey& data, diagnos
   for (const auto& one : context.servers) {
     if (value_of(one.figures, "zk_digest_mismatches_count").value_or(0) <= 0) continue;
     const char* const what = "its data has differed from a leader's since it started (zk_digest_mismatches_count)";
-    const char* const advice =
-        "empty no server yet; with hash in 4lw.commands.whitelist, run zkr doctor again after 128 more writes to see "
-        "which server differs";
     if (data.digests_agree) {
-      found.warn(one.server.name, what, advice);
+      found.warn(one.server.name, what,
+                 "the servers now agree on their latest digest, so empty no server; the counter keeps its value until "
+                 "this server restarts, and only a further rise shows a new difference");
     } else {
-      found.add(one.server.name, what, advice);
+      found.add(one.server.name, what,
+                "empty no server yet; with hash in 4lw.commands.whitelist, run zkr doctor again after 128 more writes "
+                "to see which server differs");
     }
   }
 }

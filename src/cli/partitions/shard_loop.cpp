@@ -116,9 +116,10 @@ class shard_loop final : public command_loop {
   void give_up_group() {
     recreated_by_ = no_deadline;
     if (leaving_) return;
-    leave(complain(error(errc::no_node, "shard", settings_.group.path,
-                         "the partition group was deleted, or the servers have lost their data"),
-                   "run zkr shard with --count to create the group again"));
+    leave(complain(
+        error(errc::no_node, "shard", settings_.group.path,
+              "the partition group was deleted, or the servers have lost their data"),
+        "a running member never creates the group again, even with --restart; a new zkr shard --count process does"));
   }
 
   void start_job(partition given) {

@@ -38,7 +38,7 @@ class command_loop::loop_observer final : public observer {
   }
   void on_session(const session_info& session) override {
     if (verbose_) verbose_->on_session(session);
-    post_([] {});
+    post_([&loop = loop_, session] { loop.on_session(session); });
   }
   void on_background_error(const error& problem) override {
     post_([&loop = loop_, problem] { loop.on_background_error(problem); });
@@ -123,6 +123,17 @@ void command_loop::take_connection() {
   }
 }
 
+void command_loop::on_session(const session_info& session) {
+  if (connecting_) return;  // take_connection() reports a failure of the first attempt
+  if (session.cause == errc::auth_failed && !std::exchange(is_rejected_, true)) {
+    fmt::print(stderr, "zkr: authentication failed at {}; still trying; check the credentials\n",
+               printable(connection_.servers));
+  } else if (session.state == session_state::connected && std::exchange(is_rejected_, false)) {
+    has_reported_outage_ = false;
+    fmt::print(stderr, "zkr: a server has accepted the credentials\n");
+  }
+}
+
 void command_loop::on_background_error(const error& problem) {
   const auto text = problem.operation() == "scheduled_job" ? fmt::format("{}: {}", problem.path(), problem.detail())
                                                            : problem.message();
@@ -139,6 +150,7 @@ time_point command_loop::explain_wait() {
   if (is_connected && std::exchange(has_reported_outage_, false)) fmt::print(stderr, "zkr: a server has answered\n");
   if (now < explain_at_) return explain_at_;
   explain_at_ = no_deadline;
+  if (is_rejected_) return no_deadline;
   if (!is_connected) {
     has_reported_outage_ = true;
     fmt::print(stderr, "zkr: {} at {}; still waiting\n",

@@ -115,6 +115,7 @@ class command_loop {
   void on_signal(int number);
   void stop(int signal);
   void take_connection();
+  void on_session(const session_info& session);
   void take_reports(supervised_command& command);
   /// Prints what the tool is waiting for, once that has taken a while. @return when to call it again.
   time_point explain_wait();
@@ -133,7 +134,8 @@ class command_loop {
   std::optional<bool> was_connected_;
   time_point explain_at_ = no_deadline;
   bool has_reported_outage_ = false;
-  bool has_waited_ = false;  ///< The first wait for `awaited` is over, or has been explained.
+  bool is_rejected_ = false;  ///< Authentication has failed since the client was last connected.
+  bool has_waited_ = false;   ///< The first wait for `awaited` is over, or has been explained.
 };
 
 }  // namespace zkr::cli

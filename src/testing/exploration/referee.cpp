@@ -103,10 +103,12 @@ void referee::landed(const std::vector<landed_write>& writes, bool condition_rep
   }
 }
 
+bool referee::all_answered() const {
+  return std::none_of(calls_.begin(), calls_.end(), [](const auto& one) { return one.owed && one.answers == 0; });
+}
+
 void referee::finished() {
-  for (const auto& one : calls_) {
-    if (one.owed && one.answers == 0) return broken("one answer", "a call never completed");
-  }
+  if (!all_answered()) broken("one answer", "a call never completed");
 }
 
 }  // namespace zkr::testing

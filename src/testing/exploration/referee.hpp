@@ -51,6 +51,8 @@ class referee {
   void landed(const std::vector<landed_write>& writes, bool condition_repeats = false);
   /// All are closed: nothing is owed any more.
   void finished();
+  /// Whether every call that is owed an answer has got one.
+  [[nodiscard]] bool all_answered() const;
 
   void broken(std::string_view invariant, std::string text) {
     if (!first_) first_ = violation{invariant, std::move(text)};

@@ -258,6 +258,8 @@ void stage::clean_up(const std::vector<std::string>& own_nodes) {
     const auto found = left();
     if (!found.empty()) judge_.broken("nothing is left", found.front() + " still exists after all clients were closed");
   }
+  // A client without a connection waits for this long before it closes, in the hope of storing its accepted work.
+  (void)until([&] { return judge_.all_answered(); }, client_options().close_timeout / 2);
   if (!until([] { return false; }, bounds_.answer) && failed()) return;
   judge_.finished();
 }

@@ -43,6 +43,7 @@ void member_machine::on_session_over() {
 void member_machine::on_suspended() {
   if (!in_session_) return;
   record_.stale = plan_node_.stale = true;
+  routes_stale_ = routes_stale_ || routes_exist_;
   probe_slots();
   proceed();
 }

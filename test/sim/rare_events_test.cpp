@@ -29,7 +29,8 @@ INSTANTIATE_TEST_SUITE_P(each_recipe, rare_events_of, ::testing::ValuesIn(own_su
 TEST(random_rare_events, the_rarest_sequences_are_survived) {
   const std::vector<std::pair<exploration_subject, std::uint64_t>> cases{
       {multi_lock_subject(), 205265},      {double_barrier_subject(), 206901}, {double_barrier_subject(), 209792},
-      {persistent_node_subject(), 205851}, {config_store_subject(), 211041},   {config_store_subject(), 214758}};
+      {persistent_node_subject(), 205851}, {config_store_subject(), 211041},   {config_store_subject(), 214758},
+      {partition_group_subject(), 200961}};
   for (const auto& [recipe, seed] : cases) {
     const auto run = play(recipe, draw_schedule(seed, {.rare_events = recipe.rare_events}));
     EXPECT_FALSE(run.violated) << timeline(run);

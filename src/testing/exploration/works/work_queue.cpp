@@ -29,7 +29,11 @@ struct queue_member {
 class work_queue_work final : public exploration_work {
  public:
   work_queue_work(const simulation& world, const exploration_schedule& in)
-      : world_(world), random_(in.world.seed), where_(in.where), in_peace_(is_peaceful(in)) {
+      : world_(world),
+        random_(in.world.seed),
+        where_(in.where),
+        in_peace_(is_peaceful(in)),
+        may_be_half_deleted_(has_step(in, step_kind::delete_tree) && has_step(in, step_kind::restore)) {
     options_.retry_delay = std::chrono::milliseconds(100 * static_cast<int>(random_.below(3)));
     if (random_.below(4) == 0) options_.task_time_limit = std::chrono::seconds(2);
   }
@@ -82,6 +86,8 @@ class work_queue_work final : public exploration_work {
     for (auto* const one : all_) {
       if (one->owes_a_put && one->calls == 0) put(*one, {});
     }
+    // A backup can contain a half-deleted queue. Puts must then succeed or name the damage, but old tasks may be left.
+    if (may_be_half_deleted_) return all_.all([](const queue_member& one) { return !one.owes_a_put; });
     if (!all_.all([](const queue_member& one) { return one.calls == 0; })) return false;
     for (const auto* directory : {"/q/tasks/", "/q/taken/", "/q/later/", "/q/dead/"}) {
       if (!world_.nodes(directory).empty()) return false;
@@ -95,6 +101,10 @@ class work_queue_work final : public exploration_work {
   static constexpr std::uint64_t rejected = 3;
   static constexpr std::uint64_t plain = 4;
   static constexpr std::uint64_t finishes = 7;
+
+  static bool has_step(const exploration_schedule& in, step_kind kind) {
+    return std::any_of(in.steps.begin(), in.steps.end(), [kind](const step& one) { return one.kind == kind; });
+  }
 
   /// Without faults and cancellations, no client has a watch left over.
   static bool is_peaceful(const exploration_schedule& in) {
@@ -119,7 +129,8 @@ class work_queue_work final : public exploration_work {
     std::vector<std::string> data(1 + random_.below(2));
     for (auto& each : data) each = std::to_string(++names_);
     const auto judge = [this, &one, data, owed = one.owes_a_put](const result<std::int64_t>& first) {
-      if (first && owed) one.owes_a_put = false;
+      const bool names_damage = may_be_half_deleted_ && !first && first.error().code() == errc::data_inconsistency;
+      if (owed && (first || names_damage)) one.owes_a_put = false;
       if (!first) failed(first.error(), {errc::overloaded});
       for (std::size_t i = 0; i < data.size(); ++i) {
         if (first || first.error().outcome() == outcome::not_applied) expected_[data[i]] = first ? 1 : 0;
@@ -220,6 +231,7 @@ class work_queue_work final : public exploration_work {
   dice random_;
   const regime where_;
   const bool in_peace_;
+  const bool may_be_half_deleted_;
   work_queue_options options_{.path = "/q", .capacity = queue_capacity, .max_attempts = queue_attempts};
   crew<queue_member> all_;
   int names_ = 0;

@@ -233,21 +233,36 @@ void member_machine::refuse_path(const std::string& child) {
                                                     "\" shows; give the group a path of its own"));
 }
 
-/// Creates the configuration last, so that a group that has one is complete.
+/// Creates the configuration last, so that a group that has one is complete. It waits for the replies, because the
+/// configuration would overtake a directory that the server has throttled.
 void member_machine::create_group(bool with_config) {
+  struct progress {
+    std::size_t unanswered = group_directories.size();
+    bool lacks_parent = false;
+  };
   repair_ = false;
   make_directory(path(), {.acl = options_.acl});
-  for (const auto* name : group_directories) {
-    ask(create_node{paths() / name, {}, {.acl = options_.acl}}, {});
-  }
-  if (!with_config) return ask(fence{path()}, [this] { job_done(); });
+  const auto on_directory = [this, with_config, state = std::make_shared<progress>()](settled<created> made) {
+    state->lacks_parent = state->lacks_parent || made.is(errc::no_node);
+    if (--state->unanswered != 0) return;
+    if (!with_config) return ask(fence{path()}, [this] { job_done(); });
+    state->lacks_parent ? on_group_not_created(why_missing(path())) : create_config();
+  };
+  for (const auto* name : group_directories) ask(create_node{paths() / name, {}, {.acl = options_.acl}}, on_directory);
+}
+
+void member_machine::create_config() {
   const group_config config{first_count(), options_.standbys};
-  ask_behind(create_node{paths() / "config", to_text(config), {.acl = options_.acl}}, [this](settled<created> made) {
+  ask(create_node{paths() / "config", to_text(config), {.acl = options_.acl}}, [this](settled<created> made) {
     if (made || made.is(errc::node_exists)) return job_done();
-    const auto why = made.is(errc::no_node) ? why_missing(path()) : made.error();
-    if (!why) return job_done();
-    phase_ == phase::joining ? finish_with(why) : retry_later(*why);
+    on_group_not_created(made.is(errc::no_node) ? why_missing(path()) : made.error());
   });
+}
+
+/// @param why  Unset if another attempt may succeed.
+void member_machine::on_group_not_created(const std::optional<error>& why) {
+  if (!why) return job_done();
+  phase_ == phase::joining ? finish_with(why) : retry_later(*why);
 }
 
 void member_machine::admit(const group_config& config, int members) {

@@ -25,14 +25,20 @@ TEST_P(rare_events_of, every_kind_is_survived) {
 INSTANTIATE_TEST_SUITE_P(each_recipe, rare_events_of, ::testing::ValuesIn(own_subjects()),
                          [](const auto& of) { return of.param.name; });
 
-// Each of these seeds needs a safeguard that random runs reach about once in 10,000 seeds. test/mutants names the safeguards.
+// Each of these seeds needs a safeguard that random runs reach about once in 10,000 seeds.
 TEST(random_rare_events, the_rarest_sequences_are_survived) {
   const std::vector<std::pair<exploration_subject, std::uint64_t>> cases{
       {multi_lock_subject(), 205265},      {double_barrier_subject(), 206901}, {double_barrier_subject(), 209792},
       {persistent_node_subject(), 205851}, {config_store_subject(), 211041},   {config_store_subject(), 214758},
-      {partition_group_subject(), 200961}, {partition_group_subject(), 202447}};
+      {partition_group_subject(), 10108}};
   for (const auto& [recipe, seed] : cases) {
     const auto run = play(recipe, draw_schedule(seed, {.rare_events = recipe.rare_events}));
+    EXPECT_FALSE(run.violated) << timeline(run);
+  }
+  const auto group = partition_group_subject();
+  for (const auto seed : {200961U, 202447U}) {
+    const auto run = play(group, draw_schedule(seed, {.compatibility = server_compatibility::apache_3_8,
+                                                      .rare_events = group.rare_events}));
     EXPECT_FALSE(run.violated) << timeline(run);
   }
 }

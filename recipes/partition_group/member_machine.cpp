@@ -151,8 +151,7 @@ void member_machine::lose_guard() {
   probe_slots();
 }
 
-/// The reply tells the client that the znode is gone, so that it deletes the znode if a restore brings it back. The
-/// client does not look into the shared reads of read_all().
+/// The reply tells the client that the znode is gone, so that it deletes the znode if a restore brings it back.
 void member_machine::note_deletion(std::string own) { ask(check_exists{std::move(own)}, {}); }
 
 void member_machine::finish_with(std::optional<error> problem) {
@@ -359,10 +358,7 @@ void member_machine::withdraw() {
     present_ = record && is_ours(*record);
     const bool has_routes = routes && routes->stat.ephemeral_owner == session_id() && (present_ || !record);
     withdrawn_ = !present_ && !has_routes;
-    if (withdrawn_) {
-      for (const auto& own : reads) note_deletion(own);
-      return job_done();
-    }
+    if (withdrawn_) return job_done();
     auto writes = guarded();
     if (has_routes) remove_at(writes, reads[1], routes->stat.version);
     if (record) remove_at(writes, reads[0], record->stat.version);

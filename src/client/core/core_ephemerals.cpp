@@ -20,6 +20,9 @@ bool is_ephemeral_sequential(const wire::create_request& create) noexcept {
 bool is_ephemeral_create(const wire::create_request& create) noexcept {
   return has_mode(create, wire::create_flags::ephemeral) || is_ephemeral_sequential(create);
 }
+bool reads_owners(const call& one) noexcept {
+  return one.type == wire::opcode::exists || one.type == wire::opcode::get_data || one.type == wire::opcode::multi_read;
+}
 bool is_writing_transaction(const call& one) noexcept { return one.type == wire::opcode::multi && one.heartbeat == 0; }
 
 std::size_t ephemeral_cost(const wire::request& request, const ephemeral_budget& budget) {
@@ -72,7 +75,7 @@ void client_core::count_ephemerals(call& one, errc code, bool outcome_unknown, c
   const auto reserved = std::exchange(one.ephemeral_bytes, 0);
   ephemerals_.release(reserved);
   if (reserved == 0 && !ephemerals_.has_paths()) return;
-  if (one.type == wire::opcode::exists || one.type == wire::opcode::get_data) return count_read(one, code, body);
+  if (reads_owners(one)) return count_read(one, code, body);
   if (one.type == wire::opcode::remove) {
     if (outcome_unknown) return strays_.deletion_in_doubt(one.path);
     return count_deletion(one, one.path, code);
@@ -130,11 +133,23 @@ void client_core::count_deletion(const call& by, std::string_view path, errc cod
 // A read is how a recipe learns the outcome of a write whose reply was lost, or that another client has deleted its znode.
 void client_core::count_read(const call& one, errc code, const wire::reply& body) {
   if (!one.internal || creates_in_doubt_ || (code != errc::ok && code != errc::no_node)) return;
-  std::int64_t owner = 0;
-  if (const auto* found = std::get_if<wire::stat_reply>(&body)) owner = found->stat.ephemeral_owner;
-  if (const auto* found = std::get_if<wire::get_data_reply>(&body)) owner = found->stat.ephemeral_owner;
-  if (code == errc::no_node || owner != machine_.info().id) return count_deletion(one, one.path, errc::no_node);
-  name_ephemeral(one.path);
+  const auto count = [&](std::string_view path, const auto& answer) {
+    std::int64_t owner = 0;
+    if (const auto* found = std::get_if<wire::stat_reply>(&answer)) owner = found->stat.ephemeral_owner;
+    if (const auto* found = std::get_if<wire::get_data_reply>(&answer)) owner = found->stat.ephemeral_owner;
+    code == errc::ok&& owner == machine_.info().id ? name_ephemeral(path) : count_deletion(one, path, errc::no_node);
+  };
+  if (one.type != wire::opcode::multi_read) return count(one.path, body);
+  const auto* const answers = code == errc::ok ? std::get_if<wire::multi_reply>(&body) : nullptr;
+  if (answers == nullptr) return;
+  const auto request = one.encode();
+  const auto& reads = std::get<wire::multi_read_request>(request).operations;
+  for (std::size_t i = 0; i < std::min(reads.size(), answers->results.size()); ++i) {
+    const auto* const read = std::get_if<wire::get_data_request>(&reads[i]);
+    const auto* const failure = std::get_if<wire::error_result>(&answers->results[i]);
+    if (read != nullptr && (failure == nullptr || failure->code == errc::no_node))
+      count(read->path, answers->results[i]);
+  }
 }
 
 void client_core::continue_recount() {

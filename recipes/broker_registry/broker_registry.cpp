@@ -42,7 +42,9 @@ struct identity {
   /// The rules of PROTOCOL.md.
   [[nodiscard]] std::any judge(const node& rival, bool waited) const {
     const auto owner = rival.stat.ephemeral_owner;
-    if (waited || owner == client.session().id) return registration_machine::give_way{taken(path, rival)};
+    if (waited) return registration_machine::give_way{taken(path, rival)};
+    // A registration of this client that has just ended is still deleting its znode.
+    if (owner == client.session().id) return registration_machine::await_rival{rival.stat, std::chrono::seconds(1)};
     if (file && owner != 0 && owner == file->former()) return registration_machine::replace_rival{rival.stat};
     const auto record = recipes::parse_incarnation(rival.data);
     if (record && recipes::proven_dead(*record, ours)) return registration_machine::replace_rival{rival.stat};
@@ -80,11 +82,7 @@ void begin(const operations& client, const broker_registry_options& options, std
     if (!file) return done(std::move(file).error());
     us.file = *std::move(file);
   }
-  if (info.timestamp == 0) {
-    info.timestamp =
-        std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
-            .count();
-  }
+  if (info.timestamp == 0) info.timestamp = recipes::wall_clock_now(client).time_since_epoch().count();
   // Its time-out is known once there is a session.
   auto record = [client, info = std::move(info), ours = us.ours]() mutable {
     ours.session_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(client.session().timeout);

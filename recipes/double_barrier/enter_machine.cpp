@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -24,7 +25,7 @@ void enter_machine::begin() {
 
 void enter_machine::create() {
   enter("joining");
-  is_in_ = false;
+  is_in_ = waiting_ = false;
   create_once({own_->path, options_.id, {.mode = create_mode::ephemeral, .acl = options_.acl}},
               &enter_machine::on_created,
               directory_options{.mode = create_mode::container, .acl = options_.parent_acl});
@@ -43,33 +44,35 @@ void enter_machine::on_created(settled<created> made) {
 
 void enter_machine::look() {
   enter("looking");
-  ask(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_ready_changed);
+  waiting_ = false;
+  ask(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_change);
   ask_behind(list_children{path()}, &enter_machine::on_listed);
 }
 
 void enter_machine::look_behind() {
-  ask_behind(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_ready_changed);
+  ask_behind(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_change);
   ask_behind(list_children{path()}, &enter_machine::on_listed);
 }
 
 void enter_machine::on_ready(settled<stat_t> ready) {
   if (!ready && !ready.is(errc::no_node)) return give_up(ready.error());
   ready_ = ready ? std::optional(*ready) : std::nullopt;
-  waiting_ = look_again_ = false;
+  look_again_ = false;
 }
 
-void enter_machine::on_ready_changed() {
+void enter_machine::on_change() {
   look_again_ = true;
   if (waiting_) look();
 }
 
 void enter_machine::on_listed(settled<child_list> children) {
-  if (children.is(errc::no_node)) return create();  // which makes the directory again
+  // After a deletion the member joins under a new name, since a restore may bring back the znode with the old one.
+  if (children.is(errc::no_node)) return begin();
   if (!children) return give_up(children.error());
   auto members = children->names;
   std::erase(members, ready_name);
   const auto own = std::find(members.begin(), members.end(), node_name(own_->path));
-  if (own == members.end()) return create();  // somebody has removed it
+  if (own == members.end()) return begin();
   if (ready_ && ready_->mzxid > own_->stat.czxid) return succeed();
   if (members.size() >= static_cast<std::size_t>(options_.member_count)) return open(members);
   members.erase(own);
@@ -81,6 +84,10 @@ void enter_machine::wait() {
   if (look_again_) return look();
   go_on("waiting");
   waiting_ = true;
+  const auto on_own = [this](settled<node> own) {
+    if (own.is(errc::no_node)) on_change();
+  };
+  ask(read_node{own_->path, true}, on_own, &enter_machine::on_change);
 }
 
 /// There was a ready before us, and we are too few for another: is it of a round that goes on?
@@ -109,7 +116,7 @@ void enter_machine::open(const std::vector<std::string>& members) {
     writes.check(join_path(options_.path, name));
   }
   if (ready_) {
-    writes.set(ready_path(), {}, ready_->version);
+    set_at(writes, ready_path(), {}, ready_->version);
   } else {
     writes.create(ready_path(), {}, {.mode = create_mode::persistent, .acl = options_.acl});
   }
@@ -135,6 +142,7 @@ void enter_machine::give_up(const error& why) {
 }
 
 void enter_machine::on_cancel() {
+  waiting_ = false;
   if (is_in_) discard(own_->path);
   end();
 }

@@ -4,6 +4,7 @@
 
 #include "recipes/double_barrier/enter_machine.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
 
@@ -44,7 +45,10 @@ void leave_machine::decide(std::vector<std::string> members) {
   others_are_there_ = !members.empty();
   std::sort(members.begin(), members.end());
   if (std::exchange(first_look_, false)) {
-    if (!own_is_there_) return fail(own_error(errc::ownership_lost, "another client deleted the member's znode"));
+    if (!own_is_there_) {
+      discard(path());
+      return fail(own_error(errc::ownership_lost, "another client deleted the member's znode"));
+    }
     round_ = members;
   }
   // Who is not of our round has entered since: somebody who has left already may be in again, waiting for us.
@@ -52,7 +56,7 @@ void leave_machine::decide(std::vector<std::string> members) {
   if (round_.empty()) return clear();
   const bool we_are_lowest = own_is_there_ && own_name_ < round_.front();
   watch(we_are_lowest ? round_.back() : round_.front());
-  if (own_is_there_ && !we_are_lowest) remove({path()});
+  if (own_is_there_ && !we_are_lowest) remove(remove_node{path()});
 }
 
 /// By a read, whose watch is left only where there is a node. It needs the right to read the node, without which servers tell of
@@ -73,15 +77,23 @@ void leave_machine::watch(const std::string& name) {
 /// All of our round are gone but us. What we were told by goes before us: a next round cannot begin while we are in.
 void leave_machine::clear() {
   enter("clearing");
-  if (ready_ && !others_are_there_) remove({join_path(directory_, ready_name), ready_->version});
-  if (own_is_there_) remove({path()});
+  if (ready_ && !others_are_there_) {
+    commit guarded;
+    if (own_is_there_) guarded.writes.check(path());  // or it may be the ready of a recreated barrier
+    remove_at(guarded.writes, join_path(directory_, ready_name), ready_->version);
+    remove(std::move(guarded));
+  }
+  // Even if another client has deleted our znode: the reply tells our client to delete it again if a restore brings it back.
+  if (own_is_there_ || !has_removed_own_) remove(remove_node{path()});
   go_on_when_answered();
 }
 
 /// Our node, or ready.
-void leave_machine::remove(remove_node which) {
+void leave_machine::remove(operation which) {
   ++removing_;
-  const auto removed = [this, own = which.path == path()](settled<no_data> gone) {
+  const bool own = std::holds_alternative<remove_node>(which);
+  has_removed_own_ = has_removed_own_ || own;
+  const auto removed = [this, own](settled<reply_value> gone) {
     if (own && !gone && !gone.is(errc::no_node)) return fail(own_error(gone.error()));
     if (gone.is(errc::no_auth)) report(gone.error());
     --removing_;

@@ -24,6 +24,12 @@ class claim_lease_machine final : public settled_machine {
   const std::int64_t session_;
 };
 
+bool is_open_to_members(const acl_list& acl) {
+  std::int32_t granted = acl.empty() ? perms::all : 0;
+  for (const auto& entry : acl) granted |= entry.scheme == "world" ? entry.perms : 0;
+  return (granted & perms::read) != 0 && (granted & perms::write) != 0;
+}
+
 }  // namespace
 
 class member_hub::lease_listener final : public driver::listener {
@@ -47,11 +53,14 @@ class member_hub::lease_listener final : public driver::listener {
   const std::vector<std::shared_ptr<claim>> claims_;
 };
 
-member_hub::member_hub(operations client, partition_group_options options, partition_handlers handlers)
+member_hub::member_hub(operations client, partition_group_options options, partition_handlers handlers,
+                       const operations& for_handlers)
     : client_(std::move(client)),
       options_(std::move(options)),
       handlers_(std::make_shared<partition_handlers>(std::move(handlers))),
-      gate_(client_, {}) {}
+      has_on_revoked_(static_cast<bool>(handlers_->on_revoked)),
+      for_handlers_(for_handlers),
+      gate_(for_handlers_, {}) {}
 
 // ---- joining and leaving --------------------------------------------------------------------------------------------
 
@@ -64,14 +73,42 @@ void member_hub::join(handler<void> done, call_options wait) {
     }
     done(std::move(how));
   };
-  limit(client_, "join", std::move(answered), wait, [this](handler<void> answer) {
+  limit(client_, "join", std::move(answered), wait, [this, &wait](handler<void> answer) {
     joining_ = std::move(answer);
-    driver::run(client_, std::make_unique<member_machine>(options_, shared_from_this()), shared_from_this());
+    is_open_to_members(options_.acl) ? start(false) : look_at_acls(wait);
   });
+}
+
+void member_hub::look_at_acls(const call_options& wait) {
+  const group_paths paths{options_.path};
+  auto on_listed = [self = shared_from_this(), paths, wait](const result<child_list>& members) {
+    if (!members || members->names.empty()) return self->start(false);
+    auto on_read = [self](const result<acl_list>& found) { self->start(found && is_open_to_members(*found)); };
+    on_machine_thread(self->client_)
+        .async_get_acl(paths.of("members", members->names.front()), std::move(on_read), wait);
+  };
+  on_machine_thread(client_).async_children(paths / "members", std::move(on_listed), {}, wait);
+}
+
+/// The epochs and checkpoints that a member creates outlive it, so its ACL must not shut out the members that are running.
+void member_hub::start(bool shuts_others_out) {
+  if (shuts_others_out) {
+    return std::exchange(joining_, nullptr)(
+        error(errc::invalid_argument, group_recipe, options_.path,
+              "the group is open to world:anyone, but acl is not, so the running members could not use this member's "
+              "znodes; leave acl unset, or set the ACL on all znodes of the group first"));
+  }
+  driver::run(client_, std::make_unique<member_machine>(options_, shared_from_this()), shared_from_this());
 }
 
 void member_hub::leave(leave_request how, handler<void> done) {
   std::unique_lock lock(mutex_);
+  if (joined_ && !failed_ && !first_grace_) first_grace_ = how.grace;
+  if (first_grace_ && how.grace > *first_grace_) {
+    lock.unlock();
+    return done(error(errc::invalid_state, group_recipe, options_.path,
+                      "the member has already begun to leave, and can no longer reserve its partitions for that long"));
+  }
   if (!joined_ || failed_ || ended_) {
     const error early(errc::invalid_state, group_recipe, options_.path, "the member has not joined; call join first");
     auto verdict = joined_ && !failed_ ? ended_.value_or(early) : early;
@@ -82,6 +119,14 @@ void member_hub::leave(leave_request how, handler<void> done) {
   const auto member = driver_.lock();
   lock.unlock();
   if (member) member->tell(how);
+}
+
+void member_hub::await_end(handler<void> done) {
+  std::unique_lock lock(mutex_);
+  const auto verdict = ended_;
+  if (!verdict) std::swap(on_end_, done);
+  lock.unlock();
+  if (verdict) done(*verdict);
 }
 
 void member_hub::stop() noexcept {
@@ -105,7 +150,7 @@ void member_hub::on_joined() {
     const std::scoped_lock lock(mutex_);
     joined_ = true;
   }
-  run_planner(client_, options_.path, options_.id, options_.acl, planning_.get_token());
+  run_planner(on_machine_thread(client_), options_.path, options_.id, options_.acl, planning_.get_token());
   std::exchange(joining_, nullptr)(result<void>());
 }
 
@@ -116,13 +161,28 @@ void member_hub::on_emit(const emit& what) {
 void member_hub::on_finish() {
   planning_.request_stop();
   std::vector<handler<void>> waiting;
+  handler<void> on_end;
   {
     const std::scoped_lock lock(mutex_);
     ended_ = verdict_;
     waiting.swap(leaving_);
+    std::swap(on_end, on_end_);
   }
+  on_end(verdict_);
   std::exchange(joining_, nullptr)(verdict_ ? error(errc::closed, "join", options_.path) : verdict_.error());
-  for (auto& done : waiting) done(verdict_);
+  answer_leaving(std::move(waiting));
+}
+
+/// The caller may destroy the group next, so the calls of `on_revoked` come first, unless they take too long.
+void member_hub::answer_leaving(std::vector<handler<void>> waiting) {
+  if (waiting.empty()) return;
+  auto answer = [waiting = std::move(waiting), verdict = verdict_](const result<void>& /*in_time*/) mutable {
+    for (auto& done : waiting) done(verdict);
+  };
+  if (!has_on_revoked_) return answer({});
+  limit(client_, "leave", std::move(answer), {.timeout = options_.drain_timeout}, [this](handler<void> in_time) {
+    run_handler(for_handlers_, [in_time = std::move(in_time)]() mutable { in_time({}); });
+  });
 }
 
 // ---- partitions -----------------------------------------------------------------------------------------------------
@@ -144,19 +204,20 @@ void member_hub::on_plan(const member_plan& plan) {
   }
 }
 
-void member_hub::on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) {
+void member_hub::on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session, std::string guard) {
   {
     const std::scoped_lock lock(mutex_);
     for (const auto& one : claims) one->member = driver_;
   }
   const group_paths paths{options_.path};
-  take_grant lease{paths.of("owners", claims.front()->number), claims.front()->token, paths / "owners"};
+  take_grant lease{paths.of("owners", claims.front()->number), claims.front()->token, std::move(guard)};
   driver::run(client_, std::make_unique<claim_lease_machine>(std::move(lease), session),
               std::make_shared<lease_listener>(shared_from_this(), std::move(claims)));
 }
 
 void member_hub::hand_out(const std::shared_ptr<const grant>& lease, const std::shared_ptr<claim>& one) {
-  if (one->revoked.stop_requested() || one->over.stop_requested()) return tell_member(*one, std::nullopt, {});
+  const bool closes = client_.session().state == session_state::closed;
+  if (closes || one->revoked.stop_requested() || one->over.stop_requested()) return tell_member(*one, std::nullopt, {});
   const group_paths paths{options_.path};
   auto part = zkr::detail::make_part(
       lease, {paths.of("owners", one->number), paths.of("epochs", one->number), one->epoch}, one->over.get_token(),

@@ -15,13 +15,17 @@ class member_hub final : public driver::listener,
                          public member_events,
                          public std::enable_shared_from_this<member_hub> {
  public:
-  member_hub(operations client, partition_group_options options, partition_handlers handlers);
+  /// The callbacks run on the executor of `for_handlers`.
+  member_hub(operations client, partition_group_options options, partition_handlers handlers,
+             const operations& for_handlers);
 
   /// The callbacks run for as long as the result exists.
   [[nodiscard]] subscription callbacks() const { return gate_.handle(); }
-  // Both handlers run on the client's inner strand, or inside the call.
+  // These handlers run on the client's inner strand, or inside the call.
   void join(handler<void> done, call_options wait);
   void leave(leave_request how, handler<void> done);
+  /// Calls `done` when the member has left, for whatever reason. Call the function at most once.
+  void await_end(handler<void> done);
   /// Leaves without waiting.
   void stop() noexcept;
   [[nodiscard]] bool has_failed() const noexcept { return failed_.load(); }
@@ -36,16 +40,21 @@ class member_hub final : public driver::listener,
 
   void on_joined() override;
   void on_plan(const member_plan& plan) override;
-  void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) override;
+  void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session, std::string guard) override;
   void on_claim_over(const std::shared_ptr<claim>& one) override;
   void on_checkpoint_lost(const error& why) override;
 
+  void look_at_acls(const call_options& wait);
+  void start(bool shuts_others_out);
+  void answer_leaving(std::vector<handler<void>> waiting);
   void hand_out(const std::shared_ptr<const grant>& lease, const std::shared_ptr<claim>& one);
   void report_standby(int number, bool is_standby);
 
   const operations client_;
   const partition_group_options options_;
   const std::shared_ptr<partition_handlers> handlers_;  // used on the client's executor
+  const bool has_on_revoked_;
+  const operations for_handlers_;
   const report_gate gate_;
   std::stop_source planning_;
   std::atomic<bool> failed_ = false;
@@ -61,7 +70,9 @@ class member_hub final : public driver::listener,
   bool joined_ = false;
   bool stopped_ = false;
   std::optional<result<void>> ended_;
+  std::optional<duration> first_grace_;  ///< Of the first request to leave, which is the one that counts.
   std::vector<handler<void>> leaving_;
+  handler<void> on_end_;
 };
 
 }  // namespace zkr::recipes::partitions

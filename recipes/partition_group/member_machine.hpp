@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -7,6 +8,7 @@
 
 #include "recipes/partition_group/claim.hpp"
 #include "recipes/partition_group/group_machine.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 
 namespace zkr::recipes::partitions {
@@ -18,7 +20,8 @@ class member_events {
   virtual void on_joined() = 0;
   virtual void on_plan(const member_plan& plan) = 0;
   /// One transaction of this session has claimed these partitions. Each claim must be released with tell_member().
-  virtual void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session) = 0;
+  /// The claims end with the znode `guard`.
+  virtual void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session, std::string guard) = 0;
   virtual void on_claim_over(const std::shared_ptr<claim>& one) = 0;
   /// The server has not confirmed a checkpoint that `set_checkpoint` had accepted, and the member will not send it again.
   virtual void on_checkpoint_lost(const error& why) = 0;
@@ -71,18 +74,29 @@ class member_machine final : public group_machine {
 
   void begin() override;
   void on_session_over() override;
+  void on_suspended() override;
   void on_cancel() override;
   void on_told(const std::any& what) override;
   void on_end() override { forget_partitions(); }
   void on_trouble(const error& why) override;
   bool start_job() override;
 
+  void make_guard();
+  void lose_guard();
+  void note_deletion(std::string own);
+  [[nodiscard]] transaction guarded() const { return guard_ ? guard_->begin() : transaction(); }
+  void finish_with(std::optional<error> problem);
+
+  /// The count with which this member creates the group, or 0 if it does not.
+  [[nodiscard]] int first_count() const noexcept { return std::max(options_.count, options_.initial_count); }
   void open_group();
   void check_path_is_free();
   void check_directories_are_empty(const std::vector<std::string>& names);
   void refuse_path(const std::string& child);
   void wait_for_group(const error& why);
   void create_group(bool with_config);
+  void create_config();
+  void on_group_not_created(const std::optional<error>& why);
   void admit(const group_config& config, int members);
   void keep_record(const node* found);
   void write_record(transaction writes);
@@ -99,6 +113,8 @@ class member_machine final : public group_machine {
   void assign(member_plan plan);
   [[nodiscard]] bool is_wanted(int number) const;
   void pursue(int number);
+  void set_aside(int number, const error& why);
+  void probe_slots();
   void probe();
   void take_probe(int number, const std::optional<node>& owner, const std::optional<node>& epoch);
   void await_release(int number);
@@ -117,12 +133,15 @@ class member_machine final : public group_machine {
   const std::shared_ptr<member_events> events_;
   member_terms terms_;
   std::string instance_;
+  /// Every transaction checks it. What the member knows about its znodes was read or written after the guard was created.
+  std::optional<tree_guard> guard_;
   phase phase_ = phase::joining;
   bool in_session_ = false;
   bool opened_ = false;
   bool repair_ = false;  ///< A directory of the group is missing.
   bool present_ = false;
   bool withdrawn_ = false;
+  bool owes_reservation_ = false;  ///< It leaves for a restart, and its plan does not have the grace period yet.
   tag rival_timer_ = 0;
   followed record_;
   followed plan_node_;
@@ -138,7 +157,8 @@ class member_machine final : public group_machine {
   std::set<int> to_probe_;
   std::map<int, bool> to_claim_;  ///< With true if the epoch znode exists.
   std::set<int> to_write_;
-  std::set<int> waiting_;  ///< For another owner's release, or for the pause after our own.
+  std::set<int> waiting_;    ///< For another owner's release, or for the end of a pause.
+  std::set<int> forbidden_;  ///< Reported by set_aside(), and not claimed since.
 };
 
 }  // namespace zkr::recipes::partitions

@@ -29,18 +29,28 @@ struct finish_call {
   std::string claim;
 };
 
-/// Holds one claim until the task is finished or given up.
+/// The message that the client has begun to close. It follows every call that the application has made before.
+struct client_closes {};
+
+/// Holds one claim until the task is finished or given up. A closing client waits for that, unless the application is still
+/// working on the task, because a claim that outlives its session counts as a failed attempt.
 class claim_holder_machine final : public task_machine {
  public:
-  claim_holder_machine(std::shared_ptr<queue_service> service, std::shared_ptr<claim_link> link)
+  claim_holder_machine(std::shared_ptr<queue_service> service, std::shared_ptr<claim_link> link,
+                       std::shared_ptr<void> open)
       : task_machine(service->setup()),
         service_(std::move(service)),
         link_(std::move(link)),
+        open_(std::move(open)),
         claim_path_(at().taken + '/' + link_->claim.name.text()) {}
 
  private:
   void begin() override {
     if (session_id() != link_->claim.session_id) return end();
+    open_ = keep_open(setup_->client, [own = link_->receiver] {
+      if (const auto receiver = own.lock()) receiver->tell(client_closes{});
+    });
+    if (setup_->is_closed()) return stop_holding({});
     ask_for_grant({claim_path_, link_->claim.fencing_token, claim_path_});
   }
   void on_grant_given() override {
@@ -54,13 +64,22 @@ class claim_holder_machine final : public task_machine {
   void on_grant_ended() override { stop_holding("the worker's lease ran out"); }
   void on_end() override {
     answer_in_doubt(errc::closed);
+    link_->claim.attended->erase(link_->claim.name.text());
     service_.reset();
+    open_.reset();
+  }
+  void on_close() {
+    if (finishing_ || unfinished_) return;
+    if (was_granted() && !link_->is_unseen) return open_.reset();
+    drop_grant();
+    stop_holding({});
   }
 
   // ---- finishing ----
 
   void on_told(const std::any& what) override {
     if (const auto* shared = std::any_cast<shared_outcome>(&what)) return on_shared(*shared);
+    if (std::any_cast<client_closes>(&what) != nullptr) return on_close();
     const auto& call = std::any_cast<const std::shared_ptr<finish_call>&>(what);
     if (!holds_grant()) return;
     if (finishing_) return call->answer(own_error(errc::invalid_state, "wait for the earlier call of finish()"));
@@ -112,8 +131,18 @@ class claim_holder_machine final : public task_machine {
     } else {
       go_on("held");
       act(move_grant{claim_path_, claim_path_});  // resumes the checks
+      if (setup_->is_closed()) on_close();
     }
-    answer_later(call, is_lost ? call->lost() : results.error());
+    answer_later(call, is_lost ? call->lost() : as_error_of_writes(results.error()));
+  }
+
+  /// For the caller, `ownership_lost` means that the claim has ended.
+  [[nodiscard]] error as_error_of_writes(const error& why) const {
+    if (why.code() != errc::ownership_lost || why.path() == claim_path_) return why;
+    error own(errc::bad_version, "finish", why.path(),
+              "the grant of an only_while condition has ended, so nothing was written");
+    if (const auto index = why.failed_operation()) own.set_failed_operation(*index);
+    return own;
   }
 
   void finished() {
@@ -138,8 +167,8 @@ class claim_holder_machine final : public task_machine {
     if (!unfinished_) {
       const std::scoped_lock lock(link_->mutex);
       if (now() >= deadline_) reason = "the task exceeded its time limit";
-      unfinished_ =
-          link_->verdict.value_or(failure{was_granted() ? after_failure::retry : after_failure::put_back, reason});
+      const bool counts = was_granted() && !link_->is_unseen;
+      unfinished_ = link_->verdict.value_or(failure{counts ? after_failure::retry : after_failure::put_back, reason});
     }
     if (!finishing_ && !std::exchange(giving_up_, true)) give_task_up();
   }
@@ -158,6 +187,7 @@ class claim_holder_machine final : public task_machine {
 
   std::shared_ptr<queue_service> service_;
   const std::shared_ptr<claim_link> link_;
+  std::shared_ptr<void> open_;
   const std::string claim_path_;
   time_point deadline_ = no_deadline;
   std::shared_ptr<finish_call> finishing_;
@@ -204,6 +234,11 @@ class claim_listener final : public driver::listener {
   unique_function<void()> release_;
 };
 
+const claim_record& seen(claim_link& link) noexcept {
+  link.is_unseen = false;
+  return link.claim;
+}
+
 void note_failure(const std::shared_ptr<claim_link>& link, std::string reason, after_failure next) {
   if (!link) return;
   if (reason.size() > longest_text) reason.resize(longest_text);
@@ -212,15 +247,11 @@ void note_failure(const std::shared_ptr<claim_link>& link, std::string reason, a
 }
 
 /// `done` runs on a thread of the library, or inside this call.
-void begin_finish(const operations& client, const grant& held, const claim_link& link, transaction writes,
-                  handler<void> done, const call_options& wait) {
-  auto judged = [done = std::move(done)](result<void> verdict) mutable {
-    if (verdict || (verdict.error().code() != errc::timed_out && verdict.error().code() != errc::cancelled)) {
-      return done(std::move(verdict));
-    }
-    done(std::move(verdict).error().set_sent(outcome::unknown));
-  };
-  limit(client, "finish", std::move(judged), with_default_timeout(wait), [&](handler<void> limited) {
+void begin_finish(const operations& client, const grant& held, claim_link& link, transaction writes, handler<void> done,
+                  const call_options& wait) {
+  link.is_unseen = false;
+  link.was_finish_called = true;
+  limit_write(client, "finish", std::move(done), with_default_timeout(wait), [&](handler<void> limited) {
     auto call = std::make_shared<finish_call>(std::move(writes), std::move(limited), held.path());
     if (const auto receiver = link.receiver.lock(); receiver && held.held()) receiver->tell(std::move(call));
   });
@@ -228,9 +259,11 @@ void begin_finish(const operations& client, const grant& held, const claim_link&
 
 }  // namespace
 
-void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim) {
+void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim, std::shared_ptr<void> open) {
+  claim.attended->insert(claim.name.text());
   const auto link = std::make_shared<claim_link>(std::move(claim));
-  driver::run(call->service->setup()->client, std::make_unique<claim_holder_machine>(call->service, link),
+  driver::run(call->service->setup()->client,
+              std::make_unique<claim_holder_machine>(call->service, link, std::move(open)),
               std::make_shared<claim_listener>(call, link));
 }
 
@@ -241,12 +274,18 @@ namespace zkr {
 claimed_task::claimed_task(grant&& given, std::shared_ptr<recipes::tasks::claim_link> link) noexcept
     : grant(std::move(given)), link_(std::move(link)) {}
 
-std::int64_t claimed_task::id() const noexcept { return link_ ? link_->claim.name.task.id : 0; }
-std::int32_t claimed_task::attempt() const noexcept { return link_ ? link_->claim.name.task.attempts : 0; }
+std::int64_t claimed_task::id() const noexcept { return link_ ? recipes::tasks::seen(*link_).name.task.id : 0; }
+std::int32_t claimed_task::attempt() const noexcept {
+  return link_ ? recipes::tasks::seen(*link_).name.task.attempts : 0;
+}
 
 const std::string& claimed_task::data() const noexcept {
   static const std::string none;
-  return link_ ? link_->claim.data : none;
+  return link_ ? recipes::tasks::seen(*link_).data : none;
+}
+
+void may_be_discarded(claimed_task& task) noexcept {
+  if (task.link_) task.link_->is_unseen = true;
 }
 
 result<void> claimed_task::finish(transaction writes, call_options wait) {

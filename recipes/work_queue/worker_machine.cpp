@@ -20,11 +20,13 @@ class worker_machine final : public serving_machine {
   static constexpr std::size_t key_length = 16;
 
   void serve() override {
-    service_.reset();
+    claiming_ = {};
+    if (worker_is_gone_) forget_worker();
+    if (std::exchange(has_reconnected_, false) && !worker_path_.empty()) return clear_restored();
     if (waiting_.empty()) return leave_line();
     const bool all_wait = std::all_of(waiting_.begin(), waiting_.end(), [](const auto& call) { return call->waits; });
     if (worker_path_.empty()) return join_workers();
-    if (!all_wait) return look(false);
+    if (!all_wait) return *is_sweeping_ ? void() : look(false);
     if (place_.empty()) return saw_nothing_ || conflicts_ >= most_conflicts ? join_line() : look(false);
     if (!is_first_) return;
     if (!saw_nothing_) return look(false);
@@ -32,7 +34,7 @@ class worker_machine final : public serving_machine {
   }
 
   void forget_session() override {
-    service_.reset();
+    claiming_ = {};
     place_.clear();
     watches_ = {};
     forget_worker();
@@ -40,7 +42,15 @@ class worker_machine final : public serving_machine {
   void forget_worker() {
     std::exchange(sweeper_, {}).request_stop();
     worker_path_.clear();
+    worker_is_gone_ = false;
+    for (const auto& call : waiting_) call->has_swept = false;  // The sweep may have been cut short.
     leave_line();
+  }
+  /// The server may have been restored from a backup, and no watch reports that a znode has become older.
+  void on_reconnected() override {
+    has_reconnected_ = true;
+    saw_nothing_ = false;
+    resume();
   }
   void on_cancel() override {
     if (!worker_path_.empty()) discard(worker_path_);
@@ -49,7 +59,7 @@ class worker_machine final : public serving_machine {
   }
   void on_end() override {
     sweeper_.request_stop();
-    service_.reset();
+    claiming_ = {};
     serving_machine::on_end();
   }
 
@@ -62,9 +72,43 @@ class worker_machine final : public serving_machine {
                 [this](settled<created> made) {
                   if (!made) return made.is(errc::no_node) ? repair(at().workers) : fail_calls(made.error());
                   worker_path_ = made->path;
-                  start_sweeper(setup_, worker_path_, session_id(), sweeper_.get_token());
+                  start_sweeper(setup_, worker_path_, session_id(), clock_, sweeper_.get_token());
+                  watch_worker(worker_path_);
                   step_done();
                 });
+  }
+
+  /// Without its znode a worker has no sweeper, so it must not wait for a claim to find out.
+  void watch_worker(const std::string& own) {
+    if (own != worker_path_) return;
+    const auto on_read = [this, own](settled<node> found) {
+      if (own != worker_path_ || !found.is(errc::no_node)) return;
+      worker_is_gone_ = true;
+      resume();
+    };
+    ask(read_node{own, true}, on_read, [this, own] { watch_worker(own); });
+  }
+
+  /// A backup can contain claims and places in the line that this worker has given up since. No other client deletes them
+  /// while the worker lives.
+  void clear_restored() {
+    busy_ = true;
+    ask(list_children{at().idle}, [this](settled<child_list> line) {
+      if (!line) return;
+      for (const auto& name : line->names) {
+        auto place = at().idle + '/' + name;
+        if (name.starts_with(key_ + '.') && place != place_) discard(std::move(place));
+      }
+    });
+    ask_behind(list_children{at().taken}, [this](settled<child_list> claims) {
+      if (!claims) return step_done();
+      for (const auto& name : claims->names) {
+        const auto claim = claim_name::parse(name);
+        if (!claim || claim->worker != key_ || attended_->contains(name)) continue;
+        end_attempt(*claim, {after_failure::put_back, {}}, 0);
+      }
+      step_done();
+    });
   }
 
   // ---- the line of idle workers ----
@@ -75,6 +119,7 @@ class worker_machine final : public serving_machine {
     create_once({at().idle + '/' + name, {}, mode(create_mode::ephemeral_sequential)}, [this](settled<created> made) {
       if (!made) return made.is(errc::no_node) ? repair(at().idle) : fail_calls(made.error());
       place_ = made->path;
+      repaired_ = false;
       await_first(
           place_, [this, place = place_] { return place == place_; },
           [this](const std::optional<error>& problem) { on_first(problem); });
@@ -126,6 +171,7 @@ class worker_machine final : public serving_machine {
   }
 
   void on_ends(settled<node> tail_node) {
+    if (setup_->is_closed()) return fail_calls(own_error(errc::closed));
     if (!head_ || !tail_node) {
       const auto why = head_ ? tail_node.error() : head_.error();
       watches_ = {};
@@ -140,9 +186,25 @@ class worker_machine final : public serving_machine {
     choose(*first, end->next, std::min(wanted, work_queue::max_take_batch));
     if (!claims_.empty()) return claim(*first);
     for (const auto& call : std::exchange(waiting_, {})) {
-      call->waits || !call->in_flight ? waiting_.push_back(call) : call->done({});
+      call->waits || !call->in_flight || !call->has_swept ? waiting_.push_back(call) : call->done({});
     }
+    sweep_for_tries();
     step_done();
+  }
+
+  /// A worker that only tries may be gone before its sweeper has made any task ready.
+  void sweep_for_tries() {
+    std::shared_ptr<queue_call> trying;
+    for (const auto& call : waiting_) {
+      if (!call->waits && !std::exchange(call->has_swept, true)) trying = call;
+    }
+    if (!trying) return;
+    *is_sweeping_ = true;
+    auto swept = [is_sweeping = is_sweeping_, trying](const result<void>&) {
+      *is_sweeping = false;
+      trying->service->wake(*trying);
+    };
+    sweep_once(setup_, worker_path_, session_id(), clock_, std::move(swept), sweeper_.get_token());
   }
 
   /// Fills `claims_`, and advances the head past them.
@@ -162,10 +224,11 @@ class worker_machine final : public serving_machine {
 
   void claim(const head& advanced) {
     saw_nothing_ = false;
-    service_ = waiting_.front()->service;
+    claiming_ = {waiting_.front()->service, keep_open(setup_->client)};
     sent_at_ = now();
     transaction writes;
-    writes.set(at().taken, advanced.text(), head_->stat.version).check(worker_path_);
+    writes.check(worker_path_);  // It is older than the read of the head, so the queue is still the same.
+    head_result_ = set_at(writes, at().taken, advanced.text(), head_->stat.version);
     for (const auto& one : claims_) writes.create(path_of(one), {}, mode(create_mode::persistent));
     write(commit{std::move(writes)}, &worker_machine::on_claimed, &worker_machine::resolve_claim);
   }
@@ -180,10 +243,13 @@ class worker_machine final : public serving_machine {
   }
 
   void on_claimed(settled<committed> results) {
-    if (results) return read_tasks(results->front().stat.mzxid, {results->front().stat.mtime, now()});
+    if (results) {
+      const auto& written = results->at(head_result_).stat;
+      return read_tasks(written.mzxid, {written.mtime, now()});
+    }
     if (results.is(errc::bad_version)) return back_off(is_first_ ? 0 : ++conflicts_);
     if (!results.is(errc::no_node)) return fail_calls(results.error());
-    if (results.error().failed_operation() == 1U) forget_worker();  // another client has deleted the worker's znode
+    if (results.error().failed_operation() == 0U) forget_worker();  // another client has deleted the worker's znode
     step_done();
   }
 
@@ -192,7 +258,7 @@ class worker_machine final : public serving_machine {
     leave_line();
     unread_ = claims_.size();
     for (auto& one : claims_) {
-      one = {std::move(one.name), {}, worker_path_, session_id(), token, clock};
+      one = {std::move(one.name), {}, worker_path_, session_id(), token, clock, attended_};
       read_task(one);
     }
   }
@@ -208,19 +274,20 @@ class worker_machine final : public serving_machine {
         return (void)after(std::chrono::milliseconds(10), [this, &one] { read_task(one); });
       } else {
         report(found.error());
-        fail_unread(std::exchange(one, {}), found.error());
+        end_attempt(one.name, {after_failure::retry, found.error().message()}, one.clock.ms_at(now()));
+        one.name.task.id = 0;
       }
       if (--unread_ == 0) hand_out();
     });
   }
 
-  /// An attempt at a task that this worker cannot read has failed.
-  void fail_unread(const claim_record& one, const error& why) {
+  /// Gives up a claim that has no machine.
+  void end_attempt(const claim_name& claim, const failure& why, std::int64_t now_ms) {
     transaction writes;
-    add_failure(writes, at(), options(), one.name, {after_failure::retry, why.message()}, one.clock.ms_at(now()));
-    ask(commit{std::move(writes)}, [this, one, why](settled<committed> results) {
+    add_failure(writes, at(), options(), claim, why, now_ms);
+    ask(commit{std::move(writes)}, [this, claim, why, now_ms](settled<committed> results) {
       if (!results && !results.is(errc::no_node))
-        after(pause_after_rejection, [this, one, why] { fail_unread(one, why); });
+        after(pause_after_rejection, [this, claim, why, now_ms] { end_attempt(claim, why, now_ms); });
     });
   }
 
@@ -233,14 +300,14 @@ class worker_machine final : public serving_machine {
       const auto left = static_cast<std::size_t>(claims_.end() - next);
       if (waiting_.empty()) {
         auto& surplus = *waiting_.emplace_back(std::make_shared<queue_call>());
-        surplus.service = service_;
+        surplus.service = claiming_.service;
         surplus.abandoned = true;
         surplus.most = left;
       }
       const auto call = std::move(waiting_.front());
       waiting_.pop_front();
       call->granting = std::min(call->most, left);
-      for (auto count = call->granting; count > 0; --count) start_claim(call, std::move(*next++));
+      for (auto count = call->granting; count > 0; --count) start_claim(call, std::move(*next++), claiming_.open);
     }
     step_done();
   }
@@ -249,6 +316,11 @@ class worker_machine final : public serving_machine {
   std::string worker_path_;
   std::stop_source sweeper_;
   std::uint64_t serial_ = 0;
+  const std::shared_ptr<std::set<std::string>> attended_ = std::make_shared<std::set<std::string>>();
+  const std::shared_ptr<leader_clock> clock_ = std::make_shared<leader_clock>();
+  const std::shared_ptr<bool> is_sweeping_ = std::make_shared<bool>(false);  // For calls that do not wait.
+  bool worker_is_gone_ = false;
+  bool has_reconnected_ = false;
 
   std::string place_;  // The znode in `idle`, if there is one.
   bool is_first_ = false;
@@ -257,9 +329,13 @@ class worker_machine final : public serving_machine {
   int conflicts_ = 0;
 
   result<node> head_ = error(errc::no_node);
-  std::vector<claim_record> claims_;        // Those of the current step.
-  std::shared_ptr<queue_service> service_;  // Keeps the worker alive while these claims have no machines.
+  std::vector<claim_record> claims_;  // Those of the current step.
+  struct {
+    std::shared_ptr<queue_service> service;
+    std::shared_ptr<void> open;
+  } claiming_;  // Keeps the worker and its session alive while these claims have no machines.
   time_point sent_at_;
+  std::size_t head_result_ = 0;  // The index of the head in the results of the current transaction.
   std::size_t unread_ = 0;
 };
 

@@ -22,6 +22,11 @@ target_sources(
     manual.cpp
     manual_command.cpp
     tool.cpp
+    breaking/break_runner.cpp
+    breaking/takeover.cpp
+    breaking/tree_deletion.cpp
+    breaking/tree_removal.cpp
+    breaking/tree_scan.cpp
     common/acl_check.cpp
     common/acl_text.cpp
     common/command_line.cpp
@@ -33,9 +38,9 @@ target_sources(
     common/read_file.cpp
     common/runnable.cpp
     common/server_clock.cpp
-    common/shell_command.cpp
     common/signals.cpp
     common/stat_text.cpp
+    common/surroundings.cpp
     common/text.cpp
     common/text_table.cpp
     files/defaults_text.cpp
@@ -80,9 +85,9 @@ target_sources(
     nodes/write_commands.cpp
     queue/queue_command.cpp
     queue/work_loop.cpp
+    partitions/checkpoint_files.cpp
     partitions/group_findings.cpp
     partitions/group_text.cpp
-    partitions/partition_job.cpp
     partitions/partitions_command.cpp
     partitions/shard_command.cpp
     partitions/shard_loop.cpp
@@ -96,7 +101,6 @@ target_sources(
     run/handoff_command.cpp
     run/health_check.cpp
     run/event_printer.cpp
-    run/holder.cpp
     run/holder_loop.cpp
     run/job_arguments.cpp
     run/kill_policy.cpp
@@ -105,6 +109,7 @@ target_sources(
     run/reaper_process.cpp
     run/register_command.cpp
     run/register_loop.cpp
+    run/supervised_command.cpp
     run/supervising_child.cpp
     run/supervisor.cpp
     run/supervisor_messages.cpp
@@ -126,6 +131,7 @@ target_sources(
     transfer/end_options.cpp
     transfer/export_command.cpp
     transfer/export_file.cpp
+    transfer/guarded_removal.cpp
     transfer/helper_login.cpp
     transfer/import_command.cpp
     transfer/import_file.cpp
@@ -134,9 +140,13 @@ target_sources(
     transfer/location.cpp
     transfer/mirror.cpp
     transfer/mirror_pass.cpp
+    transfer/move.cpp
     transfer/node_removal.cpp
     transfer/node_source.cpp
+    transfer/queue_merges.cpp
     transfer/sequence_counters.cpp
+    transfer/source_checks.cpp
+    transfer/target_types.cpp
     trees/edit.cpp
     trees/find.cpp
     trees/grep.cpp

@@ -16,13 +16,17 @@ target_sources(
     turn.cpp
     watcher.cpp
     core/call_queue.cpp
+    core/accepted_work.cpp
     core/client_core.cpp
     core/core_calls.cpp
     core/core_chroot.cpp
     core/core_crash.cpp
+    core/core_earlier_session.cpp
     core/core_ephemerals.cpp
+    core/core_orderly_close.cpp
     core/core_polls.cpp
     core/core_session.cpp
+    core/core_strays.cpp
     core/core_support.cpp
     core/core_trees.cpp
     core/core_watches.cpp
@@ -45,9 +49,11 @@ target_sources(
     session/ephemeral_budget.cpp
     session/followed_servers.cpp
     session/host_list.cpp
+    session/recipe_znodes.cpp
     session/server_support.cpp
     session/session_machine.cpp
     session/session_ticket.cpp
+    session/stray_search.cpp
     watch/root_audit.cpp
     watch/subscription.cpp
     watch/watch_budget.cpp
@@ -86,7 +92,9 @@ zkr_public_headers(
   observer.hpp
   operations.hpp
   recipes/kit/actions.hpp
+  recipes/kit/conditions.hpp
   recipes/kit/driver.hpp
+  recipes/kit/contender_data.hpp
   recipes/kit/events.hpp
   recipes/kit/helpers.hpp
   recipes/kit/sequence.hpp

@@ -107,6 +107,14 @@ void await_first_session(const std::shared_ptr<detail::client_core>& core, handl
   auto answered = [core, done = std::move(done), deadline, stop = wait.stop,
                    is_retry](const result<stat_t>& root) mutable {
     if (root) return done({});
+    auto& clock = core->runtime().clock();
+    const auto retry_at = clock.now() + detail::pause_after_throttled_start;
+    if (root.error().code() == errc::throttled && retry_at + detail::pause_after_throttled_start < deadline) {
+      clock.schedule(retry_at, [core, done = std::move(done), left = deadline - retry_at, stop, is_retry]() mutable {
+        await_first_session(core, std::move(done), {.timeout = left, .stop = stop}, is_retry);
+      });
+      return;
+    }
     const auto& options = core->options();
     const bool saved_session_is_over = !is_retry && options.resume && root.error().code() == errc::session_lost;
     if (!saved_session_is_over || options.on_session_loss != session_loss::reopen) {
@@ -245,6 +253,10 @@ void client::async_set_servers(std::string hosts, handler<void> done, call_optio
 result<session_ticket> client::ticket() const {
   const auto& core = recipe_access::core(*this);
   if (!core) return error(errc::closed, "ticket");
+  if (core->options().close_on_crash) {
+    return error(errc::invalid_state, "ticket", {},
+                 "close_on_crash closes the session when this process exits, so no other process could resume it");
+  }
   return core->ticket();
 }
 
@@ -266,7 +278,7 @@ void client::async_close(handler<void> done, call_options wait) {
   auto deliver = done ? handler<void>(recipes::on_handlers(*this, std::move(done))) : handler<void>();
   recipes::limit(*this, "close", std::move(deliver), wait, [&](handler<void> limited) {
     const auto finish = std::make_shared<handler<void>>(std::move(limited));
-    const auto closing = core->begin_close([finish] { (*finish)({}); });
+    const auto closing = core->begin_orderly_close([finish] { (*finish)({}); });
     core->watched().close();
     if (!closing) (*finish)({});
   });

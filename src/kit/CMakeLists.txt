@@ -3,6 +3,9 @@ target_sources(
   zkrecipes
   PRIVATE
     commit_traces.cpp
+    conditions.cpp
+    contender_data.cpp
+    contender_write.cpp
     idempotent.cpp
     idempotent_commit.cpp
     lock_break.cpp

@@ -161,6 +161,7 @@ class background_remover final : public std::enable_shared_from_this<background_
     const auto now = core_->session();
     own_ephemeral_ = seen.ephemeral_owner != 0 && seen.ephemeral_owner == now.id;
     steps_ = operations(core_, core_->inner_executor(), own_ephemeral_ ? now.generation : 0);
+    if (!own_ephemeral_) open_ = core_->keep_open({});
   }
 
   void look() {
@@ -188,6 +189,12 @@ class background_remover final : public std::enable_shared_from_this<background_
         });
         return;
       case errc::bad_version: return look();  // changed between the look and the removal
+      case errc::throttled:
+      case errc::request_timeout: {
+        auto& clock = core_->runtime().clock();
+        clock.schedule(clock.now() + std::chrono::milliseconds(100), [self = shared_from_this()] { self->look(); });
+        return;
+      }
       case errc::session_lost:
         if (own_ephemeral_) return;
         if (core_->options().on_session_loss == session_loss::reopen) return look();
@@ -205,6 +212,7 @@ class background_remover final : public std::enable_shared_from_this<background_
   const stat_t seen_;
   bool own_ephemeral_ = false;
   operations steps_;
+  std::shared_ptr<void> open_;
 };
 
 }  // namespace

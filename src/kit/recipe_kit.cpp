@@ -4,7 +4,7 @@
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/deferred_work.hpp"
 #include "client/dispatch/gate.hpp"
-#include "client/uuid.hpp"
+#include "client/session/uuid.hpp"
 #include "client/watch/subscription_state.hpp"
 #include "kit/settled_write.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -19,6 +19,15 @@ void await_gate(gate& which) { which.wait(); }
 void start_here(unique_function<void()> start) {
   const deferred_work here;
   start();
+}
+
+void report_exception(const operations& client, std::string_view what) {
+  if (const auto& core = recipe_access::core(client)) core->observer().on_callback_exception(what);
+}
+
+time_limit close_on_crash_delay(const operations& client) noexcept {
+  const auto& core = recipe_access::core(client);
+  return core && core->options().close_on_crash ? time_limit(core->options().close_on_crash_delay) : std::nullopt;
 }
 
 }  // namespace detail
@@ -131,6 +140,16 @@ void run_handler(const operations& client, unique_function<void()> work) {
   core->strand_of(recipe_access::handlers(client))->run(std::move(work));
 }
 
+operations on_machine_thread(const operations& client) {
+  const auto& core = recipe_access::core(client);
+  return core ? client.on(*core->inner_executor()) : client;
+}
+
+std::shared_ptr<void> keep_open(const operations& client, unique_function<void()> hurry) {
+  const auto& core = recipe_access::core(client);
+  return core ? core->keep_open(std::move(hurry)) : nullptr;
+}
+
 std::shared_ptr<void> keep_reading(const operations& client) {
   const auto& core = recipe_access::core(client);
   if (!core) return nullptr;
@@ -163,6 +182,12 @@ time_point clock_now(const operations& client) noexcept {
   return core ? core->runtime().clock().now() : boot_clock::now();
 }
 
+std::chrono::sys_time<std::chrono::milliseconds> wall_clock_now(const operations& client) noexcept {
+  const auto& core = recipe_access::core(client);
+  return std::chrono::floor<std::chrono::milliseconds>(core ? core->runtime().wall_time()
+                                                            : std::chrono::system_clock::now());
+}
+
 std::uint64_t random_number(const operations& client) noexcept {
   const auto& core = recipe_access::core(client);
   return core ? core->runtime().random() : 0;
@@ -187,6 +212,15 @@ void limit(const operations& client, std::string_view what, handler<void> done, 
   const auto race = std::make_shared<limited>(core, what, std::move(done));
   race->arm(wait);
   start([race](result<void> outcome) { race->end(std::move(outcome)); });
+}
+
+void limit_write(const operations& client, std::string_view what, handler<void> done, const call_options& wait,
+                 unique_function<void(handler<void>)> start) {
+  auto judged = [done = std::move(done)](result<void> end) mutable {
+    const bool gave_up = !end && (end.error().code() == errc::timed_out || end.error().code() == errc::cancelled);
+    done(gave_up ? result<void>(error(end.error()).set_sent(outcome::unknown)) : std::move(end));
+  };
+  limit(client, what, std::move(judged), wait, std::move(start));
 }
 
 report_gate::report_gate(const operations& client, unique_function<void()> on_end)

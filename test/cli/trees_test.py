@@ -13,7 +13,6 @@ import stat
 import subprocess
 import unittest
 import urllib.request
-from pathlib import Path
 
 from durable import acl, connection, durable_server, string
 from node_requests import SET_ACL, SET_DATA, create
@@ -44,6 +43,13 @@ class trees_test(tool_test):
                 return json.load(answer)
 
         return at, ask
+
+    def overwrites(self, *words):
+        """Runs a command that overwrites childless znodes, which might have a TTL on this server. Returns its output."""
+        run = self.zkr(*words)
+        self.assertEqual(run.returncode, 0, run.stderr)
+        self.assertRegex(run.stderr.decode(), r"^zkr: \w+: warning: \d+ overwritten znodes [^\n]* keep their type[^\n]*\n$")
+        return run.stdout.decode()
 
     def make(self, *paths, data="", at=None):
         """Nodes by one session, which makes them quickly."""
@@ -88,7 +94,7 @@ class copying(trees_test):
         self.assertEqual(self.succeeds("ls", "/new"), "sub\n")
         self.assertEqual(self.succeeds("cp", "/app", "/new", "--keep"), "created 2 nodes, kept 2\n")
         self.assertEqual(self.succeeds("get", "/new/sub"), "old")
-        self.assertEqual(self.succeeds("cp", "/app", "/new", "--replace"), "created 0 nodes, set 4\n")
+        self.assertEqual(self.overwrites("cp", "/app", "/new", "--replace"), "created 0 nodes, set 4\n")
         self.assertEqual(self.nodes("/new"), self.nodes("/app"))
 
     def test_other_servers(self):
@@ -132,7 +138,7 @@ class copying(trees_test):
             self.addCleanup(one.kill)
         one, other = (server.address for server in both)
         self.succeeds("set", "/a/b", "new", env={"ZKR_SERVERS": one})
-        self.assertEqual(self.succeeds("mirror", f"{one}/", f"{other}/"), "created 0 nodes, set 1\n")
+        self.assertEqual(self.overwrites("mirror", f"{one}/", f"{other}/"), "created 0 nodes, set 1\n")
         self.assertEqual(self.succeeds("mv", f"{one}/a", f"{other}/a"), "moved 2 nodes\n")
         self.assertEqual(self.succeeds("get", "/a/b", env={"ZKR_SERVERS": other}), "new")
 
@@ -205,10 +211,10 @@ class moving(trees_test):
         others.close()
         self.assertEqual([code for code, _ in replies], [0] * 5)
         self.assertEqual(mover.wait(), 1)
-        self.assertRegex(mover.err(), r"^zkr: mv: moved 1 znodes, but 5 remain in SOURCE \(the first is /a/set\) [^\n]*--replace[^\n]*\n$")
+        self.assertRegex(mover.err(), r"^zkr: mv: no source znode was deleted, because 5 of them changed [^\n]*--replace\n$")
         self.assertEqual({path: data for path, (data, _) in self.nodes("/a", at).items()},
-                         {"": "x", "/anew": "z", "/guarded": "x", "/parent": "x", "/parent/new": "", "/set": "y"})
-        self.assertEqual(self.succeeds("mv", "/a", "/b", "--replace"), "moved 6 nodes\n")
+                         {"": "x", "/anew": "z", "/guarded": "x", "/parent": "x", "/parent/new": "", "/same": "x", "/set": "y"})
+        self.assertEqual(self.succeeds("mv", "/a", "/b", "--replace"), "moved 7 nodes\n")
         self.assertEqual({path: data for path, (data, _) in self.nodes("/b", at).items()},
                          {"": "x", "/anew": "z", "/guarded": "x", "/parent": "x", "/parent/new": "", "/same": "x", "/set": "y"})
 
@@ -228,7 +234,7 @@ class mirroring(trees_test):
                          "~ /b/guarded\n+ /b/new\n+ /b/new/below\n~ /b/set\n- /b/old\n- /b/old/below\n"
                          "would create 2 nodes, set 2, remove 2\n")
         same = self.succeeds("stat", "/b/same", env={"ZKR_SERVERS": self.other})
-        self.assertEqual(self.succeeds("mirror", "/a", target), "created 2 nodes, set 2, removed 2\n")
+        self.assertEqual(self.overwrites("mirror", "/a", target), "created 2 nodes, set 2, removed 2\n")
         self.assertEqual(self.nodes("/b", at=self.other), self.nodes("/a"))
         self.assertEqual(self.succeeds("stat", "/b/same", env={"ZKR_SERVERS": self.other}), same)
         self.assertEqual(self.succeeds("mirror", "/a", target), "created 0 nodes\n")
@@ -271,6 +277,11 @@ class mirroring(trees_test):
             return found.replace(f'"{target}', f'"{source}') == wanted
         wait_until(equal, "both to be equal")
 
+    def wait_until_idle(self, follower):
+        """The target can be equal before the pass has ended."""
+        self.make("/a/last")
+        wait_until(lambda: "+ /b/last\n" in follower.out(), "the end of the pass")
+
     def test_follows(self):
         self.make("/a", "/a/b", "/a/c", data="x")
         follower = self.follow("/a", f"{self.other}/b")
@@ -298,6 +309,7 @@ class mirroring(trees_test):
         self.wait_for_equality()
         self.succeeds("rm", "/a/c")
         self.wait_for_equality()
+        self.wait_until_idle(follower)
         follower.send(signal.SIGINT)
         self.assertEqual(follower.wait(), 0)
 
@@ -310,8 +322,44 @@ class mirroring(trees_test):
         self.assertIn("", self.nodes("/b", at=self.other))
         self.make("/a", "/a/new")
         self.wait_for_equality()
+        self.wait_until_idle(follower)
         follower.send(signal.SIGTERM)
         self.assertEqual(follower.wait(), 0)
+
+    def test_a_follower_that_cannot_write_does_not_end_with_success(self):
+        self.make("/a", "/a/b")
+        follower = self.follow("/a", f"{self.other}/b")
+        self.succeeds("--servers", self.other, "acl", "set", "/b/b", "world:anyone:r")
+        self.succeeds("set", "/a/b", "y")
+        wait_until(lambda: "retrying" in follower.err(), "the failure")
+        follower.send(signal.SIGTERM)
+        self.assertEqual(follower.wait(), 1)
+        self.assertIn("interrupted before TARGET was complete", follower.err())
+
+    def test_a_suspension_lasts_until_the_data_returns(self):
+        server, source = self.second_server("--data", self.folder / "whole")
+        self.make("/a", "/a/old", at=source)
+        shutil.copytree(self.folder / "whole", self.folder / "backup")
+        self.make("/a/precious", at=source)
+        follower = self.follow(f"{source}/a", f"{self.other}/b")
+
+        def restart(name):
+            """Starts the source on another directory, with zxids that are high enough for its clients."""
+            outages = follower.err().count("disconnected from SOURCE")
+            server.send(signal.SIGKILL)
+            server.wait()
+            wait_until(lambda: follower.err().count("disconnected from SOURCE") > outages, "the report of the outage")
+            started, _ = self.second_server("--data", self.folder / name, port=source.split(":")[1])
+            self.make(*(f"/{name}{i}" for i in range(100 * (outages + 1))), at=source)
+            return started
+
+        server = restart("backup")
+        wait_until(lambda: "suspended" in follower.err(), "the suspension", limit=60)
+        self.make("/a/unaware", at=source)
+        server = restart("whole")
+        self.make("/a/new", at=source)
+        wait_until(lambda: "+ /b/new\n" in follower.out(), "the mirror to resume", limit=60)
+        self.assertNotRegex(follower.out(), "precious|unaware")
 
 
 class searching(trees_test):
@@ -524,7 +572,7 @@ class editing(trees_test):
             signal.signal(signal.SIGHUP, signal.SIG_DFL)  # a test's may be ignored
             os.execve(TOOL, [TOOL, "edit", "/a"],
                       os.environ | self.env | {"EDITOR": "sleep 600 #", "VISUAL": "", "TMPDIR": str(self.folder)})
-        wait_until(Path(f"/proc/{child}/task/{child}/children").read_text, "the editor")
+        wait_until(lambda: os.tcgetpgrp(terminal) not in (0, child), "the editor to get the terminal")
         self.assertEqual(len(self.left()), 1)
         os.close(terminal)
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 1)

@@ -241,7 +241,9 @@ class differing_data(fake_ensemble):
         for reply, kind in (("80: 1\n", "warnings"), ("", "problems")):
             servers = self.with_digests(reply, reply, reply)
             servers[2].answers["mntr"] = "zk_digest_mismatches_count\t3\n"
-            self.assertIn("empty no server", self.doctor(servers, kind, "mismatches")[0]["advice"])
+            advice = self.doctor(servers, kind, "mismatches")[0]["advice"]
+            self.assertIn("empty no server", advice)
+            self.assertEqual("now agree" in advice, kind == "warnings")
 
     def test_versions_that_lose_writes_are_a_warning(self):
         servers = self.make()
@@ -353,28 +355,47 @@ class metrics(fake_ensemble):
             self.assertIn('"' + re.sub("_(bucket|sum|count)$", "", name) + '"', source)
 
 
-# Makes the lookup of the name "slow.invalid" hang, without any DNS traffic.
+# Makes the lookup of the name "slow.invalid" hang, without any DNS traffic. "both.invalid" has two addresses on a host
+# without IPv6.
 SLOW_LOOKUP = r"""
 #include <dlfcn.h>
+#include <errno.h>
 #include <netdb.h>
 #include <string.h>
 #include <unistd.h>
 
 extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo* hints, addrinfo** found) {
   if (strcmp(host, "slow.invalid") == 0 && (hints->ai_flags & AI_NUMERICHOST) == 0) {
+    (void)!write(2, "<lookup>", 8);
     sleep(30);
     return EAI_AGAIN;
   }
-  return reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, "getaddrinfo"))(host, service, hints, found);
+  const auto next = reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, "getaddrinfo"));
+  if (strcmp(host, "both.invalid") != 0) return next(host, service, hints, found);
+  return next("127.0.0.1", service, hints, found) != 0 ? EAI_FAIL : next("::1", service, hints, &(*found)->ai_next);
+}
+
+extern "C" int socket(int family, int type, int protocol) noexcept {
+  if (family == AF_INET6) return errno = EAFNOSUPPORT, -1;
+  return reinterpret_cast<decltype(&socket)>(dlsym(RTLD_NEXT, "socket"))(family, type, protocol);
 }
 """
 
 
 class slow_names(fake_ensemble):
-    def test_a_slow_name_costs_only_its_own_deadline(self):
+    def preload_lookups(self):
         library = self.folder / "slow.so"
         subprocess.run(["c++", "-shared", "-fPIC", "-x", "c++", "-", "-o", library], input=SLOW_LOOKUP.encode(), check=True)
         self.env["LD_PRELOAD"] = str(library)
+
+    def test_the_most_telling_failure_of_a_name_is_reported(self):
+        self.preload_lookups()
+        with socket.socket() as unused:
+            unused.bind(("127.0.0.1", 0))
+            self.assertIn(b"Connection refused", self.zkr("status", f"both.invalid:{unused.getsockname()[1]}").stdout)
+
+    def test_a_slow_name_costs_only_its_own_deadline(self):
+        self.preload_lookups()
         servers = self.make()
         started = time.monotonic()
         listed = ["slow.invalid", servers[1], servers[2]]
@@ -389,6 +410,12 @@ class slow_names(fake_ensemble):
         out = self.expect(0, "timed out while resolving", [], *SHORT, "ensemble", "status", "--dir", self.folder)
         self.assertIn("quorum: 2 of 3", out)
         self.assertLess(time.monotonic() - started, 25)
+
+        for server in servers.values():  # the configuration has the slow name too
+            server.answers["conf"] = server.answers["conf"].replace(servers[3].address, "slow.invalid:2181")
+        run = self.zkr(*SHORT, "check", f"slow.invalid,{servers[1].address},{servers[2].address}")
+        self.assertIn(b"timed out while resolving", run.stdout)
+        self.assertEqual(run.stderr, b"<lookup>")
 
 
 if __name__ == "__main__":

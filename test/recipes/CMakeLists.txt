@@ -99,8 +99,17 @@ zkr_add_test(
   ONE_THREAD
   barrier/barrier_sim_test.cpp
   change_notifications/change_sim_test.cpp
+  common/conditions_sim_test.cpp
   shared_value/value_sim_test.cpp
   work_queue/work_queue_sim_test.cpp
+  LIBS
+  zkrecipes_testing)
+
+zkr_add_test(
+  recipes_rules_sim
+  ONE_THREAD
+  common/application_sim_test.cpp
+  common/shared_rules_sim_test.cpp
   LIBS
   zkrecipes_testing)
 
@@ -128,6 +137,7 @@ zkr_add_test(
 zkr_add_test(
   recipes_failover_sim
   ONE_THREAD
+  common/contender_data_sim_test.cpp
   leader_election/failover_sim_test.cpp
   mutex/long_queue_sim_test.cpp
   partition_group/partition_sim_test.cpp
@@ -218,6 +228,7 @@ zkr_add_test(
   recipes_bundled_server
   common/lost_replies_test.cpp
   common/places_test.cpp
+  common/run_loops_test.cpp
   leader_election/election_integration_test.cpp
   multi_lock/multi_lock_integration_test.cpp
   mutex/cohort_integration_test.cpp

@@ -88,6 +88,11 @@ void queue_machine::list() {
   ask(list_children{settings_.path}, &queue_machine::on_listed);
 }
 
+/// In any other state before the grant, a listing is already on its way.
+void queue_machine::list_if_waiting() {
+  if (state_name() == "arming" || state_name() == "waiting") list();
+}
+
 void queue_machine::on_listed(settled<child_list> children) {
   if (children.is(errc::no_node)) return begin_anew();
   if (!children) return leave_with(children.error());
@@ -172,6 +177,40 @@ void queue_machine::on_predecessor(settled<reply_value> found) {
 void queue_machine::on_change(watch_event_type change) {
   if (change == watch_event_type::removed) return move_up();
   arm();  // the one-shot watch is spent on something else
+}
+
+/// Restored servers may have lost our znode, which no watch reports. They may also have brought back a znode that a holder has
+/// waited for. The next in line lists the queue, because it would get the grant without another look.
+void queue_machine::on_reconnected() {
+  if (has_turn()) return check_turn();
+  if (state_name() != "arming" && state_name() != "waiting") return;
+  if (predecessor_is_first_ && !settings_.list_when_woken) return list();
+  ask_lasting(check_exists{own_->path}, [this](settled<stat_t> own) {
+    if (own.is(errc::no_node)) list_if_waiting();
+  });
+}
+
+bool queue_machine::has_turn() const noexcept { return holds_grant() || state_name() == "granting"; }
+
+/// The lease renewals notice if our own znode is missing. A downgrade changes its name, but not its number.
+void queue_machine::check_turn() {
+  ask_lasting(list_children{settings_.path}, [this](settled<child_list> children) {
+    if (!children || !own_ || !has_turn()) return;
+    const auto own = sort_contenders({std::string(node_name(own_->path))}, settings_.markers).ordered;
+    for (const auto& other : sort_contenders(children->names, settings_.markers).ordered) {
+      if (own.empty() || !sequence_before(other.sequence, own.front().sequence)) return;
+      if (!passes(other)) return lose_turn();
+    }
+  });
+}
+
+void queue_machine::lose_turn() {
+  if (was_granted()) {
+    blame(own_error(errc::ownership_lost,
+                    "an earlier contender is in the queue again; the servers may have been restored from a backup"));
+  }
+  drop_grant();
+  on_grant_ended();
 }
 
 /// The predecessor is gone.

@@ -68,12 +68,15 @@ class queue_machine : public settled_machine {
 
   void begin() override;
   void on_session_over() override;
+  void on_reconnected() override;
   /// The part of our name between the UUID and the number. It ends with the first of queue_settings::markers.
   [[nodiscard]] virtual std::string own_marker() const { return settings_.markers.front(); }
   /// Acts on a listing of the queue.
   virtual void take_turn(const std::vector<contender>& turns);
   /// Nobody stands in our way.
   virtual void on_turn();
+  /// Lists the contenders after a reconnect, and calls lose_turn() if one stands in our way again.
+  virtual void check_turn();
   /// Removes what is ours, also where it seems to be gone: a removal too many costs nothing.
   virtual void withdraw();
   void on_cancel() override;
@@ -86,9 +89,13 @@ class queue_machine : public settled_machine {
   [[nodiscard]] error counter_exhausted(const std::string& directory) const;
   void begin_anew();
   void list();
+  void list_if_waiting();
   void leave();
   void leave_with(error why);
   void decline();
+  /// Whether a grant has been requested or given, and has not ended.
+  [[nodiscard]] bool has_turn() const noexcept;
+  void lose_turn();
   [[nodiscard]] const queue_settings& settings() const noexcept { return settings_; }
 
   std::optional<own_node> own_;

@@ -39,12 +39,19 @@ void let_through(int signal) noexcept {
 
 }  // namespace
 
-bool stop_group() noexcept {
-  ::kill(0, SIGTSTP);
+bool stop_group(int signal) noexcept {
+  ::kill(0, signal);
   let_through(SIGTSTP);
   sigset_t pending;
   sigpending(&pending);
   return sigismember(&pending, SIGCONT) == 1;
+}
+
+bool is_termination_pending() noexcept {
+  sigset_t pending;
+  sigpending(&pending);
+  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1 ||
+         sigismember(&pending, SIGHUP) == 1 || sigismember(&pending, SIGQUIT) == 1;
 }
 
 void end_by(int signal) noexcept {

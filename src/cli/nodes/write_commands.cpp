@@ -6,6 +6,7 @@
 #include <future>
 #include <memory>
 
+#include "cli/breaking/tree_removal.hpp"
 #include "cli/common/acl_check.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
@@ -27,7 +28,7 @@ struct data_source {
 };
 
 void add_data(CLI::App& command, data_source& into) {
-  auto* text = command.add_option("DATA", into.text, "Data to store in the znode")->type_name("");
+  auto* text = allow_empty(command.add_option("DATA", into.text, "Data to store in the znode")->type_name(""));
   command.add_option("--file", into.file, "Read the data from FILE (use - for standard input)")
       ->type_name("FILE")
       ->excludes(text);
@@ -93,7 +94,7 @@ int create(client& with, const create_arguments& given, std::string data) {
     return complain(error(errc::no_node, "create", given.path, missing), "use --parents to create it too");
   }
   if (!made) return complain(made.error());
-  return print_raw(made->path + "\n");
+  return print_after_change(made->path + "\n", made->path + " was created");
 }
 
 void add_create(CLI::App& app, command_line& line) {
@@ -137,9 +138,8 @@ void add_set_data(CLI::App& app, command_line& line) {
   const auto given = std::make_shared<arguments>();
   add_path(*command, given->path);
   add_data(*command, given->data);
-  command->add_option("--version", given->version, "Set the data only if the version of the znode is N")
-      ->check(CLI::Range(0, 0x7FFFFFFF).description(""))
-      ->type_name("N");
+  add_integer(*command, "--version", given->version, "Set the data only if the version of the znode is N")
+      ->check(CLI::Range(0, 0x7FFFFFFF).description(""));
   command->callback([&line, given, command] {
     given->has_data = command->count("DATA") + command->count("--file") > 0;
     line.run = [&line, given] {
@@ -152,10 +152,17 @@ void add_set_data(CLI::App& app, command_line& line) {
       auto with = connect_or_complain(line.with);
       if (!with) return exit_status::failure;
       const auto stat = with->set(given->path, std::move(*data), given->version);
-      return stat ? print_raw(fmt::format("{}\n", stat->version)) : complain(stat.error());
+      return stat ? print_after_change(fmt::format("{}\n", stat->version), given->path + " was written")
+                  : complain(stat.error());
     };
   });
 }
+
+constexpr const char* rm_footer =
+    R"(With --recursive, the command first takes the locks, permits, leaderships and partitions in the tree from their
+holders, as safely as `zkr break` does, and waits for that. If it cannot ask a holder, or the holder does not respond,
+it prints a warning and deletes the tree anyway. Without --recursive, it deletes a holder's znode at once, so two
+processes can hold the lock at the same time.)";
 
 struct removal_arguments {
   std::vector<std::string> paths;
@@ -172,7 +179,7 @@ std::string check(const removal_arguments& given) {
 }
 
 /// Children before their parents, however they are named, and each that can be removed.
-int remove(client& with, removal_arguments given) {
+int remove(const connection_settings& settings, client& with, removal_arguments given) {
   std::sort(given.paths.begin(), given.paths.end(), [](const auto& a, const auto& b) { return comes_before(b, a); });
   int status = exit_status::ok;
   std::deque<std::future<result<void>>> asked;
@@ -183,10 +190,11 @@ int remove(client& with, removal_arguments given) {
     }
     asked.pop_front();
   };
+  tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
-    if (given.recursive) {  // however long it takes: the session's end ends it
-      const auto removed = remove_tree(with, path, {}, {.timeout = duration::max()});
-      if (!removed) status = complain(removed.error());
+    if (given.recursive) {
+      if (const auto removed = trees.remove(path); !removed) status = complain(removed.error());
+      if (status != exit_status::ok && trees.was_interrupted()) break;
       continue;
     }
     if (asked.size() == 1000) take();
@@ -200,10 +208,10 @@ void add_rm(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("rm", "Delete znodes");
   const auto given = std::make_shared<removal_arguments>();
   command->add_option("PATH", given->paths, "Paths of the znodes to delete")->required()->type_name("");
-  auto* version = command->add_option("--version", given->version, "Delete the znode only if its version is N")
-                      ->check(CLI::Range(0, 0x7FFFFFFF).description(""))
-                      ->type_name("N");
+  auto* version = add_integer(*command, "--version", given->version, "Delete the znode only if its version is N")
+                      ->check(CLI::Range(0, 0x7FFFFFFF).description(""));
   command->add_flag("-r,--recursive", given->recursive, "Also delete all descendants")->excludes(version);
+  command->footer(rm_footer);
   command->callback([&line, given] {
     line.run = [&line, given] {
       if (const auto problem = check(*given); !problem.empty()) {
@@ -211,7 +219,7 @@ void add_rm(CLI::App& app, command_line& line) {
         return exit_status::usage;
       }
       auto with = connect_or_complain(line.with);
-      return with ? remove(*with, *given) : exit_status::failure;
+      return with ? remove(line.with, *with, *given) : exit_status::failure;
     };
   });
 }

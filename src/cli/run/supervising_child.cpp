@@ -1,6 +1,7 @@
 #include "cli/run/supervising_child.hpp"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -29,8 +30,10 @@ result<supervising_child> supervising_child::start(const main_function& body) {
   const pid_t pid = fork();
   if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
   if (pid == 0) {
-    sockets->first.reset();
-    reader.reset();
+    // Close what exec would close. With a copy of another child's socket, that child would not notice the tool's exit.
+    for (int fd = STDERR_FILENO + 1; fd < writer.get(); ++fd) {
+      if (fd != sockets->second.get() && fcntl(fd, F_GETFD) == FD_CLOEXEC) close(fd);
+    }
     body(std::move(sockets->second), std::move(writer));
     _exit(0);
   }
@@ -38,16 +41,22 @@ result<supervising_child> supervising_child::start(const main_function& body) {
 }
 
 supervising_child::supervising_child(supervising_child&& other) noexcept
-    : socket_(std::move(other.socket_)), all_clear_(std::move(other.all_clear_)), pid_(std::exchange(other.pid_, 0)) {}
+    : socket_(std::move(other.socket_)),
+      all_clear_(std::move(other.all_clear_)),
+      pid_(std::exchange(other.pid_, 0)),
+      wait_ms_(other.wait_ms_) {}
 
 supervising_child::~supervising_child() {
   if (pid_ == 0) return;
   socket_.reset();
   resume();  // A stopped child would never exit.
+  if (pollfd cleared{all_clear_.get(), POLLIN, 0}; wait_ms_ >= 0 && poll(&cleared, 1, wait_ms_) == 0) return;
   while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
   }
 }
 
-void supervising_child::resume() const noexcept { ::kill(pid_, SIGCONT); }
+void supervising_child::resume() const noexcept {
+  if (pid_ != 0) ::kill(pid_, SIGCONT);
+}
 
 }  // namespace zkr::cli

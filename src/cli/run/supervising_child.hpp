@@ -23,6 +23,8 @@ class supervising_child {
   /// @par Errors  io_error.
   static result<supervising_child> start(const main_function& body);
 
+  /// Owns only the socket of a process that is the child of another one.
+  explicit supervising_child(descriptor socket) noexcept : socket_(std::move(socket)) {}
   supervising_child(supervising_child&& other) noexcept;
   supervising_child& operator=(supervising_child&&) = delete;
   /// Closes the socket, and waits until the child has exited.
@@ -32,6 +34,8 @@ class supervising_child {
   /// The read end of the pipe; see `supervisor::all_clear()`.
   [[nodiscard]] int all_clear() const noexcept { return all_clear_.get(); }
   [[nodiscard]] pid_t pid() const noexcept { return pid_; }
+  /// Makes the destructor leave the child behind if it has not reported that all is clear within `timeout_ms`.
+  void limit_wait(int timeout_ms) noexcept { wait_ms_ = timeout_ms; }
   /// Resumes the child if it has been stopped.
   void resume() const noexcept;
 
@@ -42,6 +46,7 @@ class supervising_child {
   descriptor socket_;
   descriptor all_clear_;
   pid_t pid_ = 0;
+  int wait_ms_ = -1;
 };
 
 }  // namespace zkr::cli

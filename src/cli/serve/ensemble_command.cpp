@@ -138,7 +138,7 @@ int init(const ensemble_request& asked) {
     text += fmt::format("{} servers tolerate no more failures than {}, because their quorum is {}\n", asked.members,
                         asked.members - 1, asked.members / 2 + 1);
   }
-  return print_raw(text);
+  return print_after_change(text, "the servers' files were created in " + asked.folder);
 }
 
 /// The members. Unset: standard error says why.
@@ -190,10 +190,12 @@ int stop(const ensemble_request& asked) {
   for (const auto& one : *members) {
     if (is_meant(asked, one)) one.signal(SIGTERM);
   }
+  int status = exit_status::ok;
   for (const auto& one : *members) {
-    if (is_meant(asked, one)) one.stop(10s);
+    if (const auto stopped = is_meant(asked, one) ? one.stop(10s) : result<void>(); !stopped)
+      status = complain(stopped.error());
   }
-  return exit_status::ok;
+  return status;
 }
 
 int show(const connection_settings& with, const ensemble_request& asked) {
@@ -224,11 +226,11 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
 
   auto* making = add_action(*ensemble, "init",
                             "Create the servers' directories and configuration; never overwrites existing ones", asked);
-  making->add_option("N", asked->members, "Number of servers, from 1 to 9 (default: 3)")
+  add_integer(*making, "N", asked->members, "Number of servers, from 1 to 9 (default: 3)")
       ->check(CLI::Range(1, 9).description(""))
       ->type_name("");
   const auto port = [&](const char* name, int& into, const std::string& meaning) {
-    making->add_option(name, into, meaning)->check(CLI::Range(1, 65535).description(""))->type_name("PORT");
+    add_integer(*making, name, into, meaning)->check(CLI::Range(1, 65535).description(""))->type_name("PORT");
   };
   port("--client-port", asked->client_port,
        "First client port; each further server uses the next port (default: 2181)");
@@ -243,7 +245,7 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
   making->callback([&line, asked] { line.run = [asked] { return init(*asked); }; });
 
   const auto one_member = [&](CLI::App* action) {
-    action->add_option("--member", asked->member, "Act only on server K (default: all servers)")
+    add_integer(*action, "--member", asked->member, "Act only on server K (default: all servers)")
         ->check(CLI::Range(1, 255).description(""))
         ->type_name("K");
   };

@@ -25,8 +25,14 @@ struct copy_wishes {
 
 /// Prints "zkr: VERB: nothing was done: WHY". @return `status`.
 int refuse_copy(std::string_view verb, std::string_view why, int status = exit_status::failure);
+/// Reports why a command has stopped before its first write, and returns the exit status. The codes `invalid_state` and
+/// `too_large` stand for a refusal of the tool itself, whose detail says everything.
+int stop_before_writing(std::string_view verb, const error& why, progress& shown);
 /// Prints "zkr: VERB: warning: WHAT".
 void warn_about_copy(std::string_view verb, std::string_view what);
+
+/// Prints the `type_warning` of an importer that has written, if it has one.
+void warn_about_types(const importer& work);
 
 /// Decides, before the first write, whether `work` carries the sequence counters over. Prints warnings about counters and
 /// fencing tokens that will not survive the copy.

@@ -6,11 +6,13 @@
 #include <mutex>
 #include <vector>
 
+#include "client/core/accepted_work.hpp"
 #include "client/core/call_queue.hpp"
 #include "client/crash/crash_guard.hpp"
 #include "client/lease/lease_keeper.hpp"
 #include "client/session/ephemeral_budget.hpp"
 #include "client/session/session_machine.hpp"
+#include "client/session/stray_search.hpp"
 #include "client/watch/root_audit.hpp"
 #include "client/watch/watch_budget.hpp"
 #include "client/watch/watch_table.hpp"
@@ -21,9 +23,12 @@ namespace zkr::detail {
 
 class gate;
 class inner_call;
+class question_call;
 class session_link;
-class set_watches_call;
 class stat_call;
+
+/// How long the client waits before it retries one of the requests that precede the use of a session.
+inline constexpr duration pause_after_throttled_start = std::chrono::milliseconds(100);
 
 /// Told of every change of the session, in order, on the inner strand.
 struct session_listener {
@@ -57,6 +62,11 @@ class client_core : public std::enable_shared_from_this<client_core> {
   /// The same without the wait, and for this session alone. @return what opens at the session's end; or nothing.
   /// If it returns a gate, it also calls `then` when the gate opens.
   std::shared_ptr<gate> begin_close(unique_function<void()> then = {}) noexcept;
+  /// Like begin_close(), but recipes first get some time for their accepted work. Meanwhile the client counts as closed for
+  /// the application.
+  std::shared_ptr<gate> begin_orderly_close(unique_function<void()> then = {}) noexcept;
+  /// See recipes::keep_open().
+  [[nodiscard]] std::shared_ptr<void> keep_open(unique_function<void()> hurry);
 
   [[nodiscard]] result<session_ticket> ticket() const;
   void adopt_session() noexcept;
@@ -82,10 +92,10 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void on_looked(const stat_call& one);
   void on_watch_restored(const stat_call& one);
   void on_root_audited(const stat_call& one);
-  /// A read that recounts the session's ephemeral znodes has finished.
-  void on_recount_answer(std::uint64_t generation, const ephemeral_budget::question& asked,
-                         const ephemeral_budget::answer& found);
   void on_grant_read(const lease_keeper::znode_read& asked, const result<node>& found);
+
+  /// A random UUID by which the client recognizes the names of its recipes' znodes (recipe_znodes).
+  [[nodiscard]] std::string make_recipe_uuid();
 
   void take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who);
   void drop_grant(const grant_state& grant);
@@ -179,6 +189,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::shared_ptr<call> audit_request;  ///< Queued or in flight.
   };
   class section;
+  class delayed_close;
 
   // Reports of the transport, by way of its link.
   void on_session_event(const session_link& from, const transport::session_event& event);
@@ -192,11 +203,11 @@ class client_core : public std::enable_shared_from_this<client_core> {
   // With the lock held:
   void session_over(section& held, errc cause);
   void take_session_event(section& held, const transport::session_event& event);
-  void on_given_up_session(section& held, const transport::session_event& event);
   void go_on(duration after);
   [[nodiscard]] bool needs_chroot(const transport::session_event& event) const noexcept;
   void look_for_chroot(section& held, const transport::session_event& greeting);
   void on_chroot_looked_for(section& held, errc code);
+  void look_for_chroot_later();
   void make_chroot();
   void on_chroot_made(const session_link* for_whom, const result<void>& outcome);
   void fail_pinned(section& held, errc code);
@@ -215,7 +226,6 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] bool has_tree_watch(std::string_view root) const;
   void on_sending_tree_watch(const std::string& root);
   void on_sending_tree_removal(const std::string& root);
-  void spare_tree_watches(set_watches_call& one);
   void restore_watch(const std::string& path, wire::opcode by);
   [[nodiscard]] errc on_tree_watched(section& held, const std::shared_ptr<call>& one);
   void on_tree_refused(section& held, const std::string& root);
@@ -237,6 +247,11 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] bool has_to_send() const noexcept;
   [[nodiscard]] std::shared_ptr<call> next_to_send(std::vector<std::shared_ptr<call>>& dropped);
   void reject(const std::shared_ptr<call>& one, error why, std::unique_lock<spinning_mutex>& lock);
+  // core_earlier_session.cpp
+  void aim_at_earlier_session(transport::transport_options& how);
+  void limit_attempt();
+  [[nodiscard]] bool take_earlier_session_event(section& held, const transport::session_event& event);
+  void end_attempt(section& held);
   // core_support.cpp
   [[nodiscard]] bool admit_supported(std::shared_ptr<call>& one, std::unique_lock<spinning_mutex>& lock);
   [[nodiscard]] static error unsupported_error(const call& one);
@@ -247,7 +262,20 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] std::size_t ephemeral_limit() const noexcept;
   [[nodiscard]] bool admit_ephemerals(const std::shared_ptr<call>& one, std::unique_lock<spinning_mutex>& lock);
   void count_ephemerals(call& one, errc code, bool outcome_unknown, const wire::reply& body);
+  void count_create(const call& by, const wire::create_request& create, const wire::create_reply* made);
+  void name_ephemeral(std::string_view path);
+  void count_deletion(const call& by, std::string_view path, errc code);
+  void count_read(const call& one, errc code, const wire::reply& body);
   void continue_recount();
+  void hold_queue_if_needed() noexcept { queue_.hold(ephemerals_.recounting() || strays_.needs_silence()); }
+  // core_strays.cpp, with the lock held:
+  void search_for_strays();
+  void search_for_strays_later();
+  void continue_stray_search();
+
+  // The receivers of question_call.
+  void on_recount_answer(const question_call& one);
+  void on_stray_answer(const question_call& one);
 
   void pump(std::unique_lock<spinning_mutex> from);
   void perform(effects& todo);
@@ -269,6 +297,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
   crash_guard guard_;  ///< It does not change once the client has started.
   watch_budget watched_;
+  accepted_work accepted_;
   std::mutex changing_servers_;  ///< Taken before mutex_.
 
   std::mutex telling_;  ///< One on_load() after the other; taken before mutex_.
@@ -277,6 +306,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   mutable spinning_mutex mutex_;
   // Everything below is guarded by mutex_.
   session_machine machine_;
+  std::shared_ptr<gate> closing_;  ///< Set by an orderly close that has to wait. It opens at the end of the session.
   std::optional<transport::session_event> greeting_;  ///< Of a session that is not used before its chroot is there.
   std::optional<error> chroot_problem_;               ///< Why it could not be made.
   std::string trouble_;                               ///< Why the last attempt to connect has failed,
@@ -304,6 +334,9 @@ class client_core : public std::enable_shared_from_this<client_core> {
   std::vector<auth_entry> auth_;
   std::int64_t last_zxid_ = 0;
   ephemeral_budget ephemerals_{ephemeral_limit(), chroot_.size()};
+  bool creates_in_doubt_ = false;  ///< An ephemeral create whose reply was lost may still be applied.
+  recipe_znodes recipe_znodes_;
+  stray_search strays_{ephemerals_, recipe_znodes_};
   lease_keeper keeper_;
   std::map<executor*, std::shared_ptr<strand>> strands_;
   std::vector<listening> listeners_;

@@ -73,8 +73,11 @@ class grant_state {
   /// Gives it back once; later calls give ownership_lost.
   result<void> release(handler<void> done) noexcept;
   [[nodiscard]] bool released() const noexcept { return released_.load(); }
-  /// Returns true if this is a released turn, whose znode can now belong to the next turn.
-  [[nodiscard]] bool handed_over() const noexcept { return base_ && released(); }
+  /// Returns true if the grant is over, but the server may pass its check. The znode of a released turn can belong to the next
+  /// turn. An epoch znode that was recreated or restored can return to the version of an earlier grant.
+  [[nodiscard]] bool ended_unnoticed() const noexcept {
+    return (base_ && released()) || (from().check_version != any_version && !held());
+  }
   /// Records that the holder has been asked to hand the grant off.
   void mark_yielding() noexcept { yielding_.store(true); }
   [[nodiscard]] bool yielding() const noexcept { return yielding_.load() || (base_ && base_->yielding()); }
@@ -125,6 +128,9 @@ class grant_state {
   [[nodiscard]] const operations& client() const noexcept { return client_; }
   [[nodiscard]] std::uint64_t generation() const noexcept { return generation_; }
   [[nodiscard]] std::stop_token at_risk() const noexcept { return at_risk_.get_token(); }
+  /// Records that the holder has asked for at_risk().
+  void note_listener() noexcept { has_listener_.store(true, std::memory_order_relaxed); }
+  [[nodiscard]] bool has_listener() const noexcept { return has_listener_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::stop_token lost() const noexcept { return lost_.get_token(); }
 
  private:
@@ -155,6 +161,7 @@ class grant_state {
   const releaser give_back_;
   mutable std::atomic<bool> ended_{false};
   std::atomic<bool> released_{false};
+  std::atomic<bool> has_listener_{false};
   std::stop_source at_risk_;
   std::stop_source lost_;
 

@@ -27,6 +27,11 @@ struct entry_head {
 /// A length is a signed number. How long an entry may be is nobody's choice once it is written.
 inline constexpr std::uint32_t largest_entry_bytes = 0x7FFF'FFFF;
 
+/// Whether transactions are missing between two that follow each other. Only a new epoch of an ensemble skips zxids.
+[[nodiscard]] constexpr bool leaves_gap(std::int64_t before, std::int64_t next) noexcept {
+  return next > before && next - 1 != before && next >> 32U == before >> 32U;
+}
+
 /// An error about what a file holds: names it and the place.
 [[nodiscard]] error damage(const std::string& path, std::uint64_t offset, const std::string& what);
 
@@ -43,7 +48,7 @@ class log_reader {
   /// Where the entry that `next` gave begins, or where the entries end.
   [[nodiscard]] std::uint64_t offset() const noexcept { return offset_; }
   /// At the end: what stands there.
-  result<log_tail> tail() { return examine_tail(from_, offset_); }
+  result<log_tail> tail();
 
  private:
   result<std::string_view> view(std::uint64_t offset, std::size_t size);

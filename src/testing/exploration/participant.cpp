@@ -47,7 +47,10 @@ time_point participant::end_of(duration wait) const {
 
 bool participant::open() {
   if (dead_ || !closed_) return false;
-  client_ = process_.connect({.session_timeout = schedule_.session_timeout, .observer = listener_}).value();
+  client_options options{.session_timeout = schedule_.session_timeout, .observer = listener_};
+  if (!schedule_.world.users.empty()) options.login = schedule_.world.users.front();
+  if (!schedule_.world.super_user.empty()) options.auth = {{"digest", schedule_.world.super_user}};
+  client_ = process_.connect(std::move(options)).value();
   closed_ = false;
   return true;
 }
@@ -95,7 +98,8 @@ void participant::look_for_session() {
 }
 
 void participant::look_at_lease() {
-  if (gone_ != 0 && (dead_ || closed_ || client_.session().id != gone_)) gone_ = 0;
+  // A restore can bring a session back.
+  if (gone_ != 0 && (dead_ || closed_ || client_.session().id != gone_ || world_.has_session(gone_))) gone_ = 0;
   if (gone_ != 0 && client_access::lease_in_force(client_)) into_.judge().outlived();
 }
 

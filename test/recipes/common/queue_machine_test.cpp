@@ -490,8 +490,18 @@ TEST_P(QueueMachine, waiting_ignores_the_end_of_its_watch) {
 TEST_P(QueueMachine, waiting_stays_in_line_over_a_reconnect) {
   waiting();
   EXPECT_EQ(m.tell(suspended{}), lines{});
-  EXPECT_EQ(m.tell(reconnected{}), lines{});
+  EXPECT_EQ(m.tell(reconnected{}), lines{"exists " + own_path});
+  EXPECT_EQ(m.answer("exists", stat_t{}), lines{});
   EXPECT_EQ(m.fire("read", watch_event_type::removed), (lines{"list /e"}));
+}
+
+TEST_P(QueueMachine, waiting_next_in_line_looks_for_its_znode_after_a_reconnect) {
+  waiting_next_in_line();
+  EXPECT_EQ(m.tell(suspended{}), lines{});
+  auto sent = m.tell(reconnected{});
+  if (sent == lines{"exists " + own_path})
+    sent = m.answer("exists", errc::no_node);  // for the recipes that always list
+  EXPECT_EQ(sent, lines{"list /e"});
 }
 
 TEST_P(QueueMachine, waiting_cancel_removes) {
@@ -606,7 +616,7 @@ TEST_P(QueueMachine, leaving_refused_is_reported_once_and_tried_again) {
 TEST_P(QueueMachine, leaving_session_over_ends_without_a_verdict) {
   releasing();
   EXPECT_EQ(m.answer("remove", errc::session_expired), lines{});
-  EXPECT_EQ(m.tell(session_over{}), (lines{"emit released ownership_lost", "finish"}));
+  EXPECT_EQ(m.tell(session_over{}), (lines{"emit released ownership_lost?", "finish"}));
 }
 
 TEST_P(QueueMachine, leaving_shut_down_ends_without_a_verdict) {

@@ -15,6 +15,7 @@ struct EnterMachine : ::testing::Test {
   const lines look = {"exists /b/ready watch", "list /b"};
   const lines settled_look = {"fence /b", "exists /b/ready watch", "list /b"};
   const lines settle = {"fence /b", "read /b/u1", "exists /b/ready watch", "list /b"};
+  const lines watch_own = {"read /b/u1 watch"};
   const lines entered = {"emit 1 0 ''", "finish"};
 
   std::shared_ptr<member_node> own = std::make_shared<member_node>();
@@ -34,7 +35,7 @@ struct EnterMachine : ::testing::Test {
   void waiting() {
     looking();
     EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-    EXPECT_EQ(m.answer("list", names({"u1", "a"})), lines{});
+    EXPECT_EQ(m.answer("list", names({"u1", "a"})), watch_own);
   }
   void opening() {
     looking();
@@ -129,7 +130,8 @@ TEST_F(EnterMachine, looking_enough_opens) { opening(); }
 TEST_F(EnterMachine, looking_ready_does_not_count_as_a_member) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("list", names({"u1", "a", "ready"})), lines{}) << "it was made in between, and the watch says so";
+  EXPECT_EQ(m.answer("list", names({"u1", "a", "ready"})), watch_own)
+      << "it was made in between, and the watch says so";
 }
 
 TEST_F(EnterMachine, looking_enough_with_a_forgotten_ready_writes_it) {
@@ -144,17 +146,20 @@ TEST_F(EnterMachine, looking_enough_with_a_forgotten_ready_writes_it) {
 TEST_F(EnterMachine, looking_alone_with_a_forgotten_ready_waits) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", stat_of(0, 50)), lines{});
-  EXPECT_EQ(m.answer("list", names({"ready", "u1"})), lines{});
+  EXPECT_EQ(m.answer("list", names({"ready", "u1"})), watch_own);
   EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::removed), look);
 }
 
-TEST_F(EnterMachine, looking_own_node_gone_joins_again) {
+TEST_F(EnterMachine, looking_own_node_gone_joins_again_under_a_new_name) {
+  const auto joins_again = [](const std::string& before, const std::string& now) {
+    return lines{"remove " + before + " -1", "create " + now + " ephemeral 'me'", "exists /b/ready watch", "list /b"};
+  };
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("list", names({"a"})), joining_lines);
-  EXPECT_EQ(m.answer("create", created{"/b/u1", stat_of(ours, 75)}), lines{});
+  EXPECT_EQ(m.answer("list", names({"a"})), joins_again("/b/u1", "/b/u2"));
+  EXPECT_EQ(m.answer("create", created{"/b/u2", stat_of(ours, 75)}), lines{});
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("list", errc::no_node), joining_lines) << "the directory too";
+  EXPECT_EQ(m.answer("list", errc::no_node), joins_again("/b/u2", "/b/u3")) << "the directory too";
 }
 
 TEST_F(EnterMachine, looking_a_ready_that_changes_meanwhile_is_looked_at_again) {
@@ -178,11 +183,11 @@ TEST_F(EnterMachine, judging_a_round_that_goes_on_enters) {
 
 TEST_F(EnterMachine, judging_nobody_of_the_old_round_waits) {
   judging();
-  EXPECT_EQ(m.answer("exists /b/a", stat_of(0x99, 60)), lines{});
+  EXPECT_EQ(m.answer("exists /b/a", stat_of(0x99, 60)), watch_own);
   EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::data_changed), look);
   m.restart(make());
   judging();
-  EXPECT_EQ(m.answer("exists /b/a", errc::no_node), lines{});
+  EXPECT_EQ(m.answer("exists /b/a", errc::no_node), watch_own);
 }
 
 TEST_F(EnterMachine, judging_a_change_of_ready_looks_again) {
@@ -218,6 +223,18 @@ TEST_F(EnterMachine, opening_refused_ends) {
 TEST_F(EnterMachine, waiting_a_change_of_ready_looks) {
   waiting();
   EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::created), look);
+}
+
+TEST_F(EnterMachine, waiting_looks_after_the_loss_of_its_znode_and_after_a_reconnect) {
+  waiting();
+  EXPECT_EQ(m.answer("read /b/u1", errc::no_node), look);
+  m.restart(make());
+  waiting();
+  EXPECT_EQ(m.answer("read /b/u1", node{"me", stat_of(ours, 70)}), lines{});
+  EXPECT_EQ(m.fire("read /b/u1", watch_event_type::removed), look);
+  m.restart(make());
+  waiting();
+  EXPECT_EQ(m.tell(reconnected{}), look);
 }
 
 TEST_F(EnterMachine, waiting_cancel_removes_the_node) {
@@ -279,7 +296,8 @@ TEST_F(LeaveMachine, idle_another_session_has_lost_its_place) {
 }
 
 TEST_F(LeaveMachine, looking_own_node_gone_has_lost_its_place) {
-  EXPECT_EQ(begins_and_sees({"ready", "a"}), (lines{"emit failed ownership_lost", "finish"}));
+  EXPECT_EQ(begins_and_sees({"ready", "a"}), lines{"remove /b/m -1"});
+  EXPECT_EQ(m.answer("remove", errc::no_node), (lines{"emit failed ownership_lost", "finish"}));
 }
 
 TEST_F(LeaveMachine, looking_not_the_lowest_goes_and_waits_for_the_lowest) { waiting(); }
@@ -292,8 +310,8 @@ TEST_F(LeaveMachine, looking_the_lowest_waits_for_the_highest) {
 }
 
 TEST_F(LeaveMachine, looking_the_last_takes_ready_along) {
-  EXPECT_EQ(begins_and_sees({"m", "ready"}), (lines{"remove /b/ready 2", "remove /b/m -1"}));
-  EXPECT_EQ(m.answer("remove /b/ready", reply_value{}), lines{});
+  EXPECT_EQ(begins_and_sees({"m", "ready"}), (lines{"commit [check /b/m -1, remove /b/ready 2]", "remove /b/m -1"}));
+  EXPECT_EQ(m.answer("commit", reply_value{}), lines{});
   EXPECT_EQ(m.answer("remove /b/m", reply_value{}), left);
 }
 
@@ -306,8 +324,8 @@ TEST_F(LeaveMachine, looking_who_entered_since_is_not_waited_for_and_keeps_ready
 TEST_F(LeaveMachine, looking_all_gone_but_ready_removes_it) {
   waiting();
   EXPECT_EQ(m.fire("read", watch_event_type::removed), look);
-  EXPECT_EQ(looks_and_sees({"ready"}), lines{"remove /b/ready 2"});
-  EXPECT_EQ(m.answer("remove /b/ready", errc::no_node), left);
+  EXPECT_EQ(looks_and_sees({"ready"}), lines{"commit [remove /b/ready 2]"});
+  EXPECT_EQ(m.answer("commit", errc::no_node), left);
 }
 
 TEST_F(LeaveMachine, looking_the_directory_gone_is_the_end) {
@@ -345,7 +363,7 @@ TEST_F(LeaveMachine, watching_own_removal_unknown_looks_behind_a_fence) {
 
 TEST_F(LeaveMachine, clearing_unknown_looks_behind_a_fence) {
   begins_and_sees({"m", "ready"});
-  EXPECT_EQ(m.lose("remove /b/ready"), lines{});
+  EXPECT_EQ(m.lose("commit"), lines{});
   EXPECT_EQ(m.lose("remove /b/m"), settled_look);
   EXPECT_EQ(m.answer("fence", errc::connection_loss), settled_look);
   m.answer("fence", reply_value{});
@@ -355,13 +373,13 @@ TEST_F(LeaveMachine, clearing_unknown_looks_behind_a_fence) {
 
 TEST_F(LeaveMachine, clearing_a_ready_that_is_another_rounds_stays) {
   begins_and_sees({"m", "ready"});
-  EXPECT_EQ(m.answer("remove /b/ready", errc::bad_version), lines{});
+  EXPECT_EQ(m.answer("commit", errc::bad_version), lines{});
   EXPECT_EQ(m.answer("remove /b/m", reply_value{}), left);
 }
 
 TEST_F(LeaveMachine, clearing_a_ready_that_may_not_be_removed_is_reported) {
   begins_and_sees({"m", "ready"});
-  EXPECT_EQ(m.answer("remove /b/ready", errc::no_auth), lines{"emit report no_auth"});
+  EXPECT_EQ(m.answer("commit", errc::no_auth), lines{"emit report no_auth"});
   EXPECT_EQ(m.answer("remove /b/m", reply_value{}), left);
 }
 

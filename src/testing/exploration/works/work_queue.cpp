@@ -22,13 +22,18 @@ struct queue_member {
   std::vector<claimed_task> tasks;
   bool takes = false;
   int calls = 0;  ///< The pending calls other than takes.
+  bool owes_a_put = false;
 };
 
 /// Each finish creates a znode /done-DATA-N, so the servers' tree shows how often a task was finished.
 class work_queue_work final : public exploration_work {
  public:
   work_queue_work(const simulation& world, const exploration_schedule& in)
-      : world_(world), random_(in.world.seed), where_(in.where), in_peace_(is_peaceful(in)) {
+      : world_(world),
+        random_(in.world.seed),
+        where_(in.where),
+        in_peace_(is_peaceful(in)),
+        may_be_half_deleted_(has_step(in, step_kind::delete_tree) && has_step(in, step_kind::restore)) {
     options_.retry_delay = std::chrono::milliseconds(100 * static_cast<int>(random_.below(3)));
     if (random_.below(4) == 0) options_.task_time_limit = std::chrono::seconds(2);
   }
@@ -56,12 +61,17 @@ class work_queue_work final : public exploration_work {
     std::set<std::int64_t> held;
     for (const auto* const one : all_) {
       for (const auto& task : one->tasks) {
-        if (task.held() && !held.insert(task.id()).second && where_ == regime::inside)
-          broken("one holder", "two workers hold task " + std::to_string(task.id()));
+        if (excludes_others(task) && !held.insert(task.id()).second && where_ == regime::inside)
+          broken_in_any_case("one holder", "two workers hold task " + std::to_string(task.id()));
       }
     }
     // The first idle worker and the sweeper watch the head. Every take consumes those watches.
     if (in_peace_ && world_.most_watchers("/q/taken") > 2) broken("no herd", "more than two clients watch the head");
+  }
+
+  /// A queue that has lost its tasks is empty, so only new tasks show that it works.
+  void calm() override {
+    for (auto* const one : all_) one->owes_a_put = data_lost();
   }
 
   /// Works until the queue is empty, including its dead letters.
@@ -73,6 +83,11 @@ class work_queue_work final : public exploration_work {
     if (auto& first = all_[0]; first.calls == 0) {
       for (const auto& path : world_.nodes("/q/dead/")) retry(first, std::stoll(path.substr(path.rfind('/') + 1)));
     }
+    for (auto* const one : all_) {
+      if (one->owes_a_put && one->calls == 0) put(*one, {});
+    }
+    // A backup can contain a half-deleted queue. Puts must then succeed or name the damage, but old tasks may be left.
+    if (may_be_half_deleted_) return all_.all([](const queue_member& one) { return !one.owes_a_put; });
     if (!all_.all([](const queue_member& one) { return one.calls == 0; })) return false;
     for (const auto* directory : {"/q/tasks/", "/q/taken/", "/q/later/", "/q/dead/"}) {
       if (!world_.nodes(directory).empty()) return false;
@@ -86,6 +101,10 @@ class work_queue_work final : public exploration_work {
   static constexpr std::uint64_t rejected = 3;
   static constexpr std::uint64_t plain = 4;
   static constexpr std::uint64_t finishes = 7;
+
+  static bool has_step(const exploration_schedule& in, step_kind kind) {
+    return std::any_of(in.steps.begin(), in.steps.end(), [kind](const step& one) { return one.kind == kind; });
+  }
 
   /// Without faults and cancellations, no client has a watch left over.
   static bool is_peaceful(const exploration_schedule& in) {
@@ -109,7 +128,9 @@ class work_queue_work final : public exploration_work {
   void put(queue_member& one, const call_options& wait) {
     std::vector<std::string> data(1 + random_.below(2));
     for (auto& each : data) each = std::to_string(++names_);
-    const auto judge = [this, data](const result<std::int64_t>& first) {
+    const auto judge = [this, &one, data, owed = one.owes_a_put](const result<std::int64_t>& first) {
+      const bool names_damage = may_be_half_deleted_ && !first && first.error().code() == errc::data_inconsistency;
+      if (owed && (first || names_damage)) one.owes_a_put = false;
       if (!first) failed(first.error(), {errc::overloaded});
       for (std::size_t i = 0; i < data.size(); ++i) {
         if (first || first.error().outcome() == outcome::not_applied) expected_[data[i]] = first ? 1 : 0;
@@ -210,6 +231,7 @@ class work_queue_work final : public exploration_work {
   dice random_;
   const regime where_;
   const bool in_peace_;
+  const bool may_be_half_deleted_;
   work_queue_options options_{.path = "/q", .capacity = queue_capacity, .max_attempts = queue_attempts};
   crew<queue_member> all_;
   int names_ = 0;
@@ -227,7 +249,9 @@ class work_queue_work final : public exploration_work {
 exploration_subject work_queue_subject() {
   return {.name = "work_queue",
           .own_nodes = {"/q/workers/", "/q/idle/", "/q/producers/"},
-          .work = begin_work<work_queue_work>};
+          .work = begin_work<work_queue_work>,
+          .rare_events = common_events(),
+          .trees = {"/q"}};
 }
 
 }  // namespace zkr::testing

@@ -1,0 +1,188 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+#include <vector>
+
+#include "cli/common/exit_status.hpp"
+#include "cli/common/stat_text.hpp"
+#include "cli/common/text.hpp"
+#include "cli/transfer/copy_commands.hpp"
+#include "cli/transfer/guarded_removal.hpp"
+#include "cli/transfer/live_tree.hpp"
+#include "cli/transfer/source_checks.hpp"
+#include "cli/transfer/stat_pipeline.hpp"
+
+// `zkr mv`: a copy, a check that neither end has changed, and then the deletion of the source.
+namespace zkr::cli {
+namespace {
+
+constexpr copy_purpose to_move{"mv", "already exist with different data or ACLs", "--replace to overwrite them", ""};
+constexpr const char* source_is_intact = "no source znode was deleted; to continue, run the command again";
+
+/// Lists the source without the guards of an interrupted move.
+result<std::vector<tree_node>> list_for_move(const tree_end& from, bool may_write, progress& shown) {
+  auto nodes = list_whole_tree(from, shown);
+  if (nodes && may_write && std::any_of(nodes->begin(), nodes->end(), is_removal_guard)) {
+    if (auto removed = remove_guards(from.session, *nodes); !removed) return removed.error();
+    nodes = list_whole_tree(from, shown);
+  }
+  if (nodes) std::erase_if(*nodes, is_removal_guard);
+  return nodes;
+}
+
+/// A second run cannot tell these copies from those of an interrupted move, so only the user can delete them.
+std::string stale_copies(const node_tally& vanished) {
+  if (vanished.count == 0) return {};
+  return fmt::format(
+      "; {} znodes (the first is {}) were deleted from SOURCE by another client or by the server, so delete their "
+      "copies if TARGET should not have them",
+      vanished.count, printable(vanished.first));
+}
+
+int report_changed_source(const live_tree& tree) {
+  node_tally vanished;
+  std::string recipe;
+  for (const auto& one : tree.changes()) {
+    if (one.is_gone && tree.was_read(one.which)) vanished.add(tree.source_path(one.which));
+    if (recipe.empty()) recipe = torn_recipe(tree, one);
+  }
+  // A second run would keep the copies of finished tasks, for example.
+  const std::string repair =
+      recipe.empty() ? "" : fmt::format("correct the copy of {} with zkr mirror, ", printable(recipe));
+  fmt::print(stderr,
+             "zkr: mv: no source znode was deleted, because {} of them changed during the copy (the first is {}); stop "
+             "the clients that write to SOURCE, {}and run the command again with --replace{}\n",
+             tree.changes().size(), printable(tree.source_path(tree.changes().front().which)), repair,
+             stale_copies(vanished));
+  return exit_status::failure;
+}
+
+int report_partial_removal(const guarded_report& report, std::size_t total) {
+  std::string text = fmt::format("mv: moved {} znodes", report.done);
+  if (report.failure) {
+    text = fmt::format("{}; {}the copy was complete, and {} of {} source znodes were deleted",
+                       printable(report.failure->message()), unknown_outcomes(report.unknown), report.done, total);
+  }
+  if (report.changed.count > 0) {
+    text += fmt::format(
+        ", but {} remain in SOURCE (the first is {}) because they or their parents changed during the move; "
+        "stop the clients that write to SOURCE, and run the command again with --replace to move them",
+        report.changed.count, printable(report.changed.first));
+  } else if (report.failure) {
+    text += "; to continue, run the command again";
+  }
+  fmt::print(stderr, "zkr: {}{}\n", text, stale_copies(report.vanished));
+  return exit_status::failure;
+}
+
+/// Fails if the target lacks the copy of a znode. One transaction checks many znodes, and only if it fails does each of them
+/// need a request.
+result<void> check_copies_remain(tree_ends& ends, const std::vector<seen_node>& sources) {
+  constexpr std::size_t most_check_bytes = std::size_t{64} << 10U;
+  constexpr std::size_t most_checks_in_flight = 1000;
+  operations& target = ends.to.session;
+  const auto copy_of = [&](std::size_t which) { return moved_path(sources[which].path, ends.from.path, ends.to.path); };
+  stat_pipeline stats(target, most_checks_in_flight,
+                      [&](std::size_t which, const result<stat_t>& found) -> result<void> {
+                        if (found || found.error().code() == errc::no_auth) return {};  // no_auth: the znode exists
+                        if (found.error().code() != errc::no_node) return found.error();
+                        return error(errc::no_node, to_move.verb, copy_of(which),
+                                     "another client, such as zkr mirror --follow, deleted this copy from TARGET");
+                      });
+  for (std::size_t first = 0, end = 0; first < sources.size(); first = end) {
+    transaction checks;
+    for (std::size_t bytes = 0; end < sources.size() && bytes < most_check_bytes; ++end) {
+      std::string path = copy_of(end);
+      bytes += path.size() + 20;
+      checks.check(std::move(path));
+    }
+    if (target.commit(std::move(checks))) continue;
+    if (auto synced = target.sync(); !synced) return synced;
+    for (std::size_t i = first; i < end; ++i) {
+      if (auto asked = stats.ask(i, copy_of(i)); !asked) return asked;
+    }
+  }
+  return stats.finish();
+}
+
+/// Returns the exit status if the command ends with the copy.
+std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_wishes& how, progress& shown) {
+  helper_login login(to);
+  importer work(to, tree, to_move.verb, how.existing(), login, shown);
+  auto looked = work.look();
+  if (looked) looked = work.compare(true);  // An interrupted move has already created some znodes.
+  if (looked) looked = work.examine_root();
+  if (looked && (how.replace || work.in_the_way() == 0)) looked = work.require_persistent_leaves(!how.dry_run);
+  if (!looked) return stop_before_writing(to_move.verb, looked.error(), shown);
+  return make_nodes(work, how, to_move, shown);
+}
+
+/// Copies the source and checks that it has not changed. Returns the exit status if the command ends here.
+/// @param sources  receives the znodes to delete. They take much less memory than the tree, which ends with the function.
+std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::vector<seen_node>& sources,
+                                  progress& shown) {
+  auto& [from, to] = ends;
+  auto nodes = list_for_move(from, !how.dry_run, shown);
+  if (!nodes) return shown.fail(nodes.error());
+  const auto ephemeral =
+      std::find_if(nodes->begin(), nodes->end(), [](const tree_node& one) { return one.stat.ephemeral_owner != 0; });
+  if (ephemeral != nodes->end()) {
+    shown.end();
+    return refuse_copy("mv",
+                       ephemeral->path + " is an ephemeral znode, which belongs to its session and cannot be moved");
+  }
+  auto tree = live_tree::open(from.session, *std::move(nodes), from.path, to.path, live_tree::kinds::lasting, shown);
+  if (!tree) return shown.fail(tree.error());
+  if (const auto ended = write_copies(to, *tree, how, shown)) return ended;
+  auto checked = tree->check_top_remains(to_move.verb);
+  if (checked) checked = tree->find_changes(shown);
+  if (!checked || !tree->changes().empty()) {
+    shown.end();
+    return checked ? report_changed_source(*tree) : complain(checked.error(), source_is_intact);
+  }
+  sources = tree->sources();
+  return std::nullopt;
+}
+
+int remove_source(tree_ends& ends, const std::vector<seen_node>& sources, progress& shown) {
+  if (const auto whole = check_copies_remain(ends, sources); !whole) {
+    shown.end();
+    return complain(whole.error(), source_is_intact);
+  }
+  const auto report = remove_unchanged(ends.from.session, sources, shown);
+  shown.end();
+  const bool is_complete = !report.failure && report.changed.count == 0 && report.vanished.count == 0;
+  const int status = is_complete ? exit_status::ok : report_partial_removal(report, sources.size());
+  if (report.failure) return status;
+  if (const auto whole = check_copies_remain(ends, sources); !whole) {
+    return complain(whole.error(),
+                    "the copy was complete and SOURCE has been deleted, but TARGET may now be incomplete");
+  }
+  if (!is_complete) return status;
+  warn_about_quotas(ends.from, to_move.verb);
+  const auto moved = fmt::format("moved {} nodes", report.done);
+  return print_after_change(moved + "\n", moved);
+}
+
+}  // namespace
+
+int move_tree(tree_ends& ends, const copy_wishes& how) {
+  auto& [from, to] = ends;
+  if (is_of_server(from.whole_path())) {
+    return refuse_copy("mv", from.whole_path() + " belongs to the server and cannot be moved", exit_status::usage);
+  }
+  if (const auto history = job_history_beside(from)) {
+    return refuse_copy("mv",
+                       fmt::format("{} is a scheduled job, and without its history {} a finished firing would run "
+                                   "again; stop the job on all hosts, and move the history to {} first",
+                                   from.path, *history, to.path + history->substr(from.path.size())));
+  }
+  progress shown;
+  std::vector<seen_node> sources;
+  if (const auto ended = copy_unchanged(ends, how, sources, shown)) return *ended;
+  return remove_source(ends, sources, shown);
+}
+
+}  // namespace zkr::cli

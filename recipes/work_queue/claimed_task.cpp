@@ -2,6 +2,7 @@
 
 #include "recipes/common/unhandled.hpp"
 #include "recipes/work_queue/claim.hpp"
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/turn.hpp"
 #include "zkrecipes/watchdog.hpp"
 
@@ -43,7 +44,9 @@ class claim_holder_machine final : public task_machine {
         service_(std::move(service)),
         link_(std::move(link)),
         open_(std::move(open)),
-        claim_path_(at().taken + '/' + link_->claim.name.text()) {}
+        claim_path_(at().taken + '/' + link_->claim.name.text()) {
+    worker().attended.emplace(node_name(claim_path_));
+  }
 
  private:
   void begin() override {
@@ -65,7 +68,7 @@ class claim_holder_machine final : public task_machine {
   void on_grant_ended() override { stop_holding("the worker's lease ran out"); }
   void on_end() override {
     answer_in_doubt(errc::closed);
-    worker().attended.erase(link_->claim.name.text());
+    worker().attended.erase(std::string(node_name(claim_path_)));
     if (giving_up_) --worker().giving_up;
     service_.reset();
     open_.reset();
@@ -267,7 +270,6 @@ void begin_finish(const operations& client, const grant& held, claim_link& link,
 }
 
 void start_claim(const std::shared_ptr<queue_call>& call, claim_record claim, std::shared_ptr<void> open) {
-  claim.worker->attended.insert(claim.name.text());
   const auto link = std::make_shared<claim_link>(std::move(claim));
   driver::run(call->service->setup()->client,
               std::make_unique<claim_holder_machine>(call->service, link, std::move(open)),

@@ -1,6 +1,7 @@
 #include "recipes/work_queue/layout.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <limits>
 
@@ -71,7 +72,19 @@ std::optional<head> head::parse(std::string_view text) {
 }
 
 std::string claim_name::text() const {
-  return std::to_string(task.id) + '-' + std::to_string(task.attempts) + '-' + std::to_string(serial) + '-' + worker;
+  std::array<char, 64> numbers{};
+  char* end = numbers.data();
+  const auto add = [&](auto number) {
+    end = std::to_chars(end, &numbers.back(), number).ptr;
+    *end++ = '-';
+  };
+  add(task.id);
+  add(task.attempts);
+  add(serial);
+  std::string text;
+  text.reserve(static_cast<std::size_t>(end - numbers.data()) + worker.size());
+  text.append(numbers.data(), end).append(worker);
+  return text;
 }
 
 std::optional<claim_name> claim_name::parse(std::string_view text) {

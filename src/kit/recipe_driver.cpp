@@ -12,6 +12,27 @@
 namespace zkr::recipes {
 namespace {
 
+/// The buffer for the actions of the next step on this thread. Actions are large, so a new buffer for each step is slow.
+class spare_actions {
+ public:
+  [[nodiscard]] static actions take() { return is_gone_ ? actions() : std::exchange(own().buffer_, {}); }
+  static void keep(actions used) {
+    constexpr std::size_t largest_capacity = 16;
+    used.clear();
+    if (!is_gone_ && used.capacity() <= largest_capacity) own().buffer_ = std::move(used);
+  }
+  ~spare_actions() { is_gone_ = true; }
+
+ private:
+  static spare_actions& own() {
+    thread_local spare_actions spare;
+    return spare;
+  }
+
+  static inline thread_local bool is_gone_ = false;  // The destructor of a static object can still cause a step.
+  actions buffer_;
+};
+
 using detail::client_core;
 using detail::grant_state;
 
@@ -182,7 +203,7 @@ class machine_driver final : public driver,
     if (finished_) return;
     unique_function<std::string()> make_uuid = [this] { return core_->make_recipe_uuid(); };
     context around{.session_id = session_id_, .make_uuid = &make_uuid};
-    actions wanted;
+    actions wanted = spare_actions::take();
     step_has_reads_ = false;
     auto thrown = exception_from([&] { run(around, wanted); });
     // The machine counts on the actions that it asked for before an exception.
@@ -195,6 +216,7 @@ class machine_driver final : public driver,
     }
     send_reads();
     if (thrown && !finished_) end_after(*thrown);
+    spare_actions::keep(std::move(wanted));
   }
 
   /// Calls `work`. If it throws, this function notifies the observer and returns the error for the caller.

@@ -186,8 +186,12 @@ void client_core::announce(section& held, errc cause) {
   machine_.because(cause);
   const auto& info = machine_.info();
   held.todo.sessions.push_back(info);
-  std::erase_if(listeners_, [](const listening& one) { return one.way.expired(); });
-  for (const auto& one : listeners_) {
+  for (auto next = listeners_.begin(); next != listeners_.end();) {
+    const auto& one = *next++;
+    if (one.way.expired()) {
+      listeners_.erase(one.who);
+      continue;
+    }
     const bool kick = inner_strand_->push([weak = one.way, info, cause] {
       if (const auto who = weak.lock()) who->on_session(info, cause);
     });
@@ -197,7 +201,7 @@ void client_core::announce(section& held, errc cause) {
 
 void client_core::listen(const std::shared_ptr<session_listener>& who, std::shared_ptr<void> keep) {
   section held(*this);
-  listeners_.push_back({who.get(), who});
+  listeners_.push_back(who.get(), {who.get(), who});
   const auto now = machine_.info();
   if (keep && now.state != session_state::closed) {
     const auto* const name = keep.get();
@@ -211,7 +215,7 @@ void client_core::listen(const std::shared_ptr<session_listener>& who, std::shar
 
 void client_core::stop_listening(const session_listener* who) {
   const std::scoped_lock lock(mutex_);
-  std::erase_if(listeners_, [who](const listening& one) { return one.who == who; });
+  listeners_.erase(who);
 }
 
 std::shared_ptr<void> client_core::let_go(const void* what) {

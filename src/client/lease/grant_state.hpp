@@ -20,6 +20,8 @@ namespace zkr::detail {
 /// Until when one session is certain to live. Shared by its grants, which read it without a lock.
 struct lease_cell {
   std::atomic<time_point> valid_until{time_point::min()};
+  /// held() has ended a grant, which stays ended even if a renewal has just moved `valid_until`.
+  std::atomic<bool> holder_saw_end{false};
 };
 
 /// What a grant is: shared by its handle, the lease keeper and the recipe's driver.
@@ -60,6 +62,7 @@ class grant_state {
     if (base_ && !base_->held()) return false;
     if (clock_.now() < ends_at()) return !ended_.load();
     ended_.store(true);  // a renewal that is being written down at this moment comes too late
+    lease_->holder_saw_end.store(true);
     return false;
   }
   [[nodiscard]] duration remaining() const noexcept;

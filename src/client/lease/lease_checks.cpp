@@ -89,9 +89,8 @@ std::optional<lease_keeper::znode_read> lease_keeper::take_read() {
 
 void lease_keeper::read_done(const znode_read& asked, const result<node>& found) {
   --reads_in_flight_;
-  const auto one =
-      std::find_if(holders_.begin(), holders_.end(), [&](const holder& it) { return it.grant == asked.grant; });
-  if (one == holders_.end()) return;
+  auto* const one = holders_.find(asked.grant.get());
+  if (one == nullptr) return;
   auto& grant = *asked.grant;
   const auto& from = grant.from();
   one->check = holder::stage::passed;
@@ -115,12 +114,11 @@ void lease_keeper::read_done(const znode_read& asked, const result<node>& found)
 // While the znode exists, nobody else can hold. So it stays until the holder releases, or until the time that remaining() has
 // promised is over: work that is in flight can finish or be stopped first.
 void lease_keeper::revoke(const grant_state& grant, bool znode_is_gone, std::string_view reason) {
-  const auto one =
-      std::find_if(holders_.begin(), holders_.end(), [&](const holder& it) { return it.grant.get() == &grant; });
-  if (one == holders_.end()) return;
+  auto* const one = holders_.find(&grant);
+  if (one == nullptr) return;
   const error why(errc::ownership_lost, "lease", grant.from().path, std::string(znode_is_gone ? deleted_text : reason));
   end(*one, why, one->given && !znode_is_gone ? valid_until() : time_point::min());
-  holders_.erase(one);
+  remove(*one);
 }
 
 }  // namespace zkr::detail

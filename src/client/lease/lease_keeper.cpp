@@ -49,6 +49,8 @@ void lease_keeper::session_over(const error& why) {
   forget_beat();
   for (auto& one : holders_) end(one, why);
   holders_.clear();
+  waiting_.clear();
+  warned_ = 0;
   to_read_.clear();
   lease_ = {};
   plan();
@@ -76,16 +78,23 @@ void lease_keeper::acked(const transport::reply_info& info, bool transaction) {
 
 void lease_keeper::take(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who) {
   active_until_ = deadline_after(clock_.now(), lease_.timeout());
-  holders_.push_back({std::move(grant), std::move(who)});
+  const auto* const key = grant.get();
+  waiting_.push_back(&holders_.push_back(key, {std::move(grant), std::move(who)}));
   lease_may_have_grown();
   plan();
 }
 
 void lease_keeper::drop(const grant_state& grant) {
   active_until_ = deadline_after(clock_.now(), lease_.timeout());
-  std::erase_if(holders_, [&](const holder& one) { return one.grant.get() == &grant; });
+  if (const auto* one = holders_.find(&grant)) remove(*one);
   plan();
   arm_loss();
+}
+
+void lease_keeper::remove(const holder& one) {
+  if (!one.given) std::erase(waiting_, &one);
+  if (one.warned) --warned_;
+  holders_.erase(one.grant.get());
 }
 
 void lease_keeper::keep_warm(int change) {
@@ -104,11 +113,12 @@ void lease_keeper::lease_may_have_grown() {
   // Whatever ran out before this renewal stays ended, even though no alarm has told of it yet.
   end_lapsed(now);
   if (lease_.valid_until() > cell_->valid_until.load()) cell_->valid_until = lease_.valid_until();
-  for (auto& one : holders_) {
-    if (one.given || one.check == holder::stage::reading || one.grant->ended() || !is_long_enough(one, now)) continue;
-    one.given = true;
-    inner_work_([who = one.who] { who->on_given(); });
+  for (auto* one : waiting_) {
+    if (one->check == holder::stage::reading || one->grant->ended() || !is_long_enough(*one, now)) continue;
+    one->given = true;
+    inner_work_([who = one->who] { who->on_given(); });
   }
+  std::erase_if(waiting_, [](const holder* one) { return one->given; });
   arm_loss();
 }
 
@@ -124,13 +134,14 @@ bool lease_keeper::is_long_enough(holder& one, time_point now) const noexcept {
 
 void lease_keeper::end_lapsed(time_point now) {
   const bool lapsed = now >= cell_->valid_until.load();
-  for (auto& one : holders_) {
-    if (one.given && (lapsed || one.grant->ended())) {
-      end(one,
-          error(errc::ownership_lost, "lease", one.grant->from().path, "the lease expired before it could be renewed"));
-    }
+  if (!cell_->holder_saw_end.exchange(false) && !lapsed) return;
+  for (auto next = holders_.begin(); next != holders_.end();) {
+    auto& one = *next++;
+    if (!one.given || !(lapsed || one.grant->ended())) continue;
+    end(one,
+        error(errc::ownership_lost, "lease", one.grant->from().path, "the lease expired before it could be renewed"));
+    remove(one);
   }
-  std::erase_if(holders_, [](const holder& one) { return one.given && one.grant->ended(); });
 }
 
 // What its holder gave back is not lost any more: the machine hears of the release, and its verdict is the server's.
@@ -150,7 +161,7 @@ void lease_keeper::plan() {
   if (now >= active_until_) active_until_ = time_point::min();
   auto due = no_deadline;
   if (connected_ && !outstanding_) {
-    const bool waits = std::any_of(holders_.begin(), holders_.end(), [](const holder& one) { return !one.given; });
+    const bool waits = !waiting_.empty();
     if (!holders_.empty() || warm_ > 0 || active_until_ != time_point::min()) {
       due = last_beat_acked_ == time_point::min() ? now : last_beat_acked_ + lease_.spacing();
       // Somebody waits for a certain lease, and a transaction sent now would give it, or bring it on.
@@ -230,7 +241,7 @@ bool lease_keeper::take_leave() {
 time_point lease_keeper::leave_at(time_point now) const noexcept {
   if (!can_leave_ || (connected_ && beat_sent_ == no_deadline)) return no_deadline;
   const auto valid_until = cell_->valid_until.load();
-  const bool holds = std::any_of(holders_.begin(), holders_.end(), [](const holder& one) { return one.given; });
+  const bool holds = given() != 0;
   if (connected_) {
     return stall_.leave_at(beat_sent_, lease_.timeout(), holds ? valid_until : time_point::min(), warn_before());
   }
@@ -252,9 +263,7 @@ void lease_keeper::watch_server() {
 void lease_keeper::arm_loss() {
   auto at = no_deadline;
   const auto valid_until = cell_->valid_until.load();
-  for (const auto& one : holders_) {
-    if (one.given) at = std::min(at, one.warned ? valid_until : valid_until - warn_before());
-  }
+  if (given() != 0) at = warned_ == given() ? valid_until : valid_until - warn_before();
   // A renewal only moves the time on: the alarm that stands is early, and sets itself anew.
   if (loss_alarm_ != 0 && loss_at_ <= at && at != no_deadline) return;
   if (loss_alarm_ != 0) loss_clock_.cancel(std::exchange(loss_alarm_, 0));
@@ -270,6 +279,7 @@ void lease_keeper::on_loss_alarm() {
   for (auto& one : holders_) {
     if (one.given && !one.warned && now >= cell_->valid_until.load() - warn_before()) {
       one.warned = true;
+      ++warned_;
       loss_clock_.post([grant = one.grant] { grant->warn(); });
     }
   }

@@ -8,6 +8,7 @@
 #include "client/lease/grant_state.hpp"
 #include "client/lease/lease.hpp"
 #include "client/lease/stall_rule.hpp"
+#include "core/indexed_list.hpp"
 #include "transport/transport.hpp"
 
 namespace zkr::detail {
@@ -117,6 +118,8 @@ class lease_keeper {
   /// The holder is notified at once. Its recipe, which deletes the znode, is notified at `clean_up_at`.
   void end(holder& one, const error& why, time_point clean_up_at = time_point::min());
   void end_lapsed(time_point now);
+  void remove(const holder& one);
+  [[nodiscard]] std::size_t given() const noexcept { return holders_.size() - waiting_.size(); }
   void forget_beat();
   void plan();
   [[nodiscard]] time_point leave_at(time_point now) const noexcept;
@@ -139,7 +142,10 @@ class lease_keeper {
 
   lease lease_;
   std::shared_ptr<lease_cell> cell_ = std::make_shared<lease_cell>();
-  std::vector<holder> holders_;
+  // A worker can hold thousands of grants, so taking or dropping one must not visit the others.
+  indexed_list<const grant_state*, holder> holders_;
+  std::vector<holder*> waiting_;  ///< The holders whose grant is not given yet.
+  std::size_t warned_ = 0;        ///< The number of holders that have been warned.
   bool connected_ = false;
   int warm_ = 0;
   int reading_ = 0;

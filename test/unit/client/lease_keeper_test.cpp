@@ -102,6 +102,17 @@ TEST(lease_keeper, a_renewal_that_comes_after_the_end_of_the_lease_does_not_brin
   EXPECT_EQ(at.watcher->ended, std::vector{errc::ownership_lost});
 }
 
+TEST(lease_keeper, a_grant_whose_holder_has_seen_the_end_is_lost_although_the_lease_was_renewed) {
+  keeper_in_session at;
+  at.take_at(0s);
+  at.clock.at = at.start + 9s;
+  ASSERT_FALSE(at.grant->held());
+  at.transaction_at(8s);  // Its thread has read the clock before the holder's did.
+  at.clock.run_posted();
+  EXPECT_EQ(at.watcher->ended, std::vector{errc::ownership_lost});
+  EXPECT_FALSE(at.keeper.holds());
+}
+
 // Between the holder's release and the machine's turn to hear of it.
 struct keeper_of_a_released_grant : keeper_in_session {
   std::stop_token lost;

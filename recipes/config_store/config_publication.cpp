@@ -148,7 +148,7 @@ void config_publication::offer(config_content next) {
                                                                     .parts = cut(text, options.part_bytes),
                                                                     .history = options.history,
                                                                     .acl = options.acl},
-                                                   progress_);
+                                                   progress_, keep_open(of_->client()));
   auto offered = [self = shared_from_this(), next = std::move(next)](const result<void>& how) mutable {
     auto failed = how ? std::nullopt : std::optional(how.error());
     run_handler(self->of_->client(), [self, next = std::move(next), failed = std::move(failed)]() mutable {

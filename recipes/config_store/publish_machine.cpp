@@ -5,8 +5,12 @@
 
 namespace zkr::recipes {
 
-publish_machine::publish_machine(publish_settings settings, std::shared_ptr<publish_progress> progress)
-    : settled_machine("config_store", settings.path), settings_(std::move(settings)), progress_(std::move(progress)) {}
+publish_machine::publish_machine(publish_settings settings, std::shared_ptr<publish_progress> progress,
+                                 std::shared_ptr<void> open)
+    : settled_machine("config_store", settings.path),
+      settings_(std::move(settings)),
+      progress_(std::move(progress)),
+      open_(std::move(open)) {}
 
 // ---- writing --------------------------------------------------------------------------------------------------------
 

@@ -34,12 +34,16 @@ class publish_machine final : public settled_machine {
   /// Somebody else has published since; ours was not, and will not be.
   static constexpr int emit_beaten = 2;
 
-  publish_machine(publish_settings settings, std::shared_ptr<publish_progress> progress);
+  /// @param open The result of keep_open(). The caller gets its result before the old generations are deleted, and may close
+  ///   the client at once.
+  publish_machine(publish_settings settings, std::shared_ptr<publish_progress> progress,
+                  std::shared_ptr<void> open = nullptr);
 
  private:
   void begin() override;
   void on_cancel() override;
   void on_session_over() override;
+  void on_end() override { open_.reset(); }
 
   void on_uploaded(settled<reply_value> made);
   void on_marked(settled<stat_t> index);
@@ -55,6 +59,7 @@ class publish_machine final : public settled_machine {
 
   const publish_settings settings_;
   const std::shared_ptr<publish_progress> progress_;
+  std::shared_ptr<void> open_;
   config_entry entry_;  // ours
   bool uploading_ = false;
   std::size_t unanswered_ = 0;         // uploads, or removals

@@ -64,6 +64,22 @@ class config_test(tool_test):
         self.assertEqual(self.config("history").count("\n"), 2)
         self.fails(1, "generation 1 is not in the store's history", "config", "rollback", PATH, "1")
 
+    def test_old_generations_are_gone_when_the_command_exits(self):
+        for number in range(20):
+            self.config("set", f"password=secret{number}", "--history", "1")
+            self.assertEqual(len(self.succeeds("ls", PATH).split()), 1)
+
+    def test_json_of_values_that_are_not_utf8_is_published_unchanged(self):
+        for lookalike in ([], ["k_base64=Y2Fm6Q=="], ["k_base64=x", "k_base64_base64=eA=="]):
+            published = self.zkr("config", "set", PATH, b"k=caf\xe9", *lookalike).stdout.split(b"\n")[0].decode()
+            self.assertEqual(self.publish(self.config("get", "--json")), published + "\n")
+
+    def test_get_prints_a_whole_generation_beside_a_publisher(self):
+        self.config("set", "a=0")
+        self.start("sh", "-c", f'while "$0" config set {PATH} a=1 --history 1; do :; done', TOOL, env=self.env)
+        for _ in range(40):
+            self.assertRegex(self.config("get"), "^a=[01]\n$")
+
     def test_bad_text_publishes_nothing(self):
         for text, says in [("a=1\nb\n", "line 2: expected KEY=VALUE"), ("a=\\t\n", "line 1: a backslash"),
                            ("a=1\na=2\n", "line 2: the key appears more than once")]:

@@ -66,7 +66,12 @@ int say_usage(std::string_view what) {
 result<config_content> read_generation(config_store& store, const std::string& path, std::uint64_t& generation,
                                        const call_options& wait) {
   if (generation != 0) return store.content(generation, wait);
+  const auto deadline = deadline_after(boot_clock::now(), *wait.timeout);
   for (;;) {
+    if (boot_clock::now() >= deadline) {
+      return error(errc::timed_out, "config", path,
+                   "each generation was replaced before it could be read; raise --history");
+    }
     const auto history = store.history(wait);
     if (!history) return history.error();
     if (history->empty())
@@ -182,7 +187,7 @@ void add_get(CLI::App& config, command_line& line) {
   const auto given = std::make_shared<arguments>();
   auto* action =
       add_action(config, "get", "Print the configuration as KEY=VALUE lines, or the raw value of one key", given);
-  action->add_option("KEY", given->key, "Print only the value of this key")->type_name("");
+  action->add_option("KEY", given->key, "Print only the raw value of this key, also with --json")->type_name("");
   add_integer(*action, "--generation", given->generation,
               "Read generation N from the history (default: the current generation)")
       ->check(CLI::Range(std::int64_t{1}, std::int64_t{INT64_MAX}).description(""));

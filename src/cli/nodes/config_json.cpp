@@ -27,6 +27,16 @@ result<config_content> content_of_members(const nlohmann::json& object) {
   return content;
 }
 
+/// json_line() adds a field KEY_base64 beside each value that is not UTF-8. A key of that name is listed in "content_base64" too, so
+/// that the parser can tell it from such a field.
+constexpr std::string_view added_suffix = "_base64";
+
+bool looks_added(const config_content& content, const std::string& key) {
+  if (!key.ends_with(added_suffix)) return false;
+  const auto original = content.find(key.substr(0, key.size() - added_suffix.size()));
+  return original != content.end() && !detail::is_utf8(original->second);
+}
+
 }  // namespace
 
 result<nlohmann::ordered_json> config_json(std::uint64_t generation, const config_content& content) {
@@ -39,7 +49,7 @@ result<nlohmann::ordered_json> config_json(std::uint64_t generation, const confi
       return invalid_config_json(fmt::format("the key '{}' is not UTF-8, so JSON cannot hold it; omit --json", key));
     }
     values.emplace_back(key, value);
-    if (!detail::is_utf8(value)) exact.emplace_back(key, detail::to_base64(value));
+    if (!detail::is_utf8(value) || looks_added(content, key)) exact.emplace_back(key, detail::to_base64(value));
   }
   nlohmann::ordered_json document{{"generation", generation}};
   document["content"] = std::move(values);
@@ -70,6 +80,10 @@ result<config_content> parse_config_json(std::string_view text, bool accepts_fla
   for (const auto& [key, value] : exact->get_ref<const nlohmann::json::object_t&>()) {
     auto bytes = value.is_string() ? detail::from_base64(value.get_ref<const std::string&>()) : std::nullopt;
     if (!bytes) return invalid_config_json(fmt::format("'{}' in \"content_base64\" is not base64", key.substr(0, 200)));
+    const auto added = content->find(key + std::string(added_suffix));
+    const bool was_added =
+        added != content->end() && !detail::is_utf8(*bytes) && !exact->contains(added->first) && value == added->second;
+    if (was_added) content->erase(added);
     const auto [entry, is_new] = content->try_emplace(key, *bytes);
     if (is_new) continue;
     // `config_json` puts an approximation of the bytes into "content". Anything else there is an edit that would be lost.
@@ -78,7 +92,9 @@ result<config_content> parse_config_json(std::string_view text, bool accepts_fla
     };
     if (printed(entry->second) != printed(*bytes)) {
       return invalid_config_json(fmt::format(
-          "'{}' has different values in \"content\" and \"content_base64\"; remove one of them", key.substr(0, 200)));
+          "'{}' has different values in \"content\" and \"content_base64\"; remove one of them{}", key.substr(0, 200),
+          was_added ? fmt::format(", and remove '{}{}' too, or it becomes a key", key.substr(0, 200), added_suffix)
+                    : ""));
     }
     entry->second = *std::move(bytes);
   }

@@ -11,6 +11,7 @@ namespace zkr::recipes::partitions {
 void member_machine::assign(member_plan plan) {
   events_->on_plan(plan);
   wanted_ = std::move(plan.owns);
+  if (!wanted_.empty()) known_count_ = std::max(known_count_, wanted_.back() + 1);
   std::erase_if(to_claim_, [this](const auto& entry) { return !is_wanted(entry.first); });
   std::erase_if(histories_, [this](const auto& entry) { return !is_wanted(entry.first); });
   std::erase_if(to_probe_, [this](int number) { return !is_wanted(number) && !slots_.contains(number); });

@@ -282,6 +282,12 @@ void member_machine::admit(const group_config& config, int members) {
                                                         " members, which is the limit; use a second group"));
     }
   }
+  if (config.count < known_count_) {
+    report(own_error(errc::data_inconsistency, "the group's count is " + std::to_string(config.count) +
+                                                   ", but it was at least " + std::to_string(known_count_) +
+                                                   " before it was recreated or restored; grow it again"));
+  }
+  known_count_ = config.count;
   opened_ = true;
   job_done();
 }

@@ -139,6 +139,7 @@ class member_machine final : public group_machine {
   phase phase_ = phase::joining;
   bool in_session_ = false;
   bool opened_ = false;
+  int known_count_ = 0;  ///< The group has had at least this many partitions.
   bool repair_ = false;  ///< A directory of the group is missing.
   bool present_ = false;
   bool withdrawn_ = false;

@@ -65,6 +65,12 @@ void start_save(const operations& client, claim& of, std::string data, handler<v
               [&](handler<void> answer) { tell_member(of, std::move(data), std::move(answer)); });
 }
 
+void start_leave(const operations& client, member_hub& member, leave_request how, handler<void> done,
+                 const call_options& wait) {
+  limit_write(client, "leave", std::move(done), wait,
+              [&](handler<void> answer) { member.leave(how, std::move(answer)); });
+}
+
 }  // namespace
 }  // namespace recipes::partitions
 
@@ -157,8 +163,7 @@ class partition_group::state {
     if (!member) {
       return done(error(errc::invalid_state, "leave", options_.path, "the member has not joined; call join first"));
     }
-    recipes::limit_write(client_, "leave", std::move(done), wait,
-                         [&](handler<void> answer) { member->leave(how, std::move(answer)); });
+    recipes::partitions::start_leave(client_, *member, how, std::move(done), wait);
   }
 
  private:
@@ -189,12 +194,16 @@ void partition_group::async_join(partition_handlers handlers, handler<void> done
 result<void> partition_group::run(const std::function<void(partition&)>& work, call_options wait) {
   if (!work) return recipes::empty_work();
   auto& own = state::of(state_);
-  const auto inside = recipes::on_machine_thread(own.client());
+  // The caller may destroy this object while the member works.
+  const auto client = own.client();
+  std::shared_ptr<recipes::partitions::member_hub> member;
+  const auto inside = recipes::on_machine_thread(client);
   const recipes::loop_limit loop(inside, wait);
   const auto inbox = std::make_shared<recipes::partitions::partition_inbox>();
   auto joined = recipes::block_on<void>(inside, "run", [&](handler<void> done) {
     own.join({.on_assigned = [inbox](partition given) { inbox->add(std::move(given)); }}, inside, std::move(done),
              {.timeout = wait.timeout.value_or(duration::max()), .stop = wait.stop});
+    member = own.hub();
   });
   if (!joined) {
     inbox->close(joined.error());
@@ -204,16 +213,17 @@ result<void> partition_group::run(const std::function<void(partition&)>& work, c
   const auto on_end = [inbox](const result<void>& end) {
     inbox->close(end ? error(errc::cancelled, "run", {}, "another call has made the member leave") : end.error());
   };
-  recipes::limit(inside, "run", on_end, loop.left(),
-                 [&](handler<void> done) { own.hub()->await_end(std::move(done)); });
-  recipes::partitions::partition_threads threads(own.client(), work);
+  recipes::limit(inside, "run", on_end, loop.left(), [&](handler<void> done) { member->await_end(std::move(done)); });
+  recipes::partitions::partition_threads threads(client, work);
   for (;;) {
     auto next = inbox->take();
     if (next) {
       threads.start(*std::move(next));
       continue;
     }
-    const auto drained = drain();
+    const auto drained = recipes::block_on<void>(client, "drain", [&](handler<void> done) {
+      recipes::partitions::start_leave(client, *member, {.drain = true}, std::move(done), {});
+    });
     return drained ? next.error() : drained.error();
   }
 }

@@ -239,6 +239,7 @@ result<void> work_queue::run(unique_function<void(claimed_task&)> work, call_opt
     if (!task) return std::move(task).error();
     grant& claim = *task;
     claim = recipes::make_term(std::move(claim), loop.left(), std::nullopt, {});
+    if (!task->held()) continue;
     auto thrown = recipes::exception_of(client, work, *task);
     if (!task->held()) continue;
     // The task must not be finished without the function's writes. If that call is still pending, it takes precedence.

@@ -144,6 +144,16 @@ class shard(tool_test):
         self.assertEqual(tool.wait(), 1, tool.err())
         self.assertIn("the partition group was deleted", tool.err())
 
+    def test_a_member_reports_a_group_that_was_recreated_with_fewer_partitions(self):
+        tool = self.member("a", "--restart", count=2)
+        self.runs(2)
+        tool.send(signal.SIGSTOP)
+        self.succeeds("rm", "-r", "/g")
+        self.elect("/g", "--count", "1", "--id", "b", "--", "sleep", "1000", verb="shard")
+        wait_until(lambda: self.zkr("get", "/g/config").returncode == 0, "the new group")
+        tool.send(signal.SIGCONT)
+        wait_until(lambda: "count is 1, but it was at least 2" in tool.err(), "a warning")
+
     def test_tables_stay_aligned_with_wide_characters(self):
         self.member("日本日本")
         self.runs(2)

@@ -148,7 +148,8 @@ class partition_group {
   ~partition_group();
 
   /// Joins the group, and calls `work` on a new thread for each partition that the member acquires. When `wait` ends, it
-  /// drains the member and waits for those threads. It also ends if another thread calls drain() or leave_for_restart().
+  /// drains the member and waits for those threads. It also ends if another thread calls drain() or leave_for_restart(),
+  /// or destroys this object after the member has joined.
   ///
   /// `work` should return when grant::at_risk() fires. The partition is then released, which stores its last
   /// partition::set_checkpoint(). If `work` returns earlier, it is called again after 100 ms. If it throws, the exception

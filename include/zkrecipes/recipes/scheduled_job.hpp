@@ -166,8 +166,8 @@ class scheduled_job {
   /// call is rejected and its status was not 0, the run fails with the status 1.
   ///
   /// When `wait` ends during a run, grant::at_risk() fires, and the function returns after `work` has. If `work` has asked
-  /// for that token and it has fired for any reason, a return does not count as a success, so the firing is retried. If
-  /// `wait` has ended, that run does not count as an attempt.
+  /// for that token, and it has fired or `wait` has ended, a return does not count as a success, so the firing is retried.
+  /// If `wait` has ended, that run does not count as an attempt, unless it has exceeded `run_limit`.
   ///
   /// @param work The job.
   /// @param wait Timeout (default: no limit) and stop token.

@@ -196,8 +196,11 @@ class work_queue {
   /// claimed_task::fail() itself. If its last call of claimed_task::finish() fails, so does the attempt.
   ///
   /// When `wait` ends during a task, grant::at_risk() fires, and the function returns after `work` has. If `work` has asked
-  /// for that token and it has fired, a return does not finish the task. The task is then put back if `wait` has ended, and
-  /// otherwise the attempt fails.
+  /// for that token, and it has fired or `wait` has ended, a return does not finish the task. The task is then put back if
+  /// `wait` has ended, and otherwise the attempt fails. An attempt that exceeds `task_time_limit` always fails.
+  ///
+  /// To shut down, end `wait` and let this function return before you close the client. Closing it earlier costs the current
+  /// task an attempt, as a crash does.
   ///
   /// @param work What to do with a task.
   /// @param wait Timeout (default: no limit) and stop token.

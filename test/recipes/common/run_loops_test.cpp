@@ -268,6 +268,18 @@ TEST_F(run_loops, a_group_ends_when_another_thread_makes_the_member_leave) {
   EXPECT_EQ(checkpoint(0), "stored");
 }
 
+TEST_F(run_loops, a_group_ends_when_its_object_is_destroyed) {
+  auto group = std::make_unique<partition_group>(zk, partition_group_options{.path = "/g", .id = "a", .count = 1});
+  const auto work = [&](partition& owned) {
+    group.reset();
+    await(owned.at_risk());
+    (void)owned.set_checkpoint("stored");
+  };
+  EXPECT_NE(code_of(group->run(work, until_stop)), errc::ok);
+  EXPECT_EQ(checkpoint(0), "stored");
+  EXPECT_FALSE(zk.exists("/g/members/a"));
+}
+
 TEST_F(run_loops, close_stores_the_checkpoints_of_released_and_of_held_partitions) {
   for (const std::string round : {"released", "held"}) {
     auto own = open();

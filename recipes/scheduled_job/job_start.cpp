@@ -98,6 +98,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
     lock_ = *std::move(held);
     if (first_token_ == 0) first_token_ = lock_.fencing_token();
     plan_ = {};
+    read_in_ = client_.session();
     fence_ = {};
     fence_.only_while(lock_);
     const auto self = shared_from_this();
@@ -217,7 +218,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
         std::clamp<duration>(client_.session().timeout / 20, std::chrono::seconds(1), std::chrono::minutes(15));
     auto then = [self = shared_from_this(), is_last = left <= interval](const result<void>& slept) {
       if (!slept) return self->done_(error(slept.error().code(), "scheduled_job", self->options_.path));
-      is_last || self->was_clock_set() ? self->lock() : self->sleep();
+      is_last || self->was_clock_set() || self->has_reconnected() ? self->lock() : self->sleep();
     };
     zkr::detail::start_wait(client_, std::clamp<duration>(left, std::chrono::milliseconds(1), interval),
                             std::move(then), remaining());
@@ -225,6 +226,12 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
 
   [[nodiscard]] bool was_clock_set() const {
     return std::chrono::abs(host_now() - clocks_.host - since(planned_at_)) > smallest_clock_step;
+  }
+
+  /// The servers may have been restored from a backup, or have lost the history.
+  [[nodiscard]] bool has_reconnected() const {
+    const auto now = client_.session();
+    return now.state == session_state::connected && (now.id != read_in_.id || now.connection != read_in_.connection);
   }
 
   void warn(std::string text) const {
@@ -254,6 +261,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
   run_key failure_;  // the newest unsuccessful run
   time_point failure_seen_at_ = called_;
   job_plan plan_;
+  session_info read_in_;  // when the history was read
 };
 
 }  // namespace

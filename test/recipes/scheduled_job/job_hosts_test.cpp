@@ -148,6 +148,20 @@ TEST(job_hosts, a_waiting_host_notices_that_its_clock_was_set) {
   }
 }
 
+TEST(job_hosts, a_waiting_host_notices_that_a_restore_has_undone_a_firing) {
+  fleet all({});
+  const auto options = every(10min);
+  const auto firing = *options.schedule.next_after(all.world.wall_time());
+  all.add(options);
+  all.world.run_for(firing - all.world.wall_time() - 10s);
+  const auto backup = all.world.take_snapshot();
+  all.world.run_for(20s);
+  ASSERT_EQ(all.succeeded.erase(firing), 1U);
+  all.world.restore_snapshot(backup);
+  all.world.run_for(3min);
+  EXPECT_TRUE(all.succeeded.contains(firing));
+}
+
 TEST(job_hosts, a_host_that_follows_its_own_clock_still_warns_of_a_large_difference) {
   for (const duration error : std::initializer_list<duration>{0s, 24h}) {
     fleet all({});

@@ -138,8 +138,10 @@ TEST_F(Changes, of_many_publishers_at_once_none_is_lost_and_none_comes_twice) {
   ASSERT_TRUE(reading.hears(4 * each));
   auto heard = reading.data();
   EXPECT_EQ(std::set<std::string>(heard.begin(), heard.end()).size(), heard.size());
-  EXPECT_TRUE(eventually([&] { return one.children(path + "-receipts").value().names.empty(); }))
-      << "receipts are left behind";
+  EXPECT_TRUE(eventually([&] {
+    const auto receipts = one.children(path + "-receipts");  // The server deletes this container when it is empty.
+    return receipts ? receipts->names.empty() : receipts.error().code() == errc::no_node;
+  })) << "receipts are left behind";
 }
 
 TEST_F(Changes, a_directory_that_is_removed_and_made_anew_is_heard_from_its_beginning) {

@@ -62,8 +62,14 @@ void claim_election_machine::on_looked(settled<node> found) {
 
 void claim_election_machine::follow(const node& other) {
   keep_warm(false);
-  if (patience_ == claim_patience::wait) return go_on("following");
-  succeed({.what = emit_other, .text = other.data, .number = other.stat.czxid});
+  if (patience_ == claim_patience::once)
+    return succeed({.what = emit_other, .text = other.data, .number = other.stat.czxid});
+  if (other.stat.ephemeral_owner == 0 && !std::exchange(reported_persistent_, true)) {
+    report(own_error(errc::data_inconsistency,
+                     "the znode is not ephemeral, so no candidate can lead while it exists; another recipe may be "
+                     "using it, so choose a path that does not exist"));
+  }
+  go_on("following");
 }
 
 // ---- claiming -------------------------------------------------------------------------------------------------------

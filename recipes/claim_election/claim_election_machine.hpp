@@ -98,6 +98,7 @@ class claim_election_machine final : public settled_machine {
   bool needs_parents_ = false;       // the claim found no parent for the node
   bool maybe_resigned_ = false;      // a resignation's reply was lost
   bool reported_ = false;            // a refused resignation
+  bool reported_persistent_ = false;
 };
 
 }  // namespace zkr::recipes

@@ -173,6 +173,13 @@ class claiming_candidates(candidates):
     def nodes(self):
         return self.succeeds("ls", "/e").splitlines().count("x")
 
+    def test_a_persistent_znode_in_the_way_is_reported(self):
+        self.succeeds("create", "/taken")
+        waiting = self.elect("/taken", "--claim", "--", "true")
+        wait_until(lambda: "the znode is not ephemeral" in waiting.err(), "a warning")
+        self.succeeds("rm", "/taken")
+        self.assertEqual(waiting.wait(), 0)
+
 
 class commands(elect_test):
     session_ms = 10000 * FACTOR  # nothing here is about losing it

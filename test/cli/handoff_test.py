@@ -3,7 +3,7 @@
 
 import unittest
 
-from tool import TOOL, alive, signal, tool_test, wait_until
+from tool import FACTOR, TOOL, alive, signal, tool_test, wait_until
 
 
 class handoff(tool_test):
@@ -96,6 +96,20 @@ class handoff(tool_test):
         self.assertIn("exited with status 1", second.err())
         self.fails(1, "unhealthy", "handoff", "/e", "--to", "second")
         self.assertEqual(first.events("ended"), [])
+
+    def test_a_failing_check_does_not_shorten_a_handoff(self):
+        up, checks, finish, done = (self.folder / name for name in ("up", "checks", "finish", "done"))
+        script = f"trap 'rm {up}; until [ -e {finish} ]; do sleep 0.02; done; touch {done}; exit' TERM; touch {up} {checks}; " \
+                 "while :; do sleep 0.02; done 2>/dev/null"
+        check = f"test ! -e {checks} || test -e {up} || {{ echo >>{checks}; false; }}"
+        self.elect("/e", "--id", "first", "--handoff-grace", "10m", "--check", check, "--check-interval", "100ms",
+                   "--", "sh", "-c", script, session_ms=3000 * FACTOR)
+        wait_until(up.exists, "the command")
+        self.candidate("second")
+        request = self.start(TOOL, "handoff", "/e", env=self.env)
+        wait_until(lambda: checks.stat().st_size > 35 * FACTOR, "the check to fail for longer than a lease")
+        finish.touch()
+        self.assertEqual((request.wait(), done.exists()), (0, True))
 
     def test_a_check_that_hangs_is_killed_and_fails(self):
         pid = self.folder / "pid"

@@ -162,6 +162,12 @@ class schedules(tool_test):
         self.fails(1, "the job is not done", *line)
         self.assertIn("a successful run has been due since", self.check()[1])
 
+    def test_firing_that_another_host_has_given_up_is_not_done(self):
+        schedule = "CRON_TZ=UTC 0 0 29 feb *"
+        self.elect("/job", schedule, "--start-within", "100000h", "--attempts", "1", "--", "false", verb="cron")
+        wait_until(lambda: b"missed" in self.zkr("history", "/job").stdout, "the host to give up")
+        self.fails(1, "of another host allows no run now", "lock", "/job", "--schedule", schedule, "--", "true")
+
     def test_changed_schedule_is_recorded_at_once(self):
         self.succeeds("lock", "/job", "--schedule", "@every 1s", "true")
         for schedule in ["0 0 29 feb *", "0 1 29 feb *"]:

@@ -45,6 +45,11 @@ class queue(tool_test):
         self.assertIn(b"1 unfinished task and no worker", self.zkr("doctor", "/q").stdout)
         self.assertEqual(self.drain("--", "cat").stdout, b"3")
 
+    def test_the_longest_retry_delay_also_limits_the_first(self):
+        self.succeeds("queue", "put", "/q", "x")
+        run = self.zkr("queue", "work", "/q", "--retry-delay", "1h", "--max-retry-delay", "10ms", "--max-tasks", "2", "--", "false")
+        self.assertIn(b"task 1, attempt 2", run.stderr)
+
     def test_arguments_are_taken_literally(self):
         data = ["[a,b]", "[]", "++", '[{"id":1,"n":2}]', "010", "", "status"]
         self.succeeds("queue", "put", "/q", *data, "--", "-v", "[x]", "--", "")

@@ -47,6 +47,12 @@ class nodes(register_test):
         wait_until(lambda: keeper.out().count("registered /g/n\n") == 2, "it to be made again")
         self.assertEqual(self.succeeds("get", "/g/n"), "hello")
 
+    def test_a_missing_znode_is_reported_beside_a_command(self):
+        keeper, _ = self.command("begin; exec sleep 1000", "/g/n")
+        self.succeeds("rm", "/g/n")
+        wait_until(lambda: "zkr: registered /g/n\n" in keeper.err(), "it to be recreated")
+        self.assertIn("zkr: /g/n is not registered at the moment", keeper.err())
+
     def test_gone_with_its_killed_process(self):
         keeper = self.registered("/g/n")
         keeper.send(signal.SIGKILL)

@@ -564,7 +564,8 @@ class output_files(transfer_test):
         self.assertEqual(list(self.directory.iterdir()), [self.file])
 
     def test_streams_are_written_in_place(self):
-        self.assertEqual(self.succeeds("export", "/a", "-o", "/dev/stdout"), self.exported)
+        for name in ("/dev/stdout", "-"):
+            self.assertEqual(self.succeeds("export", "/a", "-o", name), self.exported)
         with self.file.open("ab") as appended:
             subprocess.run([TOOL, "export", "/a", "-o", "/dev/stdout"], env=PLAIN | self.env, stdout=appended, check=True)
         self.assertEqual(self.file.read_text("ascii"), "previous" + self.exported)

@@ -206,7 +206,8 @@ void add_data_command(CLI::App& app, command_line& line) {
   auto* exporting = add(*data, line, "export", "Export a znode and its descendants as JSON lines for `zkr import`",
                         asked, export_folder);
   add_path(*exporting, asked->path)->required(false)->description("Root of the subtree to export (default: /)");
-  exporting->add_option("-o,--output", asked->output, "Write to FILE instead of standard output")->type_name("FILE");
+  exporting->add_option("-o,--output", asked->output, "Write to FILE (default or -: standard output)")
+      ->type_name("FILE");
   auto* restoring =
       add(*data, line, "restore", "Create a new data directory with the state at an earlier transaction or time", asked,
           restore_folder);

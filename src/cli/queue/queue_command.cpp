@@ -29,6 +29,7 @@ struct queue_arguments {
   bool json = false;
   bool dead = false;
   bool all = false;
+  bool has_max_retry_delay = false;
   std::vector<std::int64_t> ids;
 };
 
@@ -188,7 +189,7 @@ int remove_dead_letters(const connection_settings& with, const queue_arguments& 
   return std::max(status, print_after_change(done + '\n', done));
 }
 
-int work_on_queue(const command_line& line, work_settings settings) {
+int work_on_queue(const command_line& line, work_settings settings, bool has_max_retry_delay) {
   if (line.command.empty()) {
     fmt::print(stderr, "zkr: queue work: no COMMAND was given; use zkr queue work PATH -- COMMAND\n");
     return exit_status::usage;
@@ -196,6 +197,7 @@ int work_on_queue(const command_line& line, work_settings settings) {
   settings.command = line.command;
   auto& queue = settings.queue;
   set_default_id(queue.id);
+  if (has_max_retry_delay) queue.retry_delay = std::min(queue.retry_delay, queue.max_retry_delay);
   queue.max_retry_delay = std::max(queue.max_retry_delay, queue.retry_delay);
   return run_queue_worker(line.with, settings, line.signals);
 }
@@ -227,7 +229,7 @@ void add_queue_work_options(CLI::App& work, work_settings& given) {
       "Delay after a task's first failed attempt; it doubles with each\nfurther one (default: 1s)", zero::allowed);
   add_duration(
       work, "--max-retry-delay", [&given](duration span) { given.queue.max_retry_delay = span; },
-      "Stop doubling the retry delay here (default: 10m)");
+      "Longest delay after a failed attempt (default: 10m)");
   add_duration(
       work, "--time-limit", [&given](duration span) { given.queue.task_time_limit = span; },
       "Terminate COMMAND after this time, and count the attempt as failed\n(default: no limit)");
@@ -261,8 +263,10 @@ void add_queue_command(CLI::App& app, command_line& line) {
   add_queue_put_options(*put, *given);
   add_acl(*put, options.acl);
 
-  auto* work = add("work", "Run a command for each task", [&line, given] { return work_on_queue(line, given->work); });
+  auto* work = add("work", "Run a command for each task",
+                   [&line, given] { return work_on_queue(line, given->work, given->has_max_retry_delay); });
   add_queue_work_options(*work, given->work);
+  work->get_option("--max-retry-delay")->each([given](const std::string&) { given->has_max_retry_delay = true; });
   add_acl(*work, options.acl);
   add_crash_options(*work, line.with);
 

@@ -202,7 +202,9 @@ void holder_loop::begin_term(grant granted, time_point at) {
 void holder_loop::apply_health() {
   if (check_->healthy()) return health_.feed();
   if (!command_runs()) return health_.fail();
-  if (holding() && !std::exchange(term_->is_unhealthy, true)) command_->terminate(term_->grant.remaining());
+  // A command that shuts down for a handoff stops answering its check, and must keep its grace period.
+  if (!holding() || detail::is_yielding(term_->grant)) return;
+  if (!std::exchange(term_->is_unhealthy, true)) command_->terminate(term_->grant.remaining());
 }
 
 void holder_loop::announce_end() {
@@ -238,18 +240,18 @@ void holder_loop::acquire_again_or_exit(std::string_view why) {
 
 void holder_loop::report_not_due() {
   status_ = exit_status::ok;
-  if (settings_.may_give_up) {
-    const auto runs = read_runs(client_, settings_.path, request_wait());
-    if (!runs) {
-      status_ = complain(runs.error());
-      return;
-    }
-    if (const auto failure = last_failure(*runs)) {
-      fmt::print(stderr, "zkr: the job is not done: {}; --attempts, --retry-delay or --missed allows no run now\n",
-                 printable(*failure));
-      status_ = exit_status::failure;
-      return;
-    }
+  const auto runs = read_runs(client_, settings_.path, request_wait());
+  if (!runs) {
+    status_ = complain(runs.error());
+    return;
+  }
+  // A host with other options may have given the firing up.
+  const bool was_missed = !runs->empty() && runs->front().outcome == job_outcome::missed;
+  if (const auto failure = last_failure(*runs); failure && (settings_.may_give_up || was_missed)) {
+    fmt::print(stderr, "zkr: the job is not done: {}; --attempts, --retry-delay or --missed{} allows no run now\n",
+               printable(*failure), settings_.may_give_up ? "" : " of another host");
+    status_ = exit_status::failure;
+    return;
   }
   if (!connection_.verbose) return;
   const auto job = read_job(client_, settings_.path);

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <utility>
 
 #include "cli/common/acl_check.hpp"
 #include "cli/common/exit_status.hpp"
@@ -41,13 +42,14 @@ class register_loop final : public command_loop {
   void start_registering();
   void on_registered(result<registration> end);
   void on_status(const registration_status& now);
-  void print_status(const std::string& line);
+  void print_status(const std::string& line, bool is_warning = false);
   [[nodiscard]] int report_not_acquired(const error& why) const;
   [[nodiscard]] std::string resource() const { return "the registration of " + printable(registered_.path()); }
 
   const register_settings& settings_;
   registration registered_;
   subscription watching_;
+  bool is_absent_ = false;
 };
 
 int register_loop::begin() {
@@ -110,12 +112,14 @@ void register_loop::on_status(const registration_status& now) {
   if (status_) return;
   const auto& node = registered_.path();
   switch (now.presence) {
-    case presence::present: return print_status(fmt::format("registered {}", node));
+    case presence::present: return print_status(fmt::format("registered {}", node), std::exchange(is_absent_, false));
     case presence::suspended:
       return print_status(fmt::format("connection lost; {} exists until the session expires", node));
     case presence::absent:
+      is_absent_ = true;
       return print_status(fmt::format("{} is not registered at the moment{}{}", node, now.problem ? ": " : "",
-                                      now.problem ? now.problem->message() : ""));
+                                      now.problem ? now.problem->message() : ""),
+                          true);
     case presence::ended: break;
   }
   fmt::print(stderr, "zkr: {} was lost: {}\n", resource(), printable(now.problem ? now.problem->message() : "ended"));
@@ -145,10 +149,13 @@ int register_loop::report_not_acquired(const error& why) const {
   }
 }
 
-/// With a command, standard output belongs to the command, so the line goes to standard error, and only with --verbose.
-void register_loop::print_status(const std::string& line) {
-  if (command_ == nullptr) output_works_ = output_works_ && print_line(printable(line));
-  if (command_ != nullptr && connection_.verbose) fmt::print(stderr, "{}\n", printable(line));
+/// With a command, standard output belongs to the command, so the line goes to standard error, if it is a warning or with --verbose.
+void register_loop::print_status(const std::string& line, bool is_warning) {
+  if (command_ == nullptr) {
+    output_works_ = output_works_ && print_line(printable(line));
+  } else if (connection_.verbose || is_warning) {
+    fmt::print(stderr, "{}{}\n", connection_.verbose ? "" : "zkr: ", printable(line));
+  }
 }
 
 }  // namespace

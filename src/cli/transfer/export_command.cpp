@@ -42,7 +42,7 @@ int export_nodes(const connection_settings& settings, const std::string& path, c
   std::vector<std::size_t> all(tree->entries().size());
   std::iota(all.begin(), all.end(), std::size_t{0});
   shown.begin("exported", all.size());
-  if (output.empty() && ::isatty(STDOUT_FILENO) != 0) shown.end();  // it would stand among the nodes
+  if ((output.empty() || output == "-") && ::isatty(STDOUT_FILENO) != 0) shown.end();  // it would stand among the nodes
   tree->expect(std::move(all));
   for (std::size_t i = 0; status == exit_status::ok && i < tree->entries().size(); ++i) {
     auto node = tree->read(i);
@@ -66,7 +66,7 @@ void add_export_command(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("export", "Export a znode and its descendants as JSON lines for `zkr import`");
   const auto given = std::make_shared<arguments>();
   add_path(*command, given->path)->required(false)->description("Root of the subtree to export (default: /)");
-  command->add_option("-o,--output", given->output, "Write to FILE instead of standard output")->type_name("FILE");
+  command->add_option("-o,--output", given->output, "Write to FILE (default or -: standard output)")->type_name("FILE");
   command->footer(export_footer);
   command->callback(
       [&line, given] { line.run = [&line, given] { return export_nodes(line.with, given->path, given->output); }; });

@@ -44,7 +44,7 @@ output_target follow_links(const std::string& name) {
 
 }  // namespace
 
-export_file::export_file(std::string name) : name_(std::move(name)) {}
+export_file::export_file(std::string name) : name_(name == "-" ? std::string() : std::move(name)) {}
 
 export_file::~export_file() {
   if (to_ != nullptr && to_ != stdout) std::fclose(to_);

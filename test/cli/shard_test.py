@@ -145,11 +145,13 @@ class shard(tool_test):
         self.assertIn("the partition group was deleted", tool.err())
 
     def test_a_member_reports_a_group_that_was_recreated_with_fewer_partitions(self):
-        tool = self.member("a", "--restart", count=2)
+        tool = self.member("a", "--restart", count=2, session_ms=2000 * FACTOR)
         self.runs(2)
         tool.send(signal.SIGSTOP)
+        wait_until(lambda: self.succeeds("ls", "/g/members") == "", "its session to expire")
+        wait_until(lambda: not any(alive(int(one.pid)) for one in self.runs(2)), "its commands to be killed")
         self.succeeds("rm", "-r", "/g")
-        self.elect("/g", "--count", "1", "--id", "b", "--", "sleep", "1000", verb="shard")
+        self.member("b", count=1)
         wait_until(lambda: self.zkr("get", "/g/config").returncode == 0, "the new group")
         tool.send(signal.SIGCONT)
         wait_until(lambda: "count is 1, but it was at least 2" in tool.err(), "a warning")

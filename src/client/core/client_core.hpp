@@ -339,7 +339,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   stray_search strays_{ephemerals_, recipe_znodes_};
   lease_keeper keeper_;
   std::map<executor*, std::shared_ptr<strand>> strands_;
-  indexed_list<const session_listener*, listening> listeners_;
+  std::vector<listening> listeners_;
   std::map<const void*, std::shared_ptr<void>> kept_;
   scheduler::timer loss_timer_ = 0;
   scheduler::timer reopen_timer_ = 0;

@@ -186,12 +186,8 @@ void client_core::announce(section& held, errc cause) {
   machine_.because(cause);
   const auto& info = machine_.info();
   held.todo.sessions.push_back(info);
-  for (auto next = listeners_.begin(); next != listeners_.end();) {
-    const auto& one = *next++;
-    if (one.way.expired()) {
-      listeners_.erase(one.who);
-      continue;
-    }
+  std::erase_if(listeners_, [](const listening& one) { return one.way.expired(); });
+  for (const auto& one : listeners_) {
     const bool kick = inner_strand_->push([weak = one.way, info, cause] {
       if (const auto who = weak.lock()) who->on_session(info, cause);
     });
@@ -201,7 +197,7 @@ void client_core::announce(section& held, errc cause) {
 
 void client_core::listen(const std::shared_ptr<session_listener>& who, std::shared_ptr<void> keep) {
   section held(*this);
-  listeners_.push_back(who.get(), {who.get(), who});
+  listeners_.push_back({who.get(), who});
   const auto now = machine_.info();
   if (keep && now.state != session_state::closed) {
     const auto* const name = keep.get();
@@ -215,7 +211,7 @@ void client_core::listen(const std::shared_ptr<session_listener>& who, std::shar
 
 void client_core::stop_listening(const session_listener* who) {
   const std::scoped_lock lock(mutex_);
-  listeners_.erase(who);
+  std::erase_if(listeners_, [who](const listening& one) { return one.who == who; });
 }
 
 std::shared_ptr<void> client_core::let_go(const void* what) {

@@ -15,13 +15,13 @@ namespace {
 /// The buffer for the actions of the next step on this thread. Actions are large, so a new buffer for each step is slow.
 class spare_actions {
  public:
-  [[nodiscard]] static actions take() { return is_gone_ ? actions() : std::exchange(own().buffer_, {}); }
+  [[nodiscard]] static actions take() { return is_gone ? actions() : std::exchange(own().buffer_, {}); }
   static void keep(actions used) {
     constexpr std::size_t largest_capacity = 16;
     used.clear();
-    if (!is_gone_ && used.capacity() <= largest_capacity) own().buffer_ = std::move(used);
+    if (!is_gone && used.capacity() <= largest_capacity) own().buffer_ = std::move(used);
   }
-  ~spare_actions() { is_gone_ = true; }
+  ~spare_actions() { is_gone = true; }
 
  private:
   static spare_actions& own() {
@@ -29,7 +29,7 @@ class spare_actions {
     return spare;
   }
 
-  static inline thread_local bool is_gone_ = false;  // The destructor of a static object can still cause a step.
+  static inline thread_local bool is_gone = false;  // The destructor of a static object can still cause a step.
   actions buffer_;
 };
 

@@ -240,6 +240,10 @@ class server {
   ///
   /// After an error, nothing has changed.
   result<std::int64_t> restore(std::string_view snapshot);
+  /// Like restore(), but safe while clients hold locks. If any session owns an ephemeral znode, the server first closes
+  /// all connections and answers no request until the leases of those sessions have ended. That takes at most the
+  /// longest of their timeouts. The sessions can expire even if the call then fails.
+  result<std::int64_t> restore_after_leases(std::string_view snapshot);
   /// Checks whether a caller of the AdminServer API may take or restore a snapshot. That requires all permissions on
   /// the root znode.
   ///

@@ -118,24 +118,43 @@ std::string server::snapshot() const {
   return impl_->call([this] { return snapshot_text(impl_->core.state()); });
 }
 
-result<std::int64_t> server::restore(std::string_view snapshot) {
+result<std::int64_t> server::restore(std::string_view snapshot) { return impl_->restore(snapshot, false); }
+
+result<std::int64_t> server::restore_after_leases(std::string_view snapshot) { return impl_->restore(snapshot, true); }
+
+result<std::int64_t> server::impl::restore(std::string_view snapshot, bool after_leases) {
   database state;
   if (auto failed = read_snapshot_text(snapshot, state); !failed) return std::move(failed).error();
-  return impl_->call([&]() -> result<std::int64_t> {
-    impl& here = *impl_;
-    if (here.door == nullptr) return error(errc::closed, "restore", {}, "the server has stopped");
-    state.restore_zxid(std::max(state.last_zxid(), here.core.state().last_zxid() + 1));
-    if (here.disk != nullptr) {
-      if (auto failed = here.disk->restart(state); !failed) return std::move(failed).error();
+  return call([&]() -> result<std::int64_t> {
+    if (door == nullptr || (after_leases && !wait_out_leases())) {
+      return error(errc::closed, "restore", {}, "the server has stopped");
     }
-    here.door->drop_connections();
-    here.core.restore(std::move(state), here.door->now());
-    const std::int64_t zxid = here.core.state().last_zxid();
-    here.core.remove_orphans(here.door->now());
-    here.door->flush();
-    here.events.write(log_level::warning, "restored", {{"zxid", hex(zxid)}});
+    state.restore_zxid(std::max(state.last_zxid(), core.state().last_zxid() + 1));
+    if (disk != nullptr) {
+      if (auto failed = disk->restart(state); !failed) return std::move(failed).error();
+    }
+    door->drop_connections();
+    core.restore(std::move(state), door->now());
+    const std::int64_t zxid = core.state().last_zxid();
+    core.remove_orphans(door->now());
+    door->flush();
+    events.write(log_level::warning, "restored", {{"zxid", hex(zxid)}});
     return zxid;
   });
+}
+
+// A lease ends before the deadline of its session, and no client can renew it while the server's thread waits here.
+bool server::impl::wait_out_leases() {
+  const time_point start = door->now().now;
+  time_point end = start;
+  for (const auto& [owner, nodes] : core.state().nodes().ephemerals_by_session()) {
+    if (const session* const holder = core.sessions().find(owner)) end = std::max(end, holder->deadline);
+  }
+  if (end == start) return true;
+  events.write(log_level::warning, "restore_waits", {{"wait_ms", std::to_string(whole_ms(end - start))}});
+  door->drop_connections();
+  std::unique_lock lock(mutex);
+  return !changed.wait_for(lock, end - start, [this] { return stopping; });
 }
 
 errc server::may_do_all(std::string_view authorization, std::string_view address) const {

@@ -102,6 +102,10 @@ struct server::impl {
     }
   }
 
+  result<std::int64_t> restore(std::string_view snapshot, bool after_leases);
+  // On the server's thread. Returns false if the server is stopped in the meantime.
+  bool wait_out_leases();
+
   // On the server's thread. Nobody is told anything from here on: what they would be told might be lost.
   void fail(const error& why) {
     {

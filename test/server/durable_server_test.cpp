@@ -100,6 +100,57 @@ TEST_F(durable_server, takes_over_a_snapshot_for_good) {
   EXPECT_EQ(files("log."), 3U) << "what was before stays on the disk";
 }
 
+TEST_F(durable_server, refuses_to_undo_a_restore_whose_snapshot_is_damaged) {
+  {
+    server one = server::start(options).value();
+    const std::string empty = one.snapshot();
+    raw_client client(one.port());
+    client.greet();
+    EXPECT_EQ(create(client, "/undone"), errc::ok);
+    EXPECT_EQ(one.restore(empty).value(), 3);
+  }
+  const auto damaged = folder / "data" / "version-2" / "snapshot.3";
+  std::filesystem::resize_file(damaged, 100);
+  const auto refused = server::start(options);
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message(), HasSubstr("snapshot.3: "));
+  EXPECT_THAT(refused.error().message(), HasSubstr("move it out of the directory"));
+
+  std::filesystem::remove(damaged);
+  const server older = server::start(options).value();
+  raw_client client(older.port());
+  client.greet();
+  EXPECT_EQ(exists(client, "/undone"), errc::ok);
+}
+
+TEST_F(durable_server, restores_only_after_the_leases_of_the_holders) {
+  options.max_session_timeout = 600ms;
+  server one = server::start(options).value();
+  const std::string empty = one.snapshot();
+  raw_client holder(one.port());
+  holder.greet();
+  const auto sent = std::chrono::steady_clock::now();
+  EXPECT_EQ(create(holder, "/lock", 1), errc::ok);
+  EXPECT_TRUE(one.restore_after_leases(empty));
+  EXPECT_GE(std::chrono::steady_clock::now() - sent, options.max_session_timeout.value());
+  EXPECT_TRUE(holder.is_closed());
+  raw_client next(one.port());
+  next.greet();
+  EXPECT_EQ(exists(next, "/lock"), errc::no_node);
+}
+
+TEST_F(durable_server, acknowledges_no_write_after_its_log_was_deleted) {
+  const server one = server::start(options).value();
+  raw_client client(one.port());
+  client.greet();
+  EXPECT_EQ(create(client, "/before"), errc::ok);
+  std::filesystem::remove_all(folder / "data");
+  client.send(wire::create_request{wire::opcode::create, "/after", "data", open_acl(), 0});
+  EXPECT_TRUE(client.is_closed());
+  ASSERT_TRUE(one.failure());
+  EXPECT_THAT(one.failure()->message(), HasSubstr("the file was deleted"));
+}
+
 TEST_F(durable_server, has_its_folder_for_itself) {
   const server one = server::start(options).value();
   const auto two = server::start(options);

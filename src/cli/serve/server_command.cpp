@@ -135,8 +135,9 @@ int serve(const backend::configuration& from, const server_request& asked) {
   const int signal = wait_for_stop_signal(awaited, [&] { in_force.reload(asked, *started, log); });
   if (!started->failure()) log.write(log_level::info, "signal", {{"name", fmt::format("SIG{}", sigabbrev_np(signal))}});
   faults.reset();
-  admin.reset();
+  // The server stops first, because that interrupts a restore that is waiting for leases.
   started->stop();
+  admin.reset();
   return started->failure() ? exit_status::failure : exit_status::ok;
 }
 

@@ -26,7 +26,8 @@ using detail::descriptor;
 
 class posix_file final : public file {
  public:
-  posix_file(descriptor open, std::string path) : open_(std::move(open)), path_(std::move(path)) {}
+  posix_file(descriptor open, std::string path)
+      : open_(std::move(open)), path_(std::move(path)), counts_names_(has_name()) {}
 
   result<void> write(std::uint64_t offset, std::string_view bytes) override {
     while (!bytes.empty()) {
@@ -42,6 +43,9 @@ class posix_file final : public file {
   // Not repeated on any error: the kernel may have dropped the pages that it could not write.
   result<void> sync() override {
     if (::fdatasync(open_.get()) != 0) return failure("sync", path_);
+    if (counts_names_ && !has_name()) {
+      return error(errc::io_error, "sync", path_, "the file was deleted while it was being written");
+    }
     return {};
   }
 
@@ -71,8 +75,14 @@ class posix_file final : public file {
   }
 
  private:
+  [[nodiscard]] bool has_name() const noexcept {
+    struct ::stat status {};
+    return ::fstat(open_.get(), &status) == 0 && status.st_nlink > 0;
+  }
+
   descriptor open_;
   std::string path_;
+  bool counts_names_;  // Some file systems report no links for any file.
 };
 
 class posix_lock final : public folder_lock {

@@ -46,6 +46,7 @@ class loader {
       logs = from_.list_logs();
       if (!logs) return logs.error();
       if (auto failed = replay(*logs); !failed) return std::move(failed).error();
+      if (auto failed = check_skipped(); !failed) return std::move(failed).error();
       if (into_.last_zxid() >= report_.incomplete_until) report_.incomplete_until.reset();
       const std::string open = node_without_acl(into_);
       if (open.empty()) return report_;
@@ -75,11 +76,26 @@ class loader {
         return {};
       }
       const bool is_being_written = one == all.rbegin() && is_unfinished_snapshot(loaded.error()) && may_be_written();
-      if (!is_being_written) report_.notes.push_back("skipped a snapshot: " + loaded.error().message());
+      if (!is_being_written) {
+        report_.notes.push_back("skipped a snapshot: " + loaded.error().message());
+        // A snapshot at the start of an epoch stands for no transaction.
+        const bool follows_transaction = static_cast<std::uint32_t>(one->zxid) != 0;
+        if (!skipped_ && follows_transaction) skipped_ = *one;
+      }
       last = std::move(loaded).error();
     }
     if (last) return *last;
     return error(errc::io_error, "open", from_.snapshots(), "no snapshot is old enough");
+  }
+
+  // A restore is in no log, so an older snapshot can replace a damaged one only if the logs reach that far.
+  result<void> check_skipped() const {
+    if (!skipped_ || options_.exactly || into_.last_zxid() >= skipped_->zxid) return {};
+    return error(
+        errc::io_error, "read", skipped_->path,
+        fmt::format("the snapshot is damaged, and the other files end earlier, at {:#x}. No file was changed. "
+                    "Use another copy of the snapshot, or move it out of the directory to accept the older state",
+                    into_.last_zxid()));
   }
 
   // All that begin behind the snapshot, and the one before them, in which the first of those may stand.
@@ -220,6 +236,7 @@ class loader {
   database& into_;
   load_options options_;
   recovered report_;
+  std::optional<data_file> skipped_;  // The newest snapshot that could not be loaded.
 };
 
 constexpr std::string_view snapshot_is_incomplete = "the snapshot is incomplete";

@@ -5,25 +5,27 @@ groups:
     rules:
       - alert: ZooKeeperElectionWithoutLeader
         # An election without candidates has no znodes, so only Prometheus remembers it. An election also has no series
-        # if it or an ancestor has become unreadable. ZooKeeperOverviewIncomplete reports that.
+        # if it or an ancestor has become unreadable. The two cases look alike, and a missed outage costs more.
         expr: >-
           zkr_election_leaders == 0
           or (last_over_time(zkr_election_leaders[1d]) unless zkr_election_leaders)
           and ignoring (path) zkr_overview_up == 1
           and ignoring (path) zkr_overview_omitted_recipes == 0
-          and ignoring (path) zkr_overview_complete >= max_over_time(zkr_overview_complete[1d])
           unless ignoring (finding, level) zkr_recipe_finding{finding="not_read"}
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The election {{ $labels.path }} has no leader."
+          summary: "The election {{ $labels.path }} has no leader, or can no longer be read."
       - alert: ZooKeeperLeaderFlapping
         expr: changes(zkr_election_fencing_token[30m]) >= 6
         labels: {severity: warning}
         annotations:
           summary: "The leader of {{ $labels.path }} has changed at least six times in 30 minutes."
       - alert: ZooKeeperJobOverdue
-        expr: zkr_recipe_finding{finding="job_overdue"}
+        # While an overdue job is retried, it alternates between the two findings.
+        expr: >-
+          max_over_time(zkr_recipe_finding{finding="job_overdue"}[10m])
+          and ignoring (finding) zkr_recipe_finding{finding=~"job_overdue|job_hanging"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -35,11 +37,16 @@ groups:
         annotations:
           summary: "A run of the job {{ $labels.path }} is still going on, although the next successful run is overdue."
       - alert: ZooKeeperQueueStuck
-        expr: max without (finding, level) (zkr_queue_stalled_seconds > 600 or zkr_recipe_finding{finding="no_worker"})
+        # Workers that are restarted during every task take tasks, but finish none.
+        expr: >-
+          max without (finding, level) (
+            zkr_queue_stalled_seconds > 600
+            or zkr_recipe_finding{finding="no_worker"}
+            or max_over_time(zkr_queue_oldest_ready_seconds[5m]) > 600 and changes(zkr_queue_ended_tasks[10m]) == 0)
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "The queue {{ $labels.path }} has tasks that no worker takes."
+          summary: "The queue {{ $labels.path }} has tasks that no worker takes or finishes."
       - alert: ZooKeeperQueueDeadLetters
         expr: zkr_queue_tasks{state="dead"} > 0
         for: 5m

@@ -4,8 +4,10 @@
 A minute of the rules takes half a second. For the incidents that take hours, `zkr overview` runs with its clock two days ahead.
 """
 
+import json
 import re
 import subprocess
+import tempfile
 import threading
 import unittest
 import urllib.parse
@@ -124,6 +126,38 @@ class incidents(fleet_test):
             with self.subTest(path):
                 env = later if path.startswith("/later") else None
                 wait_until(lambda: re.search(cause, self.zkr("overview", path, env=env).stdout.decode()), cause)
+
+
+@unittest.skipUnless(program("promtool"), "needs Prometheus; see scripts/setup --foreign")
+class unsteady_incidents(unittest.TestCase):
+    """Incidents whose findings come and go. Each series has one value per minute."""
+
+    def assert_fires(self, alert, series, count=1):
+        inputs = [{"series": name, "values": values} for name, values in series.items()]
+        firing = {"expr": f'count(ALERTS{{alertname="ZooKeeper{alert}",alertstate="firing"}}) or vector(0)', "eval_time": "35m",
+                  "exp_samples": [{"labels": "{}", "value": count}]}
+        case = {"rule_files": [str(RULES / "zkr-recipes.rules.yml")],
+                "tests": [{"interval": "1m", "input_series": inputs, "promql_expr_test": [firing]}]}
+        with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
+            json.dump(case, file)
+            file.flush()
+            done = subprocess.run([program("promtool"), "test", "rules", file.name], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_a_retried_job(self):
+        name = 'zkr_recipe_finding{{path="/j",level="problem",finding="{}"}}'.format
+        self.assert_fires("JobOverdue", {name("job_overdue"): "1 stale " * 20, name("job_hanging"): "stale 1 " * 20})
+        self.assert_fires("JobOverdue", {name("job_overdue"): "_x32 1 stale"}, 0)
+
+    def test_workers_that_finish_nothing(self):
+        backlog = {'zkr_queue_oldest_ready_seconds{path="/q"}': "0+60x40", 'zkr_queue_stalled_seconds{path="/q"}': "1x40"}
+        self.assert_fires("QueueStuck", backlog | {'zkr_queue_ended_tasks{path="/q"}': "7x40"})
+        self.assert_fires("QueueStuck", backlog | {'zkr_queue_ended_tasks{path="/q"}': "7+1x40"}, 0)
+
+    def test_an_election_that_ends_beside_an_unreadable_znode(self):
+        self.assert_fires("ElectionWithoutLeader", {
+            'zkr_election_leaders{path="/e"}': "1x20 stale", "zkr_overview_up": "1x40", "zkr_overview_omitted_recipes": "0x40",
+            "zkr_overview_complete": "1x10 0x30"})
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ namespace {
 using recipes::job_time_text;
 
 std::string describe_record(const job_record& one) {
-  if (one.outcome == job_outcome::registered) return "no firing has been due since the job was set up";
+  if (one.outcome == job_outcome::registered) return "no firing has run since the job was set up";
   if (one.outcome == job_outcome::missed) {
     if (one.first_missed == one.scheduled) return "the firing of " + job_time_text(one.scheduled) + " was missed";
     return fmt::format("the firings from {} to {} were missed", job_time_text(one.first_missed),

@@ -66,6 +66,8 @@ struct recipe_samples {
     tasks("running", counts.running);
     tasks("delayed", counts.delayed);
     tasks("dead", counts.dead);
+    add("zkr_queue_ended_tasks", "Tasks that were finished or became dead letters",
+        counts.total_put - static_cast<std::int64_t>(counts.stored) + static_cast<std::int64_t>(counts.dead));
     add("zkr_queue_workers", "Workers of a work queue", counts.workers);
     add("zkr_queue_oldest_ready_seconds", "Age of the oldest ready task, or 0", seconds_since(queue.oldest_ready_ms));
     add("zkr_queue_stalled_seconds", "For how long there have been ready tasks of which none was taken",

@@ -26,6 +26,7 @@ std::optional<process_info> read_process(pid_t pid) {
   fields >> threads >> skipped >> process.start_time;
   // The state is that of the main thread, which other threads can outlive.
   process.zombie = state == "Z" && threads <= 1;
+  process.stopped = state == "T";
   return fields ? std::optional(process) : std::nullopt;
 }
 

@@ -16,6 +16,7 @@ struct process_info {
   pid_t group = 0;
   std::uint64_t start_time = 0;  ///< Distinguishes the process from a later one that reuses its PID.
   bool zombie = false;           ///< All of its threads have exited, so its files and ports are closed.
+  bool stopped = false;          ///< A signal has stopped it.
   std::string name = {};
 };
 

@@ -120,6 +120,10 @@ class queue(tool_test):
         self.succeeds("lock", "/job", "--once-per", "1h", "true")
         self.fails(1, "belongs to a scheduled job", "queue", "put", "/job-runs", "a")
         self.fails(1, "belongs to a scheduled job", "queue", "work", "/job", "--", "true")
+        self.succeeds("queue", "put", "/outer", "a")
+        for name in "tasks", "dead", "workers":
+            self.fails(1, "is part of the work queue /outer", "queue", "put", f"/outer/{name}", "a")
+        self.succeeds("queue", "put", "/other/dead", "a")
 
     def test_limits_and_mistakes_are_reported(self):
         self.fails(1, "there is no work queue", "queue", "status", "/q")

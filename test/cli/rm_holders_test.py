@@ -191,6 +191,13 @@ class removing(tool_test):
         self.assertIn("this command runs under that holder", run.err())
         self.assert_deleted()
 
+    def test_a_command_under_nested_locks_finishes_its_job(self):
+        inner = f"'{TOOL}' lock /b -- '{TOOL}' lock /c -- '{TOOL}' rm -r /app; sleep 600"
+        run = self.elect("/app/job", "-c", inner, verb="lock")
+        self.assertEqual(run.wait(), 111)
+        self.assertIn("this command runs under that holder", run.err())
+        self.assert_deleted()
+
     def test_a_large_tree_takes_few_transactions(self):
         for directory in range(5):
             batch = self.client.transaction()

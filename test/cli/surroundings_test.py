@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import functools
+import itertools
 import json
 import os
 import shlex
@@ -287,6 +288,15 @@ class streams(tool_test):
             wait_until(lambda: self.zkr("ls", words[1][:2]).stdout, "its znode")
             tool.send(signal.SIGTERM)
             self.assertIn(tool.wait(), (0, 1, 110))  # it is 1 unless the signal has arrived before the first line
+
+    def test_stalled_reader_of_events_does_not_keep_the_grant(self):
+        for name, command in itertools.product(("lock", "elect"), ((), ("--", "sleep", "600"))):
+            if name == "lock" and not command:
+                continue
+            tool = self.start(TOOL, "--session-timeout", "1s", name, "/held", "--events", *command, env=self.env,
+                              stdout=self.stalled_pipe())
+            self.assertEqual(tool.wait(), 1)
+            self.succeeds("lock", "/held", "--try", "--", "true")
 
     def test_stalled_reader_of_standard_output_does_not_keep_watch_running(self):
         tool = self.start(TOOL, "watch", "/", env=self.env, stdout=self.stalled_pipe())

@@ -3,6 +3,7 @@
 
 import contextlib
 import fcntl
+import itertools
 import os
 import pty
 import select
@@ -55,6 +56,17 @@ class terminal(tool_test):
         self.shows("ready")
         self.type("hello\n")
         self.shows("<hello>")
+
+    def test_command_reads_through_every_wrapper_in_every_position(self):
+        wrappers = "", "timeout --foreground 600", "$Z lock /inner --", "$Z lock /inner -- timeout --foreground 600"
+        positions = "{}", "{} | cat", 'v=$({}); echo "$v"', "sh -c 'exec \"$@\"' sh {}"
+        for number, (wrapper, position) in enumerate(itertools.product(wrappers, positions)):
+            reader = "sh -c 'echo re\"\"ady >&2; read x; echo \"<$x>\"'"
+            self.type(position.format(f"$Z lock /j -- {wrapper} {reader}") + "\n")
+            self.shows("ready")
+            self.type(f"line{number}\n")
+            self.shows(f"<line{number}>")
+            self.shows("$ ")
 
     def test_password_is_asked_for(self):
         """As sudo does: on /dev/tty, without an echo, and behind a pipe, too."""

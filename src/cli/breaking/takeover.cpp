@@ -339,8 +339,11 @@ void takeover::empty_group(const std::string& group) {
 
 bool takeover::can_ask(const std::string& lock, const std::string& holder) {
   if (given_up_.contains(lock)) return false;
-  const char* const running_under = std::getenv("ZKR_NODE");
-  if (running_under != nullptr && holder == running_under) {
+  const auto is_in = [&holder](const char* variable) {
+    const char* const lines = std::getenv(variable);
+    return lines != nullptr && fmt::format("\n{}\n", lines).find('\n' + holder + '\n') != std::string::npos;
+  };
+  if (is_in("ZKR_NODE") || is_in("ZKR_OUTER_NODES")) {
     give_up(lock, name_of(holder), "this command runs under that holder, and would be killed if it took the lock");
     return false;
   }

@@ -64,18 +64,18 @@ void let_errors_be_lost() {
 
 void limit_waits_for_stderr() noexcept { limits_stderr_waits = true; }
 
-bool wait_for_output() {
+bool wait_for_output(time_point until) {
   const bool is_open = (::fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) != O_RDONLY;
   while (is_open && !takes_output(STDOUT_FILENO, stalled_reader_ms)) {
-    if (is_termination_pending()) return false;
+    if (is_termination_pending() || boot_clock::now() >= until) return false;
   }
   return true;
 }
 
-bool print_line(std::string line) {
+bool print_line(std::string line, time_point until) {
   line += '\n';
   for (std::string_view rest = line; !rest.empty();) {
-    if (!wait_for_output()) return false;
+    if (!wait_for_output(until)) return false;
     const auto written = ::write(STDOUT_FILENO, rest.data(), rest.size());
     if (written < 0 && errno != EINTR && errno != EAGAIN) return false;
     if (written > 0) rest.remove_prefix(static_cast<std::size_t>(written));

@@ -3,6 +3,8 @@
 #include <optional>
 #include <string>
 
+#include "zkrecipes/clock.hpp"
+
 // The standard streams and the directories that the tool shares with the commands that it runs.
 namespace zkr::cli {
 
@@ -11,11 +13,12 @@ void let_errors_be_lost();
 /// Also drops the messages that a stalled reader of `stderr` does not take, so that it cannot block an event loop.
 void limit_waits_for_stderr() noexcept;
 
-/// Waits while the reader of standard output is stalled. @return false if a blocked termination signal arrives.
-[[nodiscard]] bool wait_for_output();
+/// Waits while the reader of standard output is stalled.
+/// @return false if a blocked termination signal arrives, or if the reader is still stalled at `until`.
+[[nodiscard]] bool wait_for_output(time_point until = no_deadline);
 /// Writes a line to standard output in one piece, so that the lines of several writers do not mix.
 /// @return false if the write or wait_for_output() fails.
-[[nodiscard]] bool print_line(std::string line);
+[[nodiscard]] bool print_line(std::string line, time_point until = no_deadline);
 
 /// Finds the faults of this host that make a command fail whatever its task is.
 class surroundings {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 
 #include "cli/common/acl_check.hpp"
@@ -11,6 +12,7 @@
 #include "cli/run/command_loop.hpp"
 #include "cli/status/job_status.hpp"
 #include "recipes/work_queue/layout.hpp"
+#include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -203,11 +205,25 @@ class work_loop final : public command_loop {
   time_point look_again_at_ = no_deadline;
 };
 
+/// Whether a new queue at `path` would use a directory of the queue at its parent.
+bool is_inside_queue(operations on, const std::string& path, const call_options& wait) {
+  const recipes::tasks::layout outer{std::string(parent_path(path))};
+  const std::array names{outer.tasks, outer.taken, outer.later, outer.dead, outer.workers, outer.idle, outer.producers};
+  const auto exists = [&](const std::string& one) { return on.exists(one, {}, wait).has_value(); };
+  return std::ranges::find(names, path) != names.end() && exists(outer.taken) && exists(outer.tasks) &&
+         !exists(recipes::tasks::layout(path).tasks);
+}
+
 }  // namespace
 
 int prepare_queue(const client& with, work_queue_options& queue, const call_options& wait) {
   if (belongs_to_job(with, queue.path, wait)) {
     fmt::print(stderr, "zkr: {} belongs to a scheduled job; give the queue another path\n", printable(queue.path));
+    return exit_status::failure;
+  }
+  if (is_inside_queue(with, queue.path, wait)) {
+    fmt::print(stderr, "zkr: {} is part of the work queue {}; give the queue another path\n", printable(queue.path),
+               printable(parent_path(queue.path)));
     return exit_status::failure;
   }
   if (!queue.acl.empty()) return check_acl(with, queue.acl, {.directory = queue.path, .relied_on = {queue.path}}, wait);

@@ -82,7 +82,8 @@ int command_loop::run() {
     continued_ = false;
     if (!output_works_ && !failure_) {
       if (!stopping_ && options_.holds)
-        fmt::print(stderr, "zkr: stopping because {}\n", surroundings_.fault().value_or("standard output has failed"));
+        fmt::print(stderr, "zkr: stopping because {}\n",
+                   surroundings_.fault().value_or("standard output has failed, or its reader has stalled"));
       fail(exit_status::failure);
       until = boot_clock::now();
     }
@@ -292,7 +293,7 @@ std::optional<command_loop::host_fault> command_loop::find_host_fault(const comm
   if (!end.has_run) return host_fault{"the command could not be started", end.status};
   const auto fault = surroundings_.fault();
   if (!fault) return std::nullopt;
-  return host_fault{"the command failed after " + *fault, exit_status::failure};
+  return host_fault{"the command failed, and " + *fault, exit_status::failure};
 }
 
 }  // namespace zkr::cli

@@ -32,6 +32,7 @@ void event_printer::waiting() {
 }
 
 void event_printer::granted(std::int64_t token, time_point at, time_point valid_until) {
+  announced_end_ = valid_until;
   if (style_ == style::text) line(fmt::format("{} {}, fencing token {}", printable(id_), holding_, token));
   if (style_ == style::events) {
     line(dump({{"event", "granted"},
@@ -51,6 +52,7 @@ void event_printer::renewed(std::int64_t token, time_point at, time_point valid_
                {"at_ns", nanoseconds(at)},
                {"valid_until_ns", nanoseconds(valid_until)}}));
   }
+  announced_end_ = valid_until;
 }
 
 void event_printer::ended(std::int64_t token, time_point at, end_reason why) {
@@ -63,6 +65,7 @@ void event_printer::ended(std::int64_t token, time_point at, end_reason why) {
   if (style_ == style::events) {
     line(dump({{"event", "ended"}, {"token", token}, {"at_ns", nanoseconds(at)}, {"reason", name(why)}}));
   }
+  announced_end_ = no_deadline;
 }
 
 void event_printer::leads(const std::optional<participant>& leader, time_point at) {
@@ -82,7 +85,7 @@ void event_printer::leads(const std::optional<participant>& leader, time_point a
 
 void event_printer::line(std::string text) {
   if (style_ == style::text && where_ == output::error) return fmt::print(stderr, "{}\n", text);
-  works_ = works_ && print_line(std::move(text));
+  works_ = works_ && print_line(std::move(text), announced_end_);
 }
 
 }  // namespace zkr::cli

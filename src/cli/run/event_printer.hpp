@@ -17,7 +17,8 @@ enum class end_reason {
 
 /// Prints the events of an election or a lock, as text or as JSON lines (see docs/tool_run.md).
 ///
-/// The tool and its command rely on a renewal only after its line has been printed.
+/// The tool and its command rely on a renewal only after its line has been printed. A line that the reader has not taken
+/// by the announced end of the lease counts as a failed write, because nobody can work under the grant any more.
 class event_printer {
  public:
   enum class style { silent, text, events };
@@ -55,6 +56,7 @@ class event_printer {
   std::string_view holding_;
   std::string path_;
   std::string id_;
+  time_point announced_end_ = no_deadline;
   bool works_ = true;
 };
 

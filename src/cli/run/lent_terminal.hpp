@@ -14,6 +14,10 @@ class lent_terminal {
   /// Must be called in the tool's process group.
   lent_terminal() noexcept;
 
+  /// Whether the tool has a controlling terminal.
+  [[nodiscard]] bool exists() const noexcept { return terminal_.get() >= 0; }
+  /// The tool's process group.
+  [[nodiscard]] pid_t tool_group() const noexcept { return tool_; }
   /// Whether the tool's group is the foreground group.
   [[nodiscard]] bool tool_in_front() const noexcept;
   /// Makes `group` the foreground group. @return false if the tool is in the background.

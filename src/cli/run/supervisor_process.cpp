@@ -11,6 +11,8 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
+#include <cstdlib>
 #include <cstring>
 #include <optional>
 #include <utility>
@@ -37,6 +39,25 @@ std::optional<pid_t> forked_by_setsid(pid_t command, child_lookup lookup) {
   return oldest == forked.end() ? std::nullopt : std::optional(oldest->pid);
 }
 
+constexpr const char* supervisor_name = "zkr-supervisor";
+/// How often the supervisor looks for a descendant that is waiting for the terminal.
+constexpr int terminal_interval_ms = 100;
+
+/// Whether a process group is the command of another zkr, which lends it the terminal on demand.
+bool is_supervised(pid_t group) {
+  const auto leader = read_process(group);
+  const auto parent = leader ? read_process(leader->parent) : std::nullopt;
+  return parent && parent->name == supervisor_name;
+}
+
+/// Adds the znode of the zkr that runs this one to ZKR_OUTER_NODES, before ZKR_NODE is replaced. No path has a line feed.
+void remember_outer_node() {
+  const char* const node = std::getenv("ZKR_NODE");
+  if (node == nullptr) return;
+  const char* const outer = std::getenv("ZKR_OUTER_NODES");
+  setenv("ZKR_OUTER_NODES", (outer != nullptr ? std::string(outer) + '\n' + node : node).c_str(), 1);
+}
+
 class supervisor_loop {
  public:
   supervisor_loop(descriptor socket, pid_t reaper, lent_terminal& terminal, const command_spec& command)
@@ -51,7 +72,7 @@ class supervisor_loop {
       exec_failures_ = descriptor(ends[0]);
       exec_failure_writer_ = descriptor(ends[1]);
     }
-    prctl(PR_SET_NAME, "zkr-supervisor");
+    prctl(PR_SET_NAME, supervisor_name);
     prctl(PR_SET_CHILD_SUBREAPER, 1);  // the command's orphans become our children, so none can escape
     prctl(PR_SET_PDEATHSIG, SIGCONT);  // wakes us when the reaper dies, even if we are stopped
     setpgid(0, 0);                     // a signal for the reaper's group must not hit both of us
@@ -88,13 +109,15 @@ class supervisor_loop {
     std::optional<std::vector<process_info>> cut_off = {};  ///< The leftovers to report as terminated.
     bool group_terminated = false;                          ///< The command's process group has received SIGTERM.
     bool stopped = false;
+    bool paused = false;  ///< We have sent it SIGSTOP.
     bool spared = false;  ///< An editor has exited by itself, so the job does not wait for its leftovers.
     bool killing = false;
     bool survivors_reported = false;
   };
 
   [[nodiscard]] int poll_timeout_ms() const {
-    if (!job_ || !job_->killing) return -1;
+    if (!job_) return -1;
+    if (!job_->killing) return may_await_terminal() ? terminal_interval_ms : -1;
     return job_->survivors_reported ? survivor_kill_interval_ms : kill_interval_ms;
   }
 
@@ -122,7 +145,22 @@ class supervisor_loop {
       kill_descendants(lookup_);
       feed(kill_policy::timer{});
       if (job_->result && !std::exchange(job_->survivors_reported, true)) report_survivors(socket_.get());
+    } else if (may_await_terminal() && terminal_.tool_in_front()) {
+      lend_to_stopped_descendant();
     }
+  }
+
+  [[nodiscard]] bool may_await_terminal() const {
+    return command_.may_use_terminal() && terminal_.exists() && !terminal_.lent() && !job_->paused;
+  }
+
+  /// The kernel reports a stop only to the parent. A wrapper such as timeout(1) or su(1) does not stop with SIGTTIN when its
+  /// child does, so on_stop() never learns that the child needs the terminal.
+  void lend_to_stopped_descendant() {
+    const auto is_stopped = [this](const process_info& one) { return one.stopped && one.pid != job_->pid; };
+    if (std::ranges::none_of(list_descendants(lookup_), is_stopped) || !terminal_.lend(job_->pid)) return;
+    job_->stopped = false;
+    signal_group(SIGCONT);
   }
 
   void finish_job() {
@@ -164,6 +202,7 @@ class supervisor_loop {
       if (!group_signalled || process.group != job_->pid) signal_process(process, signal);
     }
     if (signal == SIGCONT) job_->stopped = false;
+    if (signal == SIGCONT || signal == SIGSTOP) job_->paused = signal == SIGSTOP;
     if (job_->stopped && is_termination_request(signal)) send_signal(SIGCONT);  // a stopped process handles no signals
   }
 
@@ -290,16 +329,22 @@ class supervisor_loop {
     if (getppid() != parent) _exit(exit_killed);                // the parent died before the line above
     if (command_.kind == command_kind::editor) raise(SIGSTOP);  // until spawn() has lent it the terminal
     // If the tool is in the background, there is no terminal to lend, and reading from it would stop the command.
-    const bool reads_in_background =
-        command_.kind == command_kind::foreground && isatty(STDIN_FILENO) == 1 && !terminal_.tool_in_front();
+    const bool in_front = terminal_.tool_in_front();
+    const bool reads_in_background = command_.kind == command_kind::foreground && isatty(STDIN_FILENO) == 1 &&
+                                     !in_front && !is_supervised(terminal_.tool_group());
     const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (reads_in_background || !command_.may_use_terminal()) dup2(null, STDIN_FILENO);
     if (command_.kind == command_kind::probe) dup2(null, STDOUT_FILENO);
     std::vector<char*> arguments;
     for (const auto& argument : command_.words) arguments.push_back(const_cast<char*>(argument.c_str()));
     arguments.push_back(nullptr);
+    remember_outer_node();
     for (std::size_t at = 0; at < added_.size(); at += std::strlen(&added_[at]) + 1) putenv(&added_[at]);
     command_.signals.restore();
+    // An interactive bash ignores these signals inside $(...), but they are how the command asks for the terminal.
+    for (const int asking : {SIGTTIN, SIGTTOU}) {
+      if (in_front) std::signal(asking, SIG_DFL);
+    }
     execvp(arguments[0], arguments.data());
     const int problem = errno;
     [[maybe_unused]] const auto written = ::write(exec_failure_writer_.get(), "!", 1);

@@ -1,9 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <utility>
 
 #include "zkrecipes/operations.hpp"
@@ -21,7 +21,17 @@ class claim_register {
   /// @return false where another machine has it.
   [[nodiscard]] bool take(std::int64_t session_id, std::int64_t czxid) {
     const std::lock_guard guard(mutex_);
-    return taken_.emplace(session_id, czxid).second;
+    return taken_.try_emplace({session_id, czxid}, false).second;
+  }
+  /// Notes that the machine that has the claim is going to delete the znode.
+  void announce_removal(std::int64_t session_id, std::int64_t czxid) {
+    const std::lock_guard guard(mutex_);
+    if (const auto found = taken_.find({session_id, czxid}); found != taken_.end()) found->second = true;
+  }
+  [[nodiscard]] bool is_being_removed(std::int64_t session_id, std::int64_t czxid) {
+    const std::lock_guard guard(mutex_);
+    const auto found = taken_.find({session_id, czxid});
+    return found != taken_.end() && found->second;
   }
   /// The node is gone, or its session.
   void drop(std::int64_t session_id, std::int64_t czxid) {
@@ -31,7 +41,7 @@ class claim_register {
 
  private:
   std::mutex mutex_;
-  std::set<std::pair<std::int64_t, std::int64_t>> taken_;
+  std::map<std::pair<std::int64_t, std::int64_t>, bool> taken_;  // true if the znode is being removed
 };
 
 /// The register that all machines of one client share, whichever objects they belong to.

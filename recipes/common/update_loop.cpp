@@ -23,9 +23,21 @@ void update_loop::run(call_options wait) {
     run_handler(self->on_->client(), [self, ended = std::move(ended)]() mutable {
       if (self->over_) return;
       self->ended_ = std::move(ended);
-      self->read();
+      self->on_->updates().waiting.push_back(self);
+      self->start_next();
     });
   });
+}
+
+void update_loop::start_next() {
+  auto& updates = on_->updates();
+  while (!updates.is_running && !updates.waiting.empty()) {
+    const auto next = updates.waiting.front().lock();
+    updates.waiting.pop_front();
+    if (!next || next->over_) continue;
+    updates.is_running = next->has_turn_ = true;
+    next->read();
+  }
 }
 
 void update_loop::read() {
@@ -102,6 +114,8 @@ void update_loop::finish(const result<void>& why) {
   over_ = true;
   ended_ = nullptr;
   stop_.request_stop();
+  if (std::exchange(has_turn_, false)) on_->updates().is_running = false;
+  start_next();
   auto done = std::exchange(done_, nullptr);
   if (!done) return;
   if (why) return done(*std::move(outcome_));

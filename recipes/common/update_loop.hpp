@@ -17,6 +17,7 @@ class update_loop : public std::enable_shared_from_this<update_loop> {
   void run(call_options wait);
 
  private:
+  void start_next();
   void read();
   void on_read(result<node> seen);
   void create();
@@ -35,6 +36,7 @@ class update_loop : public std::enable_shared_from_this<update_loop> {
   handler<void> ended_;                  // tells the end of all; goes with it
   std::optional<result<node>> outcome_;  // set before ended_ is called
   bool writing_ = false;                 // a write is under way, or nobody knows whether it was applied
+  bool has_turn_ = false;
   bool over_ = false;
 };
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,6 +30,14 @@ enum class when_unknown {
   write_again,  ///< As if it had not been: for those who can do with more than one.
 };
 
+class update_loop;
+
+/// The asynchronous updates of one object. They run one at a time, because all but one would be beaten in each round.
+struct update_queue {
+  std::list<std::weak_ptr<update_loop>> waiting;
+  bool is_running = false;
+};
+
 /// A node whose data are changed by compare-and-set: what shared_value and counter are made of.
 class versioned_node : public std::enable_shared_from_this<versioned_node> {
  public:
@@ -48,6 +57,8 @@ class versioned_node : public std::enable_shared_from_this<versioned_node> {
   [[nodiscard]] const operations& client() const noexcept { return client_; }
   [[nodiscard]] const versioned_node_settings& settings() const noexcept { return settings_; }
   [[nodiscard]] std::optional<error> why_refused() const;
+  /// Only for the strand of the client's handlers.
+  [[nodiscard]] update_queue& updates() noexcept { return updates_; }
 
  private:
   result<node> read_or_create(const call_options& wait);
@@ -56,6 +67,7 @@ class versioned_node : public std::enable_shared_from_this<versioned_node> {
   operations client_;
   const versioned_node_settings settings_;
   const std::shared_ptr<receipts> receipts_;
+  update_queue updates_;
 };
 
 /// See unless_moved_from().

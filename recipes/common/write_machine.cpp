@@ -1,5 +1,6 @@
 #include "recipes/common/write_machine.hpp"
 
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
@@ -14,6 +15,10 @@ transaction write_machine::writes() {
   transaction all;
   value_at_ = set_at(all, settings_.path, settings_.data, settings_.seen.version);
   value_operations_ = all.operations().size();
+  // The stat does not reveal a container. The server deletes one with its data, unless it has a child.
+  const bool may_be_container =
+      settings_.seen.version == 0 && settings_.seen.data_length == 0 && settings_.seen.cversion != 0;
+  if (may_be_container) all.create(join_path(settings_.path, "keep-" + uuid()), {}, {.acl = settings_.acl});
   return all;
 }
 

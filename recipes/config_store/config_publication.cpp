@@ -63,6 +63,10 @@ void config_publication::on_index(result<node> index) {
   index_ = *std::move(all);
   stat_ = index->stat;
   if (expected_ && *expected_ != index_.current()) {
+    if (*expected_ > index_.current() && !std::exchange(has_synced_, true)) {  // this server may be lagging
+      operations(of_->client()).async_sync(path(), nullptr, step_options());
+      return read_index();
+    }
     return end(failure(errc::bad_version, "the current generation is " + std::to_string(index_.current())));
   }
   current_.clear();
@@ -74,9 +78,11 @@ void config_publication::on_index(result<node> index) {
 
 /// What was only read in a session that was lost is read again in the next, where one follows: the deadline is the caller's.
 bool config_publication::goes_on_after(errc problem) {
+  if (problem != errc::session_lost) return false;
+  // The same failure in the same state shows that no session follows, or that the client is pinned to the lost one.
   const auto now = of_->client().session();
-  if (problem != errc::session_lost || now.state != session_state::lost) return problem == errc::session_lost;
-  return std::exchange(lost_, now.generation) != now.generation;
+  const std::pair state(now.generation, now.state == session_state::lost);
+  return std::exchange(lost_in_, state) != state;
 }
 
 void config_publication::create() {

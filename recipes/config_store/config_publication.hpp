@@ -56,10 +56,11 @@ class config_publication : public std::enable_shared_from_this<config_publicatio
   stat_t stat_;
   config_content current_;
   std::shared_ptr<publish_progress> progress_;
-  bool offering_ = false;         // the machine is at work
-  std::optional<error> gave_up_;  // the wait is over: as soon as the machine has said how far it came
-  std::string missing_;           // the publication whose parts were not there
-  std::uint64_t lost_ = 0;        // the last session that was lost meanwhile
+  bool offering_ = false;                   // the machine is at work
+  std::optional<error> gave_up_;            // the wait is over: as soon as the machine has said how far it came
+  std::string missing_;                     // the publication whose parts were not there
+  std::pair<std::uint64_t, bool> lost_in_;  // the client's session at the last session_lost, and whether it was lost
+  bool has_synced_ = false;
   bool over_ = false;
 };
 

@@ -15,8 +15,9 @@ using recipes::when_unknown;
 
 constexpr std::string_view recipe = "counter";
 
-/// What becomes of the number: another, itself (nothing is written then), or why there is none.
-using step = unique_function<result<std::int64_t>(std::int64_t now)>;
+/// What becomes of the number: the one to write, nothing if there is no write, or an error.
+using next_number = result<std::optional<std::int64_t>>;
+using step = unique_function<next_number(std::int64_t now)>;
 
 error does_not_fit(const std::string& path) {
   return error(errc::invalid_argument, recipe, path, "the number does not fit into the counter's format");
@@ -47,35 +48,37 @@ versioned_node::change in_terms_of_nodes(const std::string& path, counter_format
     const auto now = from_node_data(seen.data, format);
     if (!now) return not_a_number(path);
     const auto next = how(*now);
-    if (!next) return next.error();
-    if (*next == *now) return change(std::nullopt);
-    auto data = to_node_data(*next, format);
+    if (!next.has_value()) return next.error();
+    if (!*next) return change(std::nullopt);
+    auto data = to_node_data(**next, format);
     if (!data) return does_not_fit(path);
     return change(std::move(data));
   };
 }
 
 step stay() {
-  return [](std::int64_t now) { return result<std::int64_t>(now); };
+  return [](std::int64_t) { return next_number(std::nullopt); };
 }
 
 step plus(std::int64_t delta, const std::string& path) {
-  return [delta, path](std::int64_t now) -> result<std::int64_t> {
+  if (delta == 0) return stay();
+  return [delta, path](std::int64_t now) -> next_number {
     const auto total = recipes::sum(now, delta);
     if (!total) return does_not_fit(path);
-    return *total;
+    return total;
   };
 }
 
+/// It writes even if the number seems to be right, because the read may have come from a lagging server.
 step become(std::int64_t value) {
-  return [value](std::int64_t) { return result<std::int64_t>(value); };
+  return [value](std::int64_t) { return next_number(std::optional(value)); };
 }
 
 /// `met` says of the last attempt whether the number was `expected`.
 step exchange(std::int64_t expected, std::int64_t next, std::shared_ptr<bool> met) {
   return [expected, next, met = std::move(met)](std::int64_t now) {
     *met = now == expected;
-    return result<std::int64_t>(*met ? next : now);
+    return next_number(*met ? std::optional(next) : std::nullopt);
   };
 }
 
@@ -107,6 +110,11 @@ void start(versioned_node& on, counter_format format, step how, handler<node> do
            when_unknown policy = when_unknown::fail) {
   on.async_update(in_terms_of_nodes(on.settings().path, format, std::move(how)), policy, std::move(done),
                   std::move(wait));
+}
+
+/// A mismatch is decided by a read alone, so the server has to catch up first. The read follows in the same round trip.
+void catch_up(const versioned_node& on, const call_options& wait) {
+  if (!on.why_refused()) operations(on.client()).async_sync(on.settings().path, nullptr, wait);
 }
 
 }  // namespace
@@ -161,12 +169,14 @@ void counter::async_set(std::int64_t value, handler<void> done, call_options wai
 
 result<bool> counter::compare_and_set(std::int64_t expected, std::int64_t next, call_options wait) {
   const auto met = std::make_shared<bool>(false);
+  catch_up(*recipes::node_of(node_), wait);
   return run(*recipes::node_of(node_), format_, exchange(expected, next, met), std::move(wait))
       .transform([&](const node&) { return *met; });
 }
 
 void counter::async_compare_and_set(std::int64_t expected, std::int64_t next, handler<bool> done, call_options wait) {
   const auto met = std::make_shared<bool>(false);
+  catch_up(*recipes::node_of(node_), wait);
   start(*recipes::node_of(node_), format_, exchange(expected, next, met),
         in_terms_of(std::move(done), [met](const node&) { return *met; }), std::move(wait));
 }

@@ -70,6 +70,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   void read();
   [[nodiscard]] bool work_off(const link& on, std::string_view& received);
   void on_frame(std::string_view frame);
+  void on_arrival(const protocol::arrival& what, time_point now);
   void on_handshake(std::string_view frame);
   void send_token(std::string_view token);
   void log_in_aside(unique_function<wire::sasl_step(wire::sasl_login&)> step);

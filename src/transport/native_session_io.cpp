@@ -2,6 +2,7 @@
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "core/batch.hpp"
 #include "transport/native_connection.hpp"
@@ -171,20 +172,32 @@ bool native_session::work_off(const link& on, std::string_view& received) {
 }
 
 void native_session::on_frame(std::string_view frame) {
-  using kind = protocol::arrival::kind;
   if (!protocol_.connected()) return on_handshake(frame);
   const auto now = here_.clock.now();
   protocol::arrival what;
+  std::vector<protocol::arrival> refusals;
   {
     const std::scoped_lock lock(mutex_);
     what = protocol_.take(frame, now);
+    const bool is_followed = what.what != protocol::arrival::kind::nonsense;
+    while (const auto next = is_followed ? protocol_.take_refusal() : std::nullopt) refusals.push_back(*next);
   }
+  on_arrival(what, now);
+  for (const auto& one : refusals) {
+    if (one.what != protocol::arrival::kind::reply) continue;
+    to_sink([&](sink& to) { report(to, one, protocol_.connection(), now, options_.chroot); });
+  }
+}
+
+void native_session::on_arrival(const protocol::arrival& what, time_point now) {
+  using kind = protocol::arrival::kind;
   if (what.what == kind::nonsense) return lose_connection("the server sent a reply that matches no request");
   if (what.what == kind::farewell) return finish_closing();
   if (login_) return on_login_answer(what);
   if (what.header.code == errc::session_closed_require_auth) {
     end({.what = session_event::kind::auth_failed,
-         .reason = "the server accepts requests only after SASL authentication"});
+         .reason =
+             "the server accepts requests only after SASL authentication or another authentication that it enforces"});
     return to_sink([&](sink& to) { fail(to, {what.of}, errc::auth_failed, now); });
   }
   // The replies that follow would overtake the events of these watches, and a cache would count as current without them.

@@ -98,8 +98,15 @@ protocol::arrival protocol::take(std::string_view frame, time_point now) {
   if (asked != asked_.end() && asked->xid != header->xid) {
     // Apache also rejects a request of an unknown type as soon as it reads it (UnimplementedRequestProcessor).
     const bool unknown = header->code == errc::unimplemented;
-    asked = std::find_if(asked, asked_.end(),
-                         [&](const question& one) { return one.xid == header->xid && (unknown || overtakes(one)); });
+    asked = std::find_if(asked, asked_.end(), [&](const question& one) { return one.xid == header->xid; });
+    if (asked != asked_.end() && !unknown && !overtakes(*asked)) {
+      // With enableEagerACLCheck, Apache refuses a write as soon as it reads it (ZooKeeperServer.authWriteRequest).
+      const bool is_eager = header->code == errc::no_auth || header->code == errc::invalid_acl;
+      if (!is_eager || asked->refused != errc::ok) return {};
+      asked->refused = header->code;
+      what.what = arrival::kind::nothing;
+      return what;
+    }
   }
   if (asked == asked_.end()) return {};
   what.of = *asked;
@@ -112,6 +119,15 @@ protocol::arrival protocol::take(std::string_view frame, time_point now) {
               : what.of.type == wire::opcode::close_session ? arrival::kind::farewell
                                                             : arrival::kind::reply;
   return what;
+}
+
+std::optional<protocol::arrival> protocol::take_refusal() {
+  if (asked_.empty() || asked_.front().refused == errc::ok) return std::nullopt;
+  const auto of = asked_.front();
+  asked_.pop_front();
+  return arrival{.what = of.type == wire::opcode::ping ? arrival::kind::nothing : arrival::kind::reply,
+                 .of = of,
+                 .header = {of.xid, 0, of.refused}};
 }
 
 std::deque<protocol::question> protocol::lost() {

@@ -32,13 +32,14 @@ class protocol {
     wire::opcode type = wire::opcode::notification;
     std::uint64_t id = 0;
     time_point submitted;
+    errc refused = errc::ok;  ///< A refusal that has come ahead of the replies to earlier requests.
   };
 
   /// What a frame was.
   struct arrival {
     enum class kind : std::uint8_t {
       nonsense,  ///< The stream cannot be followed any further.
-      nothing,   ///< The reply to a ping.
+      nothing,   ///< The reply to a ping, or a refusal that take_refusal() returns later.
       event,     ///< `body` is a notification's.
       reply,     ///< To `of`.
       farewell,  ///< The reply to close_session.
@@ -64,6 +65,8 @@ class protocol {
            watch_mode watch = watch_mode::none);
   /// Takes any frame behind the handshake's answer.
   [[nodiscard]] arrival take(std::string_view frame, time_point now);
+  /// Returns the next refusal that has come early and is due now, so that callers see all replies in order.
+  [[nodiscard]] std::optional<arrival> take_refusal();
 
   /// The connection is over. @return what will have no reply, in its order.
   [[nodiscard]] std::deque<question> lost();

@@ -306,6 +306,20 @@ TEST(chroot_on_request, that_cannot_be_made_is_an_error_that_says_why) {
   EXPECT_EQ(code_of(client::connect(how)), errc::no_auth);
 }
 
+// A server that enforces authentication ends a session whose first request is anything else.
+TEST(chroot_on_request, is_looked_for_only_after_the_client_has_authenticated) {
+  auto zookeeper = server::start({.tick_time = 50ms}).value();
+  client_options how{.hosts = zookeeper.connect_string() + "/app", .session_timeout = 1s};
+  how.chroot = missing_chroot::create;
+  how.auth = {{"digest", "ann:secret"}};
+  EXPECT_TRUE(client::connect(how));
+  constexpr std::int32_t exists = 3;
+  const auto before = zookeeper.statistics().requests[exists];
+  how.auth = {{"unknown", "x"}};
+  EXPECT_EQ(code_of(client::connect(how)), errc::auth_failed);
+  EXPECT_EQ(zookeeper.statistics().requests[exists], before);
+}
+
 // ---- unusual servers ------------------------------------------------------------------------------------------------
 
 TEST(unusual_server, that_never_resumes_a_session_gives_a_new_one_at_each_connection) {

@@ -163,5 +163,55 @@ TEST_F(after_a_reconnect, a_refresh_shows_the_latest_data_whichever_request_is_t
   }
 }
 
+TEST_F(after_a_reconnect, a_watch_fires_before_a_read_shows_the_change_whichever_request_is_throttled) {
+  auto kept = keep(other);
+  for (std::size_t skip = 0; skip < 4; ++skip) {
+    const auto fired = std::make_shared<bool>(false);
+    const auto note = [fired](const watch_event& event) { *fired = event.type == watch_event_type::data_changed; };
+    wait_for<node>(world, [&](auto done) { one.async_get("/n", std::move(done), {.watch = note}); }).value();
+    const auto data = std::to_string(skip);
+    early.refuse(0, true);
+    world.drop_connections(early);
+    wait_for<void>(world, [&](auto done) { kept.async_set_data(data, std::move(done)); }).value();
+    world.throttle_requests(early, 1, skip);
+    early.refuse(0, false);
+    std::optional<bool> fired_first;
+    one.async_get("/n", [&](const result<node>& got) { fired_first = !got || *fired; });
+    ASSERT_TRUE(world.run_until([&] { return fired_first.has_value(); }));
+    EXPECT_EQ(fired_first, true) << skip;
+    world.run_for(2s);
+    world.throttle_requests(early, 0);
+  }
+}
+
+TEST(unreadable_holder, keeps_a_writer_out_when_it_downgrades_at_any_moment) {
+  using enum server_compatibility;
+  for (const auto profile : {apache_3_8, apache_3_9}) {
+    for (const bool from_the_start : {false, true}) {
+      for (duration delay{}; delay < 24s; delay += 700ms) {
+        simulation world({.compatibility = profile});
+        client one = world.add_process().connect({.session_timeout = 4s, .auth = {{"digest", "ann:x"}}}).value();
+        const client other = world.add_process().connect({.session_timeout = 4s}).value();
+        shared_mutex first(one, {.path = "/r"});
+        const auto held = wait_for<held_lock>(world, [&](auto done) { first.async_acquire(std::move(done)); }).value();
+        const auto hide = [&] {
+          wait_for<void>(world, [&](auto done) {
+            one.async_set_acl(held.path(), creator_all_acl(), any_version, std::move(done));
+          }).value();
+        };
+        held_flag second;
+        if (from_the_start) hide();
+        write_lock(other, second);
+        world.run_for(100ms + delay);
+        if (!from_the_start) hide();
+        wait_for<void>(world, [&](auto done) { first.async_downgrade(held, std::move(done)); }).value();
+        world.run_for(30s);
+        ASSERT_TRUE(held.held());
+        ASSERT_EQ(second, nullptr) << to_string(profile) << ' ' << from_the_start << ' ' << delay.count();
+      }
+    }
+  }
+}
+
 }  // namespace
 }  // namespace zkr::testing::restores_test

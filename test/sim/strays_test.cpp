@@ -215,6 +215,20 @@ TEST(strays_with_faults, are_deleted_whichever_request_of_their_recipe_has_faile
   });
 }
 
+TEST(strays_with_faults, are_deleted_after_two_lost_creates_of_their_recipe) {
+  with_each_fault(8, [](restorable& at, auto inject) {
+    (void)at.snapshot_with(at.acquire());
+    at.world.lose_next_request(at.process);
+    std::optional<held_lock> held;
+    mutex(at.zk, {.path = "/lock"}).async_acquire([&](result<held_lock> got) { held = std::move(got).value(); });
+    ASSERT_TRUE(at.world.run_until([&] { return at.zk.session().state == session_state::suspended; }));
+    inject();
+    ASSERT_TRUE(at.world.run_until([&] { return held.has_value(); }));
+    at.restore(at.snapshot_with(*std::move(held)));
+    EXPECT_THAT(at.world.nodes("/lock/"), IsEmpty());
+  });
+}
+
 TEST(strays_with_faults, never_include_a_znode_whose_create_has_lost_its_reply) {
   with_each_fault(10, [](restorable& at, auto inject) {
     (void)at.snapshot_with(at.acquire());

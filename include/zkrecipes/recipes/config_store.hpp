@@ -172,8 +172,8 @@ class config_store {
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()).
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
-  /// The call blocks for at most `wait.timeout` plus 100 ms. Other handlers that occupy the client's executor can
-  /// extend this.
+  /// The call blocks for at most `wait.timeout` plus 100 ms. It also needs the client's executor, so other handlers
+  /// can extend this. If your event loop is that executor, use async_start(), or call this while the loop runs.
   result<void> start(call_options wait = {});
   /// Asynchronous form of start(). `done` runs on the client's executor.
   void async_start(handler<void> done, call_options wait = {});

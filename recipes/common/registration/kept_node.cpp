@@ -39,6 +39,14 @@ void kept_node::let_go() {
   czxid_.reset();
 }
 
+void kept_node::announce_removal() {
+  if (czxid_ && !persistent()) claims_->announce_removal(session_, *czxid_);
+}
+
+bool kept_node::is_being_removed(const stat_t& found) const {
+  return claims_->is_being_removed(found.ephemeral_owner, found.czxid);
+}
+
 bool kept_node::was_ours(std::int64_t session) const {
   return std::find(sessions_.begin(), sessions_.end(), session) != sessions_.end();
 }

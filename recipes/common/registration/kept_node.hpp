@@ -46,6 +46,10 @@ class kept_node {
   /// Takes a node for ours, at this version, if it is.
   bool claim(const stat_t& found, std::int64_t session);
   void let_go();
+  /// Tells the other registrations of this client that our znode is about to be deleted.
+  void announce_removal();
+  /// Whether another registration of this client has announced that for the znode.
+  [[nodiscard]] bool is_being_removed(const stat_t& found) const;
   /// Of the node that is ours; unset where there is none.
   [[nodiscard]] std::optional<std::int64_t> czxid() const { return czxid_; }
   /// Whether a node of this owner may be one that we made.

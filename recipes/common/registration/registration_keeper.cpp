@@ -207,6 +207,21 @@ namespace zkr {
 
 using recipes::registration_keeper;
 
+namespace {
+
+/// A change of the znode continues after the caller has stopped waiting for it.
+handler<void> noting_unknown_outcome(handler<void> done) {
+  return [done = std::move(done)](const result<void>& end) mutable {
+    if (!done) return;
+    if (end || (end.error().code() != errc::timed_out && end.error().code() != errc::cancelled)) return done(end);
+    auto why = end.error();
+    why.set_sent(outcome::unknown);
+    done(std::move(why));
+  };
+}
+
+}  // namespace
+
 std::string_view to_string(presence what) noexcept {
   switch (what) {
     case presence::absent: return "absent";
@@ -244,7 +259,7 @@ registration_status registration::status() const {
 result<void> registration::set_data(std::string data, call_options wait) {
   if (!keeper_) return error(errc::closed, "set_data");
   return recipes::block_on<void>(keeper_->client(), "set_data", [&](handler<void> done) {
-    recipes::limit(keeper_->client(), "set_data", std::move(done), wait,
+    recipes::limit(keeper_->client(), "set_data", noting_unknown_outcome(std::move(done)), wait,
                    [keeper = keeper_, data = std::move(data)](handler<void> stored) mutable {
                      keeper->set_data(std::move(data), std::move(stored));
                    });
@@ -253,7 +268,8 @@ result<void> registration::set_data(std::string data, call_options wait) {
 
 void registration::async_set_data(std::string data, handler<void> done, call_options wait) {
   if (!keeper_) return done(error(errc::closed, "set_data"));
-  recipes::limit(keeper_->client(), "set_data", recipes::on_handlers(keeper_->client(), std::move(done)), wait,
+  recipes::limit(keeper_->client(), "set_data",
+                 recipes::on_handlers(keeper_->client(), noting_unknown_outcome(std::move(done))), wait,
                  [keeper = keeper_, data = std::move(data)](handler<void> stored) mutable {
                    keeper->set_data(std::move(data), std::move(stored));
                  });
@@ -266,14 +282,15 @@ subscription registration::observe(unique_function<void(const registration_statu
 result<void> registration::remove(call_options wait) {
   if (!keeper_) return error(errc::closed, "remove");
   return recipes::block_on<void>(keeper_->client(), "remove", [&](handler<void> done) {
-    recipes::limit(keeper_->client(), "remove", std::move(done), wait,
+    recipes::limit(keeper_->client(), "remove", noting_unknown_outcome(std::move(done)), wait,
                    [keeper = keeper_](handler<void> gone) { keeper->remove(std::move(gone)); });
   });
 }
 
 void registration::async_remove(handler<void> done, call_options wait) {
   if (!keeper_) return done(error(errc::closed, "remove"));
-  recipes::limit(keeper_->client(), "remove", recipes::on_handlers(keeper_->client(), std::move(done)), wait,
+  recipes::limit(keeper_->client(), "remove",
+                 recipes::on_handlers(keeper_->client(), noting_unknown_outcome(std::move(done))), wait,
                  [keeper = keeper_](handler<void> gone) { keeper->remove(std::move(gone)); });
 }
 

@@ -35,14 +35,18 @@ void client_core::perform(effects& todo) {
   for (const auto& one : todo.kicks) one->kick();
   for (const auto& info : todo.sessions) observer().on_session(info);
   if (todo.lease_left) observer().on_lease(*todo.lease_left, session().timeout);
-  if (todo.retire) {
+  const auto authenticate = [&todo](session_link& on) {
     for (const auto& one : todo.credentials) {
-      (void)todo.retire->wire().submit(0, wire::auth_request{.scheme = one.scheme, .credentials = one.credentials},
-                                       transport::watch_mode::none);
+      (void)on.wire().submit(early_auth_id, wire::auth_request{.scheme = one.scheme, .credentials = one.credentials},
+                             transport::watch_mode::none);
     }
+  };
+  if (todo.retire) {
+    authenticate(*todo.retire);
     todo.retire->retire(runtime().reaper(), todo.retired ? std::move(todo.retired) : unique_function<void()>([] {}));
   }
   if (todo.greeted) {
+    authenticate(*todo.greeted);
     (void)todo.greeted->wire().submit(0, wire::exists_request{.path = "/"}, transport::watch_mode::none);
   }
   if (todo.leave && todo.leave->wire().leave_server()) {

@@ -153,16 +153,18 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::size_t waiting = 0;
     bool operator==(const load&) const = default;
   };
+  /// The ID of the `auth` requests in effects::credentials, which no call waits for.
+  static constexpr std::uint64_t early_auth_id = ~std::uint64_t{0};
   /// What is to be done once the lock is released.
   struct effects {
     std::vector<std::shared_ptr<strand>> kicks;
     std::vector<std::shared_ptr<call>> direct;
     std::vector<session_info> sessions;
     std::shared_ptr<session_link> retire;
-    std::vector<auth_entry> credentials;         ///< Without which a server may refuse to end it.
-    unique_function<void()> retired;             ///< Once the server has answered, or is not waited for any more.
-    std::shared_ptr<session_link> greeted;       ///< A new session whose chroot is to be looked for.
-    std::shared_ptr<session_link> leave;         ///< Whose server is to be left for another.
+    std::vector<auth_entry> credentials;    ///< Without which a server may refuse to end it, or to answer `greeted`.
+    unique_function<void()> retired;        ///< Once the server has answered, or is not waited for any more.
+    std::shared_ptr<session_link> greeted;  ///< A new session whose chroot is to be looked for.
+    std::shared_ptr<session_link> leave;    ///< Whose server is to be left for another.
     std::vector<std::shared_ptr<call>> dropped;  ///< They may take user code along.
     std::vector<waiting_watch> forgotten;        ///< And these.
     std::vector<failure> failures;               ///< For the observer, as the next is.

@@ -240,6 +240,7 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
       if (one) fail(held, one, errc::session_lost);
       return session_over(held, errc::session_lost);
     }
+    if (id == early_auth_id) return;  // a refusal also ends the session
     if (greeting_) return on_chroot_looked_for(held, code);
     if (one) count_ephemerals(*one, code, lost_on_the_way(code) || code == errc::request_timeout, body);
     const bool answered = info.connection != 0 && !lost_on_the_way(code);

@@ -76,6 +76,7 @@ void client_core::look_for_chroot(section& held, const transport::session_event&
   }
   greeting_ = greeting;
   held.todo.greeted = link_;
+  held.todo.credentials = auth_;
 }
 
 void client_core::on_chroot_looked_for(section& held, errc code) {

@@ -41,7 +41,8 @@ void client_core::on_looked(const stat_call& one) {
 // Fires the watches of a path that have missed a change, according to the stat that `one` has read.
 void client_core::tell_missed(section& held, const stat_call& one) {
   std::vector<watch_table::missed> all;
-  if (one.code() == errc::ok || one.code() == errc::no_node) all = watches_.take_missed(one.path, one.stat());
+  if (one.code() == errc::ok || one.code() == errc::no_node)
+    all = watches_.take_missed(one.path, one.stat(), *inner_strand_);
   // Since 3.8.4 and 3.9.2, exists needs READ too. Recipes and subscriptions read again, and so report the error.
   if (one.code() == errc::no_auth) all = watches_.take_unreadable(one.path, *inner_strand_);
   const auto now = runtime().clock().now();

@@ -130,7 +130,8 @@ std::vector<watch_table::missed> watch_table::take_unreadable(std::string_view p
   return all;
 }
 
-std::vector<watch_table::missed> watch_table::take_missed(std::string_view path, const stat_t* now) {
+std::vector<watch_table::missed> watch_table::take_missed(std::string_view path, const stat_t* now,
+                                                          const strand& rereading) {
   std::vector<missed> all;
   const auto look = [&](watch_kind kind, wire::event_type type, std::int64_t changed) {
     const auto is_older = [changed](const waiting_watch& one) { return one.since < changed; };
@@ -138,6 +139,9 @@ std::vector<watch_table::missed> watch_table::take_missed(std::string_view path,
   };
   constexpr auto always = std::numeric_limits<std::int64_t>::max();
   if (now == nullptr) {
+    const auto rereads = [&rereading](const waiting_watch& one) { return one.where.get() == &rereading; };
+    take_if(watch_kind::data, path, wire::event_type::data_changed, rereads, all);
+    take_if(watch_kind::child, path, wire::event_type::children_changed, rereads, all);
     look(watch_kind::data, wire::event_type::removed, always);
     look(watch_kind::child, wire::event_type::removed, always);
   } else {

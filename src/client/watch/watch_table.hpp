@@ -62,8 +62,9 @@ class watch_table {
     waiting_watch watch;
   };
   /// The watches that should have been told of what a node is by now (`nullptr`: not there any more); they are gone from the
-  /// table.
-  [[nodiscard]] std::vector<missed> take_missed(std::string_view path, const stat_t* now);
+  /// table. A watch on `rereading` is told of a change instead of a deletion, because `removed` would let a recipe conclude
+  /// that no write came before it.
+  [[nodiscard]] std::vector<missed> take_missed(std::string_view path, const stat_t* now, const strand& rereading);
   /// Takes out the watches that fire when their znode turns out to exist but to be unreadable: those that wait for its
   /// creation, and those whose handlers run on `rereading`.
   [[nodiscard]] std::vector<missed> take_unreadable(std::string_view path, const strand& rereading);

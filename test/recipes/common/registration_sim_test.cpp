@@ -306,5 +306,39 @@ TEST(MembersReadOnce, are_the_answer_for_who_asks_when_the_reading_is_over) {
   EXPECT_EQ(recipes::members_of(*once->current()).members.size(), 1U);
 }
 
+TEST_F(RegistrationsInSimulation, a_registration_that_has_ended_is_no_rival_of_the_next) {
+  auto& one = add();
+  for (std::size_t lost = 0; lost < 8; ++lost) {
+    if (lost % 2 == 0) world.drop_connections(one.process);
+    world.run_for(lost * 1ms);
+    world.lose_next_request(one.process, lost / 2);
+    one.kept = {};
+    one.start({.path = "/n", .rival = rival_node::fail});
+    ASSERT_TRUE(until([&] { return one.answers == 1; }));
+    EXPECT_EQ(one.problem, std::nullopt) << lost;
+    world.run_for(2s);
+    EXPECT_TRUE(one.present());
+  }
+}
+
+TEST_F(RegistrationsInSimulation, data_that_is_too_large_does_not_keep_the_znode_absent) {
+  auto& one = add();
+  one.start({.path = "/n", .data = "small"});
+  ASSERT_TRUE(until([&] { return one.answers == 1; }));
+  one.process.cut();
+  ASSERT_TRUE(until([&] { return one.kept.status().presence == presence::absent; }));
+  std::vector<error> errors;
+  const auto note = [&](const result<void>& stored) { errors.push_back(stored.error()); };
+  one.kept.async_set_data("late", note, {.timeout = 1s});
+  world.run_for(2s);
+  one.kept.async_set_data(std::string(std::size_t{2} << 20U, 'x'), note);
+  one.process.heal();
+  ASSERT_TRUE(until([&] { return one.present(); }));
+  ASSERT_EQ(errors.size(), 2U);
+  EXPECT_EQ(errors[0].outcome(), outcome::unknown);
+  EXPECT_EQ(errors[1].code(), errc::too_large);
+  EXPECT_EQ(world.find("/n")->data, "small");
+}
+
 }  // namespace registration_sim_test
 }  // namespace zkr::testing

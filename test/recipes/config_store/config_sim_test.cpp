@@ -242,6 +242,25 @@ TEST(ConfigStoresInSimulation, replace_and_rollback_repair_a_damaged_generation)
   }
 }
 
+TEST(ConfigStoresInSimulation, a_restore_at_any_moment_of_a_publication_leaves_the_current_generation_whole) {
+  for (std::size_t skipped = 0; skipped < 24; ++skipped) {
+    one_store at(options_of(1));
+    ASSERT_TRUE(
+        at.wait<config_published>([&](auto done) { at.store.async_replace(content_of("a"), {}, std::move(done)); }));
+    at.world.run_for(1s);
+    const auto snapshot = at.world.take_snapshot();
+    at.world.lose_next_request(at.process, skipped);
+    at.store.async_replace(content_of("b"), {}, [](const result<config_published>&) {});
+    if (!at.world.run_until([&] { return at.zk.session().state == session_state::suspended; }, 1s)) continue;
+    at.world.restore_snapshot(snapshot);
+    at.world.run_for(3s);
+    reading later(at.world, 1);
+    at.world.run_for(1s);
+    EXPECT_EQ(later.broken, std::vector<std::string>()) << skipped;
+    EXPECT_EQ(later.seen.size(), 1U) << skipped;
+  }
+}
+
 TEST(ConfigStoresInSimulation, the_file_lets_a_program_start_without_servers_and_gives_way_to_them) {
   const auto file = (std::filesystem::temp_directory_path() / ("zkr-sim-" + std::to_string(::getpid()))).string();
   {

@@ -1,6 +1,9 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "sim/one_client.hpp"
+#include "sim/wait_for.hpp"
 #include "zkrecipes/recipes/counter.hpp"
 #include "zkrecipes/recipes/shared_value.hpp"
 
@@ -122,6 +125,67 @@ TEST(SharedValueInSimulation, a_session_that_ends_after_a_write_was_sent_leaves_
   at.process.heal();
   ASSERT_TRUE(at.world.run_until([&] { return at.zk.session().state == session_state::connected; }));
   EXPECT_TRUE(at.update("second")) << "with a receipt of the new session";
+}
+
+TEST(CounterInSimulation, survives_in_a_container_of_another_recipe) {
+  for (std::size_t step = 0; step < 12; ++step) {
+    value_client at;
+    ASSERT_TRUE(at.wait<created>([&](auto done) {
+      at.other.async_create("/ids", "", {.mode = create_mode::container}, nullptr);
+      at.other.async_create("/ids/lock", "", {.mode = create_mode::ephemeral}, std::move(done));
+    }));
+    step % 2 == 0 ? at.world.lose_next_request(at.process, step / 2) : at.world.lose_next_reply(at.process, step / 2);
+    for (const std::int64_t first : {0, 10}) {
+      const auto block =
+          at.wait<id_block>([&](auto done) { counter(at.zk, {.path = "/ids"}).async_allocate(10, std::move(done)); });
+      EXPECT_EQ(block.value().first, first);
+      at.other.async_remove("/ids/lock", any_version, nullptr);
+      at.world.run_for(2min);
+    }
+    EXPECT_EQ(at.world.nodes("/ids/").size(), 1U);
+  }
+}
+
+TEST(CounterInSimulation, a_lagging_server_decides_no_set_and_no_comparison) {
+  simulation world({.seed = 3, .servers = 3});
+  ASSERT_TRUE(world.run_until([&] { return world.leader().has_value(); }));
+  const auto leader = world.leader().value_or(0);
+  const auto follower = (leader + 1) % 3;
+  const auto counter_on = [&](std::size_t server) {
+    auto& process = world.add_process();
+    process.use_servers({server});
+    return std::make_unique<client>(process.connect().value());
+  };
+  const auto near = counter_on(leader);
+  const auto far = counter_on(follower);
+  counter ahead(*near, {.path = "/n"});
+  counter behind(*far, {.path = "/n"});
+  const auto add = [&](std::int64_t delta) {
+    return wait_for<std::int64_t>(world, [&](auto done) { ahead.async_add(delta, std::move(done)); }).value();
+  };
+  EXPECT_EQ(add(0), 0);
+  world.run_for(2s);
+  world.lag_server(follower, 100ms);
+  EXPECT_EQ(add(5), 5);
+  EXPECT_TRUE(wait_for<void>(world, [&](auto done) { behind.async_set(0, std::move(done)); }));
+  EXPECT_EQ(add(7), 7);
+  EXPECT_TRUE(wait_for<bool>(world, [&](auto done) { behind.async_compare_and_set(7, 8, std::move(done)); }).value());
+}
+
+TEST(CounterInSimulation, concurrent_additions_of_one_object_run_in_order_and_skip_those_that_have_ended) {
+  value_client at;
+  counter count(at.zk, {.path = "/n"});
+  std::vector<std::int64_t> sums;
+  for (int i = 0; i < 1000; ++i) {
+    const auto note = [&](const result<std::int64_t>& sum) {
+      if (sum) sums.push_back(*sum);
+    };
+    count.async_add(1, note, {.timeout = i % 2 == 0 ? duration(1min) : duration(1ns)});
+  }
+  at.world.run_for(30s);
+  ASSERT_EQ(sums.size(), 500U);
+  EXPECT_TRUE(std::ranges::is_sorted(sums));
+  EXPECT_EQ(sums.back(), 500);
 }
 
 }  // namespace value_sim_test

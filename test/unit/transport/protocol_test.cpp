@@ -19,9 +19,9 @@ struct one_session {
     wire::append_connect_reply_frame(frame, {0, 12'000, session, "sixteen letters!", false});
     return frame.substr(wire::frame_length_bytes);
   }
-  static std::string reply(std::int32_t xid) {
+  static std::string reply(std::int32_t xid, errc code = errc::ok) {
     std::string frame;
-    wire::append_reply_frame(frame, {xid, 5, errc::ok}, wire::empty_reply{});
+    wire::append_reply_frame(frame, {xid, 5, code}, wire::empty_reply{});
     return frame.substr(wire::frame_length_bytes);
   }
   std::optional<session_event> connect(std::int64_t session, time_point now = {}) {
@@ -53,6 +53,21 @@ TEST(protocol, a_reply_belongs_to_the_oldest_request_or_is_nonsense) {
   EXPECT_EQ(first.what, kind::reply);
   EXPECT_EQ(first.of.id, 70U);
   EXPECT_EQ(at.tested.take(at.reply(1), {}).what, kind::nonsense);
+}
+
+TEST(protocol, a_refusal_that_comes_early_waits_for_the_earlier_replies) {
+  one_session at;
+  ASSERT_TRUE(at.connect(7));
+  for (const auto id : {70U, 71U, 72U}) ASSERT_EQ(at.tested.ask(at.sent, id, wire::remove_request{"/a"}, {}), errc::ok);
+  EXPECT_EQ(at.tested.take(at.reply(2, errc::no_auth), {}).what, kind::nothing);
+  EXPECT_FALSE(at.tested.take_refusal());
+  EXPECT_EQ(at.tested.take(at.reply(3, errc::no_node), {}).what, kind::nonsense);
+  EXPECT_EQ(at.tested.take(at.reply(1), {}).of.id, 70U);
+  const auto refusal = at.tested.take_refusal().value_or(protocol::arrival{});
+  EXPECT_EQ(refusal.what, kind::reply);
+  EXPECT_EQ(refusal.of.id, 71U);
+  EXPECT_EQ(refusal.header.code, errc::no_auth);
+  EXPECT_EQ(at.tested.take(at.reply(3), {}).of.id, 72U);
 }
 
 TEST(protocol, replies_that_nobody_waits_for_any_more_are_passed_over_until_the_farewell) {

@@ -9,6 +9,7 @@
 #include "server/option_mapping.hpp"
 #include "server/server_impl.hpp"
 #include "server/storage/snapshot_text.hpp"
+#include "server/storage/snapshots.hpp"
 
 namespace zkr {
 
@@ -155,6 +156,23 @@ bool server::impl::wait_out_leases() {
   door->drop_connections();
   std::unique_lock lock(mutex);
   return !changed.wait_for(lock, end - start, [this] { return stopping; });
+}
+
+void server::impl::stop_disk() {
+  disk->stop();
+  const auto why = disk->why_incomplete();
+  if (!why) return;
+  if (std::unique_lock lock(mutex); !failure) {
+    failure = why;
+    lock.unlock();
+    events.write(log_level::error, "data_failed", {{"error", why->message()}});
+  }
+  if (const auto saved = save_snapshot(disk->folder(), core.state())) {
+    events.write(log_level::warning, "data_saved",
+                 {{"snapshot", disk->folder().snapshot_path(core.state().last_zxid())}});
+  } else {
+    events.write(log_level::error, "data_not_saved", {{"error", saved.error().message()}});
+  }
 }
 
 errc server::may_do_all(std::string_view authorization, std::string_view address) const {

@@ -105,6 +105,8 @@ struct server::impl {
   result<std::int64_t> restore(std::string_view snapshot, bool after_leases);
   // On the server's thread. Returns false if the server is stopped in the meantime.
   bool wait_out_leases();
+  // After the server's thread has ended. Saves a snapshot if the files no longer hold the whole state.
+  void stop_disk();
 
   // On the server's thread. Nobody is told anything from here on: what they would be told might be lost.
   void fail(const error& why) {
@@ -132,7 +134,7 @@ struct server::impl {
     });
     thread.join();
     door.reset();
-    if (disk != nullptr) disk->stop();
+    if (disk != nullptr) stop_disk();
     events.finish();
     std::uint64_t requests = 0;
     for (const std::uint64_t one : core.statistics().requests) requests += one;

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <functional>
 
 #include "server/raw_client.hpp"
 #include "support/eventually.hpp"
@@ -149,6 +150,44 @@ TEST_F(durable_server, acknowledges_no_write_after_its_log_was_deleted) {
   EXPECT_TRUE(client.is_closed());
   ASSERT_TRUE(one.failure());
   EXPECT_THAT(one.failure()->message(), HasSubstr("the file was deleted"));
+}
+
+TEST_F(durable_server, loses_no_acknowledged_write_whatever_happens_to_a_file) {
+  namespace fs = std::filesystem;
+  const std::function<void(const fs::path&)> changes[] = {
+      [](const fs::path& file) { fs::remove(file); }, [](const fs::path& file) { fs::resize_file(file, 0); },
+      [](const fs::path& file) { fs::resize_file(file, fs::file_size(file) - 9); },
+      [&](const fs::path& file) {
+        fs::rename(file, folder / "moved");
+        fs::copy_file(folder / "moved", file);
+      }};
+  for (const char* name : {"snapshot.0", "log.1", "log.3"}) {
+    for (std::size_t kind = 0; kind < 2 * std::size(changes); ++kind) {
+      SCOPED_TRACE(std::string(name) + ", " + std::to_string(kind));
+      fs::remove_all(folder / "data");
+      std::vector<std::string> written;
+      for (const std::string path : {"/0", "/1", "/2", "/3"}) {
+        const auto one = server::start(options);
+        ASSERT_TRUE(one) << one.error().message();
+        raw_client client(one->port());
+        client.greet();
+        for (const auto& earlier : written) EXPECT_EQ(exists(client, earlier), errc::ok) << earlier;
+        EXPECT_EQ(create(client, written.emplace_back(path)), errc::ok);
+        if (path != "/1") continue;
+        changes[kind / 2](folder / "data" / "version-2" / name);
+        if (kind % 2 == 0) continue;
+        client.send(wire::create_request{wire::opcode::create, "/late", "data", open_acl(), 0});
+        if (!client.is_closed()) written.emplace_back("/late");
+      }
+    }
+  }
+}
+
+TEST_F(durable_server, notices_a_deleted_snapshot_while_it_is_idle) {
+  const server one = server::start(options).value();
+  std::filesystem::remove(folder / "data" / "version-2" / "snapshot.0");
+  ASSERT_TRUE(eventually([&] { return one.failure().has_value(); }));
+  EXPECT_THAT(one.failure()->message(), HasSubstr("snapshot.0"));
 }
 
 TEST_F(durable_server, has_its_folder_for_itself) {

@@ -8,6 +8,7 @@ target_sources(
     log_tail.cpp
     log_writer.cpp
     memory_file.cpp
+    needed_files.cpp
     posix_file.cpp
     record_codec.cpp
     recovery.cpp

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -66,6 +67,8 @@ class file_system {
   virtual result<void> sync_directory(const std::string& path) = 0;
   /// Names of the files in a directory, sorted.
   virtual result<std::vector<std::string>> list(const std::string& directory) = 0;
+  /// Returns the size of the file that has this name now, 0 if there is none, or nothing if that cannot be determined.
+  virtual std::optional<std::uint64_t> current_size(const std::string& /*path*/) { return std::nullopt; }
   /// Takes the file at `path`, which is made where it is not there, as the lock of its folder. Does not wait.
   /// @par Errors  io_error: somebody has it.
   virtual result<std::unique_ptr<folder_lock>> lock(const std::string& path) = 0;

@@ -1,6 +1,7 @@
 #include "server/storage/log_writer.hpp"
 
 #include "server/storage/log_file.hpp"
+#include "server/storage/needed_files.hpp"
 
 namespace zkr::backend {
 
@@ -9,17 +10,25 @@ namespace zkr::backend {
 result<void> log_writer::append(std::string_view entries, std::int64_t first) {
   if (file_ == nullptr) {
     // A file of this name holds nothing that was read when the server started.
-    auto made = to_.make(to_.logs(), to_.log_path(first), [](file& fresh) { return fresh.write(0, log_header()); });
+    path_ = to_.log_path(first);
+    auto made = to_.make(to_.logs(), path_, [](file& fresh) { return fresh.write(0, log_header()); });
     if (!made) return std::move(made).error();
     file_ = *std::move(made);
     size_ = log_header_bytes;
   }
+  // A write would hide a truncation behind a hole, and only a write reveals that a copy has replaced the file.
+  if (auto failed = check_size(); !failed) return failed;
   if (auto failed = file_->write(size_, entries); !failed) return failed;
   size_ += entries.size();
   const time_point before = boot_clock::now();
   auto done = file_->sync();
   last_sync_ = boot_clock::now() - before;
-  return done;
+  return done ? check_size() : done;
+}
+
+result<void> log_writer::check_size() const {
+  if (to_.files().current_size(path_).value_or(size_) != size_) return changed_file(path_);
+  return {};
 }
 
 }  // namespace zkr::backend

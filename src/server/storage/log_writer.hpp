@@ -24,9 +24,15 @@ class log_writer {
   void roll() noexcept { file_.reset(); }
   /// How long the disk took for the last of them.
   [[nodiscard]] duration last_sync() const noexcept { return last_sync_; }
+  /// The file of the last entries, and its size.
+  [[nodiscard]] const std::string& path() const noexcept { return path_; }
+  [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
 
  private:
+  [[nodiscard]] result<void> check_size() const;
+
   data_folder to_;
+  std::string path_;
   std::unique_ptr<file> file_;
   std::uint64_t size_ = 0;
   duration last_sync_{};

@@ -26,8 +26,7 @@ using detail::descriptor;
 
 class posix_file final : public file {
  public:
-  posix_file(descriptor open, std::string path)
-      : open_(std::move(open)), path_(std::move(path)), counts_names_(has_name()) {}
+  posix_file(descriptor open, std::string path) : open_(std::move(open)), path_(std::move(path)) {}
 
   result<void> write(std::uint64_t offset, std::string_view bytes) override {
     while (!bytes.empty()) {
@@ -43,9 +42,6 @@ class posix_file final : public file {
   // Not repeated on any error: the kernel may have dropped the pages that it could not write.
   result<void> sync() override {
     if (::fdatasync(open_.get()) != 0) return failure("sync", path_);
-    if (counts_names_ && !has_name()) {
-      return error(errc::io_error, "sync", path_, "the file was deleted while it was being written");
-    }
     return {};
   }
 
@@ -75,14 +71,8 @@ class posix_file final : public file {
   }
 
  private:
-  [[nodiscard]] bool has_name() const noexcept {
-    struct ::stat status {};
-    return ::fstat(open_.get(), &status) == 0 && status.st_nlink > 0;
-  }
-
   descriptor open_;
   std::string path_;
-  bool counts_names_;  // Some file systems report no links for any file.
 };
 
 class posix_lock final : public folder_lock {
@@ -145,6 +135,12 @@ class posix_file_system final : public file_system {
     return names;
   }
 
+  std::optional<std::uint64_t> current_size(const std::string& path) override {
+    struct ::stat status {};
+    if (::fstatat(start_.get(), path.c_str(), &status, 0) == 0) return static_cast<std::uint64_t>(status.st_size);
+    return errno == ENOENT ? std::optional<std::uint64_t>(0) : std::nullopt;
+  }
+
   result<std::unique_ptr<folder_lock>> lock(const std::string& path) override {
     descriptor held(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
     if (!held) return failure("open", path);
@@ -154,6 +150,10 @@ class posix_file_system final : public file_system {
     }
     return std::unique_ptr<folder_lock>(std::make_unique<posix_lock>(std::move(held)));
   }
+
+ private:
+  // A file has not vanished if the program has changed its working directory.
+  const descriptor start_{::open(".", O_PATH | O_CLOEXEC)};
 };
 
 }  // namespace

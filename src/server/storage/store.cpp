@@ -14,6 +14,7 @@ namespace {
 // Of what the last snapshot took: under the heaviest load they cost a fifth of a processor, and a start reads back no
 // more than five times what was written meanwhile.
 constexpr int rest_after_snapshot = 4;
+constexpr auto check_interval = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -39,6 +40,10 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   opened->since_snapshot_ = saves ? 0 : opened->report_.transactions;
   opened->figures_.snapshot_zxid = saves ? into.last_zxid() : opened->report_.snapshot_zxid;
   opened->durable_ = into.last_zxid();
+  opened->needed_.add_snapshot(saves ? opened->folder_.snapshot_path(into.last_zxid()) : opened->report_.snapshot,
+                               opened->figures_.snapshot_zxid);
+  if (auto failed = opened->needed_.add_logs(opened->folder_, into.last_zxid()); !failed)
+    return std::move(failed).error();
   return opened;
 }
 
@@ -67,6 +72,12 @@ void store::stop() noexcept {
   snapshot_wanted_.notify_one();
   if (log_thread_.joinable()) log_thread_.join();
   if (snapshot_thread_.joinable()) snapshot_thread_.join();
+}
+
+std::optional<error> store::why_incomplete() const {
+  if (auto checked = needed_.check(); !checked) return std::move(checked).error();
+  const std::lock_guard lock(mutex_);
+  return incomplete_;
 }
 
 void store::append(const transaction& what) {
@@ -110,11 +121,12 @@ journal_figures store::figures() const {
   return figures_;
 }
 
-void store::fail(error why) {
+void store::fail(error why, bool is_incomplete) {
   unique_function<void(error)> tell;
   {
     const std::lock_guard lock(mutex_);
     failed_ = true;
+    if (is_incomplete) incomplete_ = why;
     std::swap(tell, on_failed_);
   }
   wake_log();
@@ -130,6 +142,7 @@ result<void> store::restart(const database& state) {
   };
   while (!is_idle()) std::this_thread::sleep_for(std::chrono::microseconds(100));
   if (auto failed = save_snapshot(folder_, state); !failed) return failed;
+  needed_.add_snapshot(folder_.snapshot_path(state.last_zxid()), state.last_zxid());
   const std::lock_guard lock(mutex_);
   roll_ = true;
   figures_.snapshot_zxid = state.last_zxid();
@@ -151,7 +164,10 @@ void store::write_log() {
       log_wanted_.wait(seen, std::memory_order_acquire);
       continue;
     }
-    if (auto failed = log_.append(now.entries, now.first); !failed) return fail(std::move(failed).error());
+    if (auto failed = log_.append(now.entries, now.first); !failed) {
+      return fail(failed.error(), is_changed_file(failed.error()));
+    }
+    needed_.add_log(log_.path(), log_.size(), now.last);
     waiting_bytes_ -= now.entries.size();
     {
       const std::lock_guard lock(mutex_);
@@ -182,15 +198,23 @@ void store::write_log() {
 void store::make_snapshots() {
   std::unique_lock lock(mutex_);
   while (true) {
-    snapshot_wanted_.wait(lock, [this] { return making_ || stopping_ || failed_; });
+    const bool is_wanted =
+        snapshot_wanted_.wait_for(lock, check_interval, [this] { return making_ || stopping_ || failed_; });
     if (stopping_ || failed_) return;
     const std::int64_t zxid = snapshot_zxid_;
     lock.unlock();
+    if (auto checked = needed_.check(); !checked) return fail(std::move(checked).error(), true);
+    if (!is_wanted) {
+      lock.lock();
+      continue;
+    }
     const time_point before = boot_clock::now();
     auto done = snapshot_from_files(folder_, zxid);
     const duration took = boot_clock::now() - before;
-    if (done) done = remove_old_files(folder_, options_.snapshots_kept);
-    if (!done) return fail(std::move(done).error());
+    if (!done) return fail(done.error(), done.error().operation() != "write" && done.error().operation() != "sync");
+    needed_.add_snapshot(folder_.snapshot_path(zxid), zxid);
+    done = remove_old_files(folder_, options_.snapshots_kept);
+    if (!done) return fail(std::move(done).error(), false);
     if (on_event_) on_event_({store_event::what::snapshot_made, took, zxid});
     lock.lock();
     figures_.snapshots.add(took);

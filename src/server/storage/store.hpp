@@ -12,6 +12,7 @@
 
 #include "server/state/journal.hpp"
 #include "server/storage/log_writer.hpp"
+#include "server/storage/needed_files.hpp"
 #include "server/storage/recovery.hpp"
 #include "zkrecipes/unique_function.hpp"
 
@@ -57,6 +58,8 @@ class store final : public journal {
              std::function<void(store_event)> happened = {});
   /// Writes what was submitted, waits for a snapshot that is being made, ends the threads.
   void stop() noexcept;
+  /// After `stop`: returns why the files may lack acknowledged transactions, so that the caller can save them from memory.
+  [[nodiscard]] std::optional<error> why_incomplete() const;
 
   /// From now on a start finds this state, whatever the files held: its snapshot is on the disk when this returns. What
   /// they held stays there, as what was before.
@@ -88,13 +91,14 @@ class store final : public journal {
   void wake_log() noexcept;
   void write_log();
   void make_snapshots();
-  void fail(error why);
+  void fail(error why, bool is_incomplete);
 
   std::unique_ptr<file_system> files_;
   const store_options options_;
   const data_folder folder_;
   std::vector<std::unique_ptr<folder_lock>> locks_;
   recovered report_;
+  needed_files needed_{*files_};
   unique_function<void()> on_durable_;
   std::function<void(store_event)> on_event_;
   unique_function<void(error)> on_failed_;  // guarded by mutex_: called once
@@ -109,6 +113,7 @@ class store final : public journal {
   batch submitted_;                   // guarded by mutex_
   bool stopping_ = false;             // guarded by mutex_
   bool failed_ = false;               // guarded by mutex_
+  std::optional<error> incomplete_;   // guarded by mutex_
   bool roll_ = false;                 // guarded by mutex_: the next entries begin a file
   bool making_ = false;               // guarded by mutex_: a snapshot is wanted or being made
   std::int64_t snapshot_zxid_ = 0;    // guarded by mutex_

@@ -6,6 +6,7 @@ The table COMMANDS has the differences that docs/tool_run.md explains. Each test
 import concurrent.futures
 import contextlib
 import dataclasses
+import fcntl
 import functools
 import itertools
 import json
@@ -297,6 +298,15 @@ class streams(tool_test):
                               stdout=self.stalled_pipe())
             self.assertEqual(tool.wait(), 1)
             self.succeeds("lock", "/held", "--try", "--", "true")
+
+    def test_reader_that_stalls_between_two_terms_ends_the_candidate(self):
+        reader, writer = os.pipe()
+        with open(reader, "rb", 0) as lines, open(writer, "wb") as output:
+            fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)  # one unread line makes this pipe unwritable
+            tool = self.start(TOOL, "--session-timeout", "2s", "elect", "/held", env=self.env, stdout=output)
+            self.assertTrue(any(b"fencing token" in line for line in lines))
+            self.succeeds("rm", "-r", "/held")
+            self.assertEqual(tool.wait(), 1)
 
     def test_stalled_reader_of_standard_output_does_not_keep_watch_running(self):
         tool = self.start(TOOL, "watch", "/", env=self.env, stdout=self.stalled_pipe())

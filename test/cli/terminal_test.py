@@ -106,6 +106,39 @@ class terminal(tool_test):
         self.type("again\n")
         self.shows("<again>")
 
+    def test_every_wrapper_can_be_suspended_and_resumed(self):
+        lock = "$Z --session-timeout 60s lock"
+        wrappers = ["timeout --foreground 600", f"{lock} /inner --"]
+        if os.geteuid() == 0:
+            wrappers += ["/sbin/runuser -u root --", f"{lock} /inner -- /sbin/runuser -u root --"]
+        for wrapper in wrappers:
+            self.type(f"{lock} /j -- {wrapper} sh -c 'echo re\"\"ady; while read x; do echo \"<$x>\"; done'\n")
+            self.shows("ready")
+            for line in "one", "two":
+                self.type(f"{line}\n")
+                self.shows(f"<{line}>")
+                self.type("\x1a")
+                self.shows("Stopped")
+                self.shows("$ ")
+                self.type("fg\n")
+                self.shows("lock /j")
+            self.type("last\n")
+            self.shows("<last>")
+            self.type("\x04")
+            self.shows("$ ")
+
+    def test_suspended_command_ends_with_the_lease_of_either_nested_lock(self):
+        for outer, inner in ("60s", "2s"), ("2s", "60s"):
+            self.type(f"$Z --session-timeout {outer} lock /outer{outer} -- $Z --session-timeout {inner} lock /inner{inner} -- "
+                      "sh -c 'echo re\"\"ady$$.; exec sleep 600'\n")
+            self.shows("ready")
+            command = int(self.shows("."))
+            self.type("\x1a")
+            self.shows("Stopped")
+            wait_until(lambda: not os.path.exists(f"/proc/{command}"), "the end of the command")
+            self.type("fg; echo =$?\n")
+            self.shows("=111")
+
     def test_command_in_the_background_reads_nothing(self):
         self.type("$Z lock /j -- sh -c 'read x; echo \"<$x>\"' &\n")
         self.shows("<>")

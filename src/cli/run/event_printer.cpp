@@ -65,7 +65,6 @@ void event_printer::ended(std::int64_t token, time_point at, end_reason why) {
   if (style_ == style::events) {
     line(dump({{"event", "ended"}, {"token", token}, {"at_ns", nanoseconds(at)}, {"reason", name(why)}}));
   }
-  announced_end_ = no_deadline;
 }
 
 void event_printer::leads(const std::optional<participant>& leader, time_point at) {

@@ -18,8 +18,10 @@ class lent_terminal {
   [[nodiscard]] bool exists() const noexcept { return terminal_.get() >= 0; }
   /// The tool's process group.
   [[nodiscard]] pid_t tool_group() const noexcept { return tool_; }
+  /// The foreground group, or -1 if there is no terminal.
+  [[nodiscard]] pid_t front() const noexcept;
   /// Whether the tool's group is the foreground group.
-  [[nodiscard]] bool tool_in_front() const noexcept;
+  [[nodiscard]] bool tool_in_front() const noexcept { return front() == tool_; }
   /// Makes `group` the foreground group. @return false if the tool is in the background.
   bool lend(pid_t group) noexcept;
   /// Whether the terminal was lent and has not been taken back.

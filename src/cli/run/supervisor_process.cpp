@@ -109,7 +109,7 @@ class supervisor_loop {
     std::optional<std::vector<process_info>> cut_off = {};  ///< The leftovers to report as terminated.
     bool group_terminated = false;                          ///< The command's process group has received SIGTERM.
     bool stopped = false;
-    bool paused = false;  ///< We have sent it SIGSTOP.
+    bool paused = false;  ///< It is suspended together with the tool, which decides when it continues.
     bool spared = false;  ///< An editor has exited by itself, so the job does not wait for its leftovers.
     bool killing = false;
     bool survivors_reported = false;
@@ -151,7 +151,13 @@ class supervisor_loop {
   }
 
   [[nodiscard]] bool may_await_terminal() const {
-    return command_.may_use_terminal() && terminal_.exists() && !terminal_.lent() && !job_->paused;
+    return command_.may_use_terminal() && terminal_.exists() && !job_->paused;
+  }
+
+  /// Whether a process group of the command is in the foreground.
+  [[nodiscard]] bool has_terminal() const {
+    const auto is_in_front = [front = terminal_.front()](const process_info& one) { return one.group == front; };
+    return terminal_.lent() && std::ranges::any_of(list_descendants(lookup_), is_in_front);
   }
 
   /// The kernel reports a stop only to the parent. A wrapper such as timeout(1) or su(1) does not stop with SIGTTIN when its
@@ -199,6 +205,8 @@ class supervisor_loop {
     if (signal == SIGTERM) job_->group_terminated = group_signalled;
     if (!is_for_all && !group_signalled && !job_->wait_status) ::kill(job_->pid, signal);  // it is in another group
     for (const auto& process : others) {
+      // The supervisor of a nested zkr keeps running, so that it kills its command when its own lease ends.
+      if (signal == SIGSTOP && process.name == supervisor_name) continue;
       if (!group_signalled || process.group != job_->pid) signal_process(process, signal);
     }
     if (signal == SIGCONT) job_->stopped = false;
@@ -231,7 +239,10 @@ class supervisor_loop {
       return;
     }
     job_->stopped = true;
+    // After Ctrl-Z, su(1), a nested zkr and a shell's `suspend` stop with SIGSTOP. The user's shell needs the terminal back.
+    if (signal == SIGSTOP && !job_->paused && has_terminal()) signal = SIGTSTP;
     if (!command_.may_use_terminal() || (!wants_terminal && signal != SIGTSTP)) return;
+    job_->paused = true;
     notify_tool(socket_.get(), {.what = from_supervisor::kind::stopped, .pid = job_->pid, .wait_status = signal});
   }
 

@@ -21,13 +21,6 @@ bool parse_number(std::string_view text, Number& into, int base = 10) {
   return code == std::errc() && stop == text.data() + text.size();
 }
 
-/// Of a part's name; empty where it is none.
-std::string_view uuid_of_part(std::string_view name) {
-  if (!name.starts_with(part_prefix)) return {};
-  const auto end = name.rfind('-');
-  return end < part_prefix.size() ? std::string_view() : name.substr(part_prefix.size(), end - part_prefix.size());
-}
-
 error inconsistent(const config_entry& of, const char* how) {
   return error(errc::data_inconsistency, "config_store", {},
                "generation " + std::to_string(of.generation) + ": " + how);
@@ -125,6 +118,17 @@ std::string publisher_node(std::string_view uuid) { return std::string(publisher
 
 std::string part_node(std::string_view uuid, std::size_t part) {
   return std::string(part_prefix).append(uuid) + '-' + std::to_string(part);
+}
+
+std::string_view uuid_of_part(std::string_view name) {
+  constexpr std::string_view form = "data-xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx-";
+  const auto fits = [](char wanted, char found) {
+    return wanted == 'x' ? (found >= '0' && found <= '9') || (found >= 'a' && found <= 'f') : wanted == found;
+  };
+  std::size_t part = 0;
+  const bool is_part =
+      std::ranges::equal(form, name.substr(0, form.size()), fits) && parse_number(name.substr(form.size()), part);
+  return is_part ? name.substr(part_prefix.size(), form.size() - part_prefix.size() - 1) : std::string_view();
 }
 
 std::vector<std::string> part_paths(const std::string& path, const config_entry& of) {

@@ -65,6 +65,8 @@ inline constexpr const char* no_config_key =
 [[nodiscard]] std::string part_node(std::string_view uuid, std::size_t part);
 /// The names of a generation's parts, with the store's path.
 [[nodiscard]] std::vector<std::string> part_paths(const std::string& path, const config_entry& of);
+/// Returns the UUID in a name of the form data-<uuid>-<n>, or an empty string for any other name.
+[[nodiscard]] std::string_view uuid_of_part(std::string_view name);
 /// Which of a store's children belong to no generation of the index and to no publisher that is at work.
 [[nodiscard]] std::vector<std::string> leftovers(const std::vector<std::string>& children, const config_index& all);
 

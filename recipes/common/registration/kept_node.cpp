@@ -23,24 +23,27 @@ std::int64_t parse_generation(std::string_view text) {
 
 bool kept_node::claim(const stat_t& found, std::int64_t session) {
   if (czxid_ != found.czxid) {
-    const bool ours = persistent() ? found.ephemeral_owner == 0
+    const bool ours = persistent() ? found.ephemeral_owner == 0 && !is_being_removed(found)
                                    : found.ephemeral_owner == session && claims_->take(session, found.czxid);
     if (!ours) return false;
     let_go();
     czxid_ = found.czxid;
-    session_ = session;
+    session_ = found.ephemeral_owner;
+    has_claim_ = !persistent();
   }
   version_ = found.version;
   return true;
 }
 
 void kept_node::let_go() {
-  if (czxid_ && !persistent()) claims_->drop(session_, *czxid_);
+  if (czxid_ && has_claim_) claims_->drop(session_, *czxid_);
   czxid_.reset();
 }
 
 void kept_node::announce_removal() {
-  if (czxid_ && !persistent()) claims_->announce_removal(session_, *czxid_);
+  if (!czxid_) return;
+  has_claim_ = has_claim_ || claims_->take(session_, *czxid_);
+  claims_->announce_removal(session_, *czxid_);
 }
 
 bool kept_node::is_being_removed(const stat_t& found) const {

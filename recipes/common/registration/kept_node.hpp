@@ -71,7 +71,8 @@ class kept_node {
   const registration_settings& settings_;
   const std::shared_ptr<claim_register> claims_;
   std::optional<std::int64_t> czxid_;
-  std::int64_t session_ = 0;  // in which it was claimed
+  std::int64_t session_ = 0;  // the znode's owner
+  bool has_claim_ = false;    // A persistent znode is shared, so it is in the register only while it is being deleted.
   std::int32_t version_ = 0;
   std::optional<std::int64_t> generation_;
   std::int32_t generation_version_ = 0;

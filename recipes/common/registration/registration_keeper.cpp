@@ -3,11 +3,34 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes {
+namespace {
+
+/// Data must fit into the largest request that can recreate the znode, or the znode would stay absent in the next session.
+std::optional<error> why_too_large(const operations& client, const registration_settings& settings, std::size_t bytes) {
+  constexpr std::size_t header_bytes = 64;
+  transaction creation;
+  creation.create(settings.path, {}, {.acl = settings.acl});
+  if (!settings.generation_path.empty()) {
+    constexpr auto version = any_version;  // A condition on this version needs the most operations.
+    set_at(creation, settings.generation_path, std::to_string(std::numeric_limits<std::int64_t>::max()), version);
+    remove_at(creation, settings.path, version);
+  }
+  auto overhead = header_bytes;
+  for (const auto& one : creation.operations()) overhead += encoded_bytes(client, one);
+  const auto limit = std::max(client.capabilities().largest_frame_bytes, overhead) - overhead;
+  if (bytes <= limit) return std::nullopt;
+  return error(errc::too_large, "set_data", settings.path,
+               fmt::format("the data has {} bytes, but the limit is {}; see max_request_bytes", bytes, limit));
+}
+
+}  // namespace
 
 error held_by(std::string_view recipe, const std::string& path, const node& rival) {
   return error(errc::node_exists, recipe, path,
@@ -35,6 +58,7 @@ registration_status registration_keeper::status() const {
 }
 
 void registration_keeper::set_data(std::string data, handler<void> done) {
+  if (auto why = why_too_large(client_, settings_, data.size())) return done(*std::move(why));
   {
     const std::scoped_lock lock(mutex_);
     if (const auto runs = driver_.lock(); runs && !leaving_) {

@@ -117,7 +117,6 @@ void registration_machine::make_claim(std::optional<std::int32_t> replaced) {
   if (made_parents_ && !node_.guarded())
     make_directory(parent_path(path()), {settings_.parent_mode, settings_.parent_acl});
   may_have_made_ = true;
-  created_serial_ = wanted_.serial;
   write(node_.creation(wanted_.data, session_id(), replaced), &registration_machine::on_claimed,
         &registration_machine::settle);
   read_behind();
@@ -187,7 +186,7 @@ void registration_machine::nobody_there() {
   lose_claim();
   stop_waiting();
   switch (attempt_) {
-    case attempt::refused: return drop_oversized_data() ? make_claim() : refused(*refusal_);
+    case attempt::refused: return refused(*refusal_);
     case attempt::lacks_parent: return make_parents();
     case attempt::made:
     case attempt::beaten: return try_anew();
@@ -195,21 +194,11 @@ void registration_machine::nobody_there() {
   }
 }
 
-/// Data that was set while the znode was absent must not keep it absent. @return true if there is other data to try.
-bool registration_machine::drop_oversized_data() {
-  if (!was_present_ || refusal_->code() != errc::too_large) return false;
-  if (created_serial_ != wanted_.serial) return true;
-  if (wanted_.data == stored_) return false;
-  wanted_.data = stored_;
-  act(emit{.what = emit_stored, .problem = refusal_, .number = wanted_.serial});
-  return true;
-}
-
 // ---- another's node -------------------------------------------------------------------------------------------------
 
 void registration_machine::meet(const node& rival) {
   const auto owner = rival.stat.ephemeral_owner;
-  if (owner == session_id() && node_.is_being_removed(rival.stat)) return await(rival.stat);
+  if (node_.is_being_removed(rival.stat)) return await(rival.stat);
   if (owner != session_id() && node_.was_ours(owner)) {
     // Of our own earlier session. Only under a guard is it certain that it is not removed in another's place.
     return node_.guarded() ? make_claim(rival.stat.version) : await(rival.stat);
@@ -303,6 +292,7 @@ void registration_machine::lose_claim() {
 
 void registration_machine::remove() {
   enter("removing");
+  node_.announce_removal();
   removing_ = true;
   const auto removed = [this](settled<reply_value> gone) {
     if (gone) return end();

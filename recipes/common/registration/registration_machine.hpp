@@ -82,7 +82,6 @@ class registration_machine final : public settled_machine {
   void on_looked(settled<node> found);
   void on_change(watch_event_type change);
   void nobody_there();
-  bool drop_oversized_data();
 
   void meet(const node& rival);
   void await(const stat_t& rival, duration at_most = {});
@@ -111,9 +110,8 @@ class registration_machine final : public settled_machine {
   new_data wanted_;
   std::optional<new_data> sent_;  // of the store that is out
   std::string stored_;
-  std::int64_t created_serial_ = 0;  // of the data in the last create
-  bool made_parents_ = false;        // in the flight that is out
-  bool may_have_made_ = false;       // the last create was not refused
+  bool made_parents_ = false;   // in the flight that is out
+  bool may_have_made_ = false;  // the last create was not refused
   bool was_present_ = false;
   bool has_stored_ = false;   // we have changed the data of a node
   bool unconfirmed_ = false;  // the node has not been read since a connection was lost

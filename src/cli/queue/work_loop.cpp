@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 
 #include "cli/common/acl_check.hpp"
@@ -11,6 +10,7 @@
 #include "cli/common/text.hpp"
 #include "cli/run/command_loop.hpp"
 #include "cli/status/job_status.hpp"
+#include "cli/status/queue_status.hpp"
 #include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -207,10 +207,10 @@ class work_loop final : public command_loop {
 
 /// Whether a new queue at `path` would use a directory of the queue at its parent.
 bool is_inside_queue(operations on, const std::string& path, const call_options& wait) {
-  const recipes::tasks::layout outer{std::string(parent_path(path))};
-  const std::array names{outer.tasks, outer.taken, outer.later, outer.dead, outer.workers, outer.idle, outer.producers};
+  const std::string parent(parent_path(path));
+  const recipes::tasks::layout outer(parent);
   const auto exists = [&](const std::string& one) { return on.exists(one, {}, wait).has_value(); };
-  return std::ranges::find(names, path) != names.end() && exists(outer.taken) && exists(outer.tasks) &&
+  return is_queue_directory(parent, node_name(path)) && exists(outer.taken) && exists(outer.tasks) &&
          !exists(recipes::tasks::layout(path).tasks);
 }
 

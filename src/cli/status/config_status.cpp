@@ -7,10 +7,7 @@
 
 namespace zkr::cli {
 
-bool is_config_piece(std::string_view name) {
-  constexpr std::size_t last_dash = std::string_view("data-").size() + 36;
-  return name.starts_with("data-") && name.rfind('-') == last_dash && std::count(name.begin(), name.end(), '-') == 6;
-}
+bool is_config_piece(std::string_view name) { return !recipes::uuid_of_part(name).empty(); }
 
 result<std::optional<config_status>> read_config_status(client& with, const std::string& path) {
   const auto own = with.get(path);

@@ -174,6 +174,7 @@ result<void> client_core::start() {
     queue_.transport_changed();
     link_ = link;
     can_ = link->wire().what_it_can();
+    can_.largest_frame_bytes = std::min(can_.largest_frame_bytes, options_.max_request_bytes);
     if (how.session_id != 0 && machine_.earlier()) limit_attempt();
     const bool another_follows =
         !ends_another || options_.on_session_loss == session_loss::reopen || machine_.info().generation == 0;

@@ -337,7 +337,39 @@ TEST_F(RegistrationsInSimulation, data_that_is_too_large_does_not_keep_the_znode
   ASSERT_EQ(errors.size(), 2U);
   EXPECT_EQ(errors[0].outcome(), outcome::unknown);
   EXPECT_EQ(errors[1].code(), errc::too_large);
-  EXPECT_EQ(world.find("/n")->data, "small");
+  EXPECT_EQ(world.find("/n")->data, "late");
+}
+
+TEST_F(RegistrationsInSimulation, all_data_that_is_accepted_can_be_recreated) {
+  auto& one = add();
+  one.start({.path = "/n"});
+  ASSERT_TRUE(until([&] { return one.answers == 1; }));
+  std::size_t accepted = 0;
+  for (std::size_t bytes = 1'048'575; bytes > 1'048'000 && accepted == 0; bytes -= 8) {
+    one.kept.async_set_data(std::string(bytes, 'x'), [&accepted, bytes](const result<void>& stored) {
+      if (stored) accepted = bytes;
+    });
+    world.run_for(1s);
+  }
+  ASSERT_NE(accepted, 0U);
+  one.process.cut();
+  ASSERT_TRUE(until([&] { return one.kept.status().presence == presence::absent; }));
+  one.process.heal();
+  ASSERT_TRUE(until([&] { return one.present(); }));
+  EXPECT_EQ(world.find("/n")->data.size(), accepted);
+}
+
+TEST_F(RegistrationsInSimulation, a_persistent_znode_that_is_being_deleted_is_not_adopted) {
+  auto& one = add();
+  for (std::size_t lost = 0; lost < 8; ++lost) {
+    if (lost % 2 == 0) world.drop_connections(one.process);
+    world.run_for(lost * 1ms);
+    world.lose_next_request(one.process, lost / 2);
+    one.kept = {};
+    one.start({.path = "/n", .mode = create_mode::persistent});
+    ASSERT_TRUE(until([&] { return one.answers == 1; }));
+    EXPECT_FALSE(world.run_until([&] { return !world.find("/n"); }, 2s)) << lost;
+  }
 }
 
 }  // namespace registration_sim_test

@@ -15,7 +15,7 @@ namespace {
 constexpr int many_steps = 500;
 const int stride = std::getenv("ZKR_TEST_EXHAUSTIVE") != nullptr ? 1 : 211;  // of all triples of faults
 const std::string path = "/s";
-const std::string our_uuid = "p0-1";
+const std::string our_uuid = "00000000-0000-0000-0000-000000000001";
 
 class publish_world {
  public:
@@ -32,8 +32,8 @@ class publish_world {
     world.shared_nodes = true;
     world.allowed_failures = {errc::session_lost, errc::connection_loss, errc::no_node, errc::ownership_lost};
     world.server.put(path, "");
-    publish_another("old");
-    world.server.put(path + "/data-dead-0", "left by a publisher that is gone");
+    publish_another("00000000-0000-0000-0000-0000000000a0");
+    world.server.put(path + "/data-00000000-0000-0000-0000-00000000dead-0", "left by a publisher that is gone");
     publisher = world.add_machine(client, std::make_unique<publish_machine>(settings(), progress));
     world.start_machine(publisher);
   }
@@ -144,10 +144,11 @@ std::vector<fault> all_faults() {
     });
   }
   all.emplace_back("cancel", [](publish_world& in) { in.world.tell(in.publisher, cancel{}); });
-  all.emplace_back("another publishes", [](publish_world& in) { in.publish_another("another"); });
+  all.emplace_back("another publishes",
+                   [](publish_world& in) { in.publish_another("00000000-0000-0000-0000-0000000000a1"); });
   all.emplace_back("another publishes twice", [](publish_world& in) {
-    in.publish_another("another-1");
-    in.publish_another("another-2");
+    in.publish_another("00000000-0000-0000-0000-0000000000a1");
+    in.publish_another("00000000-0000-0000-0000-0000000000a2");
   });
   all.emplace_back("the mark is removed", [](publish_world& in) {
     const auto mark = join_path(path, publisher_node(our_uuid));

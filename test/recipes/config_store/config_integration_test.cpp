@@ -130,12 +130,14 @@ TEST_F(ConfigStores, what_a_publisher_left_that_is_gone_is_removed_by_the_next) 
   auto mine = store(one);
   ASSERT_TRUE(mine.publish({{"k", "1"}}));
   // The mark first: the publication above may still be looking for what is nobody's.
-  ASSERT_TRUE(two.create(path + "/publisher-00000000-busy", "", {.mode = create_mode::ephemeral}));
-  ASSERT_TRUE(one.create(path + "/data-00000000-busy-0", "x"));
-  ASSERT_TRUE(one.create(path + "/data-00000000-dead-0", "x"));
+  ASSERT_TRUE(
+      two.create(path + "/publisher-00000000-0000-0000-0000-00000000000b", "", {.mode = create_mode::ephemeral}));
+  ASSERT_TRUE(one.create(path + "/data-00000000-0000-0000-0000-00000000000b-0", "x"));
+  ASSERT_TRUE(one.create(path + "/data-00000000-0000-0000-0000-00000000dead-0", "x"));
   ASSERT_TRUE(mine.publish({{"k", "2"}}));
-  EXPECT_TRUE(eventually([&] { return code_of(one.exists(path + "/data-00000000-dead-0")) == errc::no_node; }));
-  EXPECT_TRUE(one.exists(path + "/data-00000000-busy-0")) << "its publisher is at work";
+  EXPECT_TRUE(eventually(
+      [&] { return code_of(one.exists(path + "/data-00000000-0000-0000-0000-00000000dead-0")) == errc::no_node; }));
+  EXPECT_TRUE(one.exists(path + "/data-00000000-0000-0000-0000-00000000000b-0")) << "its publisher is at work";
 }
 
 TEST_F(ConfigStores, three_mebibytes_are_published_and_read_as_one) {

@@ -11,7 +11,10 @@ namespace {
 // ---- publishing -----------------------------------------------------------------------------------------------------
 
 struct PublishMachine : ::testing::Test {
-  const config_entry former{.generation = 6, .uuid = "old", .parts = 1, .bytes = 1, .checksum = 1, .published_ms = 0};
+  const std::string old = "00000000-0000-0000-0000-000000000001";
+  const std::string alive = "00000000-0000-0000-0000-000000000002";
+  const std::string dead = "data-00000000-0000-0000-0000-00000000dead-";
+  const config_entry former{.generation = 6, .uuid = old, .parts = 1, .bytes = 1, .checksum = 1, .published_ms = 0};
   const std::string first = "commit [create /s/publisher-u1 ephemeral '', create /s/data-u1-0 persistent 'a=1\n']";
   const std::string second = "create /s/data-u1-1 persistent 'b=2\n'";
   const lines clearing = {"remove /s/publisher-u1 -1", "fence /s", "list /s", "read /s"};
@@ -247,29 +250,30 @@ TEST_F(PublishMachine, clearing_any_reply_that_was_lost_settles_nothing) {
 
 TEST_F(PublishMachine, clearing_removes_the_parts_of_nobody_and_leaves_those_of_the_index_and_of_publishers_at_work) {
   clear_in_doubt();
-  const auto said = answer_clearing(index_of(), {"data-u1-0", "data-u1-1", "data-old-0", "data-dead-0", "data-dead-17",
-                                                 "data-alive-0", "publisher-alive", "publisher-other", "mine"});
-  EXPECT_EQ(said, (lines{published, removal("data-dead-0"), removal("data-dead-17")}));
-  EXPECT_EQ(m.answer(removal("data-dead-0"), errc::no_node), lines{});
-  EXPECT_EQ(m.answer(removal("data-dead-17"), committed()), lines{"finish"});
+  const auto said = answer_clearing(index_of(), {"data-u1-0", "data-u1-1", part_node(old, 0), dead + "0", dead + "17",
+                                                 part_node(alive, 0), publisher_node(alive), "publisher-other", "mine",
+                                                 "data-center-1", "data-2026-12-28", dead, dead + "x", dead + "0.bak"});
+  EXPECT_EQ(said, (lines{published, removal(dead + "0"), removal(dead + "17")}));
+  EXPECT_EQ(m.answer(removal(dead + "0"), errc::no_node), lines{});
+  EXPECT_EQ(m.answer(removal(dead + "17"), committed()), lines{"finish"});
 }
 
 TEST_F(PublishMachine, clearing_starts_again_if_the_index_has_changed) {
   clear_in_doubt();
-  answer_clearing(index_of(), {"data-dead-0"});
-  EXPECT_EQ(m.answer(removal("data-dead-0"), refused(errc::bad_version, 0)), clearing);
+  answer_clearing(index_of(), {dead + "0"});
+  EXPECT_EQ(m.answer(removal(dead + "0"), refused(errc::bad_version, 0)), clearing);
 }
 
 TEST_F(PublishMachine, clearing_a_removal_that_was_lost_is_cleared_again) {
   clear_in_doubt();
-  answer_clearing(index_of(), {"data-dead-0"});
-  EXPECT_EQ(m.lose(removal("data-dead-0")), lines{removal("data-dead-0")});
-  EXPECT_EQ(m.answer(removal("data-dead-0"), errc::no_node), lines{"finish"});
+  answer_clearing(index_of(), {dead + "0"});
+  EXPECT_EQ(m.lose(removal(dead + "0")), lines{removal(dead + "0")});
+  EXPECT_EQ(m.answer(removal(dead + "0"), errc::no_node), lines{"finish"});
 }
 
 TEST_F(PublishMachine, clearing_session_over_with_the_verdict_given_ends_it) {
   clear_in_doubt();
-  answer_clearing(index_of(), {"data-dead-0"});
+  answer_clearing(index_of(), {dead + "0"});
   EXPECT_EQ(m.tell(session_over{}), lines{"finish"});
 }
 

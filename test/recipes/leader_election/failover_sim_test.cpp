@@ -331,7 +331,7 @@ TEST(failover_faults, a_requester_never_deletes_the_request_of_the_next) {
     at.hand_off("b", {.stop = stop.get_token()});
     if (!withdraws) stop.request_stop();
     // The deletion is applied, but the requester does not hear of it before the next request exists.
-    ASSERT_TRUE(at.world.run_until([&] { return !at.has_request(); }, 6s));
+    ASSERT_TRUE(at.world.run_until([&] { return !at.world.find("/e_handoff"); }, 6s));
     at.outsider.process.refuse(0, true);
     at.world.drop_connections(at.outsider.process);
     auto& next = at.connect("next");

@@ -34,7 +34,7 @@ int machine_world::add_machine(int client, std::unique_ptr<machine> algorithm) {
   auto& one = players_.emplace_back();
   one.algorithm = std::move(algorithm);
   one.client = client;
-  one.make_uuid = [&one, which] { return fmt::format("p{}-{}", which, ++one.uuids); };
+  one.make_uuid = [&one, which] { return fmt::format("{:08x}-0000-0000-0000-{:012x}", which, ++one.uuids); };
   return which;
 }
 

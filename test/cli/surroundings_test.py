@@ -305,7 +305,7 @@ class streams(tool_test):
             fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)  # one unread line makes this pipe unwritable
             tool = self.start(TOOL, "--session-timeout", "2s", "elect", "/held", env=self.env, stdout=output)
             self.assertTrue(any(b"fencing token" in line for line in lines))
-            self.succeeds("rm", "-r", "/held")
+            self.assertEqual(self.start(TOOL, "rm", "-r", "/held", env=self.env).wait(), 0)
             self.assertEqual(tool.wait(), 1)
 
     def test_stalled_reader_of_standard_output_does_not_keep_watch_running(self):

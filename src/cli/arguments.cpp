@@ -80,16 +80,14 @@ std::vector<std::string> take_wrapped_command(const CLI::App& app, std::vector<s
   if (names_queue_action(app, arguments, index, "work")) chosen = find_command(*chosen, "work");
   if (wrapped_command_of(*chosen) == wrapped_command::none) return {};
   const auto at = [&arguments](std::size_t i) { return arguments.begin() + static_cast<std::ptrdiff_t>(i); };
-  std::vector<std::string> wrapped;
-  if (const auto dashes = std::find(at(index), arguments.end(), "--"); dashes != arguments.end()) {
-    wrapped.assign(dashes + 1, arguments.end());
-    arguments.erase(dashes, arguments.end());
-  }
-  if (name != "lock" || !wrapped.empty()) return wrapped;
+  const auto dashes = std::find(at(index), arguments.end(), "--");
+  // COMMAND may follow the PATH of `lock` directly, and may end with `--`. A word between PATH and `-- COMMAND` stays an
+  // error, because it can be half of an unquoted value.
+  const bool follows_path = name == "lock" && arguments.end() - dashes <= 1;
   const std::size_t path = skip_options(*chosen, arguments, index + 1);
-  const std::size_t start = skip_options(*chosen, arguments, path + 1);
-  wrapped.assign(at(start), arguments.end());
-  arguments.resize(start);
+  const auto end = follows_path ? std::min(dashes, at(skip_options(*chosen, arguments, path + 1))) : dashes;
+  std::vector<std::string> wrapped(end == dashes && end != arguments.end() ? end + 1 : end, arguments.end());
+  arguments.erase(end, arguments.end());
   return wrapped;
 }
 

@@ -59,6 +59,7 @@ class defaults_reader final : public CLI::ConfigINI {
       const auto values = values_of(option, entry);
       if (!values) return values.error();
       if (*command != &app_ && !(*command)->parsed()) continue;
+      if (*command == &app_ && option.check_lname("servers") && inherits_servers()) continue;
       CLI::ConfigItem& item = chosen[&option];
       item.parents = entry.section;
       item.name = entry.key;
@@ -70,6 +71,13 @@ class defaults_reader final : public CLI::ConfigINI {
     items.reserve(by_line.size());
     for (auto& [line, item] : by_line) items.push_back(std::move(item));
     return items;
+  }
+
+  /// Whether the `zkr watch` that runs us has seen the same ZKR_CONFIG, and has put its own servers into ZKR_SERVERS.
+  [[nodiscard]] bool inherits_servers() const {
+    const char* const outer = std::getenv("ZKR_OUTER_CONFIG");
+    return outer != nullptr && outer == defaults_file_of_environment() && std::getenv("ZKR_SERVERS") != nullptr &&
+           app_.get_config_ptr()->count() == 0;
   }
 
   static bool is_repeatable(const CLI::Option& option) {

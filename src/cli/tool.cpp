@@ -54,9 +54,11 @@ void add_common_options(CLI::App& app, connection_settings& with) {
 }
 
 int usage_error(const CLI::App& app, std::string_view problem) {
-  const auto chosen = app.get_subcommands();
-  fmt::print(stderr, "zkr: {}; see zkr {}--help\n", printable(problem),
-             chosen.empty() ? "" : chosen.front()->get_name() + " ");
+  std::string names;
+  for (auto chosen = app.get_subcommands(); !chosen.empty(); chosen = chosen.front()->get_subcommands()) {
+    names += chosen.front()->get_name() + " ";
+  }
+  fmt::print(stderr, "zkr: {}; see zkr {}--help\n", printable(problem), names);
   return exit_status::usage;
 }
 

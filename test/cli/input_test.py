@@ -98,6 +98,11 @@ class arguments(input_test):
         self.fails(2, "unknown command ''", "", "ls", "/")
         self.assertEqual((self.succeeds("get", "/a"), self.content()), ("precious", {"a": "1"}))
 
+    def test_dashes_at_the_end_belong_to_the_command(self):
+        for dashes in (["--"], []):
+            self.assertEqual(self.succeeds("lock", "/l", *dashes, "echo", "a", "--"), "a --\n")
+        self.fails(2, "echo", "lock", "/l", "--id", "my", "echo", "--", "true")
+
     def test_empty_values_that_have_a_meaning(self):
         self.succeeds("create", "/a", "")
         self.succeeds("create", "/b", "x")

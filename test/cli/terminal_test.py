@@ -13,7 +13,7 @@ import termios
 import time
 import unittest
 
-from tool import FACTOR, TOOL, tool_test, wait_until
+from tool import FACTOR, TOOL, stopped, tool_test, wait_until
 
 
 class terminal(tool_test):
@@ -40,14 +40,16 @@ class terminal(tool_test):
     def type(self, text):
         os.write(self.screen, text.encode())
 
-    def shows(self, text):
-        """Waits for it; returns what came before."""
+    def shows(self, text, again=""):
+        """Waits for it, typing `again` after each silent second; returns what came before."""
         deadline = time.monotonic() + 30 * FACTOR
         while text.encode() not in self.seen:
             if time.monotonic() > deadline:
                 raise AssertionError(f"waited for {text!r}, and saw {self.seen.decode(errors='replace')!r}")
-            if select.select([self.screen], [], [], 0.1)[0]:
+            if select.select([self.screen], [], [], 1)[0]:
                 self.seen += os.read(self.screen, 4096)
+            else:
+                self.type(again)
         before, _, self.seen = self.seen.partition(text.encode())
         return before.decode()
 
@@ -118,7 +120,7 @@ class terminal(tool_test):
                 self.type(f"{line}\n")
                 self.shows(f"<{line}>")
                 self.type("\x1a")
-                self.shows("Stopped")
+                self.shows("Stopped", again="\x1a")  # a wrapper may still be forwarding the last SIGCONT
                 self.shows("$ ")
                 self.type("fg\n")
                 self.shows("lock /j")
@@ -126,6 +128,21 @@ class terminal(tool_test):
             self.shows("<last>")
             self.type("\x04")
             self.shows("$ ")
+
+    @unittest.skipUnless(os.geteuid() == 0, "su would ask for a password")
+    def test_wrapper_that_has_never_had_the_terminal_is_resumed(self):
+        wrappers = "su root", "/sbin/runuser -u root -- sh", "timeout 600 su root"
+        for wrapper, resume, _ in itertools.product(wrappers, ("fg", "bg; wait %%"), range(2)):
+            self.type(f"$Z --session-timeout 60s lock /j -- {wrapper} -c 'echo re\"\"ady$$.; exec sleep 600'\n")
+            self.shows("ready")
+            command = int(self.shows("."))
+            self.type("\x1a")
+            self.shows("Stopped")
+            wait_until(lambda: stopped(command), "the stop of the command")
+            self.type(f"{resume}; echo =$?\n")
+            wait_until(lambda: not stopped(command), "that the command continues")
+            os.kill(command, signal.SIGTERM)
+            self.shows("=143")
 
     def test_suspended_command_ends_with_the_lease_of_either_nested_lock(self):
         for outer, inner in ("60s", "2s"), ("2s", "60s"):

@@ -427,6 +427,8 @@ class searching(trees_test):
         self.assertEqual(self.succeeds("grep", "host(name)?=db.$", "/t"),
                          "/t:host=db1\n/t/b-1: binary data matches\n/t/odd 'name\" $x:host=db1\n")
         self.assertEqual(self.succeeds("grep", "-i", "host=db2", "/t"), "/t/b:HOST=DB2\n")
+        for flags in "-l", "-lF", "-lFi":
+            self.assertEqual(self.succeeds("grep", flags, "absent\nDB2\ngrün", "/t/b"), "/t/b\n/t/b/x.json\n")
         self.assertEqual(self.succeeds("grep", "-l", "=", "/t/b"), "/t/b\n")
         self.assertEqual(self.succeeds("grep", "-F", "[a+b]", "/t"), "/t/b/x.json:grün [a+b]\n")
         self.assertEqual(self.succeeds("grep", "-Fi", "GRÜN [A+B]", "/t"), "/t/b/x.json:grün [a+b]\n")
@@ -517,6 +519,17 @@ class watching(trees_test):
             watcher = self.start(TOOL, "--servers", servers, "watch", "/a", "--exec", 'echo "[$ZKR_SERVERS]"')
             wait_until(lambda: watcher.out().endswith("]\n"), "the output of the command")
             self.assertEqual(watcher.out().splitlines()[-1], f"[{servers}]")
+
+    def test_a_command_gets_the_servers_although_a_file_names_others(self):
+        for name in "prod", "test":
+            self.succeeds("create", "-p", f"/{name}/a", name)
+        defaults = self.folder / "defaults"
+        defaults.write_text(f"servers = {self.servers}/prod\n")
+        command = f'echo "[$("{TOOL}" get /a) $("{TOOL}" --config "$ZKR_CONFIG" get /a)]"'
+        watcher = self.start(TOOL, "--servers", f"{self.servers}/test", "watch", "/a", "--exec", command,
+                             env=self.env | {"ZKR_CONFIG": str(defaults)})
+        wait_until(lambda: watcher.out().endswith("]\n"), "the output of the command")
+        self.assertEqual(watcher.out().splitlines()[-1], "[test prod]")
 
     def test_a_command_that_fails_and_one_that_runs_at_the_end(self):
         self.make("/a")

@@ -15,7 +15,8 @@ namespace zkr::cli {
 result<std::pair<descriptor, descriptor>> packet_socket_pair() {
   int ends[2] = {-1, -1};
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
-    return error(errc::io_error, "socketpair", {}, std::strerror(errno));
+    return error(errc::io_error, "socketpair", {},
+                 errno == EMFILE ? "too many open files; raise the limit with ulimit -n" : std::strerror(errno));
   }
   return std::pair(descriptor(ends[0]), descriptor(ends[1]));
 }

@@ -42,6 +42,8 @@ std::optional<pid_t> forked_by_setsid(pid_t command, child_lookup lookup) {
 constexpr const char* supervisor_name = "zkr-supervisor";
 /// How often the supervisor looks for a descendant that is waiting for the terminal.
 constexpr int terminal_interval_ms = 100;
+/// For this long after it has continued the command, the supervisor looks for a wrapper that has stopped too late.
+constexpr duration late_stop_window = std::chrono::seconds(2);
 
 /// Whether a process group is the command of another zkr, which lends it the terminal on demand.
 bool is_supervised(pid_t group) {
@@ -109,15 +111,17 @@ class supervisor_loop {
     std::optional<std::vector<process_info>> cut_off = {};  ///< The leftovers to report as terminated.
     bool group_terminated = false;                          ///< The command's process group has received SIGTERM.
     bool stopped = false;
-    bool paused = false;  ///< It is suspended together with the tool, which decides when it continues.
-    bool spared = false;  ///< An editor has exited by itself, so the job does not wait for its leftovers.
+    bool paused = false;       ///< It is suspended together with the tool, which decides when it continues.
+    bool spared = false;       ///< An editor has exited by itself, so the job does not wait for its leftovers.
+    bool all_stopped = false;  ///< We have sent SIGSTOP to every process.
+    time_point late_stops_until{};
     bool killing = false;
     bool survivors_reported = false;
   };
 
   [[nodiscard]] int poll_timeout_ms() const {
     if (!job_) return -1;
-    if (!job_->killing) return may_await_terminal() ? terminal_interval_ms : -1;
+    if (!job_->killing) return may_await_terminal() || may_stop_late() ? terminal_interval_ms : -1;
     return job_->survivors_reported ? survivor_kill_interval_ms : kill_interval_ms;
   }
 
@@ -145,13 +149,31 @@ class supervisor_loop {
       kill_descendants(lookup_);
       feed(kill_policy::timer{});
       if (job_->result && !std::exchange(job_->survivors_reported, true)) report_survivors(socket_.get());
-    } else if (may_await_terminal() && terminal_.tool_in_front()) {
+    } else if (!continue_late_wrappers() && may_await_terminal() && terminal_.tool_in_front()) {
       lend_to_stopped_descendant();
     }
   }
 
   [[nodiscard]] bool may_await_terminal() const {
     return command_.may_use_terminal() && terminal_.exists() && !job_->paused;
+  }
+
+  [[nodiscard]] bool may_stop_late() const { return !job_->paused && boot_clock::now() < job_->late_stops_until; }
+
+  /// su(1) stops itself when it learns that its child has stopped, which can be after we have continued both.
+  /// @return true if only such parents were stopped.
+  bool continue_late_wrappers() {
+    if (!may_stop_late()) return false;
+    const auto all = list_descendants(lookup_);
+    auto stopped = all;
+    std::erase_if(stopped, [](const process_info& one) { return !one.stopped; });
+    const auto is_parent = [&all](const process_info& one) {
+      return std::ranges::find(all, one.pid, &process_info::parent) != all.end();
+    };
+    if (stopped.empty() || !std::ranges::all_of(stopped, is_parent)) return false;
+    for (const auto& one : stopped) signal_process(one, SIGCONT);
+    job_->stopped = false;
+    return true;
   }
 
   /// Whether a process group of the command is in the foreground.
@@ -210,6 +232,9 @@ class supervisor_loop {
       if (!group_signalled || process.group != job_->pid) signal_process(process, signal);
     }
     if (signal == SIGCONT) job_->stopped = false;
+    if (signal == SIGCONT && std::exchange(job_->all_stopped, false))
+      job_->late_stops_until = boot_clock::now() + late_stop_window;
+    if (signal == SIGSTOP) job_->all_stopped = true;
     if (signal == SIGCONT || signal == SIGSTOP) job_->paused = signal == SIGSTOP;
     if (job_->stopped && is_termination_request(signal)) send_signal(SIGCONT);  // a stopped process handles no signals
   }
@@ -238,6 +263,7 @@ class supervisor_loop {
       signal_group(SIGCONT);
       return;
     }
+    if (signal == SIGSTOP && continue_late_wrappers()) return;
     job_->stopped = true;
     // After Ctrl-Z, su(1), a nested zkr and a shell's `suspend` stop with SIGSTOP. The user's shell needs the terminal back.
     if (signal == SIGSTOP && !job_->paused && has_terminal()) signal = SIGTSTP;

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <deque>
+#include <sstream>
 #include <utility>
 
 #include "cli/common/exit_status.hpp"
@@ -22,8 +24,8 @@ constexpr std::size_t most_unprinted = 32768;
 /// What `zkr grep` looks for.
 class pattern {
  public:
-  explicit pattern(const grep_request& wanted) : fixed_(wanted.is_fixed && !wanted.ignores_case) {
-    text_ = wanted.pattern;
+  pattern(std::string text, const grep_request& wanted)
+      : fixed_(wanted.is_fixed && !wanted.ignores_case), text_(std::move(text)) {
     if (fixed_) return;
     std::string expression;
     for (const char c : text_) {
@@ -66,13 +68,13 @@ bool is_text(const std::string& data) {
 }
 
 /// What is to be printed of a node: a line each line that matches.
-std::string search(const std::string& path, const std::string& data, const pattern& what, bool names_only) {
+std::string search(const std::string& path, const std::string& data, const std::deque<pattern>& what, bool names_only) {
   std::string found;
   for (std::size_t start = 0; start < data.size();) {
     const auto end = std::min(data.find('\n', start), data.size());
     const auto line = std::string_view(data).substr(start, end - start);
     start = end + 1;
-    if (!what.matches(line)) continue;
+    if (std::ranges::none_of(what, [line](const pattern& one) { return one.matches(line); })) continue;
     if (names_only) return path + '\n';
     if (found.empty() && !is_text(data)) return path + ": binary data matches\n";
     found += fmt::format("{}:{}\n", path, line);
@@ -84,9 +86,11 @@ std::string search(const std::string& path, const std::string& data, const patte
 
 int grep_nodes(const connection_settings& settings, const grep_request& wanted) {
   match_utf8();
-  const pattern what(wanted);
-  if (!what.problem().empty()) {
-    fmt::print(stderr, "zkr: grep: invalid pattern '{}': {}\n", printable(wanted.pattern), what.problem());
+  std::deque<pattern> what;  // As for grep(1), each line is a pattern.
+  std::istringstream patterns(wanted.pattern + '\n');
+  for (std::string text; std::getline(patterns, text);) {
+    if (what.emplace_back(text, wanted).problem().empty()) continue;
+    fmt::print(stderr, "zkr: grep: invalid pattern '{}': {}\n", printable(text), what.back().problem());
     return exit_status::usage;
   }
   const auto with = connect_or_complain(settings);

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <limits>
 #include <memory>
 
@@ -91,11 +92,15 @@ void watch_loop::run_next() {
     if (end.status != 0) fmt::print(stderr, "zkr: watch: the command exited with status {}\n", end.status);
     run_next();
   };
-  start(*command_, {.environment = {{"ZKR_PATH", what.path},
-                                    {"ZKR_EVENT", std::string(what.what)},
-                                    {"ZKR_VERSION", what.now ? std::to_string(what.now->stat.version) : ""},
-                                    {"ZKR_SERVERS", connection_.uri.empty() ? connection_.servers : connection_.uri}},
-                    .on_end = std::move(on_end)});
+  const char* const defaults = std::getenv("ZKR_CONFIG");
+  start(
+      *command_,
+      {.environment = {{"ZKR_PATH", what.path},
+                       {"ZKR_EVENT", std::string(what.what)},
+                       {"ZKR_VERSION", what.now ? std::to_string(what.now->stat.version) : ""},
+                       {"ZKR_OUTER_CONFIG", defaults != nullptr ? std::optional<std::string>(defaults) : std::nullopt},
+                       {"ZKR_SERVERS", connection_.uri.empty() ? connection_.servers : connection_.uri}},
+       .on_end = std::move(on_end)});
 }
 
 int watch_loop::on_state(const node_change& now) {

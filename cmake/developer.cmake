@@ -46,7 +46,8 @@ if(ZKRECIPES_SANITIZE)
   if(ZKRECIPES_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC warns that TSan does not see std::atomic_thread_fence, which asio calls around its handlers; what is handed
     # over there is guarded by asio's mutexes as well.
-    add_compile_options(-Wno-tsan)
+    # With a sanitizer, GCC also takes checked uses of std::optional for uninitialized reads. The release build keeps that warning.
+    add_compile_options(-Wno-tsan -Wno-maybe-uninitialized)
   endif()
 endif()
 

@@ -278,7 +278,7 @@ def run(copy, names, first):
             if said is not None:
                 print(f"mutants: {one.label} fails without a mutant: {said}", file=sys.stderr)
         there = [one for one, said in healthy if said is None]
-        wrong = 0
+        wrong = len(healthy) - len(there)
         print("| mutant | noticed by | not by |\n|---|---|---|", flush=True)
         wanted = [known[name] for name in names or known]
         if first:

@@ -329,6 +329,7 @@ TEST(failover_faults, a_requester_never_deletes_the_request_of_the_next) {
     a.process.pause();
     std::stop_source stop;
     at.hand_off("b", {.stop = stop.get_token()});
+    at.world.drop_replies(at.outsider.process, !withdraws);
     if (!withdraws) stop.request_stop();
     // The deletion is applied, but the requester does not hear of it before the next request exists.
     ASSERT_TRUE(at.world.run_until([&] { return !at.world.find("/e_handoff"); }, 6s));
@@ -337,6 +338,7 @@ TEST(failover_faults, a_requester_never_deletes_the_request_of_the_next) {
     auto& next = at.connect("next");
     leader_election(next.zk, next.options).async_hand_off("b", [](const result<participant>&) {});
     at.settle();
+    at.world.drop_replies(at.outsider.process, false);
     at.outsider.process.refuse(0, false);
     at.run(3s);
     EXPECT_EQ(at.world.nodes("/e_handoff").size(), 2U);

@@ -58,7 +58,17 @@ result<reply_value> model_server::apply(std::int64_t session, int creator, const
   const auto link = connections_.at(session != 0 ? session : administrator_);
   server_->receive(link, request_frame(1, what), standstill);
   auto answer = decoded(what, split(std::exchange(server_->output(link), {})).at(0));
-  if (answer && is_write(what)) copy_tree(creator);
+  if (!answer || !is_write(what)) return answer;
+  const auto first = std::ssize(changes_);
+  copy_tree(creator);
+  // A comparison of the trees misses a write to a znode that the same transaction deletes, but a watch fires for it.
+  if (const auto* all = std::get_if<commit>(&what)) {
+    for (const auto& one : all->writes.operations()) {
+      const auto* set = std::get_if<transaction::set_op>(&one);
+      if (set == nullptr || tree_->contains(set->path)) continue;
+      changes_.insert(changes_.begin() + first, {set->path, watch_event_type::data_changed});
+    }
+  }
   return answer;
 }
 

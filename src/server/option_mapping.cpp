@@ -1,5 +1,7 @@
 #include "server/option_mapping.hpp"
 
+#include <sys/resource.h>
+
 namespace zkr::backend {
 
 std::optional<error> find_invalid_option(const server_options& options) {
@@ -84,6 +86,12 @@ listener_options to_listener(const server_options& options, const store* disk) {
   if (disk != nullptr) {
     to.data_dir = disk->folder().snapshots();
     to.data_log_dir = disk->folder().logs();
+    // Connections must leave file descriptors for the next log and snapshot.
+    constexpr rlim_t reserved = 32;
+    if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur > reserved) {
+      const std::size_t most = files.rlim_cur - reserved;
+      if (to.max_connections == 0 || to.max_connections > most) to.max_connections = most;
+    }
   }
   return to;
 }

@@ -9,7 +9,6 @@
 #include "server/option_mapping.hpp"
 #include "server/server_impl.hpp"
 #include "server/storage/snapshot_text.hpp"
-#include "server/storage/snapshots.hpp"
 
 namespace zkr {
 
@@ -167,7 +166,7 @@ void server::impl::stop_disk() {
     lock.unlock();
     events.write(log_level::error, "data_failed", {{"error", why->message()}});
   }
-  if (const auto saved = save_snapshot(disk->folder(), core.state())) {
+  if (const auto saved = disk->rescue(core.state())) {
     events.write(log_level::warning, "data_saved",
                  {{"snapshot", disk->folder().snapshot_path(core.state().last_zxid())}});
   } else {

@@ -258,6 +258,14 @@ class effects(config_test):
             code, body = call(dialled, 14, one_create2)
             self.assertEqual((code, struct.unpack(">i", body[:4])[0]), (0, kind))
 
+    def test_connections_leave_descriptors_for_the_log(self):
+        server = self.start("prlimit", "--nofile=50", TOOL, "server", "--port", "0", "--data", str(self.folder / "data"))
+        line = wait_until(lambda: server.out().endswith("\n") and server.out(), "the server's address")
+        first, *_ = [self.dial(("127.0.0.1", int(line.rsplit(":", 1)[1]))) for _ in range(50)]
+        wait_until(lambda: "connection_refused" in server.err(), "a refusal")
+        greet(first)
+        self.assertEqual(call(first, 1, create("/a", b""))[0], 0)
+
     def test_quotas(self):
         for words, code in [((), 0), (("--enforce-quota",), -125), ((self.config("enforceQuota=true"),), -125)]:
             dialled = self.dial(self.serve(*words))

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 
 #include "server/raw_client.hpp"
@@ -155,7 +156,11 @@ TEST_F(durable_server, acknowledges_no_write_after_its_log_was_deleted) {
 TEST_F(durable_server, loses_no_acknowledged_write_whatever_happens_to_a_file) {
   namespace fs = std::filesystem;
   const std::function<void(const fs::path&)> changes[] = {
-      [](const fs::path& file) { fs::remove(file); }, [](const fs::path& file) { fs::resize_file(file, 0); },
+      [](const fs::path& file) { fs::remove(file); },
+      [](const fs::path& file) { fs::resize_file(file, 0); },
+      [](const fs::path& file) { fs::remove_all(file.parent_path()); },
+      [](const fs::path& file) { fs::copy_file(file, file.string() + ".bak"); },
+      [](const fs::path& file) { std::ofstream(file) << "this is neither log nor snapshot"; },
       [](const fs::path& file) { fs::resize_file(file, fs::file_size(file) - 9); },
       [&](const fs::path& file) {
         fs::rename(file, folder / "moved");
@@ -188,6 +193,18 @@ TEST_F(durable_server, notices_a_deleted_snapshot_while_it_is_idle) {
   std::filesystem::remove(folder / "data" / "version-2" / "snapshot.0");
   ASSERT_TRUE(eventually([&] { return one.failure().has_value(); }));
   EXPECT_THAT(one.failure()->message(), HasSubstr("snapshot.0"));
+}
+
+TEST_F(durable_server, saves_nothing_into_the_directory_of_another_server) {
+  server first = server::start(options).value();
+  raw_client client(first.port());
+  client.greet();
+  EXPECT_EQ(create(client, "/first"), errc::ok);
+  std::filesystem::rename(folder / "data", folder / "moved");
+  const server second = server::start(options).value();
+  first.stop();
+  EXPECT_TRUE(first.failure());
+  EXPECT_EQ(files("snapshot."), 1U);
 }
 
 TEST_F(durable_server, has_its_folder_for_itself) {

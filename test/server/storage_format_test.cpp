@@ -171,6 +171,24 @@ TEST(snapshot_format, of_nothing_is_apaches_bytes) {
   EXPECT_EQ(digest_of(database().nodes()), 1371985504U);
 }
 
+TEST(snapshot_format, a_session_of_server_255_is_no_ttl) {
+  constexpr auto owner = static_cast<std::int64_t>(0xff00'0060'5cc3'0001);
+  struct : change_sink {
+    void created(std::string_view, acl_id, std::string_view, acl_id) override {}
+    void removed(std::string_view, acl_id, std::string_view, acl_id) override {}
+    void data_changed(std::string_view, acl_id) override {}
+  } nobody;
+  create_record ephemeral;
+  ephemeral.path = "/a";
+  ephemeral.acl = open_acl();
+  ephemeral.kind = node_kind::ephemeral;
+  database state;
+  state.apply({{owner, 0, 1, 1}, create_session_record{30'000}}, nobody);
+  state.apply({{owner, 1, 2, 2}, ephemeral}, nobody);
+  EXPECT_EQ(state.nodes().ephemerals_of(owner).size(), 1U);
+  EXPECT_EQ(read_back(snapshot_of(state)).value().nodes().ephemerals_of(owner).size(), 1U);
+}
+
 TEST(snapshot_format, compressed_and_with_what_other_releases_have) {
   const std::string bytes = snapshot_of(database());
   const std::string expected = fingerprint(read_back(bytes).value());

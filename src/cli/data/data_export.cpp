@@ -22,7 +22,7 @@ exported_node exported(const backend::database& of, const backend::node& which) 
   if (which.null_data) node.data.reset();
   // A counter that has wrapped around is exhausted.
   node.next_sequence = which.creations < 0 ? std::numeric_limits<std::int32_t>::max() : which.creations;
-  switch (backend::kind_of(which.owner)) {
+  switch (which.kind) {
     case backend::node_kind::persistent: break;
     case backend::node_kind::ephemeral: node.kind = create_mode::ephemeral; break;
     case backend::node_kind::container: node.kind = create_mode::container; break;

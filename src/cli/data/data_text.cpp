@@ -145,7 +145,7 @@ json transaction_json(const backend::transaction& what) {
 
 json node_json(const database& of, const backend::node& which, data_of_nodes data) {
   json object{{"path", which.path}};
-  const node_kind kind = kind_of(which.owner);
+  const node_kind kind = which.kind;
   if (kind != node_kind::persistent) object["kind"] = name_of(kind);
   if (kind == node_kind::ttl) object["ttl_ms"] = ttl_of(which.owner);
   object["stat"] = stat_json(client_stat(which));

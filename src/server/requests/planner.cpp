@@ -84,7 +84,7 @@ std::optional<planner::facts> planner::look(std::string_view path) const {
   }
   const node* found = state_.nodes().find(path);
   if (found == nullptr) return std::nullopt;
-  return facts{kind_of(found->owner) == node_kind::ephemeral,
+  return facts{found->kind == node_kind::ephemeral,
                found->version,
                found->aversion,
                found->creations,

@@ -51,7 +51,8 @@ class database::applier {
       return {errc::node_exists, {}};
     }
 
-    node& made = into_.nodes_.add(record.path, *parent, header_.zxid, owner_of(record, header_));
+    const std::int64_t owner = owner_of(record, header_);
+    node& made = into_.nodes_.add(record.path, *parent, header_.zxid, owner, kind_of(owner, owner == header_.session));
     made.mzxid = made.pzxid = header_.zxid;
     made.ctime = made.mtime = header_.time_ms;
     made.acl = record.acl.empty() ? open_acl_id : into_.acls_.acquire(record.acl);
@@ -159,6 +160,7 @@ applied database::apply(const transaction& what, change_sink& changes, std::vect
 }
 
 bool database::restore_node(std::string_view path, node&& stored, const acl_list& acl) {
+  stored.kind = kind_of(stored.owner, sessions_.contains(stored.owner));
   node* restored = nodes_.restore(path, std::move(stored));
   if (restored == nullptr) return false;
   const acl_id before = restored->acl;

@@ -6,7 +6,7 @@
 // The raw ephemeralOwner of a node says of which kind it is (Apache's EphemeralType). Clients see sessions only.
 namespace zkr::backend {
 
-enum class node_kind { persistent, ephemeral, container, ttl };
+enum class node_kind : std::uint8_t { persistent, ephemeral, container, ttl };
 
 inline constexpr std::int64_t container_owner = std::numeric_limits<std::int64_t>::min();
 inline constexpr std::int64_t largest_ttl_ms = 0xff'ffff'ffff;
@@ -16,9 +16,11 @@ inline constexpr std::uint64_t ttl_marker = 0xff00'0000'0000'0000;
   return static_cast<std::int64_t>(ttl_marker | static_cast<std::uint64_t>(ttl_ms));
 }
 
-[[nodiscard]] constexpr node_kind kind_of(std::int64_t owner) noexcept {
+/// The sessions of an Apache server with the ID 255 look like TTLs, so the caller states whether `owner` is a known session.
+[[nodiscard]] constexpr node_kind kind_of(std::int64_t owner, bool is_session) noexcept {
   if (owner == 0) return node_kind::persistent;
   if (owner == container_owner) return node_kind::container;
+  if (is_session) return node_kind::ephemeral;
   return (static_cast<std::uint64_t>(owner) & ttl_marker) == ttl_marker ? node_kind::ttl : node_kind::ephemeral;
 }
 

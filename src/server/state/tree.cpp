@@ -38,7 +38,7 @@ stat_t client_stat(const node& of) noexcept {
   stat.cversion = static_cast<std::int32_t>(2U * static_cast<std::uint32_t>(of.creations) -
                                             static_cast<std::uint32_t>(of.num_children));
   stat.aversion = of.aversion;
-  stat.ephemeral_owner = kind_of(of.owner) == node_kind::ephemeral ? of.owner : 0;
+  stat.ephemeral_owner = of.kind == node_kind::ephemeral ? of.owner : 0;
   stat.data_length = static_cast<std::int32_t>(of.data.size());
   stat.num_children = of.num_children;
   stat.pzxid = of.pzxid;
@@ -63,7 +63,7 @@ node* tree::find(std::string_view path) noexcept { return const_cast<node*>(std:
 
 node* tree::parent_for(std::string_view path) noexcept {
   node* parent = has_slash(path) ? find(parent_of(path)) : nullptr;
-  return parent == nullptr || kind_of(parent->owner) == node_kind::ephemeral ? nullptr : parent;
+  return parent == nullptr || parent->kind == node_kind::ephemeral ? nullptr : parent;
 }
 
 // Apache does not count them among the creations of their parents.
@@ -81,12 +81,13 @@ node& tree::insert(std::string_view path, node* parent) {
   return added;
 }
 
-node& tree::add(std::string_view path, node& parent, std::int64_t czxid, std::int64_t owner) {
+node& tree::add(std::string_view path, node& parent, std::int64_t czxid, std::int64_t owner, node_kind kind) {
   node& added = insert(path, &parent);
   added.czxid = czxid;
   added.owner = owner;
-  if (node_index* index = index_of(owner)) index->emplace_hint(index->end(), czxid, &added);
-  if (kind_of(owner) == node_kind::ephemeral) ++ephemeral_count_;
+  added.kind = kind;
+  if (node_index* index = index_of(added)) index->emplace_hint(index->end(), czxid, &added);
+  if (kind == node_kind::ephemeral) ++ephemeral_count_;
   return added;
 }
 
@@ -96,7 +97,7 @@ node* tree::restore(std::string_view path, node&& stored) {
   if (to == nullptr) {
     node* parent = parent_for(path);
     if (parent == nullptr) return nullptr;
-    to = &add(path, *parent, stored.czxid, stored.owner);
+    to = &add(path, *parent, stored.czxid, stored.owner, stored.kind);
   }
   to->data = std::move(stored.data);
   to->null_data = stored.null_data;
@@ -116,9 +117,9 @@ void tree::remove(node& leaf) {
   (leaf.previous_sibling != nullptr ? leaf.previous_sibling->next_sibling : parent.first_child) = leaf.next_sibling;
   (leaf.next_sibling != nullptr ? leaf.next_sibling->previous_sibling : parent.last_child) = leaf.previous_sibling;
   --parent.num_children;
-  if (node_index* index = index_of(leaf.owner)) {
+  if (node_index* index = index_of(leaf)) {
     erase_from(*index, leaf);
-    if (kind_of(leaf.owner) == node_kind::ephemeral) {
+    if (leaf.kind == node_kind::ephemeral) {
       --ephemeral_count_;
       if (index->empty()) ephemerals_.erase(leaf.owner);
     }
@@ -126,9 +127,9 @@ void tree::remove(node& leaf) {
   nodes_.erase(leaf);
 }
 
-node_index* tree::index_of(std::int64_t owner) {
-  switch (kind_of(owner)) {
-    case node_kind::ephemeral: return &ephemerals_[owner];
+node_index* tree::index_of(const node& one) {
+  switch (one.kind) {
+    case node_kind::ephemeral: return &ephemerals_[one.owner];
     case node_kind::container: return &containers_;
     case node_kind::ttl: return &ttl_nodes_;
     case node_kind::persistent: break;

@@ -19,6 +19,7 @@ struct node {
   std::string_view path;  ///< Lives as long as the node.
   std::string data;
   bool null_data = false;  ///< Written as null: read back as null, not as empty.
+  node_kind kind = node_kind::persistent;
   std::int64_t czxid = 0;
   std::int64_t mzxid = 0;
   std::int64_t pzxid = 0;
@@ -67,8 +68,8 @@ class tree {
   /// For what follows soon, see `node_table`.
   [[nodiscard]] const node_table& table() const noexcept { return nodes_; }
 
-  /// Adds a child whose path is free. The caller fills in everything but the links, `path` and `owner`.
-  node& add(std::string_view path, node& parent, std::int64_t czxid, std::int64_t owner);
+  /// Adds a child whose path is free. The caller fills in everything but the links, `path`, `owner` and `kind`.
+  node& add(std::string_view path, node& parent, std::int64_t czxid, std::int64_t owner, node_kind kind);
   /// Puts in a node as a snapshot has it; its links are made here. Nodes that every server has are overwritten.
   /// @return the node, or null where it cannot have a parent (`parent_for`) or the path is taken.
   node* restore(std::string_view path, node&& stored);
@@ -91,7 +92,7 @@ class tree {
  private:
   node& add_builtin(std::string_view path, node* parent);
   node& insert(std::string_view path, node* parent);
-  node_index* index_of(std::int64_t owner);
+  node_index* index_of(const node& one);
 
   node_table nodes_;
   node* root_ = nullptr;

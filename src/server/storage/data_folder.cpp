@@ -77,7 +77,12 @@ result<std::vector<data_file>> data_folder::list(const std::string& directory, s
   std::vector<data_file> found;
   for (const std::string& name : *names) {
     const auto path = fmt::format("{}/{}", directory, name);
-    if (const auto zxid = zxid_in(name, kind)) found.push_back({*zxid, path});
+    if (const auto zxid = zxid_in(name, kind)) {
+      // A copy beside its log, such as log.1.bak, would replay the same transactions.
+      const auto plain = name_of(kind, *zxid);
+      const bool is_copy = kind == "log" && name != plain && std::ranges::binary_search(*names, plain);
+      if (!is_copy) found.push_back({*zxid, path});
+    }
     if (snapshots_ != logs_ && zxid_in(name, other)) {
       return error(errc::io_error, "open", path,
                    fmt::format("found a {} in the directory for {}s; check whether dataDir and dataLogDir are swapped",

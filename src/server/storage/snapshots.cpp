@@ -27,6 +27,20 @@ result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid) {
   return save_snapshot(in, copy);
 }
 
+result<void> set_damaged_logs_aside(const data_folder& in, std::int64_t zxid) {
+  auto logs = in.list_logs();
+  if (!logs) return logs.error();
+  for (;; logs->pop_back()) {
+    database copy;
+    const auto loaded = load(in, copy, {});
+    if (loaded) return in.files().sync_directory(in.logs());
+    if (logs->empty() || logs->back().zxid > zxid || logs->back().path != loaded.error().path()) return loaded.error();
+    const auto aside = in.name_aside(logs->back().path);
+    if (!aside) return aside.error();
+    if (auto failed = in.files().rename(logs->back().path, *aside); !failed) return failed;
+  }
+}
+
 namespace {
 
 // The oldest snapshot that is kept; none where there are not more.

@@ -20,4 +20,7 @@ result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid);
 /// @param keep  > 0. Snapshots that are not complete do not count.
 result<void> remove_old_files(const data_folder& in, std::size_t keep);
 
+/// A start reads the last log before its snapshot. Renames that log if it is damaged, given a complete snapshot of `zxid`.
+result<void> set_damaged_logs_aside(const data_folder& in, std::int64_t zxid);
+
 }  // namespace zkr::backend

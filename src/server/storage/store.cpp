@@ -80,6 +80,19 @@ std::optional<error> store::why_incomplete() const {
   return incomplete_;
 }
 
+result<void> store::rescue(const database& state) {
+  if (auto found = files_->list(options_.data_dir); !found) return std::move(found).error();
+  if (auto made = data_folder::open(*files_, options_.data_dir, options_.log_dir); !made)
+    return std::move(made).error();
+  // The path may lead to a new directory by now, which another server uses.
+  locks_.clear();
+  auto locks = folder_.lock();
+  if (!locks) return std::move(locks).error();
+  locks_ = *std::move(locks);
+  if (auto failed = save_snapshot(folder_, state); !failed) return failed;
+  return set_damaged_logs_aside(folder_, state.last_zxid());
+}
+
 void store::append(const transaction& what) {
   if (appended_.count++ == 0) appended_.first = what.header.zxid;
   appended_.last = what.header.zxid;

@@ -60,6 +60,8 @@ class store final : public journal {
   void stop() noexcept;
   /// After `stop`: returns why the files may lack acknowledged transactions, so that the caller can save them from memory.
   [[nodiscard]] std::optional<error> why_incomplete() const;
+  /// After `stop`: saves a snapshot, and sets aside the damaged logs that it replaces, so that the next start succeeds.
+  result<void> rescue(const database& state);
 
   /// From now on a start finds this state, whatever the files held: its snapshot is on the disk when this returns. What
   /// they held stays there, as what was before.

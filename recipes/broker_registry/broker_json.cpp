@@ -183,6 +183,12 @@ std::string to_json(const broker_info& broker, const incarnation& of) {
   return dump(all);
 }
 
+std::string with_incarnation(std::string data, const incarnation& of) {
+  const auto broker = parse_broker(data);
+  if (!broker || parse_incarnation(data)) return data;
+  return data.insert(data.rfind('}'), ",\"zkrecipes\":" + dump(json::parse(to_json(*broker, of)).at("zkrecipes")));
+}
+
 std::optional<incarnation> parse_incarnation(std::string_view text_of_all) {
   const auto all = json::parse(text_of_all, nullptr, false);
   if (!all.is_object()) return std::nullopt;

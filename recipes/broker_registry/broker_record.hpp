@@ -27,6 +27,8 @@ struct incarnation {
 
 /// Kafka's JSON, with the record under "zkrecipes"; Kafka passes over what it does not know.
 [[nodiscard]] std::string to_json(const broker_info& broker, const incarnation& of);
+/// Adds that record to a broker's JSON document that lacks it. Returns any other data unchanged.
+[[nodiscard]] std::string with_incarnation(std::string data, const incarnation& of);
 /// Unset where there is no such record.
 [[nodiscard]] std::optional<incarnation> parse_incarnation(std::string_view json);
 

@@ -84,13 +84,17 @@ void begin(const operations& client, const broker_registry_options& options, std
   }
   if (info.timestamp == 0) info.timestamp = recipes::wall_clock_now(client).time_since_epoch().count();
   // Its time-out is known once there is a session.
-  auto record = [client, info = std::move(info), ours = us.ours]() mutable {
-    ours.session_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(client.session().timeout);
-    return recipes::to_json(info, ours);
+  const auto ours_now = [client, ours = us.ours] {
+    auto now = ours;
+    now.session_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(client.session().timeout);
+    return now;
   };
+  auto record = [ours_now, info = std::move(info)] { return recipes::to_json(info, ours_now()); };
+  auto complete = [ours_now](std::string data) { return recipes::with_incarnation(std::move(data), ours_now()); };
   recipes::registration_settings settings{.recipe = broker_recipe,
                                           .path = path,
                                           .data_in_session = std::move(record),
+                                          .complete_data = std::move(complete),
                                           .acl = options.acl,
                                           .parent_acl = options.parent_acl,
                                           .parent_mode = create_mode::persistent,

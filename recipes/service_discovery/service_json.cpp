@@ -23,7 +23,7 @@ constexpr std::array<std::pair<service_type, std::string_view>, 4> types = {
      {service_type::dynamic_sequential, "DYNAMIC_SEQUENTIAL"}}};
 
 /// Asked before it is parsed: what is written and compared by recursion would overflow the stack.
-bool too_deep(std::string_view text) {
+bool too_deep(std::string_view text, int limit) {
   int depth = 0;
   bool in_string = false;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -34,7 +34,7 @@ bool too_deep(std::string_view text) {
     } else if (c == '"') {
       in_string = true;
     } else if (c == '{' || c == '[') {
-      if (++depth > deepest) return true;
+      if (++depth > limit) return true;
     } else if (c == '}' || c == ']') {
       --depth;
     }
@@ -43,8 +43,8 @@ bool too_deep(std::string_view text) {
 }
 
 /// Unset: no JSON.
-std::optional<ordered_json> parse(std::string_view text) {
-  if (too_deep(text)) return std::nullopt;
+std::optional<ordered_json> parse(std::string_view text, int max_depth) {
+  if (too_deep(text, max_depth)) return std::nullopt;
   auto all = ordered_json::parse(text, nullptr, false);
   if (all.is_discarded()) return std::nullopt;
   return all;
@@ -178,7 +178,7 @@ result<std::string> to_json(const service_instance& of) {
                       {"uriSpec", nullptr},
                       {"enabled", of.enabled}};
   if (!of.payload.empty()) {
-    auto payload = parse(of.payload);
+    auto payload = parse(of.payload, deepest);
     if (!payload) return wrong("payload: must be valid JSON, nested at most 200 levels deep");
     all["payload"] = *std::move(payload);
   }
@@ -194,7 +194,7 @@ result<std::string> to_json(const service_instance& of) {
 }
 
 result<service_instance> parse_service_instance(std::string_view text) {
-  const auto all = parse(text);
+  const auto all = parse(text, deepest + 1);  // The document encloses the payload.
   if (!all || !all->is_object()) return no_instance("the document is not a JSON object");
   service_instance found;
   if (!take(*all, "name", found.name) || found.name.empty()) return no_instance("name must be a non-empty string");

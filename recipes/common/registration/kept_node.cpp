@@ -23,7 +23,7 @@ std::int64_t parse_generation(std::string_view text) {
 
 bool kept_node::claim(const stat_t& found, std::int64_t session) {
   if (czxid_ != found.czxid) {
-    const bool ours = persistent() ? found.ephemeral_owner == 0 && !is_being_removed(found)
+    const bool ours = persistent() ? found.ephemeral_owner == 0
                                    : found.ephemeral_owner == session && claims_->take(session, found.czxid);
     if (!ours) return false;
     let_go();

@@ -20,6 +20,8 @@ struct registration_settings {
   std::string data = {};
   /// Instead of `data`, where they depend on the session: is called when there is one.
   std::function<std::string()> data_in_session = {};
+  /// Adds the recipe's own fields to the data of each set_data(). It must be thread-safe.
+  std::function<std::string(std::string)> complete_data = {};
   /// ephemeral or persistent.
   create_mode mode = create_mode::ephemeral;
   acl_list acl = {};

@@ -58,6 +58,7 @@ registration_status registration_keeper::status() const {
 }
 
 void registration_keeper::set_data(std::string data, handler<void> done) {
+  if (settings_.complete_data) data = settings_.complete_data(std::move(data));
   if (auto why = why_too_large(client_, settings_, data.size())) return done(*std::move(why));
   {
     const std::scoped_lock lock(mutex_);

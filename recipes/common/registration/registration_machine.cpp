@@ -166,6 +166,9 @@ void registration_machine::on_looked(settled<node> found) {
   if (!found && !found.is(errc::no_node)) return refused(found.error());
   if (of_generation) return refused(*of_generation);
   if (!found) return stage_ == stage::present ? on_change(watch_event_type::removed) : nobody_there();
+  // The wait is limited, because the server may reject that deletion.
+  const bool would_adopt = node_.persistent() && !was_present_ && !is_over() && found->stat.ephemeral_owner == 0;
+  if (would_adopt && !wait_.is_over && node_.is_being_removed(found->stat)) return await(found->stat, pause);
   if (node_.claim(found->stat, session_id())) return take(*found);
   if (is_over()) return end();
   lose_claim();
@@ -198,7 +201,7 @@ void registration_machine::nobody_there() {
 
 void registration_machine::meet(const node& rival) {
   const auto owner = rival.stat.ephemeral_owner;
-  if (node_.is_being_removed(rival.stat)) return await(rival.stat);
+  if (owner == session_id() && node_.is_being_removed(rival.stat)) return await(rival.stat);
   if (owner != session_id() && node_.was_ours(owner)) {
     // Of our own earlier session. Only under a guard is it certain that it is not removed in another's place.
     return node_.guarded() ? make_claim(rival.stat.version) : await(rival.stat);
@@ -247,6 +250,7 @@ void registration_machine::take(const node& found) {
                       (may_have_made_ && found.stat.version == 0 && found.data == wanted_.data);
     return ours ? remove() : end();
   }
+  if (node_.persistent() && !was_present_ && attempt_ != attempt::made && found.data != wanted_.data) return adopt();
   go_on("present");
   was_present_ = true;
   reported_ = false;
@@ -255,6 +259,17 @@ void registration_machine::take(const node& found) {
   stored_ = found.data;
   if (stored_ != wanted_.data) return store();
   act(emit{.what = emit_stored, .number = wanted_.serial});
+}
+
+/// A persistent znode that exists already becomes ours only when it has our data.
+void registration_machine::adopt() {
+  begin_look();
+  has_stored_ = true;
+  const auto changed = [this](settled<reply_value> stored) {
+    stored || stored.is(errc::no_node) || stored.is(errc::bad_version) ? look() : fail(stored.error());
+  };
+  write(node_.change(wanted_.data), changed, &registration_machine::settle);
+  node_.let_go();
 }
 
 void registration_machine::store() {
@@ -295,7 +310,8 @@ void registration_machine::remove() {
   node_.announce_removal();
   removing_ = true;
   const auto removed = [this](settled<reply_value> gone) {
-    if (gone) return end();
+    if (gone.is(errc::not_empty)) conclude({.what = emit_failed, .problem = gone.error()});
+    if (gone || gone.is(errc::not_empty)) return end();
     gone.is(errc::no_node) || gone.is(errc::bad_version) ? examine() : rest(gone.error());
   };
   write(node_.removal(), removed, &registration_machine::examine);

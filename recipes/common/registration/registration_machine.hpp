@@ -89,6 +89,7 @@ class registration_machine final : public settled_machine {
   void stop_waiting();
 
   void take(const node& found);
+  void adopt();
   void store();
   void on_stored(settled<reply_value> stored);
   void say_present();

@@ -75,6 +75,18 @@ TEST(BrokersInSimulation, of_a_broker_that_began_without_a_connection_others_kno
   EXPECT_LE(world.now() - began, session_timeout * 4 / 3 + 100ms) << "not rival_timeout";
 }
 
+TEST(BrokersInSimulation, new_data_still_identifies_the_process) {
+  simulation world{{.tick_time = 500ms}};
+  simulated_broker a(world);
+  a.start(7, "host-a");
+  ASSERT_TRUE(world.run_until([&] { return a.present(); }));
+  a.registered.async_set_data(to_json(listening_at("moved")), [](const result<void>& stored) { EXPECT_TRUE(stored); });
+  world.run_for(1s);
+  const auto data = world.find("/brokers/ids/7")->data;
+  EXPECT_EQ(parse_broker(data).value().endpoints.front().host, "moved");
+  EXPECT_THAT(data, ::testing::HasSubstr("\"boot_id\""));
+}
+
 TEST(BrokersInSimulation, a_broker_that_loses_its_id_learns_who_has_it) {
   simulation world{{.tick_time = 500ms}};
   simulated_broker a(world);

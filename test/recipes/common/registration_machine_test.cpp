@@ -411,7 +411,9 @@ TEST_F(RegistrationMachine, persistent_takes_what_is_there_and_stores_its_data) 
   m.restart(make(persistent_settings()));
   EXPECT_EQ(m.tell(start{}), (lines{"create /d/n persistent 'me'", read}));
   EXPECT_EQ(m.answer("create", errc::node_exists), lines{});
-  EXPECT_EQ(m.answer("read", node_of(0, 400, "old", 7)), (lines{"emit 1 400 ''", "set /d/n 'me' 7"}));
+  EXPECT_EQ(m.answer("read", node_of(0, 400, "old", 7)), lines{"set /d/n 'me' 7"});
+  EXPECT_EQ(m.answer("set", stat_of(0, 400)), lines{read});
+  EXPECT_EQ(m.answer("read", node_of(0, 400, "me", 8)), (lines{"emit 1 400 ''", stored_0}));
 }
 
 TEST_F(RegistrationMachine, persistent_cancelled_removes_only_what_it_made) {

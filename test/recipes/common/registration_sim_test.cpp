@@ -359,6 +359,26 @@ TEST_F(RegistrationsInSimulation, all_data_that_is_accepted_can_be_recreated) {
   EXPECT_EQ(world.find("/n")->data.size(), accepted);
 }
 
+TEST_F(RegistrationsInSimulation,
+       a_persistent_znode_with_a_child_stays_and_is_adopted_with_the_new_data_or_not_at_all) {
+  auto& one = add();
+  one.zk.async_create("/n", "old", {}, nullptr);
+  one.zk.async_create("/n/child", "", {}, nullptr);
+  one.start({.path = "/n", .data = std::string(std::size_t{2} << 20U, 'x'), .mode = create_mode::persistent});
+  ASSERT_TRUE(until([&] { return one.answers == 1; }));
+  EXPECT_EQ(one.problem, errc::too_large);
+  std::vector<errc> removals;
+  for (std::size_t lost = 0; lost < 10; ++lost) {
+    lost % 2 == 0 ? world.lose_next_request(one.process, lost / 2) : world.lose_next_reply(one.process, lost / 2);
+    one.start({.path = "/n", .data = std::to_string(lost), .mode = create_mode::persistent});
+    ASSERT_TRUE(until([&] { return one.answers == 1; }));
+    EXPECT_EQ(world.find("/n")->data, std::to_string(lost));
+    one.kept.async_remove([&](const result<void>& gone) { removals.push_back(gone ? errc::ok : gone.error().code()); });
+  }
+  world.run_for(3s);
+  EXPECT_EQ(removals, std::vector(10, errc::not_empty));
+}
+
 TEST_F(RegistrationsInSimulation, a_persistent_znode_that_is_being_deleted_is_not_adopted) {
   auto& one = add();
   for (std::size_t lost = 0; lost < 8; ++lost) {

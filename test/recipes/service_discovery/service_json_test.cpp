@@ -94,8 +94,8 @@ TEST(ServiceJson, what_is_no_instance_is_refused_without_showing_it) {
 TEST(ServiceJson, nesting_without_end_is_refused_before_it_costs_the_stack) {
   const auto nested = [](std::size_t depth) { return std::string(depth, '[') + std::string(depth, ']'); };
   const auto around = [](const std::string& payload) { return R"({"name":"s","id":"i","payload":)" + payload + "}"; };
-  EXPECT_EQ(parsed(around(nested(199))).payload, nested(199));
-  EXPECT_FALSE(parse_service_instance(around(nested(200))));
+  EXPECT_EQ(parsed(around(nested(200))).payload, nested(200));
+  EXPECT_FALSE(parse_service_instance(around(nested(201))));
   EXPECT_FALSE(parse_service_instance(around(nested(500'000))));
   EXPECT_FALSE(parse_service_instance(around(std::string(1'000'000, '['))));
   EXPECT_FALSE(to_json({.name = "s", .id = "i", .payload = nested(500'000)}));

@@ -120,7 +120,8 @@ result<pid_t> start_apache(const std::string& main_class, const fs::path& config
   std::string class_path;
   for (const auto* jar : jars) class_path.append(class_path.empty() ? "" : ":").append(jar);
   class_path += ":/usr/share/java/netty-codec.jar";  // TLS needs it, and zookeeper.jar does not name it
-  std::vector<std::string> words{"java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"};
+  // Apache keeps several copies of its last 500 transactions in memory, and each can have 1 MB.
+  std::vector<std::string> words{"java", "-Xmx2g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"};
   words.insert(words.end(), flags.begin(), flags.end());
   if (!space.empty()) words.insert(words.begin(), {"ip", "netns", "exec", space});
   words.insert(words.end(), {"-cp", class_path, main_class, configuration.string()});

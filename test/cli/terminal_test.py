@@ -114,13 +114,15 @@ class terminal(tool_test):
         if os.geteuid() == 0:
             wrappers += ["/sbin/runuser -u root --", f"{lock} /inner -- /sbin/runuser -u root --"]
         for wrapper in wrappers:
-            self.type(f"{lock} /j -- {wrapper} sh -c 'echo re\"\"ady; while read x; do echo \"<$x>\"; done'\n")
+            self.type(f"{lock} /j -- {wrapper} sh -c 'echo re\"\"ady$$.; while read x; do echo \"<$x>\"; done'\n")
             self.shows("ready")
+            command = int(self.shows("."))
             for line in "one", "two":
                 self.type(f"{line}\n")
                 self.shows(f"<{line}>")
                 self.type("\x1a")
                 self.shows("Stopped", again="\x1a")  # a wrapper may still be forwarding the last SIGCONT
+                wait_until(lambda: stopped(command), "the stop of the command, which could still read the next line")
                 self.shows("$ ")
                 self.type("fg\n")
                 self.shows("lock /j")

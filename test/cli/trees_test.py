@@ -97,6 +97,15 @@ class copying(trees_test):
         self.assertEqual(self.overwrites("cp", "/app", "/new", "--replace"), "created 0 nodes, set 4\n")
         self.assertEqual(self.nodes("/new"), self.nodes("/app"))
 
+    def test_import_keeps_the_usage_of_a_quota(self):
+        usage, saved = "/zookeeper/quota/app/zookeeper_stats", self.folder / "saved"
+        self.succeeds("create", "-p", "/zookeeper/quota/app/zookeeper_limits", "count=100,bytes=-1")
+        self.succeeds("create", usage, "count=0,bytes=0")
+        saved.write_bytes(self.zkr("export", "/").stdout)
+        self.succeeds("create", "/app/later")
+        self.assertEqual(self.zkr("import", str(saved), "--replace").returncode, 0)
+        self.assertIn("count=5,", self.succeeds("get", usage))
+
     def test_other_servers(self):
         _, other = self.second_server()
         self.assertEqual(self.succeeds("cp", "/app", f"{other}/app"), "created 4 nodes\n")

@@ -27,6 +27,7 @@ sys.argv[1:] = [word for word in sys.argv[1:] if not word.startswith("/")]
 # No client from outside can reach the servers of these samples. The sanitizer build runs them in their own tests.
 ELSEWHERE = {
     "examples/my_recipe/once.cpp": "competing clients run it in the simulation",
+    "test/recipes/common/application_sim_test.cpp": "it runs in the simulation",
     "test/sim/exploration_test.cpp": "competing clients run it in the simulation",
     "test/recipes/partition_group/partition_samples_test.cpp": "a client that rewrites the epochs takes all partitions away",
     "test/security/kerberos_test.cpp": "it only sets options, and needs a KDC and Apache ZooKeeper",

@@ -66,6 +66,13 @@ result<void> importer::prepare() {
 result<void> importer::note_existing(std::size_t which, const stat_t& stat) {
   if (stat.ephemeral_owner != 0 && there_ == existing_nodes::replaced)
     return ephemeral_target(verb_, entry(which).path);
+  // The server keeps the usage of a quota up to date, and would count on from an imported value.
+  const std::string_view path = entry(which).path;
+  if (to_.chroot.empty() && there_ == existing_nodes::replaced && path.starts_with("/zookeeper/quota/") &&
+      path.ends_with("/zookeeper_stats")) {
+    states_[which] = state::same;
+    return {};
+  }
   found_.emplace_back(which, stat);
   if (entry(which).has_data && !entry(which).has_descendants && is_bare_parent(stat)) bare_parents_.push_back(which);
   counters_[which] = next_sequence_number(stat);

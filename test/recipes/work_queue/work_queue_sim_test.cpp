@@ -319,7 +319,11 @@ TEST(WorkQueue, a_first_put_does_not_take_back_the_tail_of_a_recreated_queue) {
     at.world.run_for(after);
     at.process.pause();
     at.world.run_for(10ms);
-    if (at.world.nodes("/q/tasks/").size() == 2) break;  // the put was applied
+    if (at.world.nodes("/q/tasks/").size() == 2) {  // the put was applied
+      at.process.resume();
+      EXPECT_TRUE(at.world.run_until([&] { return late.has_value(); }));
+      break;
+    }
     at.delete_queue();
     // The new tail gets the version of the old one, with a higher ID.
     other.async_put_many({"a", "b"}, {});

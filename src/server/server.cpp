@@ -168,7 +168,8 @@ void server::impl::stop_disk() {
   }
   if (const auto saved = disk->rescue(core.state())) {
     events.write(log_level::warning, "data_saved",
-                 {{"snapshot", disk->folder().snapshot_path(core.state().last_zxid())}});
+                 {{"snapshot", disk->folder().snapshot_path(core.state().last_zxid())},
+                  {"note", "no restore is needed; start the server again"}});
   } else {
     events.write(log_level::error, "data_not_saved", {{"error", saved.error().message()}});
   }

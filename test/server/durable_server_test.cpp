@@ -196,15 +196,18 @@ TEST_F(durable_server, notices_a_deleted_snapshot_while_it_is_idle) {
 }
 
 TEST_F(durable_server, saves_nothing_into_the_directory_of_another_server) {
-  server first = server::start(options).value();
-  raw_client client(first.port());
-  client.greet();
-  EXPECT_EQ(create(client, "/first"), errc::ok);
-  std::filesystem::rename(folder / "data", folder / "moved");
-  const server second = server::start(options).value();
-  first.stop();
-  EXPECT_TRUE(first.failure());
-  EXPECT_EQ(files("snapshot."), 1U);
+  for (const bool keeps_running : {true, false}) {
+    server first = server::start(options).value();
+    raw_client client(first.port());
+    client.greet();
+    EXPECT_EQ(create(client, "/first"), errc::ok);
+    std::filesystem::remove_all(folder / "data");
+    std::optional second = server::start(options).value();
+    if (!keeps_running) second.reset();
+    first.stop();
+    EXPECT_TRUE(first.failure());
+    EXPECT_EQ(files("snapshot."), 1U);
+  }
 }
 
 TEST_F(durable_server, has_its_folder_for_itself) {

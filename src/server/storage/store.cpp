@@ -84,11 +84,15 @@ result<void> store::rescue(const database& state) {
   if (auto found = files_->list(options_.data_dir); !found) return std::move(found).error();
   if (auto made = data_folder::open(*files_, options_.data_dir, options_.log_dir); !made)
     return std::move(made).error();
-  // The path may lead to a new directory by now, which another server uses.
+  // The path may lead to a new directory by now, which another server uses or which holds a restored backup.
+  const bool is_new = files_->lock(folder_.lock_path()).has_value();
   locks_.clear();
   auto locks = folder_.lock();
   if (!locks) return std::move(locks).error();
   locks_ = *std::move(locks);
+  if (const auto others = folder_.list_snapshots(); is_new && (!others || !others->empty())) {
+    return error(errc::io_error, "save", folder_.snapshots(), "the directory was replaced, and holds other snapshots");
+  }
   if (auto failed = save_snapshot(folder_, state); !failed) return failed;
   return set_damaged_logs_aside(folder_, state.last_zxid());
 }

@@ -43,11 +43,16 @@ std::optional<host_and_port> published_address(std::string_view text) {
 std::optional<published_server> published_server_in(std::int64_t id, std::string_view value) {
   auto addresses = next_part(value, ';');
   const auto client = next_part(value, ';');  // ClickHouse Keeper has the role here.
-  const bool votes = !addresses.ends_with(":observer") && client != "learner";
-  auto quorum = published_address(next_part(addresses, '|'));
+  const bool votes = !detail::ascii_lower(addresses).ends_with(":observer") && client != "learner";
+  auto first = next_part(addresses, '|');
+  auto quorum = published_address(first);
   if (!quorum) return std::nullopt;
   published_server server{id, *std::move(quorum), votes, published_address(client)};
   if (server.client && server.client->is_wildcard()) server.client->host = server.quorum.host;
+  if (first.starts_with('[')) next_part(first, ']');
+  next_part(first, ':');
+  next_part(first, ':');
+  server.election_port = published_number<std::uint16_t>(next_part(first, ':')).value_or(0);
   return server;
 }
 

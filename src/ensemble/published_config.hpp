@@ -26,6 +26,7 @@ struct published_server {
   /// The plaintext client address, with a wildcard replaced by the host of `quorum`. Without dynamic reconfiguration, a
   /// server usually publishes only its own.
   std::optional<host_and_port> client = std::nullopt;
+  std::uint16_t election_port = 0;  ///< On the host of `quorum`. It is 0 if the line has none.
 };
 
 struct published_config {

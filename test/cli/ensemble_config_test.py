@@ -104,6 +104,10 @@ class servers(local_ensemble):
         self.fails(1, "has no server 10", "reconfig", "--remove", "010", env=admin)
         moved = [self.line(number).replace("127.0.0.1", "127.0.0.2") for number in (1, 2)]
         self.fails(1, "fewer servers at a time", "reconfig", "--dry-run", "--add", *moved, env=admin)
+        moved = [self.line(number).rsplit(":", 1)[0] + f":{number}" for number in (1, 2)]
+        self.fails(1, "fewer servers at a time", "reconfig", "--dry-run", "--add", *moved, env=admin)
+        clash = self.line(1).rsplit(":", 1)[0] + ":" + self.line(3).rsplit(":", 1)[1]
+        self.fails(1, "two servers would have the address", "reconfig", "--dry-run", "--add", clash, env=admin)
         self.assertIn(self.line(4), self.succeeds("reconfig", "--add", self.line(4), env=admin))
         self.start_all(4)
         admin["ZKR_SERVERS"] += f",127.0.0.1:{self.port + 3}"

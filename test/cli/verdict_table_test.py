@@ -234,6 +234,7 @@ class reconfig(verdict_table):
         observer = f"{self.line(4)}:observer;{self.address(4)}"
         before = self.succeeds("reconfig")
         self.assertIn(observer, self.succeeds("reconfig", "--dry-run", "--add", observer))
+        self.assertIn(f"{self.line(1)}:observer;{self.address(1)}", self.succeeds("reconfig", "--dry-run", "--add", f"{self.line(1)}:observer"))
         self.assertEqual(self.succeeds("reconfig"), before)
 
         relay = relays()

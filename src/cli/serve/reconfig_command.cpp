@@ -129,14 +129,15 @@ std::set<std::int64_t> find_serving_voters(const connection_settings& with, cons
   return serving;
 }
 
-/// Removes the servers from `serving` that get another quorum address or client port.
+/// Removes the servers from `serving` that get another quorum address, election port or client port.
 std::set<std::int64_t> without_moved(std::set<std::int64_t> serving, const testing::published_config& current,
                                      const testing::published_config& next) {
   for (const auto& after : next.servers) {
     const auto* const before = current.find(after.id);
     if (before == nullptr) continue;
     const bool same_client_port = !after.client || (before->client && before->client->port == after.client->port);
-    if (before->quorum != after.quorum || !same_client_port) serving.erase(after.id);
+    if (before->quorum != after.quorum || before->election_port != after.election_port || !same_client_port)
+      serving.erase(after.id);
   }
   return serving;
 }
@@ -196,6 +197,18 @@ int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t 
   return reject_reconfig("the reply was lost, and the change may still be applied; check with zkr reconfig");
 }
 
+/// Apache removes clientPort from the zoo.cfg of a server whose line names it, so a line without it would leave no port.
+void keep_client_addresses(server_lines& added, const server_lines& kept, const testing::published_config& current) {
+  const auto changed = testing::read_published_config(config_text_of(added));
+  for (const auto& after : changed.servers) {
+    const auto* const before = current.find(after.id);
+    auto& line = added.at(after.id);
+    if (before == nullptr || !before->client || !kept.contains(after.id)) continue;
+    if (before->quorum.host != after.quorum.host || line.find(';') != std::string::npos) continue;
+    line += kept.at(after.id).substr(kept.at(after.id).find(';'));
+  }
+}
+
 int reconfigure(connection_settings with, const reconfig_arguments& given) {
   server_lines lines;
   for (const auto& one : given.add) {
@@ -224,6 +237,7 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
   for (std::string line; std::getline(all, line);) {
     if (line.starts_with("server.") && !add_server_line(line, kept)) return reject_reconfig("cannot parse " + line);
   }
+  if (!with.tls) keep_client_addresses(lines, kept, current);
   lines.insert(kept.begin(), kept.end());  // An added line replaces the current one with its ID.
   for (const auto id : given.remove) {
     if (!kept.contains(id)) return reject_reconfig(fmt::format("the configuration has no server {}", id));
@@ -232,8 +246,13 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
   const auto next = testing::read_published_config(config_text_of(lines));
   std::set<std::pair<std::string, std::uint16_t>> addresses;
   for (const auto& one : next.servers) {
-    if (addresses.emplace(one.quorum.host, one.quorum.port).second) continue;
-    return reject_reconfig(fmt::format("two servers would have the address {}:{}", one.quorum.host, one.quorum.port));
+    // A client port counts only on that host, because each server can have its own loopback address.
+    const std::uint16_t client_port = one.client && one.client->host == one.quorum.host ? one.client->port : 0;
+    for (const auto port : {one.quorum.port, one.election_port, client_port}) {
+      if (port == 0 || addresses.emplace(one.quorum.host, port).second) continue;
+      return reject_reconfig(
+          fmt::format("two servers would have the address {}:{}, or one would use it twice", one.quorum.host, port));
+    }
   }
   const auto serving = find_serving_voters(with, current, next);
   for (const auto& problem : {quorum_problem("current", current, serving), quorum_problem("new", next, serving)}) {

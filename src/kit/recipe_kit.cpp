@@ -1,6 +1,7 @@
 #include <condition_variable>
 
 #include "client/core/access.hpp"
+#include "client/core/pending_waits.hpp"
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/deferred_work.hpp"
 #include "client/dispatch/gate.hpp"
@@ -48,12 +49,13 @@ class ending_state final : public detail::subscription_state {
 };
 
 /// The race between an answer, a deadline and a stop token for one handler.
-class limited : public std::enable_shared_from_this<limited> {
+class limited final : public detail::pending_wait, public std::enable_shared_from_this<limited> {
  public:
   limited(std::shared_ptr<detail::client_core> core, std::string_view what, handler<void> done)
       : core_(std::move(core)), what_(what), done_(std::move(done)) {}
 
   void arm(const call_options& wait) {
+    if (auto* const tracked = core_->tracked_waits()) tracked->add(weak_from_this());
     auto& clock = core_->runtime().clock();
     if (wait.timeout) {
       const std::scoped_lock lock(mutex_);  // it may go off before its number stands there
@@ -75,6 +77,12 @@ class limited : public std::enable_shared_from_this<limited> {
     if (!done) return;
     if (timer != 0) core_->runtime().clock().cancel(timer);
     done(std::move(outcome));
+  }
+
+  void drop_handler() noexcept override {
+    handler<void> dropped;  // Its destructor runs without the lock, because it may call end().
+    const std::scoped_lock lock(mutex_);
+    dropped = std::exchange(done_, nullptr);
   }
 
  private:

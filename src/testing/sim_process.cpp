@@ -36,7 +36,9 @@ result<client> sim_process::connect(client_options options) {
     return make_sim_transport(how, sink, clock, network_, host, shuffled_servers(), world_.random,
                               world_.rules.load_balancer);
   });
-  if (made && is_guarded) guarded_.emplace_back(recipe_access::core(*made));
+  if (!made) return made;
+  recipe_access::core(*made)->track_waits(world_.waits);
+  if (is_guarded) guarded_.emplace_back(recipe_access::core(*made));
   return made;
 }
 

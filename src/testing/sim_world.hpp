@@ -4,6 +4,7 @@
 #include <random>
 #include <vector>
 
+#include "client/core/pending_waits.hpp"
 #include "core/virtual_scheduler.hpp"
 #include "server/requests/processor.hpp"
 #include "testing/sim_counters.hpp"
@@ -35,6 +36,7 @@ struct sim_world {
   std::map<std::int64_t, duration> shortened_sessions = {};
   /// How far the wall clock of each server is ahead of the true time.
   std::map<std::size_t, duration> wall_offsets = {};
+  std::shared_ptr<detail::pending_waits> waits = std::make_shared<detail::pending_waits>();
 
   /// The settings of one server.
   [[nodiscard]] backend::processor_options server_options(std::size_t server = 0) {

@@ -56,7 +56,11 @@ class simulation::world {
 simulation::simulation(simulation_options options) : world_(std::make_unique<world>(options)) {}
 simulation::~simulation() {
   for (const auto& one : world_->processes) one->block_handlers(false);
-  world_->base.clock.drop_all();  // while all that it may touch is there
+  // The destructors of work and handlers may still use the network, and may add more of both.
+  do {
+    world_->base.waits->drop_handlers();
+    world_->base.clock.drop_all();
+  } while (!world_->base.waits->empty());
 }
 
 simulation::process& simulation::add_process() {

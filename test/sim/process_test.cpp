@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/one_client.hpp"
+#include "zkrecipes/recipes/counter.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 
 // Processes that stop, go on, start anew and have clocks of their own.
@@ -22,6 +23,22 @@ TEST(sim_process, nothing_of_a_paused_process_runs_and_all_of_it_when_it_goes_on
   ASSERT_TRUE(got);
   EXPECT_TRUE(*got);
   EXPECT_EQ(at.zk.session().generation, 1U);
+}
+
+TEST(sim_process, the_handler_of_a_call_that_never_completes_is_destroyed_with_the_simulation) {
+  for (const bool crashes : {true, false}) {
+    const auto calls = std::make_shared<int>(0);
+    {
+      one_client at;
+      counter shared(at.zk, {.path = "/counter"});
+      at.process.cut();
+      shared.async_add(1, [calls](const result<std::int64_t>&) { ++*calls; });
+      at.world.run_for(1ms);
+      if (crashes) at.process.crash();
+    }
+    EXPECT_EQ(*calls, 0);
+    EXPECT_EQ(calls.use_count(), 1) << "crashes: " << crashes;
+  }
 }
 
 TEST(sim_process, time_that_is_waited_in_vain_passes_also_where_nothing_happens) {

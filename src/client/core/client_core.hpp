@@ -23,6 +23,7 @@ namespace zkr::detail {
 
 class gate;
 class inner_call;
+class pending_waits;
 class question_call;
 class session_link;
 class stat_call;
@@ -139,6 +140,9 @@ class client_core : public std::enable_shared_from_this<client_core> {
   /// What the transport of the current session can, or of the last one.
   [[nodiscard]] transport::capabilities what_it_can() const;
   [[nodiscard]] bool forked() const noexcept;
+  /// Only the simulation tracks waits. It calls this before it returns the client.
+  void track_waits(std::shared_ptr<pending_waits> in) noexcept { waits_ = std::move(in); }
+  [[nodiscard]] pending_waits* tracked_waits() const noexcept { return waits_.get(); }
 
  private:
   friend class session_link;
@@ -300,6 +304,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   crash_guard guard_;  ///< It does not change once the client has started.
   watch_budget watched_;
   accepted_work accepted_;
+  std::shared_ptr<pending_waits> waits_;
   std::mutex changing_servers_;  ///< Taken before mutex_.
 
   std::mutex telling_;  ///< One on_load() after the other; taken before mutex_.

@@ -43,7 +43,7 @@ class power : public ::testing::TestWithParam<unsigned> {
       if (batches % 3 != 2) continue;
       log.roll();
       if (!snapshot_from_files(disk.folder, static_cast<std::int64_t>(at))) return durable;
-      if (!remove_old_files(disk.folder, 2)) return durable;
+      if (!remove_old_files(disk.folder, 2, static_cast<std::int64_t>(at))) return durable;
     }
     over = true;
     return durable;

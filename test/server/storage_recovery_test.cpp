@@ -8,6 +8,7 @@
 #include "server/storage/record_codec.hpp"
 #include "server/storage/recovery.hpp"
 #include "server/storage/snapshot.hpp"
+#include "server/storage/snapshot_text.hpp"
 #include "server/storage/snapshots.hpp"
 #include "server/storage_workload.hpp"
 #include "wire/big_endian.hpp"
@@ -428,7 +429,7 @@ TEST_F(recovery, keeps_what_the_kept_snapshots_need) {
     write_log(from, from + 10);
     snapshot_from_files(disk.folder, static_cast<std::int64_t>(from) + 10).value();
   }
-  remove_old_files(disk.folder, 2).value();
+  remove_old_files(disk.folder, 2, 40).value();
   EXPECT_EQ(disk.files.list("/d/version-2").value(),
             (std::vector<std::string>{"log.15", "log.1f", "snapshot.1e", "snapshot.28"}));
   recover().value();
@@ -436,6 +437,48 @@ TEST_F(recovery, keeps_what_the_kept_snapshots_need) {
   disk.files.remove(disk.folder.snapshot_path(40)).value();
   recover().value();
   expect_first(40);
+}
+
+TEST_F(recovery, refuses_a_dated_copy_of_a_snapshot_if_other_files_are_later) {
+  const std::string copy = disk.folder.snapshot_path(0x20261220);
+  for (const std::size_t copied : {0U, 10U, 20U}) {
+    for (const bool later_is_log : {true, false}) {
+      SCOPED_TRACE(std::to_string(copied) + (later_is_log ? " before a log" : " before a snapshot"));
+      disk.write(copy, snapshot_text(replayed(part(0, copied))));
+      const std::string later = later_is_log ? write_log(0, 30) : disk.folder.snapshot_path(30);
+      if (!later_is_log) save_snapshot(disk.folder, replayed(part(0, 30))).value();
+      expect_refused(copy, "move it out of the directory");
+      disk.files.remove(copy).value();
+      recover().value();
+      expect_first(30);
+      disk.files.remove(later).value();
+    }
+  }
+}
+
+TEST_F(recovery, loads_a_renamed_snapshot_that_hides_nothing) {
+  const auto loads_as = [this](std::int64_t name, std::size_t logged) {
+    if (logged > 0) write_log(0, logged);
+    disk.write(disk.folder.snapshot_path(name), snapshot_text(replayed(part(0, 20))));
+    const auto loaded = recover();
+    disk.files.remove(disk.folder.snapshot_path(name)).value();
+    return loaded && loaded->snapshot_zxid == name;
+  };
+  EXPECT_TRUE(loads_as(0x20261220, 0));
+  EXPECT_TRUE(loads_as(0x20261220, 20));
+  EXPECT_TRUE(loads_as(21, 21)) << "Apache's recorded zxid can lag behind the name";
+  EXPECT_TRUE(loads_as(0x2'0000'0000, 30)) << "the name is the start of an epoch";
+}
+
+TEST_F(recovery, dated_copies_do_not_displace_the_kept_snapshots) {
+  write_log(0, 10);
+  for (const std::int64_t date : {0x20261220, 0x20261221}) {
+    disk.write(disk.folder.snapshot_path(date), snapshot_text(database()));
+  }
+  snapshot_from_files(disk.folder, 10).value();
+  remove_old_files(disk.folder, 1, 10).value();
+  EXPECT_EQ(disk.files.list("/d/version-2").value(),
+            (std::vector<std::string>{"log.1", "snapshot.20261220", "snapshot.20261221", "snapshot.a"}));
 }
 
 TEST_F(recovery, snapshots_must_come_to_where_they_are_wanted) {

@@ -21,6 +21,9 @@ class no_watchers final : public change_sink {
   void data_changed(std::string_view, acl_id) override {}
 };
 
+/// A snapshot at the start of an epoch stands for no transaction.
+bool starts_epoch(std::int64_t zxid) noexcept { return static_cast<std::uint32_t>(zxid) == 0; }
+
 class loader {
  public:
   loader(const data_folder& from, database& into, load_options options)
@@ -47,6 +50,7 @@ class loader {
       if (!logs) return logs.error();
       if (auto failed = replay(*logs); !failed) return std::move(failed).error();
       if (auto failed = check_skipped(); !failed) return std::move(failed).error();
+      if (auto failed = check_name(); !failed) return std::move(failed).error();
       if (into_.last_zxid() >= report_.incomplete_until) report_.incomplete_until.reset();
       const std::string open = node_without_acl(into_);
       if (open.empty()) return report_;
@@ -67,20 +71,20 @@ class loader {
       if (one->zxid > options_.up_to) continue;
       database attempt;
       auto loaded = load_snapshot_file(from_, *one, attempt);
-      if (loaded && options_.exactly && *loaded > options_.up_to) continue;
+      if (loaded && options_.exactly && loaded->until > options_.up_to) continue;
       if (loaded) {
         into_ = std::move(attempt);
         report_.snapshot = one->path;
         report_.snapshot_zxid = one->zxid;
-        report_.incomplete_until = *loaded;
+        report_.incomplete_until = loaded->until;
+        recorded_ = loaded->recorded;
+        if (std::next(one) != all.rend()) reached_by_others_ = std::next(one)->zxid;
         return {};
       }
       const bool is_being_written = one == all.rbegin() && is_unfinished_snapshot(loaded.error()) && may_be_written();
       if (!is_being_written) {
         report_.notes.push_back("skipped a snapshot: " + loaded.error().message());
-        // A snapshot at the start of an epoch stands for no transaction.
-        const bool follows_transaction = static_cast<std::uint32_t>(one->zxid) != 0;
-        if (!skipped_ && follows_transaction) skipped_ = *one;
+        if (!skipped_ && !starts_epoch(one->zxid)) skipped_ = *one;
       }
       last = std::move(loaded).error();
     }
@@ -96,6 +100,19 @@ class loader {
         fmt::format("the snapshot is damaged, and the other files end earlier, at {:#x}. No file was changed. "
                     "Use another copy of the snapshot, or move it out of the directory to accept the older state",
                     into_.last_zxid()));
+  }
+
+  // The date in a name such as snapshot.20261220 reads as a zxid, so that an old copy would hide all later transactions.
+  result<void> check_name() const {
+    const bool hides_others =
+        recorded_ && *recorded_ < reached_by_others_ && reached_by_others_ < report_.snapshot_zxid;
+    if (!hides_others || starts_epoch(report_.snapshot_zxid)) return {};
+    return error(
+        errc::io_error, "read", report_.snapshot,
+        fmt::format("the name of the snapshot stands for transaction {:#x}, but its content ends at {:#x}, and "
+                    "it would hide the later transactions of other files. If it is a backup, move it out of "
+                    "the directory",
+                    report_.snapshot_zxid, *recorded_));
   }
 
   // All that begin behind the snapshot, and the one before them, in which the first of those may stand.
@@ -136,6 +153,7 @@ class loader {
     const auto decoded = decode_payload(payload);
     if (!decoded) return damage(log.path, offset, "the entry cannot be decoded");
     const std::int64_t zxid = decoded->what.header.zxid;
+    reached_by_others_ = std::max(reached_by_others_, zxid);
     if (zxid <= report_.snapshot_zxid) return {};
     const std::int64_t before = into_.last_zxid();
     if (zxid <= before) {
@@ -236,14 +254,16 @@ class loader {
   database& into_;
   load_options options_;
   recovered report_;
-  std::optional<data_file> skipped_;  // The newest snapshot that could not be loaded.
+  std::optional<data_file> skipped_;      // The newest snapshot that could not be loaded.
+  std::optional<std::int64_t> recorded_;  // By the loaded snapshot; see snapshot_age.
+  std::int64_t reached_by_others_ = 0;    // The last transaction of the logs and of the older snapshots.
 };
 
 constexpr std::string_view snapshot_is_incomplete = "the snapshot is incomplete";
 
 }  // namespace
 
-result<std::int64_t> load_snapshot_file(const data_folder& from, const data_file& which, database& into) {
+result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file& which, database& into) {
   const auto opened = from.files().open(which.path, open_mode::read);
   if (!opened) return opened.error();
   const auto complete = looks_complete(**opened, which.path);

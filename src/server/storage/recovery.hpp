@@ -9,6 +9,7 @@
 
 #include "server/state/database.hpp"
 #include "server/storage/data_folder.hpp"
+#include "server/storage/snapshot.hpp"
 
 namespace zkr::backend {
 
@@ -53,13 +54,14 @@ struct load_options {
 ///
 /// The last log may end in an entry that a crash tore: nobody was told of that one. With `ends::repair` it is moved into
 /// a file of its own, so that Apache can read the folder too. What else does not fit is refused, and no file is changed:
-/// an entry that is damaged in any other way, transactions that are missing, no snapshot beside logs.
+/// an entry that is damaged in any other way, transactions that are missing, no snapshot beside logs, or a snapshot
+/// whose name hides later files.
 ///
 /// @par Errors  io_error: names the file and the place.
 result<recovered> load(const data_folder& from, database& into, load_options options = {});
 
 /// Reads a snapshot into an empty database. @return and @par Errors  as `read_snapshot`.
-result<std::int64_t> load_snapshot_file(const data_folder& from, const data_file& which, database& into);
+result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file& which, database& into);
 /// Whether `load_snapshot_file` has failed because the file ends too early, as one does that Apache is still writing.
 [[nodiscard]] bool is_unfinished_snapshot(const error& why);
 

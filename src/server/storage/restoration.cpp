@@ -24,8 +24,8 @@ std::optional<std::int64_t> earliest_moment(const data_folder& from, const std::
     const auto opened = from.files().open(one.path, open_mode::read);
     if (!opened) continue;
     database held;
-    const auto complete = read_snapshot(**opened, one.path, one.zxid, held);
-    if (complete && load_exactly(from, *complete, held)) return *complete;
+    const auto age = read_snapshot(**opened, one.path, one.zxid, held);
+    if (age && load_exactly(from, age->until, held)) return age->until;
   }
   return std::nullopt;
 }

@@ -196,7 +196,7 @@ std::int64_t newest_in(const tree& nodes) {
 
 }  // namespace
 
-result<std::int64_t> read_snapshot(file& from, const std::string& path, std::int64_t zxid, database& into) {
+result<snapshot_age> read_snapshot(file& from, const std::string& path, std::int64_t zxid, database& into) {
   if (ends_with(path, snappy_suffix)) {
     return error(errc::unsupported, "read", path, "snapshots that are compressed with snappy cannot be read");
   }
@@ -207,10 +207,10 @@ result<std::int64_t> read_snapshot(file& from, const std::string& path, std::int
   // Older releases end here. 3.9 has one part more, a zxid, which says nothing that the name does not; where its digests
   // are off, that part alone.
   constexpr std::size_t sealed_zxid_bytes = 8 + 8 + seal_end.size();
-  std::int64_t written_until = zxid;
+  std::optional<std::int64_t> recorded;
   if (bytes.ok() && bytes.more()) {
     const bool has_digest = !bytes.ends_after(sealed_zxid_bytes);
-    written_until = std::max(written_until, bytes.int64());
+    recorded = bytes.int64();
     if (has_digest && bytes.int32() < digest_version) {
       static_cast<void>(bytes.string());
     } else if (has_digest) {
@@ -221,7 +221,10 @@ result<std::int64_t> read_snapshot(file& from, const std::string& path, std::int
   if (!bytes.ok()) return damage(path, bytes.offset(), bytes.problem());
   into.restore_zxid(zxid);
   into.finish_restoring();
-  return std::max(written_until, newest_in(into.nodes()));
+  const std::int64_t newest = newest_in(into.nodes());
+  // Apache also records 0 if it has applied no transaction since it loaded its znodes.
+  if (recorded == 0 && (newest != 0 || !into.sessions().empty())) recorded.reset();
+  return snapshot_age{.until = std::max({zxid, recorded.value_or(0), newest}), .recorded = recorded};
 }
 
 }  // namespace zkr::backend

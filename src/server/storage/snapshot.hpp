@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "server/state/database.hpp"
@@ -15,10 +16,17 @@ result<void> write_snapshot(file& to, const database& state);
 /// Whether a file is worth an attempt: it ends as a snapshot does, or is compressed.
 result<bool> looks_complete(file& from, const std::string& path);
 
+/// What a snapshot's content says about its age.
+struct snapshot_age {
+  /// The last transaction that it holds a part of, but at least the zxid in its name. Apache writes a snapshot while clients
+  /// go on writing.
+  std::int64_t until = 0;
+  /// The server's last transaction when it finished the snapshot. Apache does not always record it.
+  std::optional<std::int64_t> recorded;
+};
+
 /// Reads `path`, whose name says the zxid, into an empty database. Compression follows the name (".gz").
-/// @return      the last transaction that it holds something of: Apache writes it while clients go on, and what they did
-///              meanwhile is in there in parts.
 /// @par Errors  io_error: names the place and what is wrong there. unsupported: ".snappy".
-result<std::int64_t> read_snapshot(file& from, const std::string& path, std::int64_t zxid, database& into);
+result<snapshot_age> read_snapshot(file& from, const std::string& path, std::int64_t zxid, database& into);
 
 }  // namespace zkr::backend

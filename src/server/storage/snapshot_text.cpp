@@ -58,13 +58,13 @@ result<void> read_snapshot_text(std::string_view text, database& into) {
   const std::string name = text.starts_with("\x1F\x8B") ? "snapshot.gz" : "snapshot";
   const auto complete = looks_complete(from, name);
   if (!complete.has_value() || !*complete) return no_snapshot("the data is not a complete snapshot");
-  const auto last = read_snapshot(from, name, 0, into);
-  if (!last) return no_snapshot(last.error().detail());
+  const auto age = read_snapshot(from, name, 0, into);
+  if (!age) return no_snapshot(age.error().detail());
   if (const std::string open = node_without_acl(into); !open.empty()) {
     return no_snapshot("the ACL of " + open +
                        " is missing; it is in the transaction log of the server that wrote this snapshot");
   }
-  into.restore_zxid(*last);
+  into.restore_zxid(age->until);
   return {};
 }
 

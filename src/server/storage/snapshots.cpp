@@ -57,9 +57,10 @@ result<std::int64_t> oldest_kept(const data_folder& in, const std::vector<data_f
 
 }  // namespace
 
-result<void> remove_old_files(const data_folder& in, std::size_t keep) {
-  const auto snapshots = in.list_snapshots();
+result<void> remove_old_files(const data_folder& in, std::size_t keep, std::int64_t last) {
+  auto snapshots = in.list_snapshots();
   if (!snapshots) return snapshots.error();
+  std::erase_if(*snapshots, [last](const data_file& one) { return one.zxid > last; });
   const auto logs = in.list_logs();
   if (!logs) return logs.error();
   const auto oldest = oldest_kept(in, *snapshots, keep);

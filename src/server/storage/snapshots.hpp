@@ -18,7 +18,8 @@ result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid);
 
 /// Removes snapshots but for the newest `keep`, and the logs that none of those needs.
 /// @param keep  > 0. Snapshots that are not complete do not count.
-result<void> remove_old_files(const data_folder& in, std::size_t keep);
+/// @param last  The zxid of the snapshot that was just made. Files with a later name, such as a dated copy, do not count either.
+result<void> remove_old_files(const data_folder& in, std::size_t keep, std::int64_t last);
 
 /// A start reads the last log before its snapshot. Renames that log if it is damaged, given a complete snapshot of `zxid`.
 result<void> set_damaged_logs_aside(const data_folder& in, std::int64_t zxid);

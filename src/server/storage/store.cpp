@@ -230,7 +230,7 @@ void store::make_snapshots() {
     const duration took = boot_clock::now() - before;
     if (!done) return fail(done.error(), done.error().operation() != "write" && done.error().operation() != "sync");
     needed_.add_snapshot(folder_.snapshot_path(zxid), zxid);
-    done = remove_old_files(folder_, options_.snapshots_kept);
+    done = remove_old_files(folder_, options_.snapshots_kept, zxid);
     if (!done) return fail(std::move(done).error(), false);
     if (on_event_) on_event_({store_event::what::snapshot_made, took, zxid});
     lock.lock();

@@ -98,6 +98,7 @@ class [[nodiscard]] registration {
   ///
   /// @par Errors
   /// - `timed_out`, `cancelled`: the deletion continues in the background.
+  /// - `not_empty`: a persistent znode has children. The registration ends, and the znode stays.
   /// - `closed`, or the error in registration_status::problem: the registration had already ended.
   /// @par Blocking
   /// The call blocks until the znode is deleted or its session ends.

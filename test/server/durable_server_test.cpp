@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <map>
 
 #include "server/raw_client.hpp"
 #include "support/eventually.hpp"
@@ -208,6 +209,46 @@ TEST_F(durable_server, saves_nothing_into_the_directory_of_another_server) {
     EXPECT_TRUE(first.failure());
     EXPECT_EQ(files("snapshot."), 1U);
   }
+}
+
+TEST_F(durable_server, stops_and_changes_nothing_if_a_copy_replaces_a_directory) {
+  namespace fs = std::filesystem;
+  const auto sizes_in = [](const fs::path& directory) {
+    std::map<fs::path, std::uintmax_t> sizes;
+    for (const auto& file : fs::directory_iterator(directory / "version-2"))
+      sizes[file.path().filename()] = file.file_size();
+    return sizes;
+  };
+  for (const std::string replaced : {"data", "data beside logs", "logs"}) {
+    for (const bool writes : {false, true}) {
+      SCOPED_TRACE(replaced + (writes ? ", with a write" : ""));
+      for (const char* name : {"data", "logs", "old"}) fs::remove_all(folder / name);
+      options.data_log_dir = replaced == "data" ? "" : folder / "logs";
+      const fs::path directory = folder / replaced.substr(0, 4);
+      server one = server::start(options).value();
+      fs::copy(directory, folder / "copy", fs::copy_options::recursive);
+      fs::rename(directory, folder / "old");
+      fs::rename(folder / "copy", directory);
+      if (writes && replaced != "data beside logs") {
+        EXPECT_EQ(raw_client(one.port()).greet(), 0);
+      }
+      ASSERT_TRUE(eventually([&] { return one.failure().has_value(); }));
+      EXPECT_THAT(one.failure()->message(), HasSubstr(directory.string()));
+      one.stop();
+      EXPECT_EQ(sizes_in(directory), sizes_in(folder / "old"));
+    }
+  }
+}
+
+TEST_F(durable_server, saves_nothing_beside_the_first_log_of_a_backup_that_is_being_copied) {
+  server one = server::start(options).value();
+  std::filesystem::create_directories(folder / "copy" / "version-2");
+  std::ofstream(folder / "copy" / "version-2" / "log.1") << "ZKLG";
+  std::filesystem::rename(folder / "data", folder / "old");
+  std::filesystem::rename(folder / "copy", folder / "data");
+  one.stop();
+  EXPECT_TRUE(one.failure());
+  EXPECT_EQ(files("snapshot."), 0U);
 }
 
 TEST_F(durable_server, has_its_folder_for_itself) {

@@ -456,6 +456,31 @@ TEST_F(recovery, refuses_a_dated_copy_of_a_snapshot_if_other_files_are_later) {
   }
 }
 
+TEST_F(recovery, refuses_a_copy_of_a_snapshot_whose_name_the_log_has_passed) {
+  write_log(0, 50);
+  for (const std::size_t copied : {0U, 10U, 20U}) {
+    for (const std::int64_t name : {40, 50}) {
+      const std::string copy = disk.folder.snapshot_path(name);
+      disk.write(copy, snapshot_text(replayed(part(0, copied))));
+      expect_refused(copy, "move it out of the directory");
+      disk.files.remove(copy).value();
+    }
+  }
+}
+
+TEST_F(recovery, loads_a_snapshot_that_records_no_zxid_after_a_history_of_sessions) {
+  payloads sessions(4);
+  for (std::int64_t zxid = 1; zxid <= 4; ++zxid) {
+    backend::transaction one{.header = {}, .record = close_session_record{}};
+    if (zxid % 2 == 1) one.record = create_session_record{};
+    one.header.zxid = zxid;
+    append_payload(sessions[static_cast<std::size_t>(zxid) - 1], one);
+  }
+  disk.write(disk.folder.log_path(1), std::string(log_header()) + entries_of(sessions));
+  disk.write(disk.folder.snapshot_path(4), snapshot_text(database()));
+  EXPECT_EQ(recover().value().snapshot_zxid, 4);
+}
+
 TEST_F(recovery, loads_a_renamed_snapshot_that_hides_nothing) {
   const auto loads_as = [this](std::int64_t name, std::size_t logged) {
     if (logged > 0) write_log(0, logged);

@@ -45,6 +45,9 @@ class folder_lock {
  public:
   virtual ~folder_lock() = default;
 
+  /// Whether the locked file still has its path. If not, the lock keeps nobody out of the directory at that path.
+  [[nodiscard]] virtual bool is_in_place() const { return true; }
+
  protected:
   folder_lock() = default;
   folder_lock(const folder_lock&) = default;

@@ -22,6 +22,8 @@ class log_writer {
   result<void> append(std::string_view entries, std::int64_t first);
   /// The next entries go into a new file.
   void roll() noexcept { file_.reset(); }
+  /// If false, the next entries go into a new file.
+  [[nodiscard]] bool is_open() const noexcept { return file_ != nullptr; }
   /// How long the disk took for the last of them.
   [[nodiscard]] duration last_sync() const noexcept { return last_sync_; }
   /// The file of the last entries, and its size.

@@ -24,6 +24,9 @@ error failure(std::string_view operation, const std::string& path) {
 
 using detail::descriptor;
 
+// A file has not vanished if the program has changed its working directory.
+descriptor open_working_directory() { return descriptor(::open(".", O_PATH | O_CLOEXEC)); }
+
 class posix_file final : public file {
  public:
   posix_file(descriptor open, std::string path) : open_(std::move(open)), path_(std::move(path)) {}
@@ -77,10 +80,19 @@ class posix_file final : public file {
 
 class posix_lock final : public folder_lock {
  public:
-  explicit posix_lock(descriptor held) : held_(std::move(held)) {}
+  posix_lock(descriptor held, std::string path) : held_(std::move(held)), path_(std::move(path)) {}
+
+  [[nodiscard]] bool is_in_place() const override {
+    struct ::stat held {};
+    struct ::stat named {};
+    if (::fstatat(start_.get(), path_.c_str(), &named, 0) != 0) return errno != ENOENT;
+    return ::fstat(held_.get(), &held) != 0 || (held.st_dev == named.st_dev && held.st_ino == named.st_ino);
+  }
 
  private:
   descriptor held_;
+  std::string path_;
+  const descriptor start_ = open_working_directory();
 };
 
 int flags_of(open_mode mode) noexcept {
@@ -148,12 +160,11 @@ class posix_file_system final : public file_system {
       if (errno != EWOULDBLOCK) return failure("lock", path);
       return error(errc::io_error, "lock", path, "another server is using this directory");
     }
-    return std::unique_ptr<folder_lock>(std::make_unique<posix_lock>(std::move(held)));
+    return std::unique_ptr<folder_lock>(std::make_unique<posix_lock>(std::move(held), path));
   }
 
  private:
-  // A file has not vanished if the program has changed its working directory.
-  const descriptor start_{::open(".", O_PATH | O_CLOEXEC)};
+  const descriptor start_ = open_working_directory();
 };
 
 }  // namespace

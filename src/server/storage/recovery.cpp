@@ -24,6 +24,16 @@ class no_watchers final : public change_sink {
 /// A snapshot at the start of an epoch stands for no transaction.
 bool starts_epoch(std::int64_t zxid) noexcept { return static_cast<std::uint32_t>(zxid) == 0; }
 
+bool changes_znodes(const transaction_record& record) noexcept {
+  if (const auto* multi = std::get_if<multi_record>(&record)) {
+    return !has_failed(*multi) && !std::ranges::all_of(multi->operations, [](const operation_record& one) {
+      return std::holds_alternative<check_record>(one);
+    });
+  }
+  return std::holds_alternative<create_record>(record) || std::holds_alternative<remove_record>(record) ||
+         std::holds_alternative<set_data_record>(record);
+}
+
 class loader {
  public:
   loader(const data_folder& from, database& into, load_options options)
@@ -104,9 +114,9 @@ class loader {
 
   // The date in a name such as snapshot.20261220 reads as a zxid, so that an old copy would hide all later transactions.
   result<void> check_name() const {
-    const bool hides_others =
+    const bool is_later_than_all =
         recorded_ && *recorded_ < reached_by_others_ && reached_by_others_ < report_.snapshot_zxid;
-    if (!hides_others || starts_epoch(report_.snapshot_zxid)) return {};
+    if (!(is_later_than_all || lacks_logged_) || starts_epoch(report_.snapshot_zxid)) return {};
     return error(
         errc::io_error, "read", report_.snapshot,
         fmt::format("the name of the snapshot stands for transaction {:#x}, but its content ends at {:#x}, and "
@@ -154,6 +164,10 @@ class loader {
     if (!decoded) return damage(log.path, offset, "the entry cannot be decoded");
     const std::int64_t zxid = decoded->what.header.zxid;
     reached_by_others_ = std::max(reached_by_others_, zxid);
+    if (recorded_ && *recorded_ < zxid && zxid < report_.snapshot_zxid) {
+      // Apache may have recorded 0 in a later snapshot, if no client has ever changed a znode.
+      lacks_logged_ = lacks_logged_ || *recorded_ != 0 || changes_znodes(decoded->what.record);
+    }
     if (zxid <= report_.snapshot_zxid) return {};
     const std::int64_t before = into_.last_zxid();
     if (zxid <= before) {
@@ -257,6 +271,7 @@ class loader {
   std::optional<data_file> skipped_;      // The newest snapshot that could not be loaded.
   std::optional<std::int64_t> recorded_;  // By the loaded snapshot; see snapshot_age.
   std::int64_t reached_by_others_ = 0;    // The last transaction of the logs and of the older snapshots.
+  bool lacks_logged_ = false;             // A logged transaction is later than the snapshot, but earlier than its name.
 };
 
 constexpr std::string_view snapshot_is_incomplete = "the snapshot is incomplete";

@@ -16,6 +16,13 @@ namespace {
 constexpr int rest_after_snapshot = 4;
 constexpr auto check_interval = std::chrono::seconds(1);
 
+error replaced_lock(const std::string& directory) {
+  return error(errc::io_error, "check", directory,
+               "the directory or its lock file was deleted or replaced while the server used it");
+}
+
+bool holds_any(const result<std::vector<data_file>>& listed) { return !listed || !listed->empty(); }
+
 }  // namespace
 
 result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, store_options options, database& into) {
@@ -74,8 +81,15 @@ void store::stop() noexcept {
   if (snapshot_thread_.joinable()) snapshot_thread_.join();
 }
 
+result<void> store::check_files() const {
+  if (auto checked = needed_.check(); !checked || locks_.empty()) return checked;
+  if (!locks_.front()->is_in_place()) return replaced_lock(folder_.snapshots());
+  if (!locks_.back()->is_in_place()) return replaced_lock(folder_.logs());
+  return {};
+}
+
 std::optional<error> store::why_incomplete() const {
-  if (auto checked = needed_.check(); !checked) return std::move(checked).error();
+  if (auto checked = check_files(); !checked) return std::move(checked).error();
   const std::lock_guard lock(mutex_);
   return incomplete_;
 }
@@ -90,8 +104,11 @@ result<void> store::rescue(const database& state) {
   auto locks = folder_.lock();
   if (!locks) return std::move(locks).error();
   locks_ = *std::move(locks);
-  if (const auto others = folder_.list_snapshots(); is_new && (!others || !others->empty())) {
-    return error(errc::io_error, "save", folder_.snapshots(), "the directory was replaced, and holds other snapshots");
+  const bool has_logs = folder_.logs() == folder_.snapshots() && holds_any(folder_.list_logs());
+  if (is_new && (has_logs || holds_any(folder_.list_snapshots()))) {
+    return error(
+        errc::io_error, "save", folder_.snapshots(),
+        "the directory has lost the server's lock file, so its files may be a restored backup; they are unchanged");
   }
   if (auto failed = save_snapshot(folder_, state); !failed) return failed;
   return set_damaged_logs_aside(folder_, state.last_zxid());
@@ -181,6 +198,8 @@ void store::write_log() {
       log_wanted_.wait(seen, std::memory_order_acquire);
       continue;
     }
+    // The log writer notices a replacement only of the file that it has open.
+    if (!log_.is_open() && !locks_.back()->is_in_place()) return fail(replaced_lock(folder_.logs()), true);
     if (auto failed = log_.append(now.entries, now.first); !failed) {
       return fail(failed.error(), is_changed_file(failed.error()));
     }
@@ -220,7 +239,7 @@ void store::make_snapshots() {
     if (stopping_ || failed_) return;
     const std::int64_t zxid = snapshot_zxid_;
     lock.unlock();
-    if (auto checked = needed_.check(); !checked) return fail(std::move(checked).error(), true);
+    if (auto checked = check_files(); !checked) return fail(std::move(checked).error(), true);
     if (!is_wanted) {
       lock.lock();
       continue;

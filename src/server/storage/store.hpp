@@ -94,6 +94,8 @@ class store final : public journal {
   void write_log();
   void make_snapshots();
   void fail(error why, bool is_incomplete);
+  /// Fails if a needed file has changed, or if a directory is no longer the one that this store has locked.
+  [[nodiscard]] result<void> check_files() const;
 
   std::unique_ptr<file_system> files_;
   const store_options options_;

@@ -65,7 +65,8 @@ class files(local_ensemble):
         self.assertIn("member-2/zoo.cfg", done.stderr)
 
     def test_reconfig_rejects_bad_input(self):
-        for server in ("4", "x=a:1:2", "4=a", "4=a:1:2,server.5=b:1:2", "4=a:1:2\nversion"):
+        for server in ("4", "x=a:1:2", "4=a", "4=a:1:2,server.5=b:1:2", "4=a:1:2\nversion", "4=a:1", "4=a:0:2", "4=a:1:0",
+                       "4=a:1:70000", "4=a:1:2;70000", "4=a:1:2;b:0"):
             self.fails(2, "expected ID=HOST", "reconfig", "--add", server)
         self.fails(1, "standalone server", "reconfig", "--remove", "1")
 
@@ -106,8 +107,11 @@ class servers(local_ensemble):
         self.fails(1, "fewer servers at a time", "reconfig", "--dry-run", "--add", *moved, env=admin)
         moved = [self.line(number).rsplit(":", 1)[0] + f":{number}" for number in (1, 2)]
         self.fails(1, "fewer servers at a time", "reconfig", "--dry-run", "--add", *moved, env=admin)
-        clash = self.line(1).rsplit(":", 1)[0] + ":" + self.line(3).rsplit(":", 1)[1]
-        self.fails(1, "two servers would have the address", "reconfig", "--dry-run", "--add", clash, env=admin)
+        for host in ("127.0.0.1", "localhost"):
+            for port_of_third in (self.port + 2, self.port + 6, self.port + 10):
+                clash = f"1={host}:{self.port + 4}:{port_of_third}"
+                self.fails(1, f":{port_of_third}: 1 and 3", "reconfig", "--dry-run", "--add", clash, env=admin)
+            self.fails(1, "server 1 would use", "reconfig", "--dry-run", "--add", f"1={host}:{self.port + 4}:{self.port}", env=admin)
         self.assertIn(self.line(4), self.succeeds("reconfig", "--add", self.line(4), env=admin))
         self.start_all(4)
         admin["ZKR_SERVERS"] += f",127.0.0.1:{self.port + 3}"

@@ -234,7 +234,9 @@ class reconfig(verdict_table):
         observer = f"{self.line(4)}:observer;{self.address(4)}"
         before = self.succeeds("reconfig")
         self.assertIn(observer, self.succeeds("reconfig", "--dry-run", "--add", observer))
-        self.assertIn(f"{self.line(1)}:observer;{self.address(1)}", self.succeeds("reconfig", "--dry-run", "--add", f"{self.line(1)}:observer"))
+        for host in ("127.0.0.1", "localhost"):
+            changed = self.line(1).replace("127.0.0.1", host) + ":observer"
+            self.assertIn(f"{changed};{self.address(1)}", self.succeeds("reconfig", "--dry-run", "--add", changed))
         self.assertEqual(self.succeeds("reconfig"), before)
 
         relay = relays()

@@ -9,7 +9,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -22,6 +21,7 @@
 #include "cli/common/text.hpp"
 #include "cli/inspect/ensemble_survey.hpp"
 #include "client/core/start_call.hpp"
+#include "ensemble/host_lookup.hpp"
 #include "ensemble/published_config.hpp"
 
 // `zkr reconfig`: shows and changes the servers of an ensemble.
@@ -67,6 +67,48 @@ bool add_server_line(std::string_view line, server_lines& lines) {
          lines.emplace(id, value).second;
 }
 
+/// Whether each port in the value of a `server.N` line is between 1 and 65535.
+bool has_valid_ports(const std::string& value) {
+  const auto parsed = testing::read_published_config(config_text_of({{0, value}})).servers.front();
+  const auto semicolon = value.find(';');
+  const bool has_client_part =
+      semicolon != std::string::npos && semicolon + 1 < value.size() && value[semicolon + 1] != ';';
+  return parsed.quorum.port != 0 && parsed.election_port != 0 &&
+         (!has_client_part || (parsed.client && parsed.client->port != 0));
+}
+
+/// Recognizes two names of one host. It resolves each name once, and all lookups share one timeout.
+class host_matcher {
+ public:
+  /// Compares only the names.
+  host_matcher() = default;
+  host_matcher(const server_lines& added, const server_lines& kept, duration timeout) {
+    std::map<std::string, testing::host_lookup> lookups;
+    for (const auto* lines : {&added, &kept}) {
+      for (const auto& one : testing::read_published_config(config_text_of(*lines)).servers) {
+        lookups.try_emplace(one.quorum.host, one.quorum.host);
+        if (one.client) lookups.try_emplace(one.client->host, one.client->host);
+      }
+    }
+    const auto until = boot_clock::now() + timeout;
+    for (const auto& [host, lookup] : lookups) addresses_[host] = lookup.get(until).addresses;
+  }
+
+  /// A host that is not in the lines counts as a numeric address.
+  [[nodiscard]] bool same(const std::string& a, const std::string& b) const {
+    const auto of_a = addresses_of(a);
+    return a == b || std::ranges::find_first_of(of_a, addresses_of(b)) != of_a.end();
+  }
+
+ private:
+  [[nodiscard]] std::vector<std::string> addresses_of(const std::string& host) const {
+    const auto found = addresses_.find(host);
+    return found == addresses_.end() ? std::vector{host} : found->second;
+  }
+
+  std::map<std::string, std::vector<std::string>> addresses_;
+};
+
 int reject_reconfig(const std::string& why, int status = exit_status::failure) {
   fmt::print(stderr, "zkr: reconfig: {}\n", printable(why));
   return status;
@@ -100,9 +142,11 @@ bool has_same_servers(const testing::published_config& a, const testing::publish
       [](const auto& x, const auto& y) { return x.id == y.id && x.quorum == y.quorum && x.votes == y.votes; });
 }
 
-/// Returns the IDs of the servers that serve as the leader or as followers. Observers cannot acknowledge a change.
-std::set<std::int64_t> find_serving_voters(const connection_settings& with, const testing::published_config& current,
-                                           const testing::published_config& next) {
+/// The servers that serve as the leader or as followers, by ID. Observers cannot acknowledge a change.
+using serving_voters = std::map<std::int64_t, known_server>;
+
+serving_voters find_serving_voters(const connection_settings& with, const testing::published_config& current,
+                                   const testing::published_config& next) {
   auto named = servers_in(with.servers).value_or(std::vector<transport::server_name>());
   std::map<std::size_t, std::int64_t> id_of_entry;
   for (const auto* config : {&current, &next}) {
@@ -118,20 +162,20 @@ std::set<std::int64_t> find_serving_voters(const connection_settings& with, cons
     if (role == testing::member_role::leader || role == testing::member_role::follower) servers.push_back(one.server);
   }
   const auto identities = identify_servers(with, servers, with.timeout.value_or(default_query_timeout));
-  std::set<std::int64_t> serving;
+  serving_voters serving;
   for (std::size_t i = 0; i < servers.size(); ++i) {
     if (const auto& identity = identities[i]; identity.id && !identity.config.servers.empty()) {
-      if (has_same_servers(identity.config, current)) serving.insert(*identity.id);
+      if (has_same_servers(identity.config, current)) serving.emplace(*identity.id, servers[i]);
     } else if (const auto listed = id_of_entry.find(servers[i].entry); listed != id_of_entry.end()) {
-      serving.insert(listed->second);
+      serving.emplace(listed->second, servers[i]);
     }
   }
   return serving;
 }
 
 /// Removes the servers from `serving` that get another quorum address, election port or client port.
-std::set<std::int64_t> without_moved(std::set<std::int64_t> serving, const testing::published_config& current,
-                                     const testing::published_config& next) {
+serving_voters without_moved(serving_voters serving, const testing::published_config& current,
+                             const testing::published_config& next) {
   for (const auto& after : next.servers) {
     const auto* const before = current.find(after.id);
     if (before == nullptr) continue;
@@ -143,8 +187,7 @@ std::set<std::int64_t> without_moved(std::set<std::int64_t> serving, const testi
 }
 
 /// Returns why `config` has no quorum, or an empty string if it has one.
-std::string quorum_problem(const char* which, const testing::published_config& config,
-                           const std::set<std::int64_t>& serving) {
+std::string quorum_problem(const char* which, const testing::published_config& config, const serving_voters& serving) {
   std::size_t voters = 0;
   std::vector<std::int64_t> missing;
   for (const auto& one : config.servers) {
@@ -158,6 +201,32 @@ std::string quorum_problem(const char* which, const testing::published_config& c
       "no quorum in the {} configuration: {} of its {} voters are known to serve, and {} must (missing: {}); start the "
       "missing servers, name them in --servers, and allow srvr in 4lw.commands.whitelist",
       which, voters - missing.size(), voters, voters / 2 + 1, fmt::join(missing, ", "));
+}
+
+/// Returns which address `next` gives to two listeners, or an empty string. A line need not name its server's client port.
+std::string address_problem(const testing::published_config& next, const serving_voters& serving,
+                            const host_matcher& hosts) {
+  std::vector<std::pair<std::int64_t, testing::host_and_port>> taken;
+  for (const auto& one : next.servers) {
+    std::vector<testing::host_and_port> addresses{one.quorum, {one.quorum.host, one.election_port}};
+    auto client = one.client;
+    if (const auto found = serving.find(one.id);
+        !client && found != serving.end() && !found->second.addresses.empty()) {
+      client = {found->second.addresses.front(), found->second.port};
+    }
+    // A client port counts only on that host, because each server can have its own loopback address.
+    if (client && hosts.same(client->host, one.quorum.host)) addresses.push_back(*client);
+    for (const auto& address : addresses) {
+      for (const auto& [id, other] : taken) {
+        if (address.port == 0 || address.port != other.port || !hosts.same(address.host, other.host)) continue;
+        const auto shown = shown_name({address.host, address.port});
+        return id == one.id ? fmt::format("server {} would use the address {} twice", id, shown)
+                            : fmt::format("two servers would have the address {}: {} and {}", shown, id, one.id);
+      }
+      taken.emplace_back(one.id, address);
+    }
+  }
+  return {};
 }
 
 const char* reconfig_advice(errc code) {
@@ -198,13 +267,14 @@ int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t 
 }
 
 /// Apache removes clientPort from the zoo.cfg of a server whose line names it, so a line without it would leave no port.
-void keep_client_addresses(server_lines& added, const server_lines& kept, const testing::published_config& current) {
+void keep_client_addresses(server_lines& added, const server_lines& kept, const testing::published_config& current,
+                           const host_matcher& hosts) {
   const auto changed = testing::read_published_config(config_text_of(added));
   for (const auto& after : changed.servers) {
     const auto* const before = current.find(after.id);
     auto& line = added.at(after.id);
     if (before == nullptr || !before->client || !kept.contains(after.id)) continue;
-    if (before->quorum.host != after.quorum.host || line.find(';') != std::string::npos) continue;
+    if (!hosts.same(before->quorum.host, after.quorum.host) || line.find(';') != std::string::npos) continue;
     line += kept.at(after.id).substr(kept.at(after.id).find(';'));
   }
 }
@@ -216,6 +286,14 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
     return reject_reconfig(
         fmt::format("--add '{}': expected ID=HOST:QUORUM_PORT:ELECTION_PORT[:observer][;CLIENT_PORT], once per ID",
                     one),
+        exit_status::usage);
+  }
+  for (const auto& [id, value] : lines) {
+    if (has_valid_ports(value)) continue;
+    return reject_reconfig(
+        fmt::format(
+            "--add '{}={}': expected ID=HOST:QUORUM_PORT:ELECTION_PORT, and each port must be between 1 and 65535", id,
+            value),
         exit_status::usage);
   }
   for (const auto id : given.remove) {
@@ -237,25 +315,19 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
   for (std::string line; std::getline(all, line);) {
     if (line.starts_with("server.") && !add_server_line(line, kept)) return reject_reconfig("cannot parse " + line);
   }
-  if (!with.tls) keep_client_addresses(lines, kept, current);
+  host_matcher hosts(lines, kept, with.timeout.value_or(default_query_timeout));
+  // Running servers share no address, so the names mean something else to them, as they do for forwarded ports.
+  if (!address_problem(current, {}, hosts).empty()) hosts = {};
+  if (!with.tls) keep_client_addresses(lines, kept, current, hosts);
   lines.insert(kept.begin(), kept.end());  // An added line replaces the current one with its ID.
   for (const auto id : given.remove) {
     if (!kept.contains(id)) return reject_reconfig(fmt::format("the configuration has no server {}", id));
     lines.erase(id);
   }
   const auto next = testing::read_published_config(config_text_of(lines));
-  std::set<std::pair<std::string, std::uint16_t>> addresses;
-  for (const auto& one : next.servers) {
-    // A client port counts only on that host, because each server can have its own loopback address.
-    const std::uint16_t client_port = one.client && one.client->host == one.quorum.host ? one.client->port : 0;
-    for (const auto port : {one.quorum.port, one.election_port, client_port}) {
-      if (port == 0 || addresses.emplace(one.quorum.host, port).second) continue;
-      return reject_reconfig(
-          fmt::format("two servers would have the address {}:{}, or one would use it twice", one.quorum.host, port));
-    }
-  }
   const auto serving = find_serving_voters(with, current, next);
-  for (const auto& problem : {quorum_problem("current", current, serving), quorum_problem("new", next, serving)}) {
+  for (const auto& problem : {address_problem(next, serving, hosts), quorum_problem("current", current, serving),
+                              quorum_problem("new", next, serving)}) {
     if (!problem.empty()) return reject_reconfig(problem);
   }
   if (const auto problem = quorum_problem("new", next, without_moved(serving, current, next)); !problem.empty()) {

@@ -183,6 +183,37 @@ TEST(operated_servers, counters_end_as_those_of_apache_do) {
                                             "/b-2147483648", "/b-2147483647"}));
 }
 
+TEST(slow_network, a_holder_keeps_its_lock_if_the_session_timeout_is_25_times_as_long_as_a_write) {
+  for (const std::size_t servers : {1U, 3U}) {
+    for (const int writes_per_timeout : {25, 9}) {
+      for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+        SCOPED_TRACE(::testing::Message() << servers << " servers, T/" << writes_per_timeout << ", seed " << seed);
+        simulation_options options;
+        options.seed = seed;
+        options.servers = servers;
+        const int messages_per_write = servers == 1 ? 2 : 6;
+        options.least_latency = options.most_latency = timeout / writes_per_timeout / messages_per_write;
+        simulation world(options);
+        const auto zk = world.add_process().connect({.session_timeout = timeout}).value();
+        const auto lock = wait_for<held_lock>(world, [&](auto done) {
+                            mutex(zk, {.path = "/m"}).async_acquire(std::move(done));
+                          }).value();
+        world.run_for(20 * timeout);
+        if (writes_per_timeout == 25) {
+          EXPECT_TRUE(lock.held());
+        } else {
+          EXPECT_EQ(lock.held(), !lock.lost().stop_requested()) << "a lost lock is reported";
+        }
+      }
+    }
+  }
+}
+
+TEST(operated_exploration, a_slow_network_gets_no_session_timeout_that_is_too_short_for_a_downgrade) {
+  const auto run = play(mutex_long_queue_subject(), draw_schedule(108993, {.operated = true}));
+  EXPECT_FALSE(run.violated) << timeline(run);
+}
+
 TEST(operated_exploration, every_lock_and_election_keeps_its_guarantees) {
   for (const auto& recipe : grant_subjects()) {
     std::size_t breaks = 0;

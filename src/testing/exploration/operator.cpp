@@ -17,10 +17,13 @@ exploration_schedule with_operator(exploration_schedule drawn) {
   }
   // The lease rule needs a timeout of somewhat more than two ticks (exploration_bounds::least_ticks).
   const auto shortest = std::chrono::ceil<std::chrono::milliseconds>(drawn.world.tick_time * 5 / 2);
+  // No lease lasts if a write, which takes six messages, is too slow for the timeout. The slowest network needs all of it.
+  const auto for_network = std::min<duration>(timeout, 50 * drawn.world.most_latency);
   if (drawn.world.servers > 1 && timeout > shortest && !random.one_in(3)) {
     for (std::size_t i = 0; i < drawn.world.servers; ++i) {
       const auto extra = random.one_in(2) ? timeout - shortest : random.until(timeout - shortest);
-      drawn.longest_sessions.emplace_back(shortest + std::chrono::floor<std::chrono::milliseconds>(extra));
+      drawn.longest_sessions.push_back(
+          std::max<duration>(for_network, shortest + std::chrono::floor<std::chrono::milliseconds>(extra)));
     }
   }
   const auto breaks = drawn.steps.empty() ? 0 : 1 + random.below(4);

@@ -70,7 +70,9 @@ class transport_test : public ::testing::Test {
 
   /// The newest session is the first one, over another connection.
   void expect_same_session() const {
-    const auto sessions = sink.sessions();
+    auto sessions = sink.sessions();
+    // The newest connection may have ended already, and that event names no session.
+    std::erase_if(sessions, [](const session_event& one) { return one.what != session_event::kind::connected; });
     ASSERT_GE(sessions.size(), 2U);
     EXPECT_EQ(sessions.back().session_id, sessions.front().session_id);
     EXPECT_TRUE(sessions.back().resumed);

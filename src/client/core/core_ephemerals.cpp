@@ -146,9 +146,8 @@ void client_core::count_read(const call& one, errc code, const wire::reply& body
   const auto& reads = std::get<wire::multi_read_request>(request).operations;
   for (std::size_t i = 0; i < std::min(reads.size(), answers->results.size()); ++i) {
     const auto* const read = std::get_if<wire::get_data_request>(&reads[i]);
-    const auto* const failure = std::get_if<wire::error_result>(&answers->results[i]);
-    if (read != nullptr && (failure == nullptr || failure->code == errc::no_node))
-      count(read->path, answers->results[i]);
+    const auto* const failed = std::get_if<wire::error_result>(&answers->results[i]);
+    if (read != nullptr && (failed == nullptr || failed->code == errc::no_node)) count(read->path, answers->results[i]);
   }
 }
 

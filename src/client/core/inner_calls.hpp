@@ -134,10 +134,10 @@ class leave_tree_call final : public inner_call {
 /// Reads the stat of a watched znode, with `exists` or `get_children2`.
 class stat_call : public inner_call {
  public:
-  stat_call(std::weak_ptr<client_core> from, std::string at, wire::opcode by) : inner_call(std::move(from)) {
+  stat_call(std::weak_ptr<client_core> from, std::string znode, wire::opcode by) : inner_call(std::move(from)) {
     type = by;
     name = "look";
-    path = std::move(at);
+    path = std::move(znode);
   }
   [[nodiscard]] wire::request encode() const override;
   void succeed(const wire::reply& body) override;
@@ -155,8 +155,8 @@ class stat_call : public inner_call {
 /// Polls a znode whose watch has been silent; see core_polls.cpp.
 class look_call final : public stat_call {
  public:
-  look_call(std::weak_ptr<client_core> from, std::string at)
-      : stat_call(std::move(from), std::move(at), wire::opcode::exists) {
+  look_call(std::weak_ptr<client_core> from, std::string znode)
+      : stat_call(std::move(from), std::move(znode), wire::opcode::exists) {
     urgent = false;
   }
   void deliver() override;
@@ -165,8 +165,8 @@ class look_call final : public stat_call {
 /// Sets a one-shot watch again that a recursive watch has displaced; see core_trees.cpp.
 class restore_watch_call final : public stat_call {
  public:
-  restore_watch_call(std::weak_ptr<client_core> from, std::string at, wire::opcode by)
-      : stat_call(std::move(from), std::move(at), by) {
+  restore_watch_call(std::weak_ptr<client_core> from, std::string znode, wire::opcode by)
+      : stat_call(std::move(from), std::move(znode), by) {
     has_watch = true;
   }
   void deliver() override;

@@ -211,12 +211,14 @@ TEST_F(durable_server, saves_nothing_into_the_directory_of_another_server) {
   }
 }
 
-TEST_F(durable_server, stops_and_changes_nothing_if_a_copy_replaces_a_directory) {
+TEST_F(durable_server, stops_and_changes_no_data_file_if_a_copy_replaces_a_directory) {
   namespace fs = std::filesystem;
   const auto sizes_in = [](const fs::path& directory) {
     std::map<fs::path, std::uintmax_t> sizes;
-    for (const auto& file : fs::directory_iterator(directory / "version-2"))
-      sizes[file.path().filename()] = file.file_size();
+    for (const auto& file : fs::directory_iterator(directory / "version-2")) {
+      const auto name = file.path().filename().string();
+      if (!name.starts_with("zkrecipes-saved.")) sizes[name] = file.file_size();
+    }
     return sizes;
   };
   for (const std::string replaced : {"data", "data beside logs", "logs"}) {
@@ -240,7 +242,7 @@ TEST_F(durable_server, stops_and_changes_nothing_if_a_copy_replaces_a_directory)
   }
 }
 
-TEST_F(durable_server, saves_nothing_beside_the_first_log_of_a_backup_that_is_being_copied) {
+TEST_F(durable_server, does_not_override_a_backup_whose_first_log_is_being_copied) {
   server one = server::start(options).value();
   std::filesystem::create_directories(folder / "copy" / "version-2");
   std::ofstream(folder / "copy" / "version-2" / "log.1") << "ZKLG";
@@ -249,6 +251,58 @@ TEST_F(durable_server, saves_nothing_beside_the_first_log_of_a_backup_that_is_be
   one.stop();
   EXPECT_TRUE(one.failure());
   EXPECT_EQ(files("snapshot."), 0U);
+}
+
+TEST_F(durable_server, loses_no_acknowledged_write_whichever_files_are_deleted_with_the_lock_file) {
+  namespace fs = std::filesystem;
+  const std::string names[] = {"snapshot.0", "log.1", "log.3"};
+  const std::string written[] = {"/0", "/1"};
+  const fs::path directory = folder / "data" / "version-2";
+  for (unsigned deleted = 0; deleted < 8; ++deleted) {
+    SCOPED_TRACE(deleted);
+    fs::remove_all(folder / "data");
+    for (const auto& path : written) {
+      server one = server::start(options).value();
+      raw_client client(one.port());
+      client.greet();
+      EXPECT_EQ(create(client, path), errc::ok);
+      if (path == "/0") continue;
+      for (unsigned i = 0; i < 3; ++i) ASSERT_TRUE((deleted >> i & 1U) == 0 || fs::remove(directory / names[i]));
+      fs::remove(directory / "zkrecipes-lock");
+      one.stop();
+      EXPECT_TRUE(one.failure());
+    }
+    const bool looks_like_a_backup = deleted >= 4 && deleted < 7;
+    ASSERT_EQ(files("zkrecipes-saved."), looks_like_a_backup ? 1U : 0U);
+    if (looks_like_a_backup) {
+      EXPECT_EQ(files("snapshot."), 1 - deleted % 2);
+      for (const auto& name : names) fs::remove(directory / name);
+      fs::rename(directory / "zkrecipes-saved.snapshot.4", directory / "snapshot.4");
+    }
+    const auto two = server::start(options);
+    ASSERT_TRUE(two) << two.error().message();
+    raw_client client(two->port());
+    client.greet();
+    for (const auto& path : written) EXPECT_EQ(exists(client, path), errc::ok) << path;
+  }
+}
+
+TEST_F(durable_server, does_not_override_a_backup_that_has_a_part_of_its_current_log) {
+  std::optional one = server::start(options).value();
+  raw_client client(one->port());
+  client.greet();
+  EXPECT_EQ(create(client, "/saved"), errc::ok);
+  std::filesystem::copy(folder / "data", folder / "copy", std::filesystem::copy_options::recursive);
+  EXPECT_EQ(create(client, "/later"), errc::ok);
+  std::filesystem::rename(folder / "data", folder / "old");
+  std::filesystem::rename(folder / "copy", folder / "data");
+  one.reset();
+
+  const server two = server::start(options).value();
+  raw_client next(two.port());
+  next.greet();
+  EXPECT_EQ(exists(next, "/saved"), errc::ok);
+  EXPECT_EQ(exists(next, "/later"), errc::no_node);
 }
 
 TEST_F(durable_server, has_its_folder_for_itself) {

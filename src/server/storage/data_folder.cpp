@@ -12,7 +12,6 @@ namespace {
 
 // Not "log." and "snapshot." in front: Apache would take such a file for a log or a snapshot.
 constexpr std::string_view temporary_prefix = "zkrecipes-new.";
-constexpr std::string_view aside_prefix = "zkrecipes-torn.";
 constexpr std::string_view lock_name = "zkrecipes-lock";
 
 std::string name_of(std::string_view kind, std::int64_t zxid) {
@@ -107,11 +106,11 @@ result<std::vector<std::unique_ptr<folder_lock>>> data_folder::lock() const {
   return locks;
 }
 
-result<std::string> data_folder::name_aside(const std::string& path) const {
+result<std::string> data_folder::name_aside(const std::string& path, std::string_view prefix) const {
   const std::string directory = path.substr(0, path.rfind('/'));
   const auto taken = files_->list(directory);
   if (!taken) return taken.error();
-  const std::string wanted = prefixed(aside_prefix, path);
+  const std::string wanted = prefixed(prefix, path);
   std::string name = wanted;
   const auto is_taken = [&] {
     return std::find(taken->begin(), taken->end(), name.substr(directory.size() + 1)) != taken->end();

@@ -43,7 +43,7 @@ class data_folder {
   /// Keeps other servers out, of ours at least: Apache's take no lock.
   result<std::vector<std::unique_ptr<folder_lock>>> lock() const;
   /// A name for what is taken out of service: next to `path`, says so, is free, and looks like neither log nor snapshot.
-  result<std::string> name_aside(const std::string& path) const;
+  result<std::string> name_aside(const std::string& path, std::string_view prefix = "zkrecipes-torn.") const;
   /// Removes what a server that ended in the middle of a snapshot or a new log left.
   result<void> remove_leftovers() const;
 

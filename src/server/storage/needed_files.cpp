@@ -1,5 +1,7 @@
 #include "server/storage/needed_files.hpp"
 
+#include <algorithm>
+
 namespace zkr::backend {
 namespace {
 
@@ -46,6 +48,13 @@ result<void> needed_files::check() const {
     if (files_.current_size(path).value_or(known.size) < known.size) return changed_file(path);
   }
   return {};
+}
+
+bool needed_files::ends_with(const std::string& path) const {
+  const auto size = files_.current_size(path);
+  const std::lock_guard lock(mutex_);
+  const auto newest = std::ranges::max_element(by_path_, {}, [](const auto& one) { return one.second.last; });
+  return newest != by_path_.end() && newest->first == path && size == newest->second.size;
 }
 
 }  // namespace zkr::backend

@@ -26,6 +26,8 @@ class needed_files {
   void add_snapshot(const std::string& path, std::int64_t zxid);
   /// Fails if one of the files is missing or has shrunk.
   [[nodiscard]] result<void> check() const;
+  /// Whether `path` is the file with the last transaction, and still has the size that the server gave it.
+  [[nodiscard]] bool ends_with(const std::string& path) const;
 
  private:
   struct extent {

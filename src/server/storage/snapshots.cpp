@@ -6,12 +6,25 @@
 #include "server/storage/snapshot.hpp"
 
 namespace zkr::backend {
+namespace {
 
-result<void> save_snapshot(const data_folder& to, const database& state) {
-  const auto made = to.make(to.snapshots(), to.snapshot_path(state.last_zxid()),
-                            [&](file& fresh) { return write_snapshot(fresh, state); });
+result<void> save_snapshot_as(const data_folder& to, const std::string& path, const database& state) {
+  const auto made = to.make(to.snapshots(), path, [&](file& fresh) { return write_snapshot(fresh, state); });
   if (!made) return made.error();
   return {};
+}
+
+}  // namespace
+
+result<void> save_snapshot(const data_folder& to, const database& state) {
+  return save_snapshot_as(to, to.snapshot_path(state.last_zxid()), state);
+}
+
+result<std::string> save_snapshot_aside(const data_folder& to, const database& state) {
+  auto path = to.name_aside(to.snapshot_path(state.last_zxid()), "zkrecipes-saved.");
+  if (!path) return path;
+  if (auto failed = save_snapshot_as(to, *path, state); !failed) return std::move(failed).error();
+  return path;
 }
 
 result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid) {

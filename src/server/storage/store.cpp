@@ -1,5 +1,6 @@
 #include "server/storage/store.hpp"
 
+#include <fmt/format.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -20,8 +21,6 @@ error replaced_lock(const std::string& directory) {
   return error(errc::io_error, "check", directory,
                "the directory or its lock file was deleted or replaced while the server used it");
 }
-
-bool holds_any(const result<std::vector<data_file>>& listed) { return !listed || !listed->empty(); }
 
 }  // namespace
 
@@ -99,19 +98,32 @@ result<void> store::rescue(const database& state) {
   if (auto made = data_folder::open(*files_, options_.data_dir, options_.log_dir); !made)
     return std::move(made).error();
   // The path may lead to a new directory by now, which another server uses or which holds a restored backup.
-  const bool is_new = files_->lock(folder_.lock_path()).has_value();
+  const bool lost_lock = !locks_.front()->is_in_place();
   locks_.clear();
   auto locks = folder_.lock();
   if (!locks) return std::move(locks).error();
   locks_ = *std::move(locks);
-  const bool has_logs = folder_.logs() == folder_.snapshots() && holds_any(folder_.list_logs());
-  if (is_new && (has_logs || holds_any(folder_.list_snapshots()))) {
-    return error(
-        errc::io_error, "save", folder_.snapshots(),
-        "the directory has lost the server's lock file, so its files may be a restored backup; they are unchanged");
+  if (lost_lock && may_hold_backup()) {
+    const auto aside = save_snapshot_aside(folder_, state);
+    if (!aside) return aside.error();
+    return error(errc::io_error, "save", folder_.snapshots(),
+                 fmt::format("the directory has lost the server's lock file, and its files may be a restored backup, "
+                             "so they are unchanged. The server's znodes are in {}. To start with those znodes, move "
+                             "all snapshots and logs away, and rename that file to {}",
+                             *aside, folder_.snapshot_path(state.last_zxid())));
   }
   if (auto failed = save_snapshot(folder_, state); !failed) return failed;
   return set_damaged_logs_aside(folder_, state.last_zxid());
+}
+
+bool store::may_hold_backup() const {
+  if (folder_.logs() == folder_.snapshots()) {
+    const auto logs = folder_.list_logs();
+    // Files that end with the server's last transaction hold no older state that a snapshot could override.
+    if (!logs || !logs->empty()) return !logs || !needed_.ends_with(logs->back().path);
+  }
+  const auto snapshots = folder_.list_snapshots();
+  return !snapshots || !snapshots->empty();
 }
 
 void store::append(const transaction& what) {

@@ -61,6 +61,7 @@ class store final : public journal {
   /// After `stop`: returns why the files may lack acknowledged transactions, so that the caller can save them from memory.
   [[nodiscard]] std::optional<error> why_incomplete() const;
   /// After `stop`: saves a snapshot, and sets aside the damaged logs that it replaces, so that the next start succeeds.
+  /// If the directory may hold a restored backup, it saves the snapshot under a name that no start reads, and fails.
   result<void> rescue(const database& state);
 
   /// From now on a start finds this state, whatever the files held: its snapshot is on the disk when this returns. What
@@ -96,6 +97,7 @@ class store final : public journal {
   void fail(error why, bool is_incomplete);
   /// Fails if a needed file has changed, or if a directory is no longer the one that this store has locked.
   [[nodiscard]] result<void> check_files() const;
+  [[nodiscard]] bool may_hold_backup() const;
 
   std::unique_ptr<file_system> files_;
   const store_options options_;

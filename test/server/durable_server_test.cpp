@@ -299,10 +299,46 @@ TEST_F(durable_server, does_not_override_a_backup_that_has_a_part_of_its_current
   one.reset();
 
   const server two = server::start(options).value();
+  EXPECT_THAT(two.recovery().notes, ::testing::ElementsAre(HasSubstr("zkrecipes-saved.snapshot.3 holds")));
   raw_client next(two.port());
   next.greet();
   EXPECT_EQ(exists(next, "/saved"), errc::ok);
   EXPECT_EQ(exists(next, "/later"), errc::no_node);
+}
+
+TEST_F(durable_server, does_not_mix_its_znodes_with_a_longer_log_that_is_copied_over_its_own) {
+  namespace fs = std::filesystem;
+  const char* const saved[] = {"/0", "/1", "/2", "/3"};
+  {
+    const server earlier = server::start(options).value();
+    raw_client client(earlier.port());
+    client.greet();
+    for (const char* path : saved) EXPECT_EQ(create(client, path), errc::ok);
+  }
+  fs::rename(folder / "data", folder / "backup");
+  {
+    const server one = server::start(options).value();
+    raw_client client(one.port());
+    client.greet();
+    EXPECT_EQ(create(client, "/live"), errc::ok);
+    fs::copy(folder / "backup", folder / "data", fs::copy_options::recursive | fs::copy_options::overwrite_existing);
+    client.send(wire::create_request{wire::opcode::create, "/late", "data", open_acl(), 0});
+    EXPECT_TRUE(client.is_closed());
+  }
+  EXPECT_EQ(files("zkrecipes-saved."), 1U);
+  const server two = server::start(options).value();
+  raw_client client(two.port());
+  client.greet();
+  for (const char* path : saved) EXPECT_EQ(exists(client, path), errc::ok) << path;
+  EXPECT_EQ(exists(client, "/live"), errc::no_node);
+}
+
+TEST_F(durable_server, keeps_a_second_server_out_after_its_lock_file_was_deleted) {
+  const server one = server::start(options).value();
+  std::filesystem::remove(folder / "data" / "version-2" / "zkrecipes-lock");
+  const auto two = server::start(options);
+  ASSERT_FALSE(two);
+  EXPECT_THAT(two.error().message(), HasSubstr("another server is using"));
 }
 
 TEST_F(durable_server, has_its_folder_for_itself) {

@@ -45,7 +45,7 @@ class folder_lock {
  public:
   virtual ~folder_lock() = default;
 
-  /// Whether the locked file still has its path. If not, the lock keeps nobody out of the directory at that path.
+  /// Whether the locked file still has its path. If not, another server may be able to lock the directory at that path.
   [[nodiscard]] virtual bool is_in_place() const { return true; }
 
  protected:

@@ -80,7 +80,8 @@ class posix_file final : public file {
 
 class posix_lock final : public folder_lock {
  public:
-  posix_lock(descriptor held, std::string path) : held_(std::move(held)), path_(std::move(path)) {}
+  posix_lock(descriptor directory, descriptor held, std::string path)
+      : directory_(std::move(directory)), held_(std::move(held)), path_(std::move(path)) {}
 
   [[nodiscard]] bool is_in_place() const override {
     struct ::stat held {};
@@ -90,6 +91,7 @@ class posix_lock final : public folder_lock {
   }
 
  private:
+  descriptor directory_;
   descriptor held_;
   std::string path_;
   const descriptor start_ = open_working_directory();
@@ -154,13 +156,15 @@ class posix_file_system final : public file_system {
   }
 
   result<std::unique_ptr<folder_lock>> lock(const std::string& path) override {
+    const error in_use(errc::io_error, "lock", path, "another server is using this directory");
+    // The lock on the directory outlasts a deletion of the file. NFS cannot lock a directory, so other errors are ignored.
+    const std::string parent = path.substr(0, path.rfind('/') + 1) + ".";
+    descriptor directory(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (directory && ::flock(directory.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return in_use;
     descriptor held(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
     if (!held) return failure("open", path);
-    if (::flock(held.get(), LOCK_EX | LOCK_NB) != 0) {
-      if (errno != EWOULDBLOCK) return failure("lock", path);
-      return error(errc::io_error, "lock", path, "another server is using this directory");
-    }
-    return std::unique_ptr<folder_lock>(std::make_unique<posix_lock>(std::move(held), path));
+    if (::flock(held.get(), LOCK_EX | LOCK_NB) != 0) return errno == EWOULDBLOCK ? in_use : failure("lock", path);
+    return std::unique_ptr<folder_lock>(std::make_unique<posix_lock>(std::move(directory), std::move(held), path));
   }
 
  private:

@@ -8,6 +8,8 @@
 namespace zkr::backend {
 namespace {
 
+constexpr std::string_view saved_prefix = "zkrecipes-saved.";
+
 result<void> save_snapshot_as(const data_folder& to, const std::string& path, const database& state) {
   const auto made = to.make(to.snapshots(), path, [&](file& fresh) { return write_snapshot(fresh, state); });
   if (!made) return made.error();
@@ -21,10 +23,18 @@ result<void> save_snapshot(const data_folder& to, const database& state) {
 }
 
 result<std::string> save_snapshot_aside(const data_folder& to, const database& state) {
-  auto path = to.name_aside(to.snapshot_path(state.last_zxid()), "zkrecipes-saved.");
+  auto path = to.name_aside(to.snapshot_path(state.last_zxid()), saved_prefix);
   if (!path) return path;
   if (auto failed = save_snapshot_as(to, *path, state); !failed) return std::move(failed).error();
   return path;
+}
+
+std::vector<std::string> snapshots_aside(const data_folder& in) {
+  std::vector<std::string> paths;
+  for (const auto& name : in.files().list(in.snapshots()).value_or(std::vector<std::string>())) {
+    if (name.starts_with(saved_prefix)) paths.push_back(fmt::format("{}/{}", in.snapshots(), name));
+  }
+  return paths;
 }
 
 result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid) {

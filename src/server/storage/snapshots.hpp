@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "server/state/database.hpp"
 #include "server/storage/data_folder.hpp"
@@ -14,6 +15,9 @@ result<void> save_snapshot(const data_folder& to, const database& state);
 
 /// Writes a snapshot of this state under a name that a starting server ignores, and returns its path.
 result<std::string> save_snapshot_aside(const data_folder& to, const database& state);
+
+/// Returns the paths of the snapshots that `save_snapshot_aside` has written.
+[[nodiscard]] std::vector<std::string> snapshots_aside(const data_folder& in);
 
 /// Makes a snapshot as of `zxid` out of the files: of the snapshot before it and the logs since, which must be complete.
 /// The state is a copy of its own, so the service goes on meanwhile, and the snapshot is exact; that it can be made shows

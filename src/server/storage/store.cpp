@@ -22,6 +22,14 @@ error replaced_lock(const std::string& directory) {
                "the directory or its lock file was deleted or replaced while the server used it");
 }
 
+// A start would apply the later transactions of such files to the server's snapshot, and so mix two histories.
+bool reaches_beyond(const data_folder& folder, std::int64_t zxid) {
+  database copy;
+  load_options options;
+  options.at_ends = load_options::ends::foresee;
+  return load(folder, copy, options) && copy.last_zxid() > zxid;
+}
+
 }  // namespace
 
 result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, store_options options, database& into) {
@@ -38,6 +46,12 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   if (!report) return std::move(report).error();
   opened->report_ = *std::move(report);
   if (opened->report_.incomplete_until) opened->report_.notes.push_back(opened->report_.fuzzy_warning());
+  for (const auto& path : snapshots_aside(opened->folder_)) {
+    opened->report_.notes.push_back(
+        fmt::format("{} holds the znodes of an earlier run, which the server has not loaded; delete the file if you "
+                    "do not need them",
+                    path));
+  }
   // A log alone says nothing: what it is to be applied to comes first.
   const bool saves = opened->report_.fresh || opened->report_.lacked_acls;
   if (saves) {
@@ -103,12 +117,12 @@ result<void> store::rescue(const database& state) {
   auto locks = folder_.lock();
   if (!locks) return std::move(locks).error();
   locks_ = *std::move(locks);
-  if (lost_lock && may_hold_backup()) {
+  if ((lost_lock && may_hold_backup()) || reaches_beyond(folder_, state.last_zxid())) {
     const auto aside = save_snapshot_aside(folder_, state);
     if (!aside) return aside.error();
     return error(errc::io_error, "save", folder_.snapshots(),
-                 fmt::format("the directory has lost the server's lock file, and its files may be a restored backup, "
-                             "so they are unchanged. The server's znodes are in {}. To start with those znodes, move "
+                 fmt::format("the files in the directory may be a restored backup, so they are unchanged. "
+                             "The server's znodes are in {}. To start with those znodes, move "
                              "all snapshots and logs away, and rename that file to {}",
                              *aside, folder_.snapshot_path(state.last_zxid())));
   }

@@ -82,6 +82,22 @@ TEST(followed_servers, are_those_that_the_ensemble_names) {
   EXPECT_TRUE(there.exists("/app/x"));
 }
 
+TEST(followed_servers, do_not_keep_the_threads_of_a_destroyed_client) {
+  auto zookeeper = server::start({.tick_time = 50ms}).value();
+  std::weak_ptr<runtime> threads;
+  {
+    client_options options{
+        .hosts = zookeeper.connect_string(), .follow_servers = true, .transport = client_transport::native};
+    threads = options.runtime = runtime::create();
+    auto zk = client::connect(options).value();
+    std::atomic<bool> reported = false;
+    // The subscription starts on the client's strand after the follower has set its timer.
+    const auto watching = zk.watch("/", [&](const node_change&) { reported = true; });
+    ASSERT_TRUE(eventually([&] { return reported.load(); }));
+  }
+  EXPECT_TRUE(eventually([&] { return threads.expired(); }));
+}
+
 TEST(changed_servers, requests_wait_for_the_new_server_and_none_is_lost) {
   auto zookeeper = server::start({.tick_time = 200ms}).value();
   auto zk = client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 4s}).value();

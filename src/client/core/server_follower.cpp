@@ -63,7 +63,10 @@ class server_follower final : public session_listener, public std::enable_shared
     send(*client, one, {}, {.where = client->inner_strand(), .internal = true}, {});
     if (std::exchange(waits_, true)) return;
     auto& clock = client->runtime().clock();
-    clock.schedule(clock.now() + between_looks, [weak = weak_from_this(), strand = client->inner_strand()] {
+    // A timer that owned the strand would keep the runtime's threads alive after the client has ended.
+    clock.schedule(clock.now() + between_looks, [weak = weak_from_this(), on = std::weak_ptr(client->inner_strand())] {
+      const auto strand = on.lock();
+      if (!strand) return;
       strand->run([weak] {
         const auto self = weak.lock();
         if (!self) return;

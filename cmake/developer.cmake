@@ -5,7 +5,9 @@ include(CheckLinkerFlag)
 
 set(ZKRECIPES_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, 'address,undefined' or 'thread'")
 set(ZKRECIPES_SANITIZE_OPTIMIZATION -O1 CACHE STRING "Optimization level of the libraries in a sanitizer build")
-option(ZKRECIPES_QUICK_TOOL "Compile the commands of zkr with -O1" OFF)
+option(ZKRECIPES_QUICK_TOOL "Compile the commands of zkr with -Og" OFF)
+option(ZKRECIPES_UNITY_GROUPS "Divide a unity build into fixed groups instead of batches; see zkr_unity_group" OFF)
+option(ZKRECIPES_DEMO_ONLY "Leave out the recipes and commands that scripts/demo does not use" OFF)
 
 add_compile_options(
   -Wall
@@ -24,6 +26,11 @@ add_compile_options(
   $<$<CXX_COMPILER_ID:GNU>:-Wduplicated-cond>
   $<$<CXX_COMPILER_ID:GNU>:-Wlogical-op>
   $<$<CXX_COMPILER_ID:Clang>:-Wimplicit-fallthrough>)
+
+# Below -O2, GCC takes checked uses of a result for uninitialized reads. The release build keeps that warning.
+if(ZKRECIPES_QUICK_TOOL)
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+endif()
 
 # The standard library checks indexes, and optionals that are read: in the presets dev, asan and tsan.
 add_compile_definitions($<$<CONFIG:Debug>:_GLIBCXX_ASSERTIONS>)
@@ -53,6 +60,9 @@ endif()
 
 # Without a timestamp in clang's precompiled headers, ccache can reuse the objects that depend on them.
 add_compile_options("$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
+
+# GCC compiles a large file faster if it collects its garbage less often. The value is in KiB.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
 
 # Faster builds where the tools are there; nothing depends on them.
 find_program(ZKRECIPES_CCACHE ccache)

@@ -3,7 +3,7 @@
 #   A GoogleTest program; each of its tests is a ctest of its own, in test/unit/wire named unit.wire.<suite>.<test> and
 #   labelled unit. TIMEOUT bounds one test (60 s) and is scaled by ZKRECIPES_TEST_TIME_FACTOR, which the test sees as
 #   ZKR_TEST_TIME_FACTOR in its environment. ONE_THREAD: it has no more; there is nothing in it for the thread sanitizer.
-#   LIBZOOKEEPER: it is about that transport (docs/transports.md); all others hold for each, and run with this build's,
+#   LIBZOOKEEPER: it is about that transport (docs/client/transports.md); all others hold for each, and run with this build's,
 #   ZKRECIPES_TEST_TRANSPORT. FRESH: each test wants a process in which nothing has happened yet.
 #
 #   A build without libzookeeper leaves out the LIBZOOKEEPER programs. It reports any other test as skipped if the test fails because
@@ -95,4 +95,19 @@ function(zkr_add_test name)
       ENVIRONMENT "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}"
       ENVIRONMENT_MODIFICATION "ZKRECIPES_TRANSPORT=set:${transport}"  # a list would be taken apart on the way
       ${arg_PROPERTIES})
+endfunction()
+
+# zkr_add_unittest(<test name> <script> [SYSTEM_PYTHON] [<argument>…])
+#
+#   A Python script that calls unittest.main(). It is reported as skipped if it skips all its tests. SYSTEM_PYTHON: it needs modules
+#   from Debian's packages, such as kazoo.
+function(zkr_add_unittest name script)
+  cmake_parse_arguments(PARSE_ARGV 2 arg SYSTEM_PYTHON "" "")
+  set(python Python3::Interpreter)
+  if(arg_SYSTEM_PYTHON)
+    set(python /usr/bin/python3)
+  endif()
+  add_test(NAME ${name} COMMAND ${python} -B "${PROJECT_SOURCE_DIR}/test/support/run_unittest.py" "${CMAKE_CURRENT_SOURCE_DIR}/${script}"
+                                ${arg_UNPARSED_ARGUMENTS})
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()

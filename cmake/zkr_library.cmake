@@ -29,6 +29,7 @@ function(zkr_add_library target name)
     configure_file("${PROJECT_SOURCE_DIR}/cmake/exported.map.in" "${symbols}" @ONLY)
     set_target_properties(${target} PROPERTIES LINK_DEPENDS "${symbols}")
     target_link_options(${target} PRIVATE "LINKER:--version-script=${symbols}" LINKER:--no-undefined)
+    target_link_options(${target} PRIVATE LINKER:-z,nodelete)  # A name lookup cannot be interrupted, so it can outlast dlclose.
     if(ZKRECIPES_LINKS_WITH_MOLD)
       target_link_options(${target} PRIVATE -fuse-ld=bfd)  # of patterns that match, mold takes the first and ld the last
     endif()
@@ -53,4 +54,21 @@ endfunction()
 # Our own private headers are included as "core/x.hpp" (below src) and "recipes/x/y.hpp" (below the project).
 function(zkr_private_includes target)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/src" "${PROJECT_SOURCE_DIR}")
+endfunction()
+
+# zkr_unity_group(<target> <name>)
+#   If ZKRECIPES_UNITY_GROUPS is on, a unity build compiles the sources that the target has gained since the last call as one file.
+#   Unlike a batch, such a group stays the same if other groups are left out, so ccache shares it between the demo and the tests.
+function(zkr_unity_group target name)
+  if(NOT ZKRECIPES_UNITY_GROUPS)
+    return()
+  endif()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  get_target_property(sources ${target} SOURCES)
+  foreach(source IN LISTS sources)
+    get_source_file_property(group "${source}" TARGET_DIRECTORY ${target} UNITY_GROUP)
+    if(NOT group)
+      set_source_files_properties("${source}" TARGET_DIRECTORY ${target} PROPERTIES UNITY_GROUP ${name})
+    endif()
+  endforeach()
 endfunction()

@@ -49,7 +49,7 @@ foreach(name IN ITEMS coroutine coroutine_lock coroutine_watch)
   target_compile_options(example_${name} PRIVATE $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>)
 endforeach()
 
-# A recipe of the user's own, and its simulation; shown in docs/own_recipe.md, run by test/sim.
+# A recipe of the user's own, and its simulation; shown in docs/recipes/own_recipe.md, run by test/sim.
 add_executable(example_once_simulation my_recipe/once.cpp my_recipe/once_simulation.cpp)
 set_target_properties(example_once_simulation PROPERTIES CXX_EXTENSIONS OFF)
 target_include_directories(example_once_simulation PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")

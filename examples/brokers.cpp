@@ -1,5 +1,5 @@
 // brokers HOSTS watch | brokers HOSTS register ID PORT: follows the brokers of a cluster, or is one of them.
-// See docs/tutorial_brokers.md.
+// See docs/getting_started/tutorial_brokers.md.
 #include <cstdint>
 #include <future>
 #include <iostream>

@@ -1,5 +1,5 @@
 // cluster HOSTS broker ID PORT | cluster HOSTS route PARTITION: a small Kafka-style cluster. Its brokers register, share the
-// partitions of a topic, and follow a live configuration. See docs/tutorial_cluster.md.
+// partitions of a topic, and follow a live configuration. See docs/getting_started/tutorial_cluster.md.
 #include <charconv>
 #include <chrono>
 #include <csignal>

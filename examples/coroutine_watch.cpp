@@ -4,7 +4,7 @@
 #include <zkrecipes/asio.hpp>
 #include <zkrecipes/client.hpp>
 
-// Include asio after the standard library; see docs/asio.md.
+// Include asio after the standard library; see docs/client/asio.md.
 #include <asio/co_spawn.hpp>
 #include <asio/io_context.hpp>
 #include <asio/use_awaitable.hpp>

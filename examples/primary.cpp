@@ -1,4 +1,4 @@
-// primary HOSTS NAME: one replica of a service that has a single primary. See docs/tutorial_primary.md.
+// primary HOSTS NAME: one replica of a service that has a single primary. See docs/getting_started/tutorial_primary.md.
 #include <chrono>
 #include <iostream>
 #include <string>

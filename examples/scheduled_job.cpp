@@ -21,6 +21,7 @@ int main(int argc, char** argv) try {
   const auto work = [&](zkr::job_run& run) {  // throws if it fails
     std::cout << "working, attempt " << run.attempt() << '\n';
     if (++runs == 2) shutdown.request_stop();
+    return zkr::work_outcome::done;
   };
   const auto ended = job.run(work, {.stop = shutdown.get_token()});
   if (ended.error().code() != zkr::errc::cancelled) ended.value();

@@ -99,7 +99,9 @@ start_bundled() {
   servers=$(sed -n 's/^listening on //p' "$folder/server.log")
 }
 
-serves() { gone "$server_pid" || "$zkr" --servers "$servers" --timeout 1s ls / >/dev/null 2>&1; }
+serves() {
+  gone "$server_pid" || (exec 3<>"/dev/tcp/${servers/://}" && printf srvr >&3 && timeout 1 grep -q '^Mode: ' <&3) 2>/dev/null
+}
 
 start_apache() {
   local port tries

@@ -20,6 +20,24 @@ configure_and_build() {
   shift
   # One clone's objects serve another one.
   export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros
+  export NINJA_STATUS=${NINJA_STATUS-'[%f/%t, %e s] '}
   cmake --preset "$preset" || return
   cmake --build --preset "$preset" --parallel "$(nproc)" ${1:+--target "$@"}
+}
+
+# Prints the mirror from which this system gets the packages of its own Debian release.
+debian_mirror() {
+  local release
+  release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+  # shellcheck disable=SC2016  # apt expands it
+  apt-get indextargets --no-release-info --format '$(REPO_URI)' "Release: $release" 'Component: main' 'Created-By: Packages' | sed -n 1p
+}
+
+# Makes the tests use the ZooKeeper from `scripts/setup --apache`, unless ZKRECIPES_ZOOKEEPER names another one.
+choose_zookeeper() {
+  if [[ -z ${ZKRECIPES_ZOOKEEPER-} && -d $root/build/zookeeper/lib ]]; then export ZKRECIPES_ZOOKEEPER=$root/build/zookeeper; fi
+  if [[ ${ZKRECIPES_ZOOKEEPER:-system} != system && -d $ZKRECIPES_ZOOKEEPER ]]; then ZKRECIPES_ZOOKEEPER=$(realpath "$ZKRECIPES_ZOOKEEPER"); fi
+  local version
+  version=$(PYTHONPATH=$root/test/support python3 -B -c 'import servers; print(servers.apache_version())') || return
+  say "the tests use Apache ZooKeeper $version (${ZKRECIPES_ZOOKEEPER:-system})"
 }

@@ -3,7 +3,7 @@
 
 if(ZKRECIPES_SANITIZE STREQUAL "thread")
   # Real clients, servers and recipes on several threads.
-  set(quick_programs faults_client faults_leases faults_watches recipes_any_server recipes_bundled_server recipes_samples)
+  set(quick_programs faults_client faults_leases faults_watches host_programs recipes_any_server recipes_bundled_server recipes_samples)
 else()
   # Code that parses bytes from outside, and objects that end while callbacks are pending.
   set(quick_programs
@@ -17,6 +17,7 @@ else()
       fuzz_sasl
       fuzz_snapshot
       fuzz_zoo_cfg
+      host_programs
       recipes_any_server
       recipes_bundled_server
       recipes_parsers

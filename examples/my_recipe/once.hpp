@@ -2,7 +2,7 @@
 
 #include <zkrecipes/recipes/machine.hpp>
 
-// A custom recipe that uses only the public headers of zkrecipes. See docs/own_recipe.md.
+// A custom recipe that uses only the public headers of zkrecipes. See docs/recipes/own_recipe.md.
 namespace my {
 
 /// Assigns a job at most once: among all processes that ever ask for the job, only one gets it.

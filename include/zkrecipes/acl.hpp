@@ -3,12 +3,14 @@
 /// @file
 /// Access control lists (ACLs), permissions and authenticated identities.
 ///
-/// docs/security.md explains how to use them.
+/// docs/client/security.md explains how to use them.
 
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "zkrecipes/language_check.hpp"
 
 namespace zkr {
 

@@ -4,7 +4,7 @@
 /// The asynchronous operations with Asio completion tokens, including C++20 coroutines.
 ///
 /// This header needs standalone Asio 1.22 or later, or Boost.Asio (see asio_library.hpp). The rest of the public API
-/// does not depend on it. See docs/asio.md.
+/// does not depend on it. See docs/client/asio.md.
 
 #include <concepts>
 #include <functional>

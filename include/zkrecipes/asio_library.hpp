@@ -10,6 +10,8 @@
 // must be visible in every source file of a program.
 #include <memory>
 
+#include "zkrecipes/language_check.hpp"
+
 #ifdef ZKRECIPES_BOOST_ASIO
 #include <boost/asio/associated_allocator.hpp>
 #include <boost/asio/associated_cancellation_slot.hpp>

@@ -5,6 +5,8 @@
 
 #include <cstddef>
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr {
 
 /// The features that a client's transport supports, as returned by operations::capabilities().

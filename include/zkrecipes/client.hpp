@@ -11,7 +11,7 @@ namespace zkr {
 /// A ZooKeeper client. It has one session at a time, and by default opens a new one when the session expires.
 ///
 /// Create a client with connect(). It inherits create, get, set and the other znode operations from zkr::operations. A
-/// client can be moved but not copied, and its destructor closes it. See docs/client.md for an introduction.
+/// client can be moved but not copied, and its destructor closes it. See docs/client/client.md for an introduction.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. Do not move or destroy a client while another thread uses that object.
@@ -30,7 +30,7 @@ class client : public operations {
   /// - `cancelled`: a stop was requested.
   /// - `auth_failed`: a certificate or the credentials were rejected. The message gives the reason.
   /// - `unsupported`: TLS was requested, but the program is not linked with it. Or `close_on_crash` is set, and the
-  ///   companion process cannot run; see docs/failover.md.
+  ///   companion process cannot run; see docs/operating/failover.md.
   /// - `invalid_state`: another client has locked `session_file`.
   /// - `io_error`: `session_file` cannot be used, or the system lacks the resources for the client or its companion process.
   /// @par Blocking
@@ -44,9 +44,10 @@ class client : public operations {
   client() noexcept = default;
   /// Takes over another client's session and leaves that client empty.
   client(client&&) noexcept = default;
-  /// Closes this client, then takes over the session of `other`.
+  /// Ends this client as the destructor does, then takes over the session of `other`.
   client& operator=(client&& other) noexcept;
-  /// Closes the client. See close().
+  /// Closes the client as close() does, and waits for its callbacks on the library's threads. Afterwards, those threads
+  /// run none of its callbacks, and it never calls an executor again. docs/client/process.md has the whole rule.
   ~client();
 
   /// Replaces the list of servers.
@@ -91,7 +92,7 @@ class client : public operations {
   /// Closes the session. All pending operations fail with errc::closed.
   ///
   /// The client first stores the checkpoints, tasks and results that recipes have accepted, for at most half of
-  /// client_options::close_timeout. Pending operations can still succeed during that time. See docs/recipes.md.
+  /// client_options::close_timeout. Pending operations can still succeed during that time. See docs/recipes/recipes.md.
   ///
   /// The function returns within client_options::close_timeout, and you may call it from any thread, including a
   /// callback. If the client is connected, the session's ephemeral znodes are gone when it returns. Calling it again

@@ -44,7 +44,7 @@ enum class missing_chroot {
   fail,   ///< The client fails with errc::no_chroot.
   create  ///< The client creates the chroot and its parents.
 };
-/// Selects the implementation of the ZooKeeper protocol. See docs/transports.md.
+/// Selects the implementation of the ZooKeeper protocol. See docs/client/transports.md.
 enum class client_transport {
   native,       ///< The implementation in this library.
   libzookeeper  ///< Apache ZooKeeper's C client library.
@@ -85,7 +85,7 @@ struct client_options {
   missing_chroot chroot = missing_chroot::fail;  ///< What the client does if the chroot does not exist.
   std::vector<auth_entry> auth = {};  ///< Credentials that the client sends on every connection before any operation.
   /// TLS settings. If they are unset, the connection is not encrypted. TLS requires the native transport and the
-  /// `zkrecipes_tls` library. See docs/security.md.
+  /// `zkrecipes_tls` library. See docs/client/security.md.
   std::optional<tls_options> tls = std::nullopt;
   /// Credentials for SASL DIGEST-MD5 authentication. They require the native transport.
   std::optional<login_options> login = std::nullopt;
@@ -106,23 +106,26 @@ struct client_options {
   /// request fails with errc::too_large. A server closes the connection if a request exceeds its `jute.maxbuffer`
   /// (1 MiB by default). The libzookeeper transport never sends more than the default.
   std::size_t max_request_bytes = 1'048'575;
-  /// How long client::close() and the destructor wait for the server to close the session.
+  /// How long client::close() and the destructor wait for the server to close the session. This value, or 2 s if that
+  /// is more, also bounds the destructor's wait for callbacks, and the wait of stopped `run` loops for a silent server.
   duration close_timeout = std::chrono::seconds(2);
 
   /// The servers' `tickTime`, if you know it. If it is at most a quarter of the negotiated session timeout, the client
   /// renews its lease twice as often, so more of the lease remains at any time. The client trusts this value without
-  /// checking it. See docs/leases.md.
+  /// checking it, and needs no other way to learn that the timeout has the two ticks that a lock needs on an ensemble.
+  /// See docs/recipes/leases.md.
   time_limit tick_time = std::nullopt;
   /// The servers' `syncLimit` x `tickTime`, if you know it. If it is at most half the negotiated session timeout, a
   /// lease renewal takes one transaction instead of two. The client trusts this value without checking it.
   time_limit follower_timeout = std::nullopt;
   /// Safety margin that is subtracted from every lease to allow for clocks that run at different rates. It must be less
-  /// than `session_timeout`. The default, which is also the minimum, is a tenth of the session timeout.
+  /// than `session_timeout`. The default, which is also the minimum, is a tenth of the session timeout. From about half
+  /// of that timeout on, no lease could be renewed, and acquisitions fail with errc::invalid_argument.
   time_limit lease_margin = std::nullopt;
-  /// How long before the lease ends grant::at_risk() fires. The default is a tenth of the session timeout.
-  ///
-  /// If less than this time (or less than a tenth of the session timeout, whichever is shorter) remains of the lease,
-  /// the client waits for one more renewal before it returns a newly acquired lock or leadership.
+  /// How long before the lease ends grant::at_risk() fires. The default is a tenth of the session timeout. The client
+  /// limits it to about 0.35 of that timeout, so that a healthy holder is never at risk.
+  /// If the lease would fall below this time before it can be renewed, the client waits for that renewal before it
+  /// returns a newly acquired lock or leadership.
   time_limit warn_before = std::nullopt;
 
   /// The executor on which handlers and watches run. If it is null, they run on the runtime's dispatch thread. The
@@ -146,7 +149,7 @@ struct client_options {
 
   /// If true, a companion process closes the session as soon as this process has died, so that its locks and leaderships
   /// pass to others within milliseconds instead of after the session timeout. It cannot be combined with `resume`. See
-  /// docs/failover.md.
+  /// docs/operating/failover.md.
   bool close_on_crash = false;
   /// How long the session of a dead process stays open before `close_on_crash` or `session_file` closes it. Use a delay if
   /// requests of the dead process may still reach a resource that cannot check fencing tokens. It must be less

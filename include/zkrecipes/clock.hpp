@@ -5,6 +5,8 @@
 
 #include <chrono>
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr {
 
 /// The type of all durations in the library.

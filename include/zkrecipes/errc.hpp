@@ -3,9 +3,11 @@
 /// @file
 /// The error codes.
 ///
-/// docs/errors.md explains how to handle errors.
+/// docs/client/errors.md explains how to handle errors.
 
 #include <string_view>
+
+#include "zkrecipes/language_check.hpp"
 
 namespace zkr {
 

@@ -3,7 +3,7 @@
 /// @file
 /// The error type, and the exceptions that result::value() throws.
 ///
-/// docs/errors.md explains how to handle errors.
+/// docs/client/errors.md explains how to handle errors.
 
 #include <cstddef>
 #include <memory>
@@ -23,7 +23,7 @@ namespace zkr {
 enum class outcome {
   not_applied,  ///< The write was not applied and never will be.
   /// The write may have been applied, or may still be applied later. Reading the znode does not settle this, because
-  /// the write can arrive after the read. See docs/errors.md for how to retry safely.
+  /// the write can arrive after the read. See docs/client/errors.md for how to retry safely.
   unknown,
 };
 

@@ -3,7 +3,7 @@
 /// @file
 /// Fault injection for the bundled server, for use in tests.
 ///
-/// See docs/testing.md.
+/// See docs/client/testing.md.
 
 #include <chrono>
 #include <cstdint>

@@ -26,8 +26,8 @@ void async_release(grant& held, unique_function<void(result<void>)> done, call_o
 
 /// A lock, permit or leadership that this process holds. Destroying the grant releases it.
 ///
-/// At most one holder of an exclusive grant sees held() return true, under the assumptions in docs/promises.md. A grant
-/// survives a reconnect as long as its lease has not run out (see docs/leases.md). Once it has ended, it never becomes
+/// At most one holder of an exclusive grant sees held() return true, under the assumptions in docs/recipes/promises.md. A grant
+/// survives a reconnect as long as its lease has not run out (see docs/recipes/leases.md). Once it has ended, it never becomes
 /// held again.
 ///
 /// @par Thread safety

@@ -9,6 +9,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr::detail {
 
 template <typename T>

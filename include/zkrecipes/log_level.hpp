@@ -3,6 +3,8 @@
 /// @file
 /// The severity levels of log messages.
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr {
 
 /// The severity of a log message.

@@ -3,7 +3,7 @@
 /// @file
 /// Hooks for logging and metrics.
 ///
-/// See docs/observability.md.
+/// See docs/client/observability.md.
 
 #include <cstddef>
 #include <string_view>

@@ -11,6 +11,7 @@
 #include <variant>
 
 #include "zkrecipes/error.hpp"
+#include "zkrecipes/printing.hpp"
 
 namespace zkr {
 
@@ -42,7 +43,6 @@ concept has_list_member = requires(const T& one) {
 || requires(const T& one) { one.changes.begin(); }
 || requires(const T& one) { one.endpoints.begin(); };
 
-void print(std::ostream& to, const error* problem);
 /// These two abort the program because a result was asked for a value or an error that it does not hold.
 [[noreturn]] void no_value(const error& why) noexcept;
 [[noreturn]] void no_error() noexcept;
@@ -66,7 +66,7 @@ Next invoke_as(F&& f, Arguments&&... arguments) {
 /// `for (auto& m : group.members().value())` is safe. The pointer from `operator->` on a temporary is valid until the
 /// end of the expression, as in `client.exists(path)->version`.
 ///
-/// The compiler warns (`-Wdeprecated-declarations`) about uses that look right but often are not. docs/errors.md lists
+/// The compiler warns (`-Wdeprecated-declarations`) about uses that look right but often are not. docs/client/errors.md lists
 /// them with their safe forms.
 template <typename T>
 class [[nodiscard]] result {
@@ -113,7 +113,7 @@ class [[nodiscard]] result {
   }
   /// Lets GoogleTest print a result.
   friend void PrintTo(const result& one, std::ostream* to) {
-    detail::print(*to, one.has_value() ? nullptr : &one.error());
+    detail::print(*to, one.has_value() ? detail::printed(*one) : one.error().message());
   }
 
   /// Returns the value. If the result holds an error, it throws the matching subclass of zkr::exception.
@@ -250,7 +250,9 @@ class [[nodiscard]] result<void> {
     return has_value() ? Verdict(true) : Verdict(false) << error().message();
   }
   /// Lets GoogleTest print a result.
-  friend void PrintTo(const result& one, std::ostream* to) { detail::print(*to, one ? nullptr : &one.error()); }
+  friend void PrintTo(const result& one, std::ostream* to) {
+    detail::print(*to, one ? "success" : one.error().message());
+  }
   /// Throws the matching subclass of zkr::exception if the call failed.
   void value() const {
     if (error_) detail::raise(*error_);

@@ -3,9 +3,11 @@
 /// @file
 /// Settings for TLS, SASL and Kerberos authentication.
 ///
-/// See docs/security.md.
+/// See docs/client/security.md.
 
 #include <string>
+
+#include "zkrecipes/language_check.hpp"
 
 namespace zkr {
 

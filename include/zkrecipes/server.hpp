@@ -3,7 +3,7 @@
 /// @file
 /// The bundled ZooKeeper server, which runs inside your process.
 ///
-/// See docs/server.md.
+/// See docs/operating/server.md.
 
 #include <chrono>
 #include <cstddef>
@@ -123,7 +123,7 @@ struct server_options {
   /// server has closed its port and all connections, and has acknowledged no write that might be lost. The function
   /// must not call the server.
   std::function<void(const error&)> on_failure = {};
-  /// Receives each log message as one line of printable ASCII in the form `event=NAME key=value`. docs/server.md lists
+  /// Receives each log message as one line of printable ASCII in the form `event=NAME key=value`. docs/operating/server.md lists
   /// the events.
   ///
   /// The function runs on the server's thread, or on the caller's thread during server::start() and server::stop(). The
@@ -158,7 +158,7 @@ struct server_statistics {
 /// A standalone ZooKeeper server that runs on a thread of this process.
 ///
 /// Any ZooKeeper client can connect to it. It behaves like Apache ZooKeeper 3.8 in standalone mode, apart from the
-/// differences in docs/server-fidelity.md.
+/// differences in docs/reference/server-fidelity.md.
 ///
 /// ```cpp
 /// auto server = zkr::server::start({.tick_time = std::chrono::milliseconds(50)}).value();
@@ -166,7 +166,7 @@ struct server_statistics {
 /// ```
 ///
 /// The data is kept only in memory unless you set server_options::data_dir. With a data directory, the server sends no
-/// reply or watch event until the transactions that it depends on are on disk. See docs/server.md.
+/// reply or watch event until the transactions that it depends on are on disk. See docs/operating/server.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. A call waits for the request that the server is currently processing.

@@ -3,16 +3,18 @@
 /// @file
 /// The server profiles: which ZooKeeper-compatible server the bundled server or a simulation imitates.
 ///
-/// See docs/compatibility.md.
+/// See docs/reference/compatibility.md.
 
 #include <array>
 #include <optional>
 #include <string_view>
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr {
 
 /// Selects the server whose behavior on the wire is imitated. Use it to test your program against servers that lack
-/// requests or handle watches differently. docs/compatibility.md lists the differences.
+/// requests or handle watches differently. docs/reference/compatibility.md lists the differences.
 enum class server_compatibility {
   /// `3.8`: Apache ZooKeeper 3.8.0, except that a standard and a persistent watch can share a path.
   apache_3_8,

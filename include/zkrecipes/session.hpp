@@ -3,7 +3,7 @@
 /// @file
 /// The state of a client's session.
 ///
-/// See docs/sessions.md.
+/// See docs/client/sessions.md.
 
 #include <cstdint>
 #include <string_view>

@@ -5,6 +5,8 @@
 
 #include <cstdint>
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr {
 
 /// Pass this as the expected version to make a write unconditional.

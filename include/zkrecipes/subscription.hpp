@@ -5,6 +5,8 @@
 
 #include <memory>
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr {
 
 namespace detail {

@@ -53,14 +53,11 @@ class stream_state : public std::enable_shared_from_this<stream_state<Change>> {
       busy = std::exchange(asked_, true);
       if (!busy) turn = ++turn_;
     }
-    if (busy)
-      return give(std::move(done),
-                  error(errc::invalid_state, "next", path_, "another call to next is already waiting"));
+    if (busy) return done(error(errc::invalid_state, "next", path_, "another call to next is already waiting"));
     recipes::limit(
         client_, "next",
         [self = this->shared_from_this(), done = std::move(done)](const result<void>& how) mutable {
-          auto taken = self->take(how);
-          self->give(std::move(done), std::move(taken));
+          done(self->take(how));
         },
         wait,
         [self = this->shared_from_this(), turn](handler<void> wake) { self->wait_for_one(turn, std::move(wake)); });
@@ -98,11 +95,6 @@ class stream_state : public std::enable_shared_from_this<stream_state<Change>> {
     latest_.reset();
     return taken;
   }
-  void give(handler<Change> done, result<Change> what) {
-    if (!done) return;
-    recipes::run_handler(client_,
-                         [done = std::move(done), what = std::move(what)]() mutable { done(std::move(what)); });
-  }
 
   const operations client_;
   const std::string path_;
@@ -135,7 +127,7 @@ class [[nodiscard]] watch_stream {
   explicit watch_stream(const operations& client, std::string path = "/")
       : state_(std::make_shared<detail::stream_state<Change>>(client, path)) {
     auto arrive = [state = state_](const Change& change) { state->arrive(change); };
-    auto of = client;
+    auto of = recipes::on_machine_thread(client);
     if constexpr (std::is_same_v<Change, node_change>) {
       watching_ = of.watch(std::move(path), std::move(arrive));
     } else if constexpr (std::is_same_v<Change, children_change>) {
@@ -171,7 +163,7 @@ class [[nodiscard]] watch_stream {
   /// - `invalid_state`: another call is already waiting.
   void async_next(handler<Change> done, call_options wait = {}) {
     if (state_) {
-      state_->next(std::move(done), wait);
+      state_->next(recipes::on_handlers(state_->client(), std::move(done)), wait);
     } else if (done) {
       done(error(errc::closed, "next"));
     }
@@ -183,7 +175,7 @@ class [[nodiscard]] watch_stream {
   [[nodiscard]] result<Change> next(call_options wait = {}) {
     if (!state_) return error(errc::closed, "next");
     return recipes::block_on<Change>(state_->client(), "next",
-                                     [&](handler<Change> done) { async_next(std::move(done), std::move(wait)); });
+                                     [&](handler<Change> done) { state_->next(std::move(done), wait); });
   }
   /// Ends the stream without waiting. A pending call fails with `closed`.
   void cancel() noexcept {

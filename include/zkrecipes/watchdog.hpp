@@ -3,7 +3,7 @@
 /// @file
 /// A watchdog that binds a leadership to the health of the application.
 ///
-/// See docs/leader_election.md.
+/// See docs/recipes/leader_election.md.
 
 #include <memory>
 

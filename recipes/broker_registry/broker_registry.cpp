@@ -49,7 +49,7 @@ struct identity {
     const auto record = recipes::parse_incarnation(rival.data);
     if (record && recipes::proven_dead(*record, ours)) return registration_machine::replace_rival{rival.stat};
 
-    // A server lets a session live for its time-out and a tick, which is a fifth of it or less by the advice of docs/leases.md.
+    // A server lets a session live for its time-out and a tick, which is a fifth of it or less by the advice of docs/recipes/leases.md.
     const bool known = record && record->session_timeout > std::chrono::milliseconds::zero();
     const duration at_most = known ? duration(record->session_timeout) * 4 / 3 : rival_timeout;
     const auto why = taken(path, rival);

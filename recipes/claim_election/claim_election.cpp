@@ -3,6 +3,7 @@
 #include "recipes/claim_election/claim_election_machine.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
+#include "recipes/common/leader_reports.hpp"
 #include "recipes/common/terms.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -136,13 +137,15 @@ void claim_election::async_participants(handler<std::vector<participant>> done, 
 }
 
 subscription claim_election::observe(unique_function<void(const leader_change&)> handler) {
-  return client_.watch(options_.path,
-                       [options = options_, handler = std::move(handler)](const node_change& now) mutable {
-                         leader_change change;
-                         if (now.node) change.leader = leader_of(options, now.node->data, now.node->stat.czxid);
-                         change.problem = now.problem;
-                         handler(change);
-                       });
+  return detail::watch_with_outages(client_, options_.path,
+                                    [options = options_, handler = std::move(handler),
+                                     reports = recipes::leader_reports()](const node_change& now) mutable {
+                                      leader_change change;
+                                      if (now.node)
+                                        change.leader = leader_of(options, now.node->data, now.node->stat.czxid);
+                                      change.problem = now.problem;
+                                      if (const auto news = reports.take(std::move(change))) handler(*news);
+                                    });
 }
 
 }  // namespace zkr

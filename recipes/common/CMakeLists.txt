@@ -11,21 +11,12 @@ target_sources(
     update_loop.cpp
     versioned_node.cpp
     write_machine.cpp
-    cache/cache_display.cpp
-    cache/cache_hub.cpp
-    cache/cache_machine.cpp
-    cache/cached_tree.cpp
-    cache/known_tree.cpp
-    cache/member_watch.cpp
     queue/locking.cpp
     queue/queue_machine.cpp
     queue/queue_waiting.cpp
     queue/sequence.cpp
     queue/survey.cpp
-    queue/survey_machine.cpp
-    registration/kept_node.cpp
-    registration/registration_keeper.cpp
-    registration/registration_machine.cpp)
+    queue/survey_machine.cpp)
 
 zkr_public_headers(
   zkrecipes
@@ -34,4 +25,5 @@ zkr_public_headers(
   recipes/freshness.hpp
   recipes/held_lock.hpp
   recipes/leadership.hpp
-  recipes/registration.hpp)
+  recipes/registration.hpp
+  recipes/work_outcome.hpp)

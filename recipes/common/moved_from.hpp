@@ -10,8 +10,8 @@ inline constexpr const char* moved_from_path = "/moved-from";
 template <typename Pointer, typename Make>
 [[nodiscard]] const Pointer& unless_moved_from(const Pointer& own, Make make) {
   if (own) return own;
-  static const Pointer empty = make();
-  return empty;
+  static const auto* const empty = new Pointer(make());  // The destructors of global objects may use it.
+  return *empty;
 }
 
 }  // namespace zkr::recipes

@@ -5,10 +5,18 @@
 #include <string>
 
 #include "zkrecipes/recipes/kit/helpers.hpp"
+#include "zkrecipes/recipes/work_outcome.hpp"
+#include "zkrecipes/timer.hpp"
 #include "zkrecipes/turn.hpp"
 
 // What the functions `run` of the work queue, the scheduled job and the partition group share.
 namespace zkr::recipes {
+
+/// How a call of the application's function has ended.
+struct work_end {
+  std::optional<work_outcome> said;   ///< It is unset for a function that returns nothing.
+  std::optional<std::string> thrown;  ///< The message of an exception.
+};
 
 /// The timeout and the stop token of a loop, for each of its calls.
 class loop_limit {
@@ -16,7 +24,19 @@ class loop_limit {
   loop_limit(operations client, const call_options& wait)
       : client_(std::move(client)),
         deadline_(wait.timeout ? deadline_after(clock_now(client_), *wait.timeout) : no_deadline),
-        stop_(wait.stop) {}
+        stop_(wait.stop) {
+    auto on_end = [client = client_, silent = silent_](const result<void>& /*why*/) { await_silence(client, silent); };
+    limit(client_, "run", std::move(on_end), wait, [this](handler<void> end) { end_ = std::move(end); });
+  }
+  loop_limit(const loop_limit&) = delete;
+  loop_limit& operator=(const loop_limit&) = delete;
+  ~loop_limit() {
+    silent_.request_stop();
+    end_({});
+  }
+
+  /// The options for a call that stores a result. Such a call outlasts the loop's limit, but only while the servers respond.
+  [[nodiscard]] call_options for_results() const { return {.stop = silent_.get_token()}; }
 
   [[nodiscard]] call_options left() const {
     return {.timeout = deadline_ == no_deadline ? time_limit() : deadline_ - clock_now(client_), .stop = stop_};
@@ -32,30 +52,73 @@ class loop_limit {
   [[nodiscard]] bool has_stopped(const grant& held) const {
     return zkr::detail::was_told_to_stop(held) || (zkr::detail::follows_risk(held) && ended().has_value());
   }
+  /// Returns what the end of the function means. An exception after a stop may be its way to stop.
+  [[nodiscard]] work_outcome outcome_of(const work_end& end, const grant& held) const {
+    if (end.said && !end.thrown) return *end.said;
+    if (has_stopped(held)) return work_outcome::stopped;
+    if (end.thrown) return work_outcome::failed;
+    if (ended()) {
+      report_problem(client_, error(errc::cancelled, "run", held.path(),
+                                    "the work counts as done, although a stop may have cut it short; let the function "
+                                    "return a zkr::work_outcome"));
+    }
+    return work_outcome::done;
+  }
 
  private:
+  static void await_silence(const operations& client, const std::stop_source& silent) {
+    if (silent.stop_requested()) return;
+    if (zkr::detail::has_fallen_silent(client)) return (void)std::stop_source(silent).request_stop();
+    auto again = [client, silent](const result<void>& waited) {
+      if (waited) await_silence(client, silent);
+    };
+    zkr::detail::start_wait(client, std::chrono::milliseconds(100), std::move(again), {.stop = silent.get_token()});
+  }
+
   const operations client_;
   const time_point deadline_;
   const std::stop_token stop_;
+  std::stop_source silent_;
+  handler<void> end_;
 };
+
+/// Reports that the result of the work at `path` was not stored by a call with loop_limit::for_results().
+inline void report_unstored(const operations& client, const std::string& path, const error& why) {
+  if (why.code() != errc::cancelled) return report_problem(client, why);
+  report_problem(client, error(errc::connection_loss, "run", path,
+                               "the servers did not respond during the shutdown, so the work may run again")
+                             .set_sent(outcome::unknown));
+}
 
 [[nodiscard]] inline error empty_work() {
   return error(errc::invalid_argument, "run", {}, "work: the function must not be empty");
 }
 
-/// Calls the application's function. If it throws, this reports the exception to the observer and returns its message.
-template <typename Work, typename Grant>
-[[nodiscard]] std::optional<std::string> exception_of(const operations& client, Work& work, Grant& given) {
-  std::string message = "an exception of an unknown type";
-  try {
+template <typename Grant>
+using work_function = unique_function<std::optional<work_outcome>(Grant&)>;
+
+/// Adapts a function that returns nothing. The result refers to it.
+template <typename Grant, typename Work>
+[[nodiscard]] work_function<Grant> without_outcome(Work& work) {
+  if (!work) return {};
+  return [&work](Grant& given) {
     work(given);
     return std::nullopt;
+  };
+}
+
+/// Calls the application's function, and reports an exception to the observer.
+template <typename Grant>
+[[nodiscard]] work_end call_work(const operations& client, work_function<Grant>& work, Grant& given) {
+  std::string message = "an exception of an unknown type";
+  try {
+    return {work(given), std::nullopt};
   } catch (const std::exception& thrown) {
     message = thrown.what();
   } catch (...) {
   }
   zkr::detail::report_exception(client, message);
-  return message;
+  return {work_outcome::failed, std::move(message)};
 }
 
 }  // namespace zkr::recipes

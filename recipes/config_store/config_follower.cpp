@@ -28,7 +28,10 @@ struct config_follower::observer {
 };
 
 config_follower::config_follower(operations client, config_store_options options)
-    : client_(std::move(client)), options_(std::move(options)), current_(std::make_shared<const config_view>()) {}
+    : handlers_(std::move(client)),
+      client_(zkr::detail::on_relay(handlers_)),
+      options_(std::move(options)),
+      current_(std::make_shared<const config_view>()) {}
 
 std::optional<error> config_follower::why_refused() const {
   if (auto valid = check_path(options_.path); !valid) return std::move(valid).error();
@@ -64,7 +67,7 @@ void config_follower::stop() noexcept {
 void config_follower::read_file() {
   if (from_servers_) return;
   auto found = read_last_known_good(options_.last_known_good);
-  if (!found.has_value()) return report_problem(client_, found.error());
+  if (!found.has_value()) return zkr::detail::report_loudly(client_, found.error());
   if (!*found) return;
   if (const auto good = check(*(*found)->content); !good) return report_problem(client_, good.error());
   shown_ = **std::move(found);
@@ -74,9 +77,11 @@ void config_follower::read_file() {
 // ---- following ------------------------------------------------------------------------------------------------------
 
 void config_follower::arrive(const node_snapshot& index) {
-  const bool changed = index.node && (!index_ || index_->node != index.node);
+  const bool fresh = index.state == freshness::fresh;
+  const bool changed = index.node && (!index_ || index_->node != index.node || (fresh && index_->state != index.state));
   index_ = index;
-  if (index.state != freshness::fresh) caught_up_ = false;
+  if (!fresh) caught_up_ = load_is_current_ = false;
+  if (!fresh || (index.node && !index.node->data.empty())) is_ahead_ = false;
   if (changed) take_index(*index.node);
   load();
   publish();
@@ -86,29 +91,46 @@ void config_follower::take_index(const node& index) {
   const auto all = parse_index(index.data);
   if (all && all->entries.empty()) {
     wanted_.reset();
+    doubted_.reset();
     refused_.reset();
     return;
   }
-  const auto entry = all ? all->entries.front() : config_entry();
-  if (all && wanted_ && wanted_->same_as(index.stat.czxid, entry)) {
-    newest_cached_ = *wanted_;
-    return;
-  }
-  wanted_ = config_version{.czxid = index.stat.czxid, .entry = entry};
+  const config_version named{.czxid = index.stat.czxid, .entry = all ? all->entries.front() : config_entry()};
+  if (all && wanted_ && wanted_->same_as(named.czxid, named.entry)) return doubted_.reset();
+  // The cache itself never goes back, but it can lag behind a publication from here.
+  if (all && is_own_ && named.before(shown_.czxid, shown_.entry)) return confirm(named);
+  take(named);
+  if (!all) refuse(named, error(errc::data_inconsistency, {}, {}, "the znode is not a configuration store"));
+}
+
+void config_follower::take(const config_version& named) {
+  wanted_ = config_version{.czxid = named.czxid, .entry = named.entry};
+  doubted_.reset();
   refused_.reset();
-  if (!all) return refuse(*wanted_, error(errc::data_inconsistency, {}, {}, "the znode is not a configuration store"));
-  // The cache can lag behind what was published from here, but only lost history takes it behind what it has shown.
-  // Nor can an index be written after its successor was created.
-  const bool went_back = wanted_->before(newest_cached_.czxid, newest_cached_.entry) ||
-                         (from_servers_ && index.stat.czxid < shown_.czxid && index.stat.mzxid >= shown_.czxid);
-  if (!went_back) newest_cached_ = *wanted_;
-  if (!from_servers_ || !wanted_->before(shown_.czxid, shown_.entry)) return;
-  if (went_back) {
-    refuse(*wanted_, error(errc::data_inconsistency, {}, {},
-                           "it is older than the generation in use, so the servers were restored from a backup or "
-                           "have lost their data; restart this process to use it"));
-  }
-  wanted_ = config_version{.czxid = shown_.czxid, .entry = shown_.entry};
+  is_own_ = false;
+}
+
+/// If the index is still older after a write barrier, the history has started again.
+void config_follower::confirm(const config_version& older) {
+  doubted_ = older;
+  if (std::exchange(confirming_, true)) return;
+  handler<node> on_read = [self = shared_from_this(), asked = shown_](const result<node>& index) {
+    self->confirming_ = false;
+    const auto doubted = std::exchange(self->doubted_, std::nullopt);
+    if (!doubted || self->stop_.stop_requested()) return;
+    if (!asked.same_as(self->shown_.czxid, self->shown_.entry)) return self->confirm(*doubted);
+    const auto all = index ? parse_index(index->data) : std::nullopt;
+    if (all && !all->entries.empty() && !asked.same_as(index->stat.czxid, all->entries.front()) &&
+        !asked.before(index->stat.czxid, all->entries.front())) {
+      self->take(*doubted);
+    }
+    self->load();
+    self->publish();
+  };
+  const auto found = std::make_shared<node>();
+  run_machine(client_, std::make_unique<fenced_read_machine>(options_.path, found),
+              handler<node>(on_handlers(client_, std::move(on_read))), {.stop = stop_.get_token()},
+              [found](const recipes::verdict&) { return *found; });
 }
 
 /// Loads what the index names, unless that is shown, refused, or under way.
@@ -119,6 +141,7 @@ void config_follower::load() {
     return;
   }
   loading_ = true;
+  load_is_current_ = index_ && index_->state == freshness::fresh;
   auto loaded = [self = shared_from_this(), which = *wanted_](result<config_content> content) mutable {
     run_handler(self->client_, [self, which = std::move(which), content = std::move(content)]() mutable {
       self->on_loaded(which, std::move(content));
@@ -131,14 +154,23 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   loading_ = false;
   if (stop_.stop_requested()) return;
   const bool still_wanted = wanted_ && wanted_->same_as(which.czxid, which.entry);
+  // A view that cannot keep up with the publications is stale.
+  constexpr int most_missed_loads = 3;
+  missed_loads_ = content ? 0 : std::min(missed_loads_ + 1, most_missed_loads);
+  if (missed_loads_ == most_missed_loads) caught_up_ = false;
   if (still_wanted && !content) {
     if (content.error().code() == errc::no_node) return look_again(which);
     refuse(which, content.error());
-  } else if (still_wanted && !shown_.same_as(which.czxid, which.entry)) {
-    if (const auto good = check(*content); !good) {
+  } else if (content && (still_wanted || load_is_current_) && !shown_.same_as(which.czxid, which.entry)) {
+    // Under steady publications, every generation has a successor by the time it is loaded.
+    const auto good = check(*content);
+    caught_up_ = caught_up_ || (good && load_is_current_);
+    if (good) {
+      show({which.czxid, which.entry, std::make_shared<const config_content>(*std::move(content))});
+    } else if (still_wanted) {
       refuse(which, good.error());
     } else {
-      show({which.czxid, which.entry, std::make_shared<const config_content>(*std::move(content))});
+      caught_up_ = false;
     }
   }
   if (!still_wanted) load();
@@ -182,19 +214,20 @@ result<void> config_follower::check(const config_content& what) {
 void config_follower::show(config_version what) {
   shown_ = std::move(what);
   from_servers_ = true;
+  load_is_current_ = false;
   if (options_.last_known_good.empty()) return;
   if (const auto kept = write_last_known_good(options_.last_known_good, shown_); !kept) {
-    report_problem(client_, kept.error());
+    zkr::detail::report_loudly(client_, kept.error());
   }
 }
 
 void config_follower::show_published(config_version what) {
   if (stop_.stop_requested()) return;
-  if (from_servers_ && !shown_.before(what.czxid, what.entry)) return;
-  if (!wanted_ || wanted_->before(what.czxid, what.entry)) {
-    wanted_ = config_version{.czxid = what.czxid, .entry = what.entry};
-    refused_.reset();
-  }
+  if (from_servers_ && shown_.same_as(what.czxid, what.entry)) return;
+  if (from_servers_ && !shown_.before(what.czxid, what.entry)) return is_own_ ? confirm(what) : void();
+  if (!wanted_ || wanted_->before(what.czxid, what.entry)) take(what);
+  is_own_ = true;
+  is_ahead_ = !index_ || !index_->node || index_->node->data.empty();
   show(std::move(what));
   publish();
 }
@@ -204,7 +237,7 @@ void config_follower::show_published(config_version what) {
 void config_follower::publish() {
   const auto before = current();
   const bool fresh = index_ && index_->state == freshness::fresh;
-  const bool settled = !wanted_ || refused_ || shown_.same_as(wanted_->czxid, wanted_->entry);
+  const bool settled = !doubted_ && (!wanted_ || refused_ || shown_.same_as(wanted_->czxid, wanted_->entry));
   caught_up_ = fresh && (caught_up_ || settled);
   config_view next{.generation = shown_.entry.generation, .content = shown_.content};
   next.from = from_servers_                 ? config_view::source::servers
@@ -212,7 +245,7 @@ void config_follower::publish() {
                                             : config_view::source::nowhere;
   const bool missing = fresh && (!index_->node || index_->node->data.empty());
   const bool ours_is_later =
-      from_servers_ && index_ &&  // the cache does not know yet what was published from here
+      is_ahead_ && index_ &&  // the cache does not know yet what was published from here
       (index_->as_of < shown_.czxid || (index_->node && index_->node->stat.czxid == shown_.czxid));
   if (index_ && index_->problem) {
     next.problem = index_->problem;
@@ -253,7 +286,7 @@ void config_follower::tell(const std::shared_ptr<observer>& whom) {
 subscription config_follower::observe(unique_function<void(const config_view&)> handler) {
   // The subscriber's handle owns the observer, through its gate.
   auto place = std::make_shared<std::shared_ptr<observer>>();
-  const report_gate gate(client_, [place] { place->reset(); });
+  const report_gate gate(handlers_, [place] { place->reset(); });
   auto handle = gate.handle();
   *place = std::make_shared<observer>(observer{gate, std::move(handler)});
   {

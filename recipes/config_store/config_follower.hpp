@@ -14,12 +14,14 @@ namespace zkr::recipes {
 
 /// What a store shows: takes what its cache of the index reports, loads the generation that it names, checks it, keeps it.
 ///
-/// What is said to be on the strand happens on that of the client's handlers.
+/// What is said to be on the strand happens on that of client(), which comes from on_relay().
 class config_follower : public std::enable_shared_from_this<config_follower> {
  public:
   config_follower(operations client, config_store_options options);
 
   [[nodiscard]] const operations& client() const noexcept { return client_; }
+  /// The handle on which the application's handlers run.
+  [[nodiscard]] const operations& handlers() const noexcept { return handlers_; }
   [[nodiscard]] const config_store_options& options() const noexcept { return options_; }
   [[nodiscard]] std::shared_ptr<const config_view> current() const { return current_.load(); }
   /// Why nothing can be done with the options.
@@ -54,6 +56,8 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
 
   void read_file();
   void take_index(const node& index);
+  void take(const config_version& named);
+  void confirm(const config_version& older);
   void load();
   void on_loaded(const config_version& which, result<config_content> content);
   void look_again(const config_version& which);
@@ -62,6 +66,7 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   void publish();
   void tell(const std::shared_ptr<observer>& whom);
 
+  const operations handlers_;
   const operations client_;
   config_store_options options_;
   zkr::detail::latest<config_view> current_;
@@ -72,10 +77,15 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   bool from_servers_ = false;                // shown_ is
   std::optional<node_snapshot> index_ = {};  // as the cache shows it
   std::optional<config_version> wanted_;     // what the index names; without its content
-  config_version newest_cached_;             // the latest that the index has named; without its content
+  std::optional<config_version> doubted_;    // looks older than shown_, and waits for confirm()
   std::optional<error> refused_;             // why wanted_ cannot be shown
+  bool is_own_ = false;                      // shown_ was published from here, so the cache may be behind it
+  bool confirming_ = false;
   bool loading_ = false;
-  bool caught_up_ = false;  // since the cache was fresh again, what it names was shown or refused
+  bool load_is_current_ = false;  // since it began, the cache has been fresh and nothing else was shown
+  int missed_loads_ = 0;          // in a row, because the generation had left the history
+  bool is_ahead_ = false;         // the cache has shown no index since a publication from here
+  bool caught_up_ = false;        // since the cache was fresh again, what it names was shown or refused
 
   mutable std::mutex mutex_;
   bool begun_ = false;  // guarded by mutex_, as all below

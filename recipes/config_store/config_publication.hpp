@@ -16,7 +16,7 @@ using config_order = std::variant<config_changes, config_content, std::uint64_t>
 
 /// A publication: reads the index and what it names, makes the next content, has it checked, and has a machine publish it;
 /// again where others were faster, or where it is certain that a lost connection took it along. All but run() happens on
-/// the strand of the client's handlers.
+/// the follower's strand.
 class config_publication : public std::enable_shared_from_this<config_publication> {
  public:
   config_publication(std::shared_ptr<config_follower> of, config_order what, config_store::expectation expected,

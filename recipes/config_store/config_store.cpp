@@ -22,7 +22,7 @@ const follower_pointer& follower_of(const follower_pointer& own) {
 template <typename T>
 handler<T> for_user(const follower_pointer& of, handler<T> done) {
   if (!done) return [](const result<T>&) {};
-  return recipes::on_handlers(of->client(), std::move(done));
+  return recipes::on_handlers(of->handlers(), std::move(done));
 }
 
 void begin_publication(const follower_pointer& of, config_order what, config_store::expectation expected,
@@ -39,8 +39,7 @@ result<config_published> publish_and_wait(const follower_pointer& of, config_ord
 
 void publish_for(const follower_pointer& of, config_order what, config_store::expectation expected,
                  handler<config_published> done, call_options wait) {
-  if (!done) done = [](const result<config_published>&) {};
-  begin_publication(of, std::move(what), expected, std::move(done), std::move(wait));
+  begin_publication(of, std::move(what), expected, for_user(of, std::move(done)), std::move(wait));
 }
 
 /// The index with its node's metadata.
@@ -106,9 +105,9 @@ void compare(const follower_pointer& of, config_store::generation before, config
 }  // namespace
 
 config_store::config_store(operations client, config_store_options options)
-    : client_(client),
-      follower_(std::make_shared<config_follower>(client, std::move(options))),
-      cache_(std::move(client), {.path = follower_->options().path}) {
+    : client_(detail::on_relay(client)),
+      follower_(std::make_shared<config_follower>(std::move(client), std::move(options))),
+      cache_(client_, {.path = follower_->options().path}) {
   watching_ = cache_.observe([follower = follower_](const node_snapshot& index) { follower->arrive(index); });
 }
 

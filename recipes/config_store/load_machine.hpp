@@ -37,4 +37,24 @@ class load_machine final : public settled_machine {
   std::size_t missing_ = 0;
 };
 
+/// Reads a znode after a write barrier, so that the result has every earlier write.
+class fenced_read_machine final : public settled_machine {
+ public:
+  fenced_read_machine(std::string path, std::shared_ptr<node> into)
+      : settled_machine("config_store", std::move(path)), into_(std::move(into)) {}
+
+ private:
+  void begin() override {
+    enter("confirming");
+    fence_off();
+    ask_behind(read_node{path()}, [this](settled<node> found) {
+      if (!found) return fail(found.error());
+      *into_ = *found;
+      succeed();
+    });
+  }
+
+  const std::shared_ptr<node> into_;
+};
+
 }  // namespace zkr::recipes

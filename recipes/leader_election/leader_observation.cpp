@@ -1,14 +1,21 @@
 #include "recipes/leader_election/leader_observation.hpp"
 
+#include "recipes/common/queue/lock_markers.hpp"
+#include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
 namespace {
 
-bool same(const leader_change& a, const leader_change& b) {
-  if (a.problem.has_value() != b.problem.has_value()) return false;
-  if (a.problem && a.problem->code() != b.problem->code()) return false;
-  return a.leader == b.leader;
+/// Whether the first candidate has a better one behind it, and will write to its znode if it leads all the same.
+bool may_step_aside(const std::vector<contender>& queue) {
+  if (queue.empty() || !announces_itself(queue.front().name)) return false;
+  for (const auto& one : queue) {
+    const auto priority = priority_in(one.name);
+    if (!priority) return false;
+    if (priority > priority_in(queue.front().name)) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -20,10 +27,11 @@ subscription leader_observation::begin(operations client, std::string directory,
   const report_gate gate(client, [self] { self->end(); });
   self->gate_.emplace(gate);
   auto handle = gate.handle();
-  auto candidates =
-      client.watch_children(std::move(directory), [weak = std::weak_ptr(self)](const children_change& now) {
-        if (const auto one = weak.lock()) one->on_candidates(now);
-      });
+  auto candidates = zkr::detail::watch_children_with_outages(client, std::move(directory),
+                                                             [weak = std::weak_ptr(self)](const children_change& now) {
+                                                               if (const auto one = weak.lock())
+                                                                 one->on_candidates(now);
+                                                             });
   const std::scoped_lock lock(self->mutex_);
   self->candidates_ = std::move(candidates);
   return handle;
@@ -41,9 +49,14 @@ void leader_observation::on_candidates(const children_change& now) {
   if (now.children) {
     const auto all = sort_contenders(now.children->names, markers_);
     if (!all.ordered.empty()) first = join_path(directory_, all.ordered.front().name);
+    may_step_aside_ = may_step_aside(all.ordered);
   }
-  if (first == leader_path_ && !first.empty()) return;
+  if (first == leader_path_ && !first.empty()) return report_first();
 
+  constexpr int most_missed = 3;
+  missed_ = first_ || leader_path_.empty() ? 0 : std::min(missed_ + 1, most_missed);
+  if (missed_ == most_missed) report({.leader = std::nullopt, .problem = error(errc::connection_loss)});
+  first_.reset();
   leader_path_ = first;
   subscription leader;
   if (!first.empty()) {
@@ -60,20 +73,26 @@ void leader_observation::on_candidates(const children_change& now) {
 
 void leader_observation::on_leader_node(const node_change& now) {
   if (now.path != leader_path_) return;
+  first_ = now.node;
   if (now.problem) return report({.leader = std::nullopt, .problem = now.problem});
-  if (!now.node) return;  // gone: the list says who follows
-  report({.leader = participant{now.node->data, now.path, now.node->stat.czxid, true}, .problem = std::nullopt});
+  report_first();
+}
+
+void leader_observation::report_first() {
+  if (!first_) return;  // If it is gone, the list says who follows.
+  if (may_step_aside_ && first_->stat.version == 0 && !reports_.has_named(leader_path_)) return report({});
+  report({.leader = participant{first_->data, leader_path_, first_->stat.czxid, true}, .problem = std::nullopt});
 }
 
 void leader_observation::report(leader_change now) {
-  if (last_ && same(*last_, now)) return;
-  last_ = now;
+  auto news = reports_.take(std::move(now));
+  if (!news) return;
   std::optional<report_gate> gate;
   {
     const std::scoped_lock lock(mutex_);
     gate = gate_;
   }
-  if (gate) gate->run([self = shared_from_this(), now = std::move(now)] { self->handler_(now); });
+  if (gate) gate->run([self = shared_from_this(), now = *std::move(news)] { self->handler_(now); });
 }
 
 void leader_observation::end() noexcept {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "recipes/common/leader_reports.hpp"
 #include "zkrecipes/recipes/leadership.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
@@ -24,6 +25,7 @@ class leader_observation : public std::enable_shared_from_this<leader_observatio
  private:
   void on_candidates(const children_change& now);
   void on_leader_node(const node_change& now);
+  void report_first();
   void report(leader_change now);
   void end() noexcept;
 
@@ -34,7 +36,10 @@ class leader_observation : public std::enable_shared_from_this<leader_observatio
 
   // On the handlers' strand only:
   std::string leader_path_;
-  std::optional<leader_change> last_;
+  std::optional<node> first_;  // the znode at leader_path_, once it has been read
+  bool may_step_aside_ = false;
+  int missed_ = 0;  // first candidates in a row that were gone before they were read
+  leader_reports reports_;
 
   std::mutex mutex_;
   bool ended_ = false;               // guarded by mutex_, as all below

@@ -20,6 +20,7 @@ class ranked_machine final : public queue_machine {
 
  private:
   [[nodiscard]] std::string own_marker() const override { return ranked_marker(priority_); }
+  [[nodiscard]] std::string own_uuid() const override { return announcing_uuid(); }
   void begin() override;
   void take_turn(const std::vector<contender>& turns) override;
   void on_grant_given() override { answer_as_leader(); }

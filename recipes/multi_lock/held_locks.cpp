@@ -54,7 +54,8 @@ struct held_locks::watched {
     recipes::limit(client, "release", std::move(done), wait, [&](handler<void> limited) {
       const auto join = std::make_shared<verdicts>(grants.size(), std::move(limited));
       for (auto one = grants.rbegin(); one != grants.rend(); ++one) {
-        one->async_release([join](result<void> verdict) { join->add(std::move(verdict)); });
+        handler<void> count = [join](result<void> verdict) { join->add(std::move(verdict)); };
+        detail::start_release(*one, recipes::on_handlers(recipes::on_machine_thread(client), std::move(count)));
       }
     });
   }

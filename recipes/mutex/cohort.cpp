@@ -155,7 +155,7 @@ void cohort::want_node(step& next) {
 
 void cohort::perform(step next) {
   if (next.over && next.done) {
-    next.over->lock.async_release(std::move(next.done));
+    zkr::detail::start_release(next.over->lock, std::move(next.done));
   } else if (next.over) {
     (void)next.over->lock.release();
   } else if (next.done) {

@@ -42,7 +42,10 @@ class member_hub::lease_listener final : public driver::listener {
     for (const auto& one : claims_) hub_->hand_out(lease, one);
   }
   void on_emit(const emit& /*what*/) override {}
-  void on_wait_ended(const error& /*why*/) override {}
+  void on_wait_ended(const error& why) override {
+    if (why.code() == errc::invalid_argument) report_problem(hub_->client_, why);
+    hub_->leave_if_refused(why);
+  }
   /// The lease is over, whether or not the application has released its partitions.
   void on_finish() override {
     for (const auto& one : claims_) tell_member(*one, std::nullopt, {});
@@ -104,10 +107,13 @@ void member_hub::start(bool shuts_others_out) {
 void member_hub::leave(leave_request how, handler<void> done) {
   std::unique_lock lock(mutex_);
   if (joined_ && !failed_ && !first_grace_) first_grace_ = how.grace;
-  if (first_grace_ && how.grace > *first_grace_) {
+  if (first_grace_ && how.grace != *first_grace_ && !how.unless_leaving) {
+    const char* const why =
+        how.grace > *first_grace_
+            ? "the member has already begun to leave, and can no longer reserve its partitions for that long"
+            : "leave_for_restart has already begun to reserve the partitions; release them with partition_admin::drain";
     lock.unlock();
-    return done(error(errc::invalid_state, group_recipe, options_.path,
-                      "the member has already begun to leave, and can no longer reserve its partitions for that long"));
+    return done(error(errc::invalid_state, group_recipe, options_.path, why));
   }
   if (!joined_ || failed_ || ended_) {
     const error early(errc::invalid_state, group_recipe, options_.path, "the member has not joined; call join first");
@@ -139,6 +145,13 @@ void member_hub::stop() noexcept {
   if (member) member->post(cancel{errc::closed});
 }
 
+/// If the settings allow no lease, the member could never own its share, so the others have to get it.
+void member_hub::leave_if_refused(const error& why) {
+  if (why.code() != errc::invalid_argument || !verdict_) return;
+  verdict_ = why;
+  stop();
+}
+
 void member_hub::on_begin(const std::weak_ptr<driver>& runs) {
   const std::scoped_lock lock(mutex_);
   driver_ = runs;
@@ -150,7 +163,10 @@ void member_hub::on_joined() {
     const std::scoped_lock lock(mutex_);
     joined_ = true;
   }
-  run_planner(on_machine_thread(client_), options_.path, options_.id, options_.acl, planning_.get_token());
+  run_planner(on_machine_thread(client_), options_.path, options_.id, options_.acl, planning_.get_token(),
+              [weak = weak_from_this()](const error& why) {
+                if (const auto self = weak.lock()) self->leave_if_refused(why);
+              });
   std::exchange(joining_, nullptr)(result<void>());
 }
 

@@ -44,6 +44,7 @@ class member_hub final : public driver::listener,
   void on_claim_over(const std::shared_ptr<claim>& one) override;
   void on_checkpoint_lost(const error& why) override;
 
+  void leave_if_refused(const error& why);
   void look_at_acls(const call_options& wait);
   void start(bool shuts_others_out);
   void answer_leaving(std::vector<handler<void>> waiting);

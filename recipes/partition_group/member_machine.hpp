@@ -31,6 +31,7 @@ class member_events {
 struct leave_request {
   bool drain = false;
   duration grace = {};
+  bool unless_leaving = false;  ///< The terms of an earlier request are acceptable too.
 };
 
 /// One member of a group. member_machine.cpp has its membership, and member_claims.cpp its partitions.

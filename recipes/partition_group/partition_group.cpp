@@ -191,7 +191,12 @@ void partition_group::async_join(partition_handlers handlers, handler<void> done
                          recipes::on_handlers(state::of(state_).client(), std::move(done)), std::move(wait));
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public
 result<void> partition_group::run(const std::function<void(partition&)>& work, call_options wait) {
+  return run_loop(recipes::without_outcome<partition>(work), wait);
+}
+
+result<void> partition_group::run_loop(recipes::work_function<partition> work, const call_options& wait) {
   if (!work) return recipes::empty_work();
   auto& own = state::of(state_);
   // The caller may destroy this object while the member works.
@@ -222,8 +227,17 @@ result<void> partition_group::run(const std::function<void(partition&)>& work, c
       continue;
     }
     const auto drained = recipes::block_on<void>(client, "drain", [&](handler<void> done) {
-      recipes::partitions::start_leave(client, *member, {.drain = true}, std::move(done), {});
+      recipes::partitions::start_leave(client, *member, {.drain = true, .unless_leaving = true}, std::move(done),
+                                       loop.for_results());
     });
+    if (!drained && drained.error().code() == errc::cancelled) {
+      member->stop();
+      return error(
+                 errc::connection_loss, "run", {},
+                 "the servers did not respond, so the partitions may move only when the session ends, with their last "
+                 "stored checkpoints")
+          .set_sent(outcome::unknown);
+    }
     return drained ? next.error() : drained.error();
   }
 }

@@ -52,9 +52,30 @@ void partition_threads::start(partition given) {
   }
 }
 
+bool partition_threads::take_turn(const partition& given) {
+  std::unique_lock lock(mutex_);
+  const auto enter = [&] { return in_work_.insert(given.number()).second; };
+  if (enter()) return true;
+  lock.unlock();
+  report_problem(
+      client_, error(errc::overloaded, "run", given.path(),
+                     "the member has this partition again, and waits for the earlier call of its function to return"));
+  const auto at_risk = given.at_risk();
+  lock.lock();
+  return call_ended_.wait(lock, at_risk, enter);
+}
+
 /// A released partition comes back after 100 ms, which is too soon for a function that keeps failing.
-void partition_threads::work_on(partition given) const {
-  if (!exception_of(client_, work_, given) || !given.held()) return;
+void partition_threads::work_on(partition given) {
+  if (!take_turn(given)) return;
+  const int number = given.number();  // the function may move the partition away
+  const bool has_failed = call_work(client_, work_, given).said == work_outcome::failed;
+  {
+    const std::scoped_lock lock(mutex_);
+    in_work_.erase(number);
+  }
+  call_ended_.notify_all();
+  if (!has_failed || !given.held()) return;
   (void)timer(client_).wait_for(std::chrono::seconds(1), {.stop = given.at_risk()});
 }
 

@@ -6,8 +6,10 @@
 #include <list>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <thread>
 
+#include "recipes/common/work_loop.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 
 namespace zkr::recipes::partitions {
@@ -32,17 +34,20 @@ class partition_inbox {
 /// Calls a function on a thread for each partition. The destructor waits for the threads.
 class partition_threads {
  public:
-  partition_threads(operations client, const std::function<void(partition&)>& work)
-      : client_(std::move(client)), work_(work) {}
+  partition_threads(operations client, work_function<partition>& work) : client_(std::move(client)), work_(work) {}
 
   void start(partition given);
 
  private:
-  void work_on(partition given) const;
+  void work_on(partition given);
+  /// Waits until no other thread works on the partition. Returns false if the partition is at risk first.
+  [[nodiscard]] bool take_turn(const partition& given);
 
   const operations client_;
-  const std::function<void(partition&)>& work_;
+  work_function<partition>& work_;
   std::mutex mutex_;
+  std::condition_variable_any call_ended_;
+  std::set<int> in_work_;                                   // guarded by mutex_
   std::deque<std::list<std::jthread>::iterator> finished_;  // guarded by mutex_
   std::list<std::jthread> threads_;                         // last, because the threads use the other members
 };

@@ -260,17 +260,18 @@ class planner_machine final : public group_machine {
 }  // namespace
 
 void run_planner(const operations& client, const std::string& root, const std::string& id, const acl_list& acl,
-                 const std::stop_token& stop) {
+                 const std::stop_token& stop, const std::function<void(const error&)>& on_failure) {
   auto lead = [client, root, acl](leadership term) {
     call_options wait{.stop = term.at_risk()};
     run_machine(client, std::make_unique<planner_machine>(root, acl, std::move(term)),
                 handler<void>([](const result<void>&) {}), std::move(wait));
   };
-  auto ended = [client, root, id, acl, stop](const result<void>& how) {
+  auto ended = [client, root, id, acl, stop, on_failure](const result<void>& how) {
     if (how || stop.stop_requested() || how.error().code() == errc::closed) return;
     report_problem(client, how.error());
-    auto again = [client, root, id, acl, stop](const result<void>& rested) {
-      if (rested) run_planner(client, root, id, acl, stop);
+    on_failure(how.error());
+    auto again = [client, root, id, acl, stop, on_failure](const result<void>& rested) {
+      if (rested) run_planner(client, root, id, acl, stop, on_failure);
     };
     timer(client).async_wait_for(std::chrono::seconds(1), std::move(again), {.stop = stop});
   };

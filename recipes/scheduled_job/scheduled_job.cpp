@@ -104,6 +104,10 @@ job_time job_run::scheduled() const noexcept { return run_ ? run_->record.schedu
 
 std::int32_t job_run::attempt() const noexcept { return run_ ? run_->attempt : 0; }
 
+std::int64_t job_run::fencing_token() const noexcept {
+  return run_ ? run_->record.fencing_token : grant::fencing_token();
+}
+
 void job_run::give_back_attempt() noexcept {
   if (run_) run_->record.given_back = true;
 }
@@ -158,7 +162,12 @@ void job_run::async_finish(int status, handler<job_outcome> done, call_options w
 scheduled_job::scheduled_job(operations client, scheduled_job_options options)
     : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {}
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public
 result<void> scheduled_job::run(unique_function<void(job_run&)> work, call_options wait) {
+  return run_loop(recipes::without_outcome<job_run>(work), wait);
+}
+
+result<void> scheduled_job::run_loop(recipes::work_function<job_run> work, const call_options& wait) {
   if (!work) return recipes::empty_work();
   scheduled_job self = *this;  // The caller may destroy this object meanwhile.
   const recipes::loop_limit loop(self.client_, wait);
@@ -168,13 +177,13 @@ result<void> scheduled_job::run(unique_function<void(job_run&)> work, call_optio
     if (!started) return std::move(started).error();
     grant& lock = *started;
     lock = recipes::make_term(std::move(lock), loop.left(), std::nullopt, {});
-    const bool threw = recipes::exception_of(self.client_, work, *started).has_value();
-    const bool stopped = loop.has_stopped(lock);
+    const auto end = recipes::call_work(self.client_, work, *started);
     if (!lock.valid()) continue;  // It has finished or released the run itself.
-    if (stopped && loop.ended()) started->give_back_attempt();
-    const bool failed = threw || stopped || started->run_->has_failed;
-    if (const auto recorded = started->finish(failed ? 1 : 0); !recorded) {
-      recipes::report_problem(self.client_, recorded.error());
+    const auto how = loop.outcome_of(end, lock);
+    if (how == work_outcome::stopped && loop.ended()) started->give_back_attempt();
+    const bool failed = how != work_outcome::done || started->run_->has_failed;
+    if (const auto recorded = started->finish(failed ? 1 : 0, loop.for_results()); !recorded) {
+      recipes::report_unstored(self.client_, self.options_.path, recorded.error());
     }
   }
 }

@@ -216,7 +216,14 @@ result<service_instance> parse_service_instance(std::string_view text) {
 std::string service_uri(const service_instance& of) {
   std::string uri;
   for_each_part(of.uri_spec, [&](std::string_view value, bool is_variable) {
-    uri += is_variable ? variable(of, value) : std::string(value);
+    const bool is_ipv6 = std::count(of.address.begin(), of.address.end(), ':') > 1;
+    if (!is_variable || value != "address" || !is_ipv6) {
+      uri += is_variable ? variable(of, value) : std::string(value);
+      return;
+    }
+    const bool is_host = uri.ends_with("//") || uri.ends_with('@') || (uri.empty() && of.uri_spec != "{address}");
+    const std::string bare(detail::trim(of.address, "[]"));
+    uri += is_host ? '[' + bare + ']' : uri.ends_with('[') ? bare : of.address;
   });
   return uri;
 }

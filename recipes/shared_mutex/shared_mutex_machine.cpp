@@ -6,18 +6,8 @@
 
 namespace zkr::recipes {
 
-/// A writer promises to announce its downgrade only if its ACL certainly lets it write to its znode.
 std::string shared_mutex_machine::own_uuid() const {
-  const auto lets_us_write = [](const acl_entry& one) {
-    return (one.perms & perms::write) != 0 && (one.scheme == "world" || one.scheme == "auth");
-  };
-  const auto& acl = settings().acl;
-  const bool may_write = acl.empty() || std::any_of(acl.begin(), acl.end(), lets_us_write);
-  auto made = uuid();
-  if (may_write && own_marker() == writer_marker && made.size() > announcing_group_at) {
-    made.replace(announcing_group_at, announcing_group.size(), announcing_group);
-  }
-  return made;
+  return own_marker() == writer_marker ? announcing_uuid() : uuid();
 }
 
 /// The reader's node takes the place of the writer's, under the same number: nobody sees none of them, or comes in between.
@@ -34,7 +24,7 @@ void shared_mutex_machine::on_downgrade() {
   act(suspend_check{});
   transaction writes;
   // The next in line sees this write instead of the deletion, and therefore lists the queue.
-  if (announces_downgrade(name)) writes.set(own_->path, settings().id);
+  if (announces_itself(name)) writes.set(own_->path, settings().id);
   writes.remove(own_->path).create(reader_, settings().id, {.mode = create_mode::ephemeral, .acl = settings().acl});
   commit_once(std::move(writes), &shared_mutex_machine::on_changed);
 }

@@ -227,7 +227,9 @@ class claim_listener final : public driver::listener {
     if (what.what == emit_task_finished) release_();  // so that lost() does not fire
     if (what.what == emit_notice) std::exchange(link_->answer, nullptr)();
   }
-  void on_wait_ended(const error& /*why*/) override {}
+  void on_wait_ended(const error& why) override {
+    if (why.code() == errc::invalid_argument) refusal_ = why;
+  }
   void on_finish() override { leave_call(); }
 
  private:
@@ -237,12 +239,14 @@ class claim_listener final : public driver::listener {
     --call->granting;
     if (call->abandoned) return call->put_tasks_back();
     if (call->granting != 0) return;
+    if (refusal_ && call->tasks.empty()) return call->done(*refusal_);
     call->tasks.empty() ? call->service->submit(call) : call->done({});
   }
 
   std::shared_ptr<queue_call> call_;
   const std::shared_ptr<claim_link> link_;
   unique_function<void()> release_;
+  std::optional<error> refusal_;  ///< The settings allow no lease, so another claim would not help.
 };
 
 const claim_record& seen(claim_link& link) noexcept {

@@ -156,19 +156,24 @@ void begin_removal(const service_ptr& service, std::int64_t id, dead_letter_fate
   start_removal(service->setup(), id, fate, std::move(done), std::move(wait));
 }
 
-/// Ends the attempt after the function of run() has thrown, or was told to stop.
-result<void> end_attempt(claimed_task& task, std::optional<std::string> thrown, const loop_limit& loop) {
-  if (loop.has_stopped(task) && loop.ended()) return task.fail({}, after_failure::put_back);
-  return task.fail(std::move(thrown).value_or("the work stopped because its claim was at risk"));
+/// Ends an attempt of run() whose work is not done.
+result<void> end_attempt(claimed_task& task, work_outcome how, const work_end& end, const loop_limit& loop) {
+  const bool stopped = how == work_outcome::stopped;
+  if (stopped && loop.ended()) return task.fail({}, after_failure::put_back, loop.for_results());
+  const char* const reason = !stopped   ? "the work failed"
+                             : end.said ? "the work stopped early"
+                                        : "the work stopped because its claim was at risk";
+  return task.fail(end.thrown.value_or(reason), after_failure::retry, loop.for_results());
 }
 
 /// Finishes a task of run() while the loop claims the next one. If the finish fails, so does the attempt.
 class finish_in_background {
  public:
-  finish_in_background(const operations& client, claimed_task task, claim_link& link)
+  finish_in_background(const operations& client, claimed_task task, claim_link& link, const call_options& wait)
       : client_(client), task_(std::move(task)) {
     const auto done = [this](const result<void>& verdict) { on_finished(verdict); };
-    zkr::detail::start_here([&] { begin_finish(client_, task_, link, {}, done, {}); });  // It precedes the next claim.
+    zkr::detail::start_here(
+        [&] { begin_finish(client_, task_, link, {}, done, wait); });  // It precedes the next claim.
   }
   finish_in_background(const finish_in_background&) = delete;
   finish_in_background& operator=(const finish_in_background&) = delete;
@@ -178,7 +183,7 @@ class finish_in_background {
   void on_finished(const result<void>& verdict) {
     const auto over = over_;
     if (!verdict) {
-      report_problem(client_, verdict.error());
+      report_unstored(client_, task_.path(), verdict.error());
       if (task_.held()) task_.async_fail(verdict.error().message(), after_failure::retry, {});
     }
     zkr::detail::open_gate(*over);
@@ -226,7 +231,12 @@ void work_queue::async_put_many(std::vector<std::string> data, handler<std::int6
                    std::move(wait));
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public
 result<void> work_queue::run(unique_function<void(claimed_task&)> work, call_options wait) {
+  return run_loop(recipes::without_outcome<claimed_task>(work), wait);
+}
+
+result<void> work_queue::run_loop(recipes::work_function<claimed_task> work, const call_options& wait) {
   if (!work) return recipes::empty_work();
   const auto client = tasks::service_of(service_)->setup()->client;
   const recipes::loop_limit loop(client, wait);
@@ -240,18 +250,19 @@ result<void> work_queue::run(unique_function<void(claimed_task&)> work, call_opt
     grant& claim = *task;
     claim = recipes::make_term(std::move(claim), loop.left(), std::nullopt, {});
     if (!task->held()) continue;
-    auto thrown = recipes::exception_of(client, work, *task);
+    const auto end = recipes::call_work(client, work, *task);
     if (!task->held()) continue;
     // The task must not be finished without the function's writes. If that call is still pending, it takes precedence.
     if (task->link_->was_finish_called) {
-      (void)task->fail(thrown.value_or("the worker's call of finish() failed"));
+      (void)task->fail(end.thrown.value_or("the worker's call of finish() failed"), after_failure::retry,
+                       loop.for_results());
       continue;
     }
-    if (!thrown && !loop.has_stopped(*task)) {
+    if (const auto how = loop.outcome_of(end, *task); how == work_outcome::done) {
       const auto link = task->link_;
-      previous.emplace(client, *std::move(task), *link);
-    } else if (const auto ended = tasks::end_attempt(*task, std::move(thrown), loop); !ended) {
-      recipes::report_problem(client, ended.error());
+      previous.emplace(client, *std::move(task), *link, loop.for_results());
+    } else if (const auto ended = tasks::end_attempt(*task, how, end, loop); !ended) {
+      recipes::report_unstored(client, task->path(), ended.error());
     }
   }
 }

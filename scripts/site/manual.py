@@ -187,7 +187,7 @@ class Manual:
         return MARKDOWN.renderer.render(page.tokens, MARKDOWN.options, {})
 
     def link_page_names(self, html: str, where: str) -> str:
-        """Turns the file names by which header comments refer to the manual, such as docs/errors.md, into links."""
+        """Turns the file names by which header comments refer to the manual, such as docs/client/errors.md, into links."""
         def link(found: re.Match[str]) -> str:
             page = self.pages.get(found[0])
             if page is None:

@@ -1,5 +1,5 @@
 find_package(CLI11 REQUIRED GLOBAL)
-find_package(cpp_httplib REQUIRED GLOBAL)
+find_package(microhttpd REQUIRED GLOBAL)
 include(GNUInstallDirs)
 
 # All of the tool but its main(), for test/cli.
@@ -9,33 +9,25 @@ zkr_private_includes(zkr_cli)
 target_link_libraries(
   zkr_cli
   PUBLIC zkrecipes
-  PRIVATE zkrecipes_server zkr_ensembles CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt-header-only ${CMAKE_DL_LIBS})
+  PRIVATE zkrecipes_server CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt-header-only ${CMAKE_DL_LIBS})
 # From the tool's folder to that of its module, as installed.
 cmake_path(RELATIVE_PATH CMAKE_INSTALL_FULL_LIBDIR BASE_DIRECTORY "${CMAKE_INSTALL_FULL_BINDIR}" OUTPUT_VARIABLE to_libraries)
 set_source_files_properties(common/module.cpp PROPERTIES COMPILE_DEFINITIONS "ZKRECIPES_MODULE_FOLDER=\"${to_libraries}/zkrecipes\"")
 
+# What the commands `elect` and `server` need.
 target_sources(
   zkr_cli
   PRIVATE
     arguments.cpp
     defaults_file.cpp
     help.cpp
-    manual.cpp
-    manual_command.cpp
     tool.cpp
-    breaking/break_command.cpp
-    breaking/break_runner.cpp
-    breaking/takeover.cpp
-    breaking/tree_deletion.cpp
-    breaking/tree_removal.cpp
-    breaking/tree_scan.cpp
     common/acl_check.cpp
     common/acl_text.cpp
     common/command_line.cpp
     common/connection.cpp
     common/identity.cpp
     common/module.cpp
-    common/progress.cpp
     common/read_file.cpp
     common/runnable.cpp
     common/server_clock.cpp
@@ -43,136 +35,167 @@ target_sources(
     common/stat_text.cpp
     common/surroundings.cpp
     common/text.cpp
-    common/text_table.cpp
     files/defaults_text.cpp
-    files/dotenv.cpp
     files/input_file.cpp
     files/json_text.cpp
-    files/line_reader.cpp
-    inspect/certificate_expiry.cpp
-    inspect/check_command.cpp
-    inspect/check_metrics.cpp
-    inspect/diagnosis.cpp
-    inspect/doctor_command.cpp
-    inspect/doctor_contenders.cpp
-    inspect/doctor_counters.cpp
-    inspect/doctor_servers.cpp
-    inspect/doctor_sessions.cpp
-    inspect/ensemble_survey.cpp
-    inspect/ensemble_verdict.cpp
-    inspect/four_letter_replies.cpp
-    inspect/known_server.cpp
-    inspect/member_table.cpp
-    inspect/operator_commands.cpp
-    inspect/server_activity.cpp
-    inspect/server_identity.cpp
-    inspect/session_survey.cpp
-    inspect/sessions_command.cpp
-    inspect/status_command.cpp
-    inspect/terminal_screen.cpp
-    inspect/top_command.cpp
-    inspect/write_probe.cpp
-    nodes/access_commands.cpp
-    nodes/config_command.cpp
-    nodes/config_file.cpp
-    nodes/config_json.cpp
-    nodes/config_watch.cpp
-    nodes/read_commands.cpp
-    nodes/tree_acl.cpp
-    nodes/write_commands.cpp
-    queue/queue_command.cpp
-    queue/work_loop.cpp
     run/acquisition.cpp
     run/command_loop.cpp
     run/crash_options.cpp
-    run/cron_command.cpp
     run/descendants.cpp
     run/elect_command.cpp
     run/event_printer.cpp
-    run/handoff_command.cpp
     run/health_check.cpp
     run/holder_loop.cpp
-    run/job_arguments.cpp
     run/kill_policy.cpp
     run/lent_terminal.cpp
-    run/lock_command.cpp
     run/reaper_process.cpp
-    run/register_command.cpp
-    run/register_loop.cpp
     run/supervised_command.cpp
     run/supervising_child.cpp
     run/supervisor.cpp
     run/supervisor_messages.cpp
     run/supervisor_process.cpp
     serve/admin_port.cpp
-    serve/apache_files.cpp
-    serve/ensemble_command.cpp
-    serve/ensemble_start.cpp
     serve/fault_json.cpp
     serve/fault_port.cpp
     serve/http.cpp
-    serve/member_query.cpp
-    serve/reconfig_command.cpp
     serve/server_command.cpp
     serve/server_request.cpp
-    shard/checkpoint_files.cpp
-    shard/shard_command.cpp
-    shard/shard_loop.cpp
-    shard/supervisor_factory.cpp
-    status/config_status.cpp
     status/job_status.cpp
     status/lock_status.cpp
-    status/member_status.cpp
-    status/partition_status.cpp
-    status/queue_status.cpp
-    status/recipe_status.cpp
-    status/recipe_survey.cpp
-    status/znode_reads.cpp
-    transfer/copy.cpp
-    transfer/copy_commands.cpp
-    transfer/copying.cpp
-    transfer/end_options.cpp
-    transfer/export_command.cpp
-    transfer/export_file.cpp
-    transfer/guarded_removal.cpp
-    transfer/helper_login.cpp
-    transfer/import_command.cpp
-    transfer/import_file.cpp
-    transfer/importer.cpp
-    transfer/live_tree.cpp
-    transfer/location.cpp
-    transfer/mirror.cpp
-    transfer/mirror_pass.cpp
-    transfer/move.cpp
-    transfer/node_removal.cpp
-    transfer/node_source.cpp
-    transfer/queue_merges.cpp
-    transfer/sequence_counters.cpp
-    transfer/source_checks.cpp
-    transfer/target_types.cpp
-    trees/edit.cpp
-    trees/find.cpp
-    trees/grep.cpp
-    trees/node_line.cpp
-    trees/read_ahead.cpp
-    trees/tree_changes.cpp
-    trees/tree_commands.cpp
-    trees/tree_listing.cpp
-    trees/watch.cpp
-    views/history_command.cpp
-    views/history_text.cpp
-    views/overview_command.cpp
-    views/overview_metrics.cpp
-    views/overview_text.cpp
-    views/partition_text.cpp
-    views/partitions_command.cpp
-    views/who_command.cpp
-    # These come last, because they use the server's names without a qualifier.
-    data/data_export.cpp
-    data/data_request.cpp
-    data/data_restore.cpp
-    data/data_command.cpp
-    data/data_text.cpp)
+    status/znode_reads.cpp)
+zkr_unity_group(zkr_cli base)
+
+if(ZKRECIPES_DEMO_ONLY)
+  target_sources(zkr_cli PRIVATE demo_commands.cpp)
+else()
+  target_link_libraries(zkr_cli PRIVATE zkr_ensembles)
+  target_sources(
+    zkr_cli
+    PRIVATE
+      commands.cpp
+      manual.cpp
+      manual_command.cpp
+      breaking/break_command.cpp
+      breaking/break_runner.cpp
+      breaking/takeover.cpp
+      breaking/tree_deletion.cpp
+      breaking/tree_removal.cpp
+      breaking/tree_scan.cpp
+      common/progress.cpp
+      common/text_table.cpp
+      inspect/certificate_expiry.cpp
+      inspect/check_command.cpp
+      inspect/check_metrics.cpp
+      inspect/diagnosis.cpp
+      inspect/doctor_command.cpp
+      inspect/doctor_contenders.cpp
+      inspect/doctor_counters.cpp
+      inspect/doctor_leases.cpp
+      inspect/doctor_servers.cpp
+      inspect/doctor_sessions.cpp
+      inspect/ensemble_survey.cpp
+      inspect/ensemble_verdict.cpp
+      inspect/four_letter_replies.cpp
+      inspect/known_server.cpp
+      inspect/member_table.cpp
+      inspect/operator_commands.cpp
+      inspect/server_activity.cpp
+      inspect/server_identity.cpp
+      inspect/session_survey.cpp
+      inspect/sessions_command.cpp
+      inspect/status_command.cpp
+      inspect/terminal_screen.cpp
+      inspect/top_command.cpp
+      inspect/write_probe.cpp
+      serve/apache_files.cpp
+      serve/ensemble_command.cpp
+      serve/ensemble_start.cpp
+      serve/member_query.cpp
+      serve/member_releases.cpp
+      serve/reconfig_command.cpp)
+  zkr_unity_group(zkr_cli servers)
+  target_sources(
+    zkr_cli
+    PRIVATE
+      queue/queue_command.cpp
+      queue/work_loop.cpp
+      run/cron_command.cpp
+      run/handoff_command.cpp
+      run/job_arguments.cpp
+      run/lock_command.cpp
+      run/register_command.cpp
+      run/register_loop.cpp
+      shard/checkpoint_files.cpp
+      shard/shard_command.cpp
+      shard/shard_loop.cpp
+      shard/supervisor_factory.cpp
+      status/config_status.cpp
+      status/member_status.cpp
+      status/partition_status.cpp
+      status/queue_status.cpp
+      status/recipe_status.cpp
+      status/recipe_survey.cpp
+      views/history_command.cpp
+      views/history_text.cpp
+      views/overview_command.cpp
+      views/overview_metrics.cpp
+      views/overview_text.cpp
+      views/partition_text.cpp
+      views/partitions_command.cpp
+      views/who_command.cpp)
+  zkr_unity_group(zkr_cli recipes)
+  target_sources(
+    zkr_cli
+    PRIVATE
+      files/dotenv.cpp
+      files/line_reader.cpp
+      nodes/access_commands.cpp
+      nodes/config_command.cpp
+      nodes/config_file.cpp
+      nodes/config_json.cpp
+      nodes/config_watch.cpp
+      nodes/read_commands.cpp
+      nodes/tree_acl.cpp
+      nodes/write_commands.cpp
+      transfer/copy.cpp
+      transfer/copy_commands.cpp
+      transfer/copying.cpp
+      transfer/end_options.cpp
+      transfer/export_command.cpp
+      transfer/export_file.cpp
+      transfer/guarded_removal.cpp
+      transfer/helper_login.cpp
+      transfer/import_command.cpp
+      transfer/import_file.cpp
+      transfer/importer.cpp
+      transfer/live_tree.cpp
+      transfer/location.cpp
+      transfer/mirror.cpp
+      transfer/mirror_pass.cpp
+      transfer/move.cpp
+      transfer/node_removal.cpp
+      transfer/node_source.cpp
+      transfer/queue_merges.cpp
+      transfer/sequence_counters.cpp
+      transfer/source_checks.cpp
+      transfer/target_types.cpp
+      trees/edit.cpp
+      trees/find.cpp
+      trees/grep.cpp
+      trees/node_line.cpp
+      trees/read_ahead.cpp
+      trees/tree_changes.cpp
+      trees/tree_commands.cpp
+      trees/tree_listing.cpp
+      trees/watch.cpp
+      # These come last, because they use the server's names without a qualifier.
+      data/data_export.cpp
+      data/data_request.cpp
+      data/data_restore.cpp
+      data/data_command.cpp
+      data/data_text.cpp)
+  zkr_unity_group(zkr_cli znodes)
+endif()
 
 # Half of the time that a command's file takes to compile goes to the parser's headers: few large pieces, then.
 set_target_properties(zkr_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 45)
@@ -180,7 +203,7 @@ set_target_properties(zkr_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 45)
 if(ZKRECIPES_SANITIZE)
   target_compile_options(zkr_cli PRIVATE $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0>)
 elseif(ZKRECIPES_QUICK_TOOL)
-  target_compile_options(zkr_cli PRIVATE -O1)
+  target_compile_options(zkr_cli PRIVATE -Og)
 endif()
 
 add_executable(zkr)
@@ -217,7 +240,7 @@ set_target_properties(zkr_http PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${
 target_compile_features(zkr_http PRIVATE cxx_std_20)
 zkr_private_includes(zkr_http)
 target_include_directories(zkr_http PRIVATE "${PROJECT_SOURCE_DIR}/include")
-target_link_libraries(zkr_http PRIVATE httplib::httplib nlohmann_json::nlohmann_json)
+target_link_libraries(zkr_http PRIVATE microhttpd::microhttpd Threads::Threads nlohmann_json::nlohmann_json)
 target_sources(zkr_http PRIVATE serve/http_server.cpp)
 add_dependencies(zkr zkr_http)
 
@@ -227,6 +250,7 @@ if(TARGET zkrecipes_tls)
   set_target_properties(zkr_tls PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
   zkr_private_includes(zkr_tls)
   target_link_libraries(zkr_tls PRIVATE zkrecipes_tls OpenSSL::Crypto)
+  target_compile_options(zkr_tls PRIVATE -Wno-old-style-cast)  # OpenSSL's macros have such casts
   target_sources(zkr_tls PRIVATE common/tls_module.cpp serve/certificates_module.cpp)
   add_dependencies(zkr zkr_tls)
 endif()

@@ -1,6 +1,7 @@
 #include "cli/arguments.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <string_view>
 
 #include "cli/common/command_line.hpp"
@@ -117,6 +118,14 @@ void keep_values_literal(CLI::App& app, std::vector<std::string>& arguments, std
     if (word == "++" || word.ends_with(']')) word += literal_mark;
   }
   restore_literal_values(app);
+}
+
+void reject_invalid_variables(CLI::App& app) {
+  for (CLI::Option* option : app.get_options()) {
+    const char* const value = option->count() == 0 ? std::getenv(option->get_envname().c_str()) : nullptr;
+    if (value != nullptr && *value != '\0') option->add_result(std::string(value))->run_callback();
+  }
+  for (CLI::App* command : app.get_subcommands()) reject_invalid_variables(*command);
 }
 
 void reject_empty_values(CLI::App& app) {

@@ -36,4 +36,8 @@ void reject_empty_values(CLI::App& app);
 /// Call it last, so that all checks see the values as they were typed. `index` is that of the command.
 void keep_values_literal(CLI::App& app, std::vector<std::string>& arguments, std::size_t index);
 
+/// Throws the parser's error if an option's environment variable has an invalid value, which CLI11 2.4 and later ignore.
+/// Call it after parsing.
+void reject_invalid_variables(CLI::App& app);
+
 }  // namespace zkr::cli

@@ -32,6 +32,10 @@ class defaults_reader final : public CLI::ConfigINI {
   defaults_reader(const CLI::App& app, std::string& problem) : app_(app), problem_(problem) {}
 
   std::vector<CLI::ConfigItem> from_config(std::istream& from) const override {
+    if (app_.get_config_ptr()->count() > 1) {  // only some versions of CLI11 reject this
+      problem_ = "--config can be given only once";
+      return {};
+    }
     auto items = read_items(from);
     if (items) return *std::move(items);
     problem_ = fmt::format("{}: {}", app_.get_config_ptr()->as<std::string>(), items.error().detail());
@@ -75,9 +79,10 @@ class defaults_reader final : public CLI::ConfigINI {
 
   /// Whether the `zkr watch` that runs us has seen the same ZKR_CONFIG, and has put its own servers into ZKR_SERVERS.
   [[nodiscard]] bool inherits_servers() const {
+    const auto& given = app_.parse_order();
     const char* const outer = std::getenv("ZKR_OUTER_CONFIG");
     return outer != nullptr && outer == defaults_file_of_environment() && std::getenv("ZKR_SERVERS") != nullptr &&
-           app_.get_config_ptr()->count() == 0;
+           std::find(given.begin(), given.end(), app_.get_config_ptr()) == given.end();
   }
 
   static bool is_repeatable(const CLI::Option& option) {

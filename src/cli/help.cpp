@@ -1,7 +1,9 @@
 #include "cli/help.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <set>
 #include <utility>
 
 #include "cli/arguments.hpp"
@@ -9,17 +11,55 @@
 namespace zkr::cli {
 namespace {
 
-class help_formatter final : public CLI::Formatter {
- public:
-  std::string make_help(const CLI::App* app, std::string name, CLI::AppFormatMode mode) const override {
-    std::string text = fmt::format("{}Usage: {} {}\n", make_description(app), name, usage_arguments(*app));
-    for (const auto& [title, commands] : command_groups(*app)) {
-      text += fmt::format("\n{}:\n", title);
-      for (const auto* command : commands) text += make_subcommand(command);
-    }
-    return text + make_positionals(app) + make_groups(app, mode) + "\n" + make_footer(app);
+constexpr std::size_t description_column = 30;
+
+/// Returns an indented name and, in a second column, the lines of its description.
+std::string help_row(const std::string& name, const std::string& description) {
+  const std::string next_line = "\n" + std::string(description_column, ' ');
+  std::string row = "  " + name;
+  row += row.size() < description_column ? std::string(description_column - row.size(), ' ') : next_line;
+  for (const char c : description) row += c == '\n' ? next_line : std::string(1, c);
+  return row + "\n";
+}
+
+std::string related_options(std::string_view label, const std::set<CLI::Option*>& options) {
+  std::set<std::string> names;
+  for (const auto* option : options) names.insert(option->get_name());
+  return names.empty() ? "" : fmt::format(" {}: {}", label, fmt::join(names, " "));
+}
+
+std::string option_row(const CLI::Option& option) {
+  std::string text = display_name(option);
+  if (option.get_items_expected_max() > 0) {
+    if (!option.get_type_name().empty()) text += " " + option.get_type_name();
+    if (option.get_expected_max() > 1) text += " ...";
+    if (option.get_required()) text += " REQUIRED";
   }
-};
+  if (!option.get_envname().empty()) text += " (Env:" + option.get_envname() + ")";
+  text += related_options("Needs", option.get_needs()) + related_options("Excludes", option.get_excludes());
+  return help_row(text, option.get_description());
+}
+
+/// The layout of CLI11's own formatter depends on its version, and since 2.5 it reflows the examples in a footer.
+std::string help_text(const CLI::App* app, const std::string& name, CLI::AppFormatMode /*mode*/) {
+  std::string text = fmt::format("{}\nUsage: {} {}\n", app->get_description(), name, usage_arguments(*app));
+  for (const auto& [title, commands] : command_groups(*app)) {
+    text += fmt::format("\n{}:\n", title);
+    for (const auto* command : commands) text += help_row(command->get_name(), command->get_description());
+  }
+  const auto add_section = [&](const std::string& title, const std::function<bool(const CLI::Option*)>& belongs) {
+    const auto options = app->get_options(belongs);
+    if (!options.empty()) text += "\n" + title + ":\n";
+    for (const auto* option : options) text += option_row(*option);
+  };
+  add_section("Positionals", [](const CLI::Option* option) { return option->get_positional(); });
+  for (const auto& group : app->get_groups()) {
+    add_section(group == app->get_help_ptr()->get_group() ? "Options" : group, [&group](const CLI::Option* option) {
+      return option->nonpositional() && option->get_group() == group;
+    });
+  }
+  return app->get_footer().empty() ? text : text + "\n" + app->get_footer() + "\n";
+}
 
 }  // namespace
 
@@ -52,10 +92,17 @@ std::vector<command_group> command_groups(const CLI::App& app) {
   return groups;
 }
 
+std::string display_name(const CLI::Option& option) {
+  if (!option.get_positional()) return option.get_name(false, true);
+  return option.get_option_text().empty() ? option.get_name(true) : option.get_option_text();
+}
+
 std::string usage_arguments(const CLI::App& command) {
   std::string text = "[OPTIONS]";
   for (const auto* option : command.get_options()) {
-    if (option->get_positional()) text += " " + CLI::Formatter().make_option_usage(option);
+    if (!option->get_positional()) continue;
+    const std::string name = display_name(*option) + (option->get_expected_max() > 1 ? "..." : "");
+    text += option->get_required() ? " " + name : " [" + name + "]";
   }
   if (!command_groups(command).empty()) text += " SUBCOMMAND";
   switch (wrapped_command_of(command)) {
@@ -66,6 +113,6 @@ std::string usage_arguments(const CLI::App& command) {
   return text;
 }
 
-std::shared_ptr<CLI::FormatterBase> make_help_formatter() { return std::make_shared<help_formatter>(); }
+std::shared_ptr<CLI::FormatterBase> make_help_formatter() { return std::make_shared<CLI::FormatterLambda>(help_text); }
 
 }  // namespace zkr::cli

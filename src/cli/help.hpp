@@ -17,6 +17,10 @@ struct command_group {
 /// Returns the commands directly below `app`. Those of the tool itself are grouped by task.
 [[nodiscard]] std::vector<command_group> command_groups(const CLI::App& app);
 
+/// Returns the names of an option, or the placeholder of a positional argument. A placeholder that the parser does not
+/// accept as a name, such as KEY=VALUE, is the argument's `option_text`.
+[[nodiscard]] std::string display_name(const CLI::Option& option);
+
 /// Returns the part of a usage line that follows the command's name, such as "[OPTIONS] PATH".
 [[nodiscard]] std::string usage_arguments(const CLI::App& command);
 

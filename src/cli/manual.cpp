@@ -251,7 +251,7 @@ std::string options_of(const CLI::App& app) {
   for (const auto* option : app.get_options()) {
     const auto checked = option->get_type_name();
     const auto type = checked.substr(0, checked.find(':'));
-    const std::string name = option->get_positional() ? option->get_name(true) : option->get_name(false, true);
+    const std::string name = display_name(*option);
     text += fmt::format(".TP\n\\fB{}\\fR{}\n{}\n", roff(name), type.empty() ? "" : " \\fI" + roff(type) + "\\fR",
                         roff(option->get_description()));
   }

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,6 +62,16 @@ int usage_error(const CLI::App& app, std::string_view problem) {
   return exit_status::usage;
 }
 
+/// Explains a word that may begin a COMMAND without `--` before it. The options after it, such as -h, may be COMMAND's.
+std::optional<std::string> unexpected_word(const CLI::App& app) {
+  const CLI::App* chosen = &app;
+  while (!chosen->get_subcommands().empty()) chosen = chosen->get_subcommands().front();
+  const auto left = app.remaining(true);
+  if (wrapped_command_of(*chosen) == wrapped_command::none || left.empty() || left.front().starts_with('-'))
+    return std::nullopt;
+  return fmt::format("the argument '{}' was not expected; if it begins COMMAND, put -- before it", left.front());
+}
+
 }  // namespace
 
 int run_tool(int argc, char** argv) {
@@ -83,13 +93,7 @@ int run_tool(int argc, char** argv) {
   const bool has_command = index < arguments.size();
   // Commands are declared only until the chosen one is among them. Declaring all took a fifth of a server's start.
   const bool needs_all = !has_command || may_read_defaults(arguments);
-  constexpr std::array commands{
-      add_server_command,   add_elect_command,    add_lock_command,      add_handoff_command, add_break_command,
-      add_register_command, add_queue_command,    add_read_commands,     add_write_commands,  add_config_command,
-      add_status_command,   add_ensemble_command, add_reconfig_command,  add_data_command,    add_access_commands,
-      add_copy_commands,    add_tree_commands,    add_operator_commands, add_shard_command,   add_partitions_command,
-      add_cron_command,     add_overview_command, add_manual_commands};
-  for (auto* declare : commands) {
+  for (auto* declare : command_adders()) {
     declare(app, line);
     if (!needs_all && find_command(app, arguments[index]) != nullptr) break;
   }
@@ -115,10 +119,13 @@ int run_tool(int argc, char** argv) {
   std::reverse(arguments.begin(), arguments.end());  // as the parser wants them
   try {
     app.parse(arguments);
+    reject_invalid_variables(app);
   } catch (const CLI::Success& wish) {  // --help, --version
+    if (const auto problem = unexpected_word(app)) return usage_error(app, *problem);
     return app.exit(wish);
   } catch (const CLI::ParseError& problem) {
-    return usage_error(app, problem_with_defaults.empty() ? problem.what() : problem_with_defaults);
+    return usage_error(
+        app, problem_with_defaults.empty() ? unexpected_word(app).value_or(problem.what()) : problem_with_defaults);
   }
   if (!problem_with_defaults.empty()) return usage_error(app, problem_with_defaults);
   if (const int ready = take_uri(line.with); ready != exit_status::ok) return ready;

@@ -23,6 +23,7 @@ target_sources(
     core/core_crash.cpp
     core/core_earlier_session.cpp
     core/core_ephemerals.cpp
+    core/core_lifetime.cpp
     core/core_orderly_close.cpp
     core/core_polls.cpp
     core/core_session.cpp
@@ -40,12 +41,16 @@ target_sources(
     crash/instructions.cpp
     crash/session_record.cpp
     dispatch/deferred_work.cpp
+    dispatch/pollable_executor.cpp
+    dispatch/relay.cpp
     dispatch/strand.cpp
     lease/grant.cpp
     lease/lease.cpp
     lease/lease_checks.cpp
     lease/lease_keeper.cpp
+    lease/lease_premises.cpp
     lease/lease_proof.cpp
+    lease/tick_probe.cpp
     session/ephemeral_budget.cpp
     session/followed_servers.cpp
     session/host_list.cpp
@@ -91,6 +96,7 @@ zkr_public_headers(
   node.hpp
   observer.hpp
   operations.hpp
+  pollable_executor.hpp
   recipes/kit/actions.hpp
   recipes/kit/conditions.hpp
   recipes/kit/driver.hpp

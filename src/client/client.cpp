@@ -206,6 +206,7 @@ void operations::take_over(client&& owned) {
 client& client::operator=(client&& other) noexcept {
   if (this != &other) {
     close();
+    if (const auto& core = recipe_access::core(*this)) core->retire();
     operations::operator=(static_cast<operations&&>(other));
   }
   return *this;
@@ -219,7 +220,7 @@ result<void> client::set_servers(const std::string& hosts) {
 
 void client::async_set_servers(std::string hosts, handler<void> done, call_options wait) {
   const auto& core = recipe_access::core(*this);
-  if (!core) return done(error(errc::closed, "set_servers"));
+  if (!core || core->closed()) return recipes::on_handlers(*this, std::move(done))(error(errc::closed, "set_servers"));
   // A name lookup cannot be interrupted. The caller therefore waits on an endless timer, which ends with the client, with
   // `wait` or when the lookup has finished.
   struct lookup {
@@ -264,7 +265,10 @@ void client::adopt_session() noexcept {
   if (const auto& core = recipe_access::core(*this)) core->adopt_session();
 }
 
-client::~client() { close(); }
+client::~client() {
+  close();
+  if (const auto& core = recipe_access::core(*this)) core->retire();
+}
 
 void client::close() noexcept {
   if (const auto& core = recipe_access::core(*this)) core->close();

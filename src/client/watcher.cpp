@@ -6,6 +6,7 @@
 
 #include "client/core/access.hpp"
 #include "client/core/client_core.hpp"
+#include "client/fence.hpp"
 #include "client/watch/subscription_state.hpp"
 
 namespace zkr::detail {
@@ -65,8 +66,9 @@ class node_watcher final : public subscription_state,
   using value = typename Kind::value;
 
   node_watcher(const std::shared_ptr<client_core>& client, executor* handlers, std::string path,
-               unique_function<void(const change&)> handler)
+               unique_function<void(const change&)> handler, bool reports_outages)
       : client_(client),
+        reports_outages_(reports_outages),
         path_(std::move(path)),
         user_strand_(client->strand_of(handlers)),
         handler_(std::move(handler)) {}
@@ -93,6 +95,8 @@ class node_watcher final : public subscription_state,
       read();
     } else if (info.state == session_state::closed) {
       report_closed();
+    } else if (reports_outages_) {
+      report({.problem = errc::connection_loss}, Kind::report(path_, {}, error(errc::connection_loss, "watch", path_)));
     }
   }
 
@@ -161,6 +165,7 @@ class node_watcher final : public subscription_state,
   void on_read(result<value> answer) {
     reading_ = false;
     if (!answer) armed_ = false;  // a read that fails leaves no watch
+    if ((answer || answer.error().code() == errc::no_node) && !accept(answer ? Kind::changed(*answer) : 0)) return;
     if (answer) {
       busy_pause_ = {};
       const seen now{.present = true,
@@ -174,6 +179,25 @@ class node_watcher final : public subscription_state,
       on_problem(answer.error());
     }
     if (again_) read();
+  }
+
+  /// The server of a new session may lag, so a state that looks older counts only after a write barrier.
+  bool accept(std::int64_t changed) {
+    const auto core = this->core();
+    if (!core || changed >= changed_ || trusted_generation_ == generation_) {
+      changed_ = changed;
+      trusted_generation_ = generation_;
+      return true;
+    }
+    reading_ = true;
+    async_fence(operations(core, inner(*core), generation_), path_,
+                when_answered<void>([](node_watcher& self, const result<void>& passed) {
+                  self.reading_ = false;
+                  if (passed) self.trusted_generation_ = self.generation_;
+                  passed || passed.error().code() == errc::connection_loss ? self.read()
+                                                                           : self.on_problem(passed.error());
+                }));
+    return false;
   }
 
   void wait_for_creation() {
@@ -258,12 +282,15 @@ class node_watcher final : public subscription_state,
   static executor* inner(client_core& core) { return core.inner_executor(); }
 
   const std::weak_ptr<client_core> client_;
+  const bool reports_outages_;
   const std::string path_;
   const std::shared_ptr<strand> user_strand_;
   unique_function<void(const change&)> handler_;
 
   // On the inner strand only:
   std::uint64_t generation_ = 0;
+  std::uint64_t trusted_generation_ = 0;
+  std::int64_t changed_ = 0;  ///< Of the last state that was accepted.
   bool reading_ = false;
   bool again_ = false;
   duration busy_pause_{};            ///< The last wait before a retry on an overloaded server.
@@ -301,9 +328,9 @@ class session_watcher final : public subscription_state,
 
 template <typename Kind>
 subscription watch(const std::shared_ptr<client_core>& client, executor* handlers, std::string path,
-                   unique_function<void(const typename Kind::change&)> handler) {
+                   unique_function<void(const typename Kind::change&)> handler, bool reports_outages = false) {
   if (!client) return {};
-  auto watcher = std::make_shared<node_watcher<Kind>>(client, handlers, path, std::move(handler));
+  auto watcher = std::make_shared<node_watcher<Kind>>(client, handlers, path, std::move(handler), reports_outages);
   if (const auto room = client->watched().take(path, watcher)) {
     watcher->on_room(true);
   } else {
@@ -322,6 +349,18 @@ subscription watch_node(const std::shared_ptr<client_core>& core, executor* hand
 subscription watch_children(const std::shared_ptr<client_core>& core, executor* handlers, std::string path,
                             unique_function<void(const children_change&)> handler) {
   return watch<children_kind>(core, handlers, std::move(path), std::move(handler));
+}
+
+subscription watch_with_outages(const operations& client, std::string path,
+                                unique_function<void(const node_change&)> handler) {
+  return watch<data_kind>(recipe_access::core(client), recipe_access::handlers(client), std::move(path),
+                          std::move(handler), true);
+}
+
+subscription watch_children_with_outages(const operations& client, std::string path,
+                                         unique_function<void(const children_change&)> handler) {
+  return watch<children_kind>(recipe_access::core(client), recipe_access::handlers(client), std::move(path),
+                              std::move(handler), true);
 }
 
 subscription watch_session(const std::shared_ptr<client_core>& core, executor* handlers,

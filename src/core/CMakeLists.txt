@@ -28,10 +28,12 @@ zkr_public_headers(
   error_code.hpp
   executor.hpp
   expect.hpp
+  language_check.hpp
   lent.hpp
   lifetime.hpp
   log_level.hpp
   path.hpp
+  printing.hpp
   result.hpp
   scheduler.hpp
   stat.hpp

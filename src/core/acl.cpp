@@ -20,19 +20,20 @@ std::string base64_sha1(std::string_view text) {
 
 }  // namespace
 
+// These lists are never destroyed, because the destructor of a global object may still use a client.
 const acl_list& open_acl() {
-  static const acl_list list{{perms::all, "world", "anyone"}};
-  return list;
+  static const auto* const list = new acl_list{{perms::all, "world", "anyone"}};
+  return *list;
 }
 
 const acl_list& read_acl() {
-  static const acl_list list{{perms::read, "world", "anyone"}};
-  return list;
+  static const auto* const list = new acl_list{{perms::read, "world", "anyone"}};
+  return *list;
 }
 
 const acl_list& creator_all_acl() {
-  static const acl_list list{{perms::all, "auth", ""}};
-  return list;
+  static const auto* const list = new acl_list{{perms::all, "auth", ""}};
+  return *list;
 }
 
 std::string digest_id(std::string_view user, std::string_view password) {

@@ -224,7 +224,9 @@ dispatch_threads::dispatch_threads(scheduler& clock, std::string_view thread_nam
   crew_->add_thread();
 }
 
-dispatch_threads::~dispatch_threads() { crew_->end(); }
+dispatch_threads::~dispatch_threads() { end(); }
+
+void dispatch_threads::end() { crew_->end(); }
 
 void dispatch_threads::execute(unique_function<void()> work) { crew_->execute(std::move(work)); }
 

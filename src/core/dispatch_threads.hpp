@@ -23,6 +23,8 @@ class dispatch_threads final : public executor {
   dispatch_threads& operator=(const dispatch_threads&) = delete;
 
   void execute(unique_function<void()> work) override;
+  /// Ends the threads ahead of the destructor.
+  void end();
   [[nodiscard]] bool on_thread() const noexcept;
   [[nodiscard]] std::size_t count() const;
 

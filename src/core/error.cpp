@@ -49,12 +49,15 @@ constexpr std::array meanings{
     meaning{errc::session_moved, "session_moved", "the session has moved to another server", family::connection},
     meaning{errc::not_read_only, "not_read_only", "the server is read-only", family::node},
     meaning{errc::ephemeral_on_local_session, "ephemeral_on_local_session",
-            "local sessions cannot own ephemeral znodes", family::node},
+            "local sessions cannot own ephemeral znodes; the servers need localSessionsUpgradingEnabled=true",
+            family::node},
     meaning{errc::no_watcher, "no_watcher", "no such watch is registered", family::node},
     meaning{errc::request_timeout, "request_timeout", "the request timed out on the server", family::connection},
     meaning{errc::reconfig_disabled, "reconfig_disabled", "reconfiguration is disabled on the server", family::node},
     meaning{errc::session_closed_require_auth, "session_closed_require_auth",
-            "the server closed the session because it requires authentication", family::connection},
+            "the server closed the session because it requires authentication (sessionRequireClientSASLAuth or "
+            "enforce.auth.enabled)",
+            family::connection},
     meaning{errc::quota_exceeded, "quota_exceeded", "the write would exceed a quota on the server", family::node},
     meaning{errc::throttled, "throttled", "the server throttled the operation", family::node},
     meaning{errc::timed_out, "timed_out", "the deadline passed", family::interrupted},
@@ -109,7 +112,14 @@ std::string error::message() const {
 
 namespace detail {
 
-void print(std::ostream& to, const error* problem) { to << (problem == nullptr ? "a value" : problem->message()); }
+void print(std::ostream& to, std::string_view text) { to << text; }
+
+// GCC and Clang end the signature with "Value = zkr::outcome::unknown]", or with "Value = (zkr::outcome)7]".
+std::string enumerator_in(std::string_view signature, long long number) {
+  const auto before = signature.find_last_of(":) ");
+  if (before == std::string_view::npos || signature[before] != ':') return std::to_string(number);
+  return std::string(signature.substr(before + 1, signature.size() - before - 2));
+}
 
 std::string explanation(const error& why) {
   return why.detail().empty() && why.path().empty() ? std::string(why.operation()) : why.detail();

@@ -37,8 +37,8 @@ class category final : public std::error_category {
 }  // namespace
 
 const std::error_category& error_category() noexcept {
-  static const category only;
-  return only;
+  static const auto* const only = new category;  // The destructors of global objects may use it.
+  return *only;
 }
 
 }  // namespace zkr

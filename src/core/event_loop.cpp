@@ -5,13 +5,15 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <asio/detail/throw_error.hpp>
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <asio/posix/stream_descriptor.hpp>
 #include <asio/post.hpp>
+#include <atomic>
 #include <cerrno>
+#include <exception>
 #include <mutex>
+#include <system_error>
 
 #include "core/thread.hpp"
 #include "core/timer_queue.hpp"
@@ -28,6 +30,7 @@ namespace detail {
 
 struct event_loop::impl {
   const unsigned process = process_number();
+  std::atomic<bool> finished = false;
   asio::io_context loop{1};
   asio::posix::stream_descriptor alarm{loop};
   std::mutex mutex;
@@ -37,12 +40,13 @@ struct event_loop::impl {
   impl() {
     const int fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
     // Asio reports the lack of its own descriptors in the same way.
-    if (fd < 0) asio::detail::throw_error(asio::error_code(errno, asio::error::get_system_category()), "timerfd");
+    if (fd < 0)
+      std::rethrow_exception(std::make_exception_ptr(std::system_error(errno, std::system_category(), "timerfd")));
     alarm.assign(fd);
   }
 
   /// A forked child has the descriptors, but not the thread: what it sets or wakes would be its parent's.
-  [[nodiscard]] bool is_ours() const noexcept { return process_number() == process; }
+  [[nodiscard]] bool takes_work() const noexcept { return process_number() == process && !finished; }
 
   // With the mutex held.
   void arm() noexcept {
@@ -98,8 +102,19 @@ void event_loop::run() {
 
 void event_loop::stop() noexcept { impl_->loop.stop(); }
 
+void event_loop::finish() {
+  impl_->finished = true;
+  timer_queue<> dropped;
+  {
+    const std::scoped_lock lock(impl_->mutex);
+    std::swap(dropped, impl_->queue);
+  }
+  impl_->loop.restart();
+  impl_->loop.poll();
+}
+
 scheduler::timer event_loop::schedule(time_point at, unique_function<void()> work) {
-  if (!impl_->is_ours()) return 0;
+  if (!impl_->takes_work()) return 0;
   const std::scoped_lock lock(impl_->mutex);
   const auto id = impl_->queue.add(at, std::move(work));
   impl_->arm();
@@ -107,7 +122,7 @@ scheduler::timer event_loop::schedule(time_point at, unique_function<void()> wor
 }
 
 bool event_loop::cancel(timer which) noexcept {
-  if (!impl_->is_ours()) return false;
+  if (!impl_->takes_work()) return false;
   unique_function<void()> work;  // destroyed after the lock is released
   const std::scoped_lock lock(impl_->mutex);
   work = impl_->queue.take(which);
@@ -115,7 +130,7 @@ bool event_loop::cancel(timer which) noexcept {
 }
 
 void event_loop::post(unique_function<void()> work) {
-  if (impl_->is_ours()) asio::post(impl_->loop, std::move(work));
+  if (impl_->takes_work()) asio::post(impl_->loop, std::move(work));
 }
 
 asio::io_context& event_loop::context() noexcept { return impl_->loop; }
@@ -124,7 +139,13 @@ boot_scheduler::boot_scheduler(std::string_view thread_name) : thread_(start_thr
 
 boot_scheduler::~boot_scheduler() {
   stop();
+  if (thread_.joinable()) thread_.join();
+}
+
+void boot_scheduler::end() {
+  stop();
   thread_.join();
+  finish();
 }
 
 }  // namespace detail

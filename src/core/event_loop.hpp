@@ -35,12 +35,16 @@ class event_loop : public scheduler {
   /// For sockets whose work runs on this thread.
   [[nodiscard]] asio::io_context& context() noexcept;
 
+ protected:
+  /// Runs the posted work on this thread, and drops the timers and all later work. Call it after `run` has returned.
+  void finish();
+
  private:
   struct impl;
   std::unique_ptr<impl> impl_;
 };
 
-/// The production scheduler: a loop with a named thread of its own, which has all signals blocked.
+/// The production scheduler: a loop with a named thread of its own, which has all asynchronous signals blocked.
 ///
 /// Destroying it ends the thread. Never destroy it from there.
 class boot_scheduler final : public event_loop {
@@ -52,6 +56,8 @@ class boot_scheduler final : public event_loop {
   boot_scheduler& operator=(const boot_scheduler&) = delete;
 
   [[nodiscard]] bool on_thread() const noexcept { return thread_.get_id() == std::this_thread::get_id(); }
+  /// Ends the thread ahead of the destructor. The scheduler then drops all work.
+  void end();
 
  private:
   std::thread thread_;

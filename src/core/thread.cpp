@@ -29,6 +29,8 @@ unsigned process_number() noexcept { return forks.load(std::memory_order_relaxed
 signals_blocked::signals_blocked() noexcept {
   sigset_t all;
   sigfillset(&all);
+  // If a fault raises one of these while it is blocked, the kernel kills the process without calling the handler.
+  for (const int number : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT}) sigdelset(&all, number);
   pthread_sigmask(SIG_SETMASK, &all, reinterpret_cast<sigset_t*>(saved_));
 }
 
@@ -91,13 +93,15 @@ thread_executor::thread_executor(std::string_view thread_name) : impl_(std::make
   impl_->thread = start_thread(thread_name, [state = impl_.get()] { state->run(); });
 }
 
-thread_executor::~thread_executor() {
+thread_executor::~thread_executor() { end(); }
+
+void thread_executor::end() {
   {
     const std::scoped_lock lock(impl_->mutex);
     impl_->ending = true;
   }
   impl_->changed.notify_one();
-  impl_->thread.join();
+  if (impl_->thread.joinable()) impl_->thread.join();
 }
 
 void thread_executor::execute(unique_function<void()> work) {

@@ -52,6 +52,7 @@ std::optional<member_place> free_place(const std::string& address) {
 }  // namespace
 
 struct apache_ensemble::impl {
+  apache_installation installation;
   fs::path folder;
   bool temporary = false;
   std::vector<ensemble_member> members;
@@ -65,7 +66,7 @@ struct apache_ensemble::impl {
     return lost == cut_way::there ? result<void>() : network->cut(other, one);
   }
 
-  impl() = default;
+  explicit impl(apache_installation found) : installation(std::move(found)) {}
   impl(const impl&) = delete;
   impl& operator=(const impl&) = delete;
   ~impl() {
@@ -83,7 +84,9 @@ result<apache_ensemble> apache_ensemble::start(const ensemble_options& options) 
   if (options.members < 1 || options.members > 9) return bad("members must be between 1 and 9");
   if (options.tick_time < 1ms) return bad("tick_time must be greater than 0");
   if (options.init_limit < 1 || options.sync_limit < 1) return bad("init_limit and sync_limit must be greater than 0");
-  auto state = std::make_unique<impl>();
+  auto installation = apache_installation::find();
+  if (!installation) return std::move(installation).error();
+  auto state = std::make_unique<impl>(*std::move(installation));
   state->folder = options.folder;
   if (options.folder.empty()) {
     auto pattern = (fs::temp_directory_path() / "zkr-ensemble-XXXXXX").string();
@@ -117,7 +120,7 @@ result<apache_ensemble> apache_ensemble::start(const ensemble_options& options) 
     }
   }
   for (const auto& one : state->members) {
-    if (const auto started = one.start(); !started) return started.error();
+    if (const auto started = one.start(state->installation); !started) return started.error();
   }
   apache_ensemble ensemble(std::move(state));
   if (ensemble.wait_until_serving()) return ensemble;
@@ -188,7 +191,9 @@ void apache_ensemble::resume(std::size_t member) {
   impl_->paused.erase(member);
 }
 
-result<void> apache_ensemble::restart(std::size_t member) { return impl_->members.at(member).start(); }
+result<void> apache_ensemble::restart(std::size_t member) {
+  return impl_->members.at(member).start(impl_->installation);
+}
 result<void> apache_ensemble::cut(std::size_t one, std::size_t other, cut_way lost) {
   if (!impl_->network) return no_links();
   return impl_->cut(impl_->network->address(one), impl_->network->address(other), lost);

@@ -7,6 +7,8 @@
 #include <charconv>
 #include <utility>
 
+#include "ensemble/release_number.hpp"
+
 namespace zkr::testing {
 namespace {
 
@@ -62,11 +64,8 @@ data_comparison compare_data(const std::vector<data_summary>& servers, std::size
 
 // ZOOKEEPER-4394 and ZOOKEEPER-4712 are fixed in 3.9.3, and ZOOKEEPER-4925, which only 3.9.3 has, in 3.9.4.
 bool can_lose_committed_writes(std::string_view version) {
-  std::int64_t major = 0;
-  std::int64_t minor = 0;
-  std::int64_t patch = 0;
-  return take_number(version, major, 10, ".") && take_number(version, minor, 10, ".") &&
-         take_number(version, patch, 10, "") && major == 3 && (minor < 9 || (minor == 9 && patch < 4));
+  const auto release = parse_release(version);
+  return release && release->front() == 3 && *release < release_number{3, 9, 4};
 }
 
 }  // namespace zkr::testing

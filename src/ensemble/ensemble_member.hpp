@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "ensemble/apache_installation.hpp"
 #include "ensemble/member_config.hpp"
 #include "zkrecipes/result.hpp"
 #include "zkrecipes/testing/apache_ensemble.hpp"
@@ -25,7 +26,7 @@ struct member_place {
   std::string listen = {};          ///< Where it takes clients; empty: at its address alone.
 };
 
-/// The defaults fit the client's (docs/ensemble.md).
+/// The defaults fit the client's (docs/operating/ensemble.md).
 struct ensemble_plan {
   std::vector<member_place> members;
   std::chrono::milliseconds tick_time{1000};
@@ -64,6 +65,7 @@ class ensemble_member {
   [[nodiscard]] const member_config& config() const noexcept { return config_; }
   /// Whether it has a dynamic configuration file, but the ensemble's newest configuration does not list it.
   [[nodiscard]] bool removed() const noexcept { return removed_; }
+  [[nodiscard]] const std::filesystem::path& directory() const noexcept { return folder_; }
   [[nodiscard]] std::filesystem::path log() const { return folder_ / "log"; }
   [[nodiscard]] member_status status() const;
   /// Whether it has a vote by its zoo.cfg: an observer has none.
@@ -88,7 +90,7 @@ class ensemble_member {
   /// Its process; unset: it does not run.
   [[nodiscard]] std::optional<pid_t> process() const;
   /// Starts it in the background: it outlives this process. Where it runs, or somebody else starts it, nothing happens.
-  [[nodiscard]] result<void> start() const;
+  [[nodiscard]] result<void> start(const apache_installation& with) const;
   /// Sends a signal, if it runs.
   void signal(int number) const;
   /// Sends SIGTERM, and SIGKILL after `timeout`. It fails, and keeps the file `pid`, if the process does not exit.
@@ -117,15 +119,5 @@ class ensemble_member {
 ///
 /// @par Errors  those of `ensemble_member::from`; io_error if there is no member, or a zoo.cfg is unreadable.
 [[nodiscard]] result<std::vector<ensemble_member>> open_ensemble(const std::filesystem::path& folder);
-
-/// Whether java and ZooKeeper's library are there.
-[[nodiscard]] bool apache_installed();
-/// Starts a program of Apache's library as a process in the background, in a session of its own; its output is appended
-/// to `log`.
-/// @param flags  of java, before the class.
-/// @param space  a network namespace to start it in; empty: this process's.
-[[nodiscard]] result<pid_t> start_apache(const std::string& main_class, const std::filesystem::path& configuration,
-                                         const std::vector<std::string>& flags, const std::filesystem::path& log,
-                                         const std::string& space = {});
 
 }  // namespace zkr::testing

@@ -147,7 +147,9 @@ void four_letter_query::read() {
 void four_letter_query::fail_as_closed(std::string tls_reason) {
   current_.accepted = current_.closed = true;
   if (target_.tls) return fail(std::move(tls_reason));
-  fail("closed the connection without replying; this may be a TLS port, or this host may have reached maxClientCnxns");
+  fail(
+      "closed the connection without replying; this may be a TLS port, or this host may have reached maxClientCnxns or "
+      "maxCnxns");
 }
 
 void four_letter_query::fail(std::string why) {

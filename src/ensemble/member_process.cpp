@@ -1,17 +1,13 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/file.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <array>
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
-#include <cstring>
 #include <fstream>
 #include <iterator>
 #include <sstream>
@@ -29,10 +25,7 @@ namespace {
 namespace fs = std::filesystem;
 using namespace std::chrono_literals;
 
-constexpr std::array jars{"/usr/share/java/zookeeper.jar", "/usr/share/java/slf4j-api.jar",
-                          "/usr/share/java/slf4j-simple.jar"};
 constexpr std::string_view member_class = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
-constexpr const char* how_to_install = "install the Debian packages zookeeper and default-jre-headless";
 
 error process_error(const fs::path& file, std::string_view what) {
   return error(errc::io_error, "ensemble", file.string(), std::string(what));
@@ -108,46 +101,6 @@ std::vector<std::string> member_flags() {
 
 }  // namespace
 
-bool apache_installed() {
-  const auto there = [](const char* file) { return fs::exists(file); };
-  return std::all_of(jars.begin(), jars.end(), there) && there("/usr/bin/java");
-}
-
-result<pid_t> start_apache(const std::string& main_class, const fs::path& configuration,
-                           const std::vector<std::string>& flags, const fs::path& log, const std::string& space) {
-  if (!apache_installed())
-    return process_error({}, fmt::format("Apache ZooKeeper is not installed; {}", how_to_install));
-  std::string class_path;
-  for (const auto* jar : jars) class_path.append(class_path.empty() ? "" : ":").append(jar);
-  class_path += ":/usr/share/java/netty-codec.jar";  // TLS needs it, and zookeeper.jar does not name it
-  // Apache keeps several copies of its last 500 transactions in memory, and each can have 1 MB.
-  std::vector<std::string> words{"java", "-Xmx2g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"};
-  words.insert(words.end(), flags.begin(), flags.end());
-  if (!space.empty()) words.insert(words.begin(), {"ip", "netns", "exec", space});
-  words.insert(words.end(), {"-cp", class_path, main_class, configuration.string()});
-  std::vector<char*> raw;
-  raw.reserve(words.size() + 1);
-  for (auto& one : words) raw.push_back(one.data());
-  raw.push_back(nullptr);
-  posix_spawn_file_actions_t files;
-  posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_addopen(&files, 0, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_addopen(&files, 1, log.c_str(), O_CREAT | O_WRONLY | O_APPEND, 0600);
-  posix_spawn_file_actions_adddup2(&files, 1, 2);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t none;
-  sigemptyset(&none);
-  posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
-  pid_t pid = -1;
-  const int problem = ::posix_spawnp(&pid, raw.front(), &files, &attributes, raw.data(), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&files);
-  if (problem != 0) return process_error(log, fmt::format("cannot start java: {}", std::strerror(problem)));
-  return pid;
-}
-
 std::optional<pid_t> ensemble_member::process() const {
   std::ifstream fields(folder_ / "pid");
   pid_t pid = 0;
@@ -156,10 +109,10 @@ std::optional<pid_t> ensemble_member::process() const {
   return is_running(pid, started) ? std::optional(pid) : std::nullopt;
 }
 
-result<void> ensemble_member::start() const {
+result<void> ensemble_member::start(const apache_installation& with) const {
   const folder_lock alone(folder_);
   if (process()) return {};
-  const auto started = start_apache(std::string(member_class), folder_ / "zoo.cfg", member_flags(), log(), space_);
+  const auto started = with.start(std::string(member_class), folder_ / "zoo.cfg", member_flags(), log(), space_);
   if (!started) return started.error();
   const pid_t pid = *started;
   const auto facts = detail::read_process(pid);
@@ -186,6 +139,8 @@ result<void> ensemble_member::stop(std::chrono::milliseconds timeout) const {
 }
 
 result<void> ensemble_member::stop_stray(std::chrono::milliseconds timeout) const {
+  const folder_lock alone(folder_);
+  if (process()) return {};  // Another process has just started the member.
   return terminate_server(folder_, process_with(folder_ / "zoo.cfg"), timeout);
 }
 

@@ -128,6 +128,12 @@ class machine_driver final : public driver,
     if (grant_) listener_->on_grant(grant_);
   }
 
+  void on_refused(const error& why) override {
+    on_strand([self = shared_from_this(), why] { self->end_wait(why); });
+    core_->observer().on_log(log_level::error, why.message());
+    on_ended(why);
+  }
+
   void on_ended(const error& why) override {
     on_strand([self = shared_from_this(), why] {
       if (!self->grant_ || self->finished_) return;
@@ -252,6 +258,7 @@ class machine_driver final : public driver,
   template <typename T>
   handler<T> answer(zkr::recipes::tag which, std::string_view asked) {
     return [self = shared_from_this(), which, asked, generation = generation_](result<T> value) {
+      self->leave_watches_if_finished();
       if (self->over_ || self->generation_ != generation) return;
       if constexpr (std::is_void_v<T>) {
         self->feed(reply{which, value ? result<reply_value>(reply_value()) : result<reply_value>(value.error())},
@@ -266,9 +273,11 @@ class machine_driver final : public driver,
 
   read_options watched(zkr::recipes::tag which, bool wanted) {
     if (!wanted) return {};
+    ++unfired_watches_;
     return {.watch =
                 [self = weak_from_this(), which, generation = generation_](const watch_event& event) {
                   const auto one = self.lock();
+                  if (one) --one->unfired_watches_;
                   const bool ended =
                       event.type == watch_event_type::session_lost || event.type == watch_event_type::closed;
                   if (one && !ended && !one->over_ && one->generation_ == generation)
@@ -315,6 +324,7 @@ class machine_driver final : public driver,
     for (const auto& one : batch) paths.push_back(one.path);
     auto done = [self = shared_from_this(), batch = std::move(batch),
                  generation = generation_](result<std::vector<result<node>>> value) mutable {
+      self->leave_watches_if_finished();
       if (self->generation_ == generation && !self->over_) self->on_reads(std::move(batch), std::move(value));
     };
     if (paths.size() > 1) return detail::async_read_all(bound(), std::move(paths), std::move(done));
@@ -381,6 +391,10 @@ class machine_driver final : public driver,
       root = reading().tree_roots.insert(root, std::make_shared<const std::string>(path));
     detail::async_watch_tree(bound(), std::move(path), std::move(told), *root, answer<void>(which, "exists"));
   }
+  /// The watches end with this object, which lives until its last reply.
+  void leave_watches_if_finished() {
+    if (finished_ && !over_ && unfired_watches_ != 0) core_->forget_watches_later();
+  }
   void leave_trees() {
     if (!reading_) return;
     for (auto& owner : std::exchange(reading().tree_roots, {})) {
@@ -434,7 +448,7 @@ class machine_driver final : public driver,
           if (const auto one = self.lock()) {
             one->on_strand([one, what, done = std::move(done)]() mutable { one->on_release(what, std::move(done)); });
           } else if (done) {
-            run_handler(client, [done = std::move(done), path]() mutable {
+            run_handler(on_machine_thread(client), [done = std::move(done), path]() mutable {
               done(error(errc::ownership_lost, "release", path));
             });
           }
@@ -512,6 +526,7 @@ class machine_driver final : public driver,
     perform(keep_lease_warm{false});
     if (grant_) forget_grant();
     leave_trees();
+    leave_watches_if_finished();
     core_->keep_reading(-1);
     core_->stop_listening(this);
     const auto verdict =
@@ -530,6 +545,7 @@ class machine_driver final : public driver,
   std::shared_ptr<listener> listener_;
   std::uint64_t generation_ = 0;  ///< Of the session that requests are bound to.
   std::int64_t session_id_ = 0;
+  std::uint32_t unfired_watches_ = 0;  ///< At most; a read that fails sets none.
   bool told_ = false;
   bool started_ = false;
   bool over_ = false;

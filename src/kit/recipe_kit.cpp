@@ -5,6 +5,7 @@
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/deferred_work.hpp"
 #include "client/dispatch/gate.hpp"
+#include "client/dispatch/relay.hpp"
 #include "client/request_rules.hpp"
 #include "client/session/uuid.hpp"
 #include "client/watch/subscription_state.hpp"
@@ -17,6 +18,42 @@ namespace detail {
 std::shared_ptr<gate> make_gate() { return std::make_shared<gate>(); }
 void open_gate(gate& which) { which.open(); }
 void await_gate(gate& which) { which.wait(); }
+
+void await_gate(gate& which, relay* steps) {
+  if (steps == nullptr) return which.wait();
+  while (!which.wait_for(std::chrono::milliseconds(2))) steps->run_if_overdue();
+}
+
+operations on_relay(const operations& client) {
+  const auto& core = recipe_access::core(client);
+  return core ? client.on(core->relay_to(recipe_access::handlers(client))) : client;
+}
+
+std::shared_ptr<relay> relay_of(const operations& client) {
+  const auto& core = recipe_access::core(client);
+  return core ? core->as_relay(recipe_access::handlers(client)) : nullptr;
+}
+
+void report_loudly(const operations& client, const error& problem) {
+  if (const auto& core = recipe_access::core(client)) core->report_loudly(problem);
+}
+
+bool has_fallen_silent(const operations& client) {
+  const auto& core = recipe_access::core(client);
+  return core && core->has_fallen_silent();
+}
+
+bool is_ahead_of_servers(const operations& client, std::int64_t zxid) {
+  const auto& core = recipe_access::core(client);
+  const auto reached = core && core->what_it_can().exact_zxid ? core->last_zxid() : 0;
+  return reached > 0 && reached < zxid;
+}
+
+void start_release(const grant& held, handler<void> done) {
+  const auto& state = grant_access::state(held);
+  if (!state) return done(error(errc::ownership_lost, "release"));
+  (void)state->release(std::move(done));
+}
 
 void start_here(unique_function<void()> start) {
   const deferred_work here;

@@ -22,7 +22,7 @@ using labels_t = std::map<std::string, std::string>;
 // From a read in a quiet rack to a write whose ensemble elects a leader first.
 const Histogram::BucketBoundaries in_seconds{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1,
                                              0.25,   0.5,   1,      2.5,   5,    10,    30};
-// Of the session's time-out. With docs/leases.md's figures, 0.15 and more is in order.
+// Of the session's time-out. With docs/recipes/leases.md's figures, 0.15 and more is in order.
 const Histogram::BucketBoundaries in_timeouts{0, 0.05, 0.1, 0.15, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9};
 
 // A label's name that is malformed, or one of ours, makes prometheus-cpp throw when a series is made of it: now, and not on a

@@ -168,10 +168,11 @@ void server::impl::stop_disk() {
   }
   if (const auto saved = disk->rescue(core.state())) {
     events.write(log_level::warning, "data_saved",
-                 {{"snapshot", disk->folder().snapshot_path(core.state().last_zxid())},
-                  {"note", "no restore is needed; start the server again"}});
+                 {{"snapshot", *saved},
+                  {"note", "the next start, or zkr data check, shows how to choose between this file and the others"}});
   } else {
-    events.write(log_level::error, "data_not_saved", {{"error", saved.error().message()}});
+    events.write(log_level::error, "data_not_saved",
+                 {{"error", saved.error().message()}, {"zxid", hex(disk->durable())}});
   }
 }
 

@@ -134,7 +134,10 @@ struct server::impl {
     });
     thread.join();
     door.reset();
-    if (disk != nullptr) stop_disk();
+    if (disk != nullptr) {
+      stop_disk();
+      disk->unlock();
+    }
     events.finish();
     std::uint64_t requests = 0;
     for (const std::uint64_t one : core.statistics().requests) requests += one;

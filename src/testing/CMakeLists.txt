@@ -59,6 +59,7 @@ zkr_public_headers(
   testing/exploration_bounds.hpp
   testing/exploration_work.hpp
   testing/cut_way.hpp
+  testing/server_fixture.hpp
   testing/simulation.hpp
   testing/transitions.hpp)
 

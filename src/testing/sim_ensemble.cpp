@@ -76,15 +76,16 @@ void sim_ensemble::try_once(sim_member& who) {
   for (const auto& other : members_) {
     if (!is_there(*other, who)) continue;
     auto* leading = other->leadership();
-    if (leading != nullptr && leading->takes_followers() && history(*other) >= history(who)) {
+    if (leading != nullptr && leading->takes_followers() &&
+        (history(*other) >= history(who) || (!votes(who.id()) && other->serves() && other->epoch() >= who.epoch()))) {
       return who.follow(other->id());
     }
-    if (other->doing() != role::looking) continue;
+    if (other->doing() != role::looking || !votes(other->id())) continue;
     ++with;
     is_best = is_best && rank(*other) < rank(who);
     epoch = std::max(epoch, other->epoch());
   }
-  if (with >= majority() && is_best) return who.lead(epoch + 1);
+  if (with >= majority() && is_best && votes(who.id())) return who.lead(epoch + 1);
   who.later(world_.clock.now() + between_attempts, [this, &who] { try_once(who); });
 }
 

@@ -17,6 +17,7 @@ class sim_ensemble {
   struct settings {
     std::size_t members;
     std::size_t sync_limit;
+    std::size_t observers = 0;
   };
   /// @param has_output  called with the member that has something to send.
   sim_ensemble(sim_world& world, settings rules, std::function<void(std::size_t)> has_output);
@@ -38,7 +39,8 @@ class sim_ensemble {
 
   // ---- for members
   void note_expiry() noexcept { ++expirations_; }
-  [[nodiscard]] std::size_t majority() const noexcept { return members_.size() / 2 + 1; }
+  [[nodiscard]] std::size_t majority() const noexcept { return (members_.size() - rules_.observers) / 2 + 1; }
+  [[nodiscard]] bool votes(std::size_t member) const noexcept { return member + rules_.observers < members_.size(); }
   [[nodiscard]] std::int64_t sync_limit() const noexcept { return static_cast<std::int64_t>(rules_.sync_limit); }
   /// How long leader and follower bear each other's silence.
   [[nodiscard]] duration patience() const { return sync_limit() * world_.rules.tick_time; }

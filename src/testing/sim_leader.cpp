@@ -44,7 +44,9 @@ void sim_leader::send(std::size_t member, sim_message what) {
 // next election, what another leader has committed meanwhile.
 void sim_leader::take(std::size_t member, std::uint64_t stream) {
   followers_[member] = {.stream = stream, .last_tick = half_ticks_ / 2, .waits_since = world_.clock.now()};
-  if (followers_.size() + 1 < of_.majority()) return;
+  const auto voters =
+      std::count_if(followers_.begin(), followers_.end(), [this](const auto& one) { return of_.votes(one.first); });
+  if (static_cast<std::size_t>(voters) + 1 < of_.majority()) return;
   for (auto& [id, one] : followers_) {
     if (!std::exchange(one.has_history, true)) send(id, {.what = kind::history, .epoch = epoch_, .log = self_.log()});
   }
@@ -81,7 +83,7 @@ void sim_leader::on_message(std::size_t from, sim_message& what) {
 
 bool sim_leader::has_quorum() const noexcept {
   const auto with = std::count_if(followers_.begin(), followers_.end(), [&](const auto& one) {
-    return one.second.acked >= 0 && half_ticks_ / 2 <= one.second.last_tick + of_.sync_limit();
+    return of_.votes(one.first) && one.second.acked >= 0 && half_ticks_ / 2 <= one.second.last_tick + of_.sync_limit();
   });
   return static_cast<std::size_t>(with) + 1 >= of_.majority();
 }
@@ -294,7 +296,7 @@ void sim_leader::publish() {
 void sim_leader::advance() {
   if (!established_) return;
   std::vector<std::int64_t> have{self_.last_zxid()};
-  for (const auto& [id, one] : followers_) have.push_back(one.acked);
+  for (const auto& [id, one] : followers_) have.push_back(of_.votes(id) ? one.acked : -1);
   have.resize(of_.size(), -1);
   std::sort(have.begin(), have.end(), std::greater<>());
   const auto now_committed = have[of_.majority() - 1];

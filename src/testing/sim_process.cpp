@@ -38,6 +38,7 @@ result<client> sim_process::connect(client_options options) {
   });
   if (!made) return made;
   recipe_access::core(*made)->track_waits(world_.waits);
+  if (!world_.rules.min_session_timeout) recipe_access::core(*made)->trust_servers();
   if (is_guarded) guarded_.emplace_back(recipe_access::core(*made));
   return made;
 }

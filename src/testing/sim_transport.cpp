@@ -32,6 +32,7 @@ class sim_stream final : public wire::stream, public sim_peer, public std::enabl
     return {bytes, over_ && bytes == 0};
   }
   progress write(std::string_view bytes) override {
+    if (bytes.size() == 4) over_ = true;  // the simulated servers have no four-letter commands
     auto rest = bytes;
     for (auto next = wire::split_frame(rest, bytes.size()); next.status == wire::frame_status::complete;
          next = wire::split_frame(rest, bytes.size())) {

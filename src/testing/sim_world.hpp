@@ -25,6 +25,8 @@ struct sim_world {
     bool load_balancer = false;
     std::vector<login_options> users = {};
     std::string super_user = {};
+    std::optional<duration> min_session_timeout = std::nullopt;
+    std::optional<duration> max_session_timeout = std::nullopt;
   };
 
   detail::virtual_scheduler clock = detail::virtual_scheduler();
@@ -42,6 +44,10 @@ struct sim_world {
   [[nodiscard]] backend::processor_options server_options(std::size_t server = 0) {
     backend::processor_options options;
     options.tick_time = std::chrono::duration_cast<std::chrono::milliseconds>(rules.tick_time);
+    if (rules.min_session_timeout)
+      options.min_session_timeout = std::chrono::ceil<std::chrono::milliseconds>(*rules.min_session_timeout);
+    if (rules.max_session_timeout)
+      options.max_session_timeout = std::chrono::ceil<std::chrono::milliseconds>(*rules.max_session_timeout);
     options.compat =
         backend::to_backend(server < rules.mixed_versions.size() ? rules.mixed_versions[server] : rules.compatibility);
     options.server_number = rules.first_server_id;

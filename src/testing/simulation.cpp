@@ -23,7 +23,7 @@ class simulation::world {
              .rules = {options.tick_time, options.least_latency, options.most_latency,
                        options.old_servers ? server_compatibility::apache_3_5 : options.compatibility,
                        options.first_server_id, options.first_sequence, options.mixed_versions, options.load_balancer,
-                       options.users, options.super_user}},
+                       options.users, options.super_user, options.min_session_timeout, options.max_session_timeout}},
         late_cancels(options.late_cancels),
         network(base) {
     if (options.servers == 1) {
@@ -31,8 +31,9 @@ class simulation::world {
       network.add(*lone);
       return;
     }
-    ensemble = std::make_unique<sim_ensemble>(base, sim_ensemble::settings{options.servers, options.sync_limit},
-                                              [this](std::size_t of) { network.collect(of); });
+    ensemble = std::make_unique<sim_ensemble>(
+        base, sim_ensemble::settings{options.servers, options.sync_limit, options.observers},
+        [this](std::size_t of) { network.collect(of); });
     for (std::size_t i = 0; i < options.servers; ++i) network.add(ensemble->member(i));
   }
 
@@ -212,6 +213,19 @@ bool simulation::has_session(std::int64_t id) const { return world_->foremost().
 std::optional<duration> simulation::shortened_timeout(std::int64_t session) const {
   const auto found = world_->base.shortened_sessions.find(session);
   return found == world_->base.shortened_sessions.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::vector<std::string> simulation::watches() const {
+  std::vector<std::string> all;
+  const auto count = [&all](const sim_server& at) {
+    const auto& watched = at.serving().watched();
+    for (const auto* table : {&watched.data(), &watched.children()}) {
+      for (const auto& [path, who] : table->listing()) all.insert(all.end(), who.size(), std::string(path));
+    }
+  };
+  if (world_->lone != nullptr) count(*world_->lone);
+  for (std::size_t i = 0; world_->ensemble != nullptr && i < server_count(); ++i) count(world_->ensemble->member(i));
+  return all;
 }
 
 std::size_t simulation::most_watchers(std::string_view prefix) const {

@@ -95,8 +95,7 @@ std::string use_chain(SSL_CTX* into, const std::string& text) {
       ERR_clear_error();
       return is_first ? no_certificate : "";
     }
-    const long used =
-        is_first ? SSL_CTX_use_certificate(into, next.get()) : SSL_CTX_ctrl(into, SSL_CTRL_CHAIN_CERT, 1, next.get());
+    const long used = is_first ? SSL_CTX_use_certificate(into, next.get()) : SSL_CTX_add1_chain_cert(into, next.get());
     if (used != 1) return last_error();
   }
 }

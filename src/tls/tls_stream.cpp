@@ -49,8 +49,8 @@ bool expect_server(SSL* ssl, const std::string& name, bool check_names) {
   }
   // A final dot only turns off the resolver's search list. Certificates normally have the name without it.
   auto bare = name.ends_with('.') ? name.substr(0, name.size() - 1) : name;
-  if (is_valid_sni(bare) && !is_address(bare)) {  // without the macro, for its cast
-    SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, bare.data());
+  if (is_valid_sni(bare) && !is_address(bare)) {
+    SSL_set_tlsext_host_name(ssl, bare.data());
   }
   if (!check_names) return true;
   // OpenSSL checks nothing for an empty name, and accepts any subdomain for a name that starts with a dot.
@@ -229,7 +229,7 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     const std::scoped_lock lock(mutex_);
     if (ssl_ == nullptr) return std::nullopt;
     STACK_OF(X509)* intermediates = nullptr;
-    SSL_ctrl(ssl_.get(), SSL_CTRL_GET_CHAIN_CERTS, 0, static_cast<void*>(&intermediates));
+    SSL_get0_chain_certs(ssl_.get(), &intermediates);
     return first_to_expire(SSL_get_certificate(ssl_.get()), intermediates);
   }
 

@@ -219,6 +219,7 @@ struct sender {
                                    reinterpret_cast<void_completion_t*>(on_done), call);
   }
   int operator()(const wire::auth_request& of) const {
+    handle.log.gate().before_credentials();
     return zoo_add_auth(zh, c_text(of.scheme).c_str(), of.credentials.data(), static_cast<int>(of.credentials.size()),
                         on_auth, call);
   }
@@ -253,9 +254,9 @@ int sender::operator()(const wire::multi_request& of) const {
   auto* const results = multi->results.data();
   const auto count = static_cast<int>(multi->operations.size());
   call->prepared.store(true, std::memory_order_release);
-  // Once the session is over zoo_amulti frees paths that it never allocated. It may end in the very moment of the call: the
-  // library offers nothing against that.
+  const auto no_new_epoch = handle.log.gate().hold();
   if (is_unrecoverable(zh) != ZOK) return ZINVALIDSTATE;
+  if (zoo_state(zh) != ZOO_CONNECTED_STATE || handle.log.gate().awaits_credentials()) return ZCONNECTIONLOSS;
   return zoo_amulti(zh, count, operations, results, on_done, call);
 }
 

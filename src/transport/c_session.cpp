@@ -25,7 +25,7 @@ void set_up_library() {
   std::call_once(once, [] {
     // Our order of servers holds, and random() is not seeded again at each attempt.
     zoo_deterministic_conn_order(1);
-    zoo_set_debug_level(ZOO_LOG_LEVEL_WARN);
+    zoo_set_debug_level(ZOO_LOG_LEVEL_INFO);  // the default, which multi_gate needs
   });
 }
 

@@ -56,6 +56,7 @@ class c_session : public std::enable_shared_from_this<c_session> {
   errc submit(std::uint64_t id, const wire::request& of, watch_mode watch);
   result<void> set_servers(const std::string& hosts);
   bool leave_server();
+  [[nodiscard]] dialer current_server();
   void close(unique_function<void()> done);
   /// As close(), without a word to the sink: for a transport that is destroyed unclosed.
   void abandon();

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <ctime>
 #include <optional>
 #include <utility>
 
@@ -9,6 +10,19 @@
 // What goes through a session: requests, replies, events.
 namespace zkr::transport {
 namespace {
+
+// The library numbers the requests of a process from time() up to -2, and then begins again. It takes the reply to
+// number -4 for one to credentials, and crashes if it has none and logs their scheme at the level INFO. So the level is
+// lower near that number. The margin covers the requests that we cannot count.
+void count_request_number() noexcept {
+  constexpr std::uint32_t margin = 1'000'000;
+  static std::atomic<std::uint32_t> next = static_cast<std::uint32_t>(std::time(nullptr));
+  const std::uint32_t into_margin = next++ + margin;
+  if (into_margin < margin) zoo_set_debug_level(ZOO_LOG_LEVEL_WARN);
+  if (into_margin != 2 * margin) return;
+  next += static_cast<std::uint32_t>(std::time(nullptr));
+  zoo_set_debug_level(ZOO_LOG_LEVEL_INFO);
+}
 
 /// Codes that the library gives to requests for which no reply came.
 bool is_answer(errc code) noexcept {
@@ -67,7 +81,8 @@ errc c_session::submit(std::uint64_t id, const wire::request& of, watch_mode wat
     call->multi = std::move(multi);
     call->submitted = clock_.now();
     note_watch(*call, of, watch);
-    hold = is_auth || pumping_ || !held_.empty();
+    // With credentials, a transaction may have to wait for a probe; see pump().
+    hold = is_auth || pumping_ || !held_.empty() || (results != nullptr && handle->log.gate().awaits_credentials());
     if (hold) {
       held_.push_back({call, owned_request(of), watch});
     } else {
@@ -92,6 +107,8 @@ errc c_session::submit(std::uint64_t id, const wire::request& of, watch_mode wat
 void c_session::give(pending_call& call) noexcept {
   ++call.handle->users;
   call.in_library = true;
+  count_request_number();
+  call.epoch = call.handle->log.gate().epoch();
   if (call.what != pending_call::kind::auth) ++outstanding_;
 }
 
@@ -108,7 +125,8 @@ void c_session::refuse(pending_call& call, errc code) noexcept {
 // The library puts credentials at the head of what it has to send, even before the rest of a request of which a part
 // has left already: the server would take them for that part's end, a node's data perhaps. So they are given to it only
 // when nothing can be half sent: every earlier request is answered and, after a reconnect, one that was sent behind the
-// watches. What is submitted meanwhile waits behind them.
+// watches. What is submitted meanwhile waits behind them. A transaction likewise waits for a reply that follows the
+// credentials; see multi_gate.
 void c_session::pump() {
   change_servers();
   for (;;) {
@@ -125,8 +143,9 @@ void c_session::pump() {
       zh = handle->zh;
       connection = connection_;
       const bool is_auth = held_.front().call->what == pending_call::kind::auth;
-      if (is_auth && (!connected_ || outstanding_ > 0)) return;
-      if (is_auth && !flushed_) {
+      const bool is_gated = held_.front().call->multi && handle->log.gate().awaits_credentials();
+      if ((is_auth || is_gated) && (!connected_ || outstanding_ > 0)) return;
+      if (is_gated || (is_auth && !flushed_)) {
         call = &calls_.acquire();
         call->what = pending_call::kind::probe;
         call->handle = handle;
@@ -179,6 +198,7 @@ c_session::taken_call c_session::take(pending_call& call, errc code, time_point 
     if (call.in_library) --outstanding_;
     if (connected_ && is_answer(code)) {
       flushed_ = true;
+      call.handle->log.gate().answered(call.epoch);
       touched_ = std::max(touched_, call.submitted);
       taken.info.connection = connection_;
     }
@@ -317,6 +337,7 @@ void c_session::report_session(c_handle& handle, zhandle_t* zh, const session_no
         if (connection_ == 1) touched_ = started_;
         event.handshake_submitted = touched_;
         flushed_ = connection_ == 1;
+        watches_.doubt_all();
         watches_.begin_again();
       } else {
         given_up = give_up_held(notice.what == kind::disconnected);
@@ -431,7 +452,9 @@ void c_session::watch_again() {
     {
       const std::scoped_lock lock(mutex_);
       const bool others_first = leaving_ || left_ || pumping_ || !held_.empty();
-      if (closing_ || over_ || !connected_ || others_first || watching_again_ == most_watched_again_at_once) return;
+      // The first reply follows the events of the watches that have fired meanwhile, and those need no read.
+      const auto most = flushed_ ? most_watched_again_at_once : 1;
+      if (closing_ || over_ || !connected_ || others_first || watching_again_ >= most) return;
       next = watches_.next_forgotten();
       if (!next) return;
       ++watching_again_;

@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/event_loop.hpp"
 #include "transport/c_session.hpp"
 #include "transport/peer_socket.hpp"
+#include "wire/tcp.hpp"
 
 // Which servers a session goes to: lists that the user changes, and names that come to mean other addresses.
 //
@@ -218,6 +220,21 @@ void c_session::arm_lookup() {
     }
     self->look_names_up();
   });
+}
+
+dialer c_session::current_server() {
+  auto* const loop = dynamic_cast<detail::event_loop*>(&clock_);
+  std::unique_lock lock(mutex_);
+  if (loop == nullptr || !connected_ || !current_) return {};
+  auto* const handle = current_.get();
+  auto* const zh = handle->zh;
+  ++handle->users;
+  lock.unlock();
+  const auto peer = peer_of(zh);
+  lock.lock();
+  if (--handle->users == 0) idle_.notify_all();
+  if (!peer) return {};
+  return [loop, to = *peer] { return wire::connect_tcp(*loop, {to.ip, to.port}); };
 }
 
 }  // namespace zkr::transport

@@ -31,6 +31,7 @@ class c_transport final : public transport {
   errc submit(std::uint64_t id, const wire::request& of, watch_mode watch) override {
     return session_->submit(id, of, watch);
   }
+  dialer current_server() override { return session_->current_server(); }
   bool leave_server() override { return session_->leave_server(); }
   result<void> set_servers(const std::string& hosts) override { return session_->set_servers(hosts); }
   void close(unique_function<void()> done) override {

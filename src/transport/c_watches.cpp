@@ -20,7 +20,7 @@ std::optional<wire::event_type> c_watches::answered(const watched_node& at, bool
                                                     const wire::reply& body) {
   auto& all = places(at.children);
   const auto found = all.find(at.path);
-  const bool was_forgotten = found != all.end() && found->second.forgotten;
+  const bool was_forgotten = found != all.end() && found->second.needs_read();
   if (code != errc::ok && !(exists && code == errc::no_node)) {
     if (!was_forgotten || code != errc::no_node || found->second.seen == absent) return std::nullopt;
     all.erase(found);
@@ -87,11 +87,17 @@ std::vector<watched_node> c_watches::to_forget() {
   return all;
 }
 
+void c_watches::doubt_all() {
+  for (auto& nodes : nodes_) {
+    for (auto& [path, there] : nodes) there.doubted = true;
+  }
+}
+
 void c_watches::begin_again() {
   again_.clear();
   for (const bool children : {false, true}) {
     for (const auto& [path, there] : places(children)) {
-      if (there.forgotten) again_.push_back({path, children});
+      if (there.needs_read()) again_.push_back({path, children});
     }
   }
 }
@@ -102,7 +108,7 @@ std::optional<watched_node> c_watches::next_forgotten() {
     again_.pop_front();
     const auto& all = places(next.children);
     const auto found = all.find(next.path);
-    if (found != all.end() && found->second.forgotten)
+    if (found != all.end() && found->second.needs_read())
       return next;  // nor registered meanwhile by a read of somebody else's
   }
   return std::nullopt;

@@ -38,6 +38,8 @@ class c_watches {
 
   /// What the library has to forget now that the connection is lost.
   [[nodiscard]] std::vector<watched_node> to_forget();
+  /// The library ignores the reply to its packet, which a server may have throttled. So reads confirm every watch.
+  void doubt_all();
   /// What is to be registered by a read, one after the other; each connection begins anew.
   void begin_again();
   [[nodiscard]] std::optional<watched_node> next_forgotten();
@@ -55,6 +57,9 @@ class c_watches {
     std::int64_t seen = absent;  ///< The transaction that last changed what is watched.
     bool forgotten = false;
     bool unwanted = false;
+    bool doubted = false;
+
+    [[nodiscard]] bool needs_read() const noexcept { return forgotten || (doubted && !unwanted); }
   };
   using by_path = std::unordered_map<std::string, place, text_hash, std::equal_to<>>;
 

@@ -19,11 +19,15 @@ std::string quoted_directive(std::string_view text) {
 // Without an error an answer is no success yet: servers answer so, too, that have no SASL, or let in who has failed.
 login::step login::take(errc code, std::optional<std::string_view> token) {
   const auto refused = [](std::string why) { return step{step::kind::refused, std::move(why)}; };
+  if (expected_.empty() && (code != errc::ok || !token)) {  // before the server has seen the user or the password
+    return refused(
+        "the server is not configured for SASL authentication with DIGEST-MD5; besides a JAAS file, recent releases of "
+        "ZooKeeper need the setting fips-mode=false");
+  }
   if (code != errc::ok) return refused("the server rejected the SASL authentication of " + who_.user);
   if (!token) {
-    return refused(expected_.empty() ? "the server is not configured for SASL authentication"
-                                     : "the server rejected the SASL authentication of " + who_.user +
-                                           " and would continue without authentication");
+    return refused("the server rejected the SASL authentication of " + who_.user +
+                   " and would continue without authentication");
   }
   if (expected_.empty()) return answer(*token);
   if (*token != expected_) return refused("the server failed to prove that it knows the password of " + who_.user);

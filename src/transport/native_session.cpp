@@ -10,6 +10,7 @@
 namespace zkr::transport {
 namespace {
 
+constexpr std::chrono::milliseconds shortest_farewell{50};
 constexpr std::chrono::milliseconds longest_farewell{1500};  // as libzookeeper waits for the answer to close_session
 
 }  // namespace
@@ -140,8 +141,9 @@ void native_session::begin_closing(unique_function<void()> done) {
   to_sink([&](sink& to) { fail(to, unanswered, errc::closing, here_.clock.now()); });
   if (!connected) return finish_closing();
   stop_timer();
-  timer_ = here_.clock.schedule(here_.clock.now() + longest_farewell,
-                                [self = shared_from_this(), waiting] { self->finish_closing(); });
+  timer_ = here_.clock.schedule(
+      here_.clock.now() + std::clamp<duration>(options_.close_timeout, shortest_farewell, longest_farewell),
+      [self = shared_from_this(), waiting] { self->finish_closing(); });
 }
 
 void native_session::finish_closing() {

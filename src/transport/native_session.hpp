@@ -48,6 +48,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   result<void> open();
   errc submit(std::uint64_t id, const wire::request& of, watch_mode watch);
   bool leave_server();
+  [[nodiscard]] dialer current_server();
   result<void> set_servers(const std::string& hosts);
   /// Ends the session, and calls `done` when it has, on the scheduler's thread: 1.5 s later where a server does not answer.
   void close(unique_function<void()> done);

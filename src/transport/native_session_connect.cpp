@@ -26,6 +26,12 @@ void native_session::connect() {
 }
 
 // A stream that was closed calls nothing back: what runs here is of the present link.
+dialer native_session::current_server() {
+  const std::scoped_lock lock(mutex_);
+  if (!link_) return {};
+  return [connect = here_.connect, to = link_->to] { return connect(to); };
+}
+
 void native_session::on_connected() {
   {
     std::unique_lock lock(mutex_);

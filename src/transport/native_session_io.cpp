@@ -133,11 +133,12 @@ void native_session::read() {
   if (got.over) {
     auto why = on->wire->why_over();
     // Some servers would want to hear of TLS first. Who refuses the connection is none of them.
-    const bool was_open = why == on->wire->stream::why_over() || why == std::generic_category().message(ECONNRESET);
+    const bool was_open = why == on->wire->stream::why_over() || why == std::generic_category().message(ECONNRESET) ||
+                          why == std::generic_category().message(EPIPE);
     if (was_open && !protocol_.connected() && !options_.tls)
       why +=
-          " before the handshake response; check whether this port requires TLS, or the server has no quorum or has "
-          "reached maxClientCnxns";
+          " before the handshake response; check whether this port requires TLS, or the server has no quorum, is "
+          "read-only or has reached maxClientCnxns or maxCnxns";
     return lose_connection(why);
   }
   std::string_view bytes(room->data(), got.bytes);
@@ -196,8 +197,8 @@ void native_session::on_arrival(const protocol::arrival& what, time_point now) {
   if (login_) return on_login_answer(what);
   if (what.header.code == errc::session_closed_require_auth) {
     end({.what = session_event::kind::auth_failed,
-         .reason =
-             "the server accepts requests only after SASL authentication or another authentication that it enforces"});
+         .reason = "the server accepts requests only after SASL authentication or another authentication that it "
+                   "enforces (sessionRequireClientSASLAuth or enforce.auth.enabled)"});
     return to_sink([&](sink& to) { fail(to, {what.of}, errc::auth_failed, now); });
   }
   // The replies that follow would overtake the events of these watches, and a cache would count as current without them.

@@ -20,6 +20,7 @@ class native_transport : public transport {
   result<void> open() override;
   errc submit(std::uint64_t id, const wire::request& of, watch_mode watch) override;
   bool leave_server() override;
+  [[nodiscard]] dialer current_server() override { return session_ ? session_->current_server() : nullptr; }
   result<void> set_servers(const std::string& hosts) override;
   void close(unique_function<void()> done) override;
 

@@ -20,7 +20,8 @@ struct pending_call {
   std::uint64_t ticket = 0;  ///< Grows by one a call; 0: not in use.
   enum class kind : std::uint8_t { request, auth, probe, watch } what = kind::request;  ///< `watch`: a forgotten one.
   bool in_library = false;
-  std::uint64_t id = 0;  ///< The submitter's.
+  std::uint64_t epoch = 0;  ///< Of the multi_gate, when the library got the call.
+  std::uint64_t id = 0;     ///< The submitter's.
   c_handle* handle = nullptr;
   time_point submitted;
   /// What the request does about watches, and whose; `exists` sets one also where there is no node.

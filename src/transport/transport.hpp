@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "wire/messages.hpp"
+#include "wire/stream.hpp"
 #include "zkrecipes/result.hpp"
 #include "zkrecipes/scheduler.hpp"
 #include "zkrecipes/security_options.hpp"
@@ -18,6 +19,9 @@
 // opened once, loses and finds its connection as often as it must, and ends for good when the session expires, its
 // authentication fails or it is closed. The transaction ids (xid) of a session never restart.
 namespace zkr::transport {
+
+/// Opens a connection to one server, on the scheduler's thread. It may outlive its transport.
+using dialer = std::function<std::shared_ptr<wire::stream>()>;
 
 /// What a transport can do by itself. What is false is the client's work, or `unsupported`.
 struct capabilities {
@@ -97,6 +101,7 @@ struct transport_options {
   std::int64_t session_id = 0;   ///< A session to resume, or 0.
   session_password password{};
   std::size_t largest_frame_bytes = 1'048'575;  ///< Of a request, without its length.
+  duration close_timeout = duration::max();  ///< Shortens the wait for the reply to closeSession, if the transport can.
   std::optional<tls_options> tls = {};
   std::optional<login_options> login = {};
   std::optional<kerberos_options> kerberos = {};
@@ -126,6 +131,9 @@ class transport {
   /// @return       false where it stays: it cannot (capability), or there is no session yet.
   /// @par Threads  as submit().
   virtual bool leave_server() { return false; }
+
+  /// Returns a dialer for the server of the current connection, or an empty one if there is no connection.
+  [[nodiscard]] virtual dialer current_server() { return {}; }
 
   /// Goes to other servers from now on; `hosts` as in transport_options. The session stays. The connection stays where
   /// its server is among them; else it is left as soon as nothing is outstanding on it. Blocks as lookups of names do.

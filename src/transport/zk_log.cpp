@@ -12,9 +12,11 @@ namespace {
 struct registered {
   std::mutex mutex;
   std::shared_ptr<log_queue> queue;  // guarded by mutex
+  std::vector<multi_gate*> gates;    // guarded by mutex
 };
 
-constexpr std::size_t channels = 128;
+/// The last channel has no queue, and serves any number of handles.
+constexpr std::size_t channels = 129;
 
 // Never destroyed: a thread of the library may log while the process exits.
 std::array<registered, channels>& registry() {
@@ -22,15 +24,24 @@ std::array<registered, channels>& registry() {
   return all.get();
 }
 
-template <std::size_t Number>
-void receive(const char* line) {
-  auto& entry = registry()[Number];
+void receive_on(std::size_t number, const char* line) {
+  if (line == nullptr) return;
+  auto parsed = parse_log_line(line);
+  const bool follows_handshake = parsed.text.find("nitiated connection to server") == 1;  // with either case of the i
+  if (parsed.level > 4 && !follows_handshake) return;  // zoo_amulti logs such lines while its caller holds the gate
+  auto& entry = registry()[number];
   std::shared_ptr<log_queue> queue;
   {
     const std::scoped_lock lock(entry.mutex);
     queue = entry.queue;
+    for (std::size_t i = 0; follows_handshake && i < entry.gates.size(); ++i) entry.gates[i]->handshake_sent();
   }
-  if (queue && line != nullptr) queue->push(line);
+  if (queue && !follows_handshake) queue->push(std::move(parsed));
+}
+
+template <std::size_t Number>
+void receive(const char* line) {
+  receive_on(Number, line);
 }
 
 template <std::size_t... Numbers>
@@ -92,12 +103,14 @@ std::vector<log_line> log_queue::take() {
   return std::exchange(waiting_, {});
 }
 
-log_channel::log_channel(std::shared_ptr<log_queue> to) : process_(detail::process_number()) {
+log_channel::log_channel(std::shared_ptr<log_queue> to)
+    : process_(detail::process_number()), gate_(std::make_unique<multi_gate>()) {
   for (std::size_t number = 0; number < channels; ++number) {
     auto& entry = registry()[number];
     const std::scoped_lock lock(entry.mutex);
     if (entry.queue) continue;
-    entry.queue = std::move(to);
+    if (number + 1 < channels) entry.queue = std::move(to);
+    entry.gates.push_back(gate_.get());
     number_ = number;
     callback_ = callbacks[number];
     return;
@@ -109,16 +122,21 @@ log_channel::~log_channel() {
   std::shared_ptr<log_queue> last;                               // destroyed after the lock is released
   auto& entry = registry()[*number_];
   const std::scoped_lock lock(entry.mutex);
+  std::erase(entry.gates, gate_.get());
   last = std::exchange(entry.queue, nullptr);
 }
 
 log_channel::log_channel(log_channel&& other) noexcept
-    : number_(std::exchange(other.number_, std::nullopt)), callback_(other.callback_), process_(other.process_) {}
+    : number_(std::exchange(other.number_, std::nullopt)),
+      callback_(other.callback_),
+      process_(other.process_),
+      gate_(std::move(other.gate_)) {}
 
 log_channel& log_channel::operator=(log_channel&& other) noexcept {
   std::swap(number_, other.number_);
   std::swap(callback_, other.callback_);
   std::swap(process_, other.process_);
+  std::swap(gate_, other.gate_);
   return *this;
 }
 

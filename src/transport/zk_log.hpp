@@ -8,11 +8,13 @@
 #include <string_view>
 #include <vector>
 
+#include "transport/multi_gate.hpp"
 #include "zkrecipes/scheduler.hpp"
 
 // The C library's log lines. They come on whichever thread logs, an application's own included, mostly with locks of
 // the library held, and without a word on whose handle they are about. So each handle gets a callback function of its
-// own, and that function does nothing but put the line into a bounded queue and post its delivery.
+// own, and that function puts warnings and errors into a bounded queue and posts their delivery. It also tells the
+// handle's multi_gate of each handshake.
 namespace zkr::transport {
 
 struct log_line {
@@ -50,7 +52,8 @@ class log_queue {
   std::uint64_t dropped_ = 0;
 };
 
-/// A callback function for one handle. There are 128 of them in a process; the lines of further handles are lost.
+/// A callback function for one handle. There are 128 of them in a process; further handles share one that
+/// drops their lines.
 class log_channel {
  public:
   using function = void (*)(const char* line);
@@ -62,11 +65,13 @@ class log_channel {
   log_channel& operator=(log_channel&& other) noexcept;
 
   [[nodiscard]] function callback() const noexcept { return callback_; }
+  [[nodiscard]] multi_gate& gate() const noexcept { return *gate_; }
 
  private:
   std::optional<std::size_t> number_;
   function callback_ = [](const char*) {};
-  unsigned process_;
+  unsigned process_ = 0;
+  std::unique_ptr<multi_gate> gate_;
 };
 
 }  // namespace zkr::transport

@@ -1,6 +1,5 @@
 #include "wire/tcp.hpp"
 
-#include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -18,6 +17,22 @@ namespace {
 
 using asio::ip::tcp;
 
+/// Gives a new descriptor to a socket or an acceptor. Asio's own descriptors would not be closed on exec.
+template <typename Socket>
+std::error_code adopt_descriptor(Socket& socket, const tcp& protocol, int fd) {
+  if (fd < 0) return {errno, std::system_category()};
+  std::error_code failed;
+  socket.assign(protocol, fd, failed);
+  if (failed) ::close(fd);
+  if (!failed) socket.non_blocking(true, failed);
+  return failed;
+}
+
+template <typename Socket>
+std::error_code open_socket(Socket& socket, const tcp& protocol) {
+  return adopt_descriptor(socket, protocol, ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
+}
+
 class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_stream> {
  public:
   explicit tcp_stream(tcp::socket socket) : socket_(std::move(socket)) {}
@@ -29,13 +44,11 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     std::error_code failed;
     const auto ip = asio::ip::make_address(to.address, failed);
     const tcp::endpoint at(ip, to.port);
-    if (!failed) socket_.open(at.protocol(), failed);
-    if (!failed) socket_.non_blocking(true, failed);
+    if (!failed) failed = open_socket(socket_, at.protocol());
     if (failed) {
       problem_ = failed.value();
       return;
     }
-    (void)::fcntl(socket_.native_handle(), F_SETFD, FD_CLOEXEC);
     std::error_code ignored;
     socket_.set_option(tcp::no_delay(true), ignored);
     if (::connect(socket_.native_handle(), at.data(), static_cast<socklen_t>(at.size())) != 0 && errno != EINPROGRESS) {
@@ -159,18 +172,24 @@ class tcp_acceptor final : public acceptor {
   };
 
   static void accept_on(const std::shared_ptr<state>& on, handler then) {
-    on->socket.async_accept(
-        [shared = on, then = std::move(then)](const std::error_code& failed, tcp::socket socket) mutable {
-          if (!shared->open) return;
-          if (failed) return then(nullptr, {});
-          std::error_code gone;
-          const tcp::endpoint peer = socket.remote_endpoint(gone);
-          if (!gone) socket.non_blocking(true, gone);
-          if (!gone) socket.set_option(tcp::no_delay(true), gone);
-          // A peer that has left already is no reason to pause.
-          if (gone) return accept_on(shared, std::move(then));
-          then(std::make_shared<tcp_stream>(std::move(socket)), to_endpoint(peer));
-        });
+    asio::post(on->socket.get_executor(), [on, then = std::move(then)]() mutable {
+      if (!on->open) return;
+      tcp::endpoint peer;
+      auto size = static_cast<socklen_t>(peer.capacity());
+      tcp::socket socket(on->socket.get_executor());
+      const int fd = ::accept4(on->socket.native_handle(), peer.data(), &size, SOCK_CLOEXEC);
+      // A peer that has left already is no reason to pause.
+      if (fd < 0 && (errno == ECONNABORTED || errno == EPROTO || errno == EINTR)) return accept_on(on, std::move(then));
+      if (fd < 0 && errno == EAGAIN) {
+        return on->socket.async_wait(
+            tcp::acceptor::wait_read,
+            [on, then = std::move(then)](const std::error_code&) mutable { accept_on(on, std::move(then)); });
+      }
+      if (adopt_descriptor(socket, peer.protocol(), fd)) return then(nullptr, {});
+      std::error_code ignored;
+      socket.set_option(tcp::no_delay(true), ignored);
+      then(std::make_shared<tcp_stream>(std::move(socket)), to_endpoint(peer));
+    });
   }
 
   std::shared_ptr<state> shared_;
@@ -192,7 +211,7 @@ result<std::unique_ptr<acceptor>> listen_tcp(detail::event_loop& loop, const end
     return error(errc::resolve_failed, "listen", where, "the address must be a numeric IP address, such as 127.0.0.1");
   const tcp::endpoint here(ip, at.port);
   tcp::acceptor listening(loop.context());
-  listening.open(here.protocol(), failed);
+  failed = open_socket(listening, here.protocol());
   if (!failed) listening.set_option(tcp::acceptor::reuse_address(true), failed);
   if (!failed) listening.bind(here, failed);
   if (!failed) listening.listen(tcp::acceptor::max_listen_connections, failed);

@@ -10,7 +10,7 @@ set(environment "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}" "PYTHONPATH
 # add_python_test(<name> <script> [<argument>…]): a script of unittest classes.
 function(add_python_test name script)
   math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
-  add_test(NAME cli.${name} COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/${script}" ${ARGN})
+  zkr_add_unittest(cli.${name} ${script} ${ARGN})
   # They take long, and come first.
   set_tests_properties(cli.${name} PROPERTIES LABELS cli COST 10 TIMEOUT ${timeout} ENVIRONMENT "${environment}")
 endfunction()
@@ -41,6 +41,8 @@ if(TARGET zkr)
   add_python_test(tree_acl tree_acl_test.py $<TARGET_FILE:zkr>)
   add_python_test(hangup hangup_test.py $<TARGET_FILE:zkr>)
   add_python_test(config config_test.py $<TARGET_FILE:zkr>)
+  add_python_test(words words_test.py $<TARGET_FILE:zkr>)
+  add_python_test(views views_test.py $<TARGET_FILE:zkr>)
   foreach(class IN ITEMS arguments defaults formats saved_files output)
     add_python_test(input.${class} input_test.py $<TARGET_FILE:zkr> ${class})
   endforeach()
@@ -99,8 +101,7 @@ if(TARGET zkr)
   target_link_libraries(negative_id_server PRIVATE zkrecipes_server)
   add_python_test(negative_ids negative_ids_test.py $<TARGET_FILE:zkr> $<TARGET_FILE:negative_id_server>)
   foreach(name IN ITEMS break rm_holders) # Debian's python3 has kazoo.
-    add_test(NAME cli.${name} COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py" $<TARGET_FILE:zkr>
-                                      $<TARGET_FILE:lock_holder>)
+    zkr_add_unittest(cli.${name} ${name}_test.py SYSTEM_PYTHON $<TARGET_FILE:zkr> $<TARGET_FILE:lock_holder>)
     set_tests_properties(cli.${name} PROPERTIES LABELS cli COST 10 TIMEOUT 600 ENVIRONMENT "${environment}")
   endforeach()
   foreach(class IN ITEMS check sessions top doctor ensemble_files apache)
@@ -118,16 +119,20 @@ if(TARGET zkr)
     add_python_test(verdict_table verdict_table_test.py $<TARGET_FILE:zkr>)
     add_python_test(backup backup_test.py $<TARGET_FILE:zkr>)
     add_python_test(divergence divergence_test.py $<TARGET_FILE:zkr>)
-    set_tests_properties(cli.backup cli.divergence PROPERTIES TIMEOUT 600 PROCESSORS 2)
+    add_python_test(releases releases_test.py $<TARGET_FILE:zkr>)
+    add_python_test(server_settings server_settings_test.py $<TARGET_FILE:zkr>)
+    if(ZKRECIPES_HAS_LIBZOOKEEPER)
+      add_python_test(short_sessions short_sessions_test.py $<TARGET_FILE:zkr> $<TARGET_FILE:lock_holder>)
+      set_tests_properties(cli.short_sessions PROPERTIES RUN_SERIAL TRUE)
+    endif()
+    set_tests_properties(cli.backup cli.divergence cli.releases cli.server_settings PROPERTIES TIMEOUT 600 PROCESSORS 2)
   endif()
   foreach(name IN ITEMS damage moving apache_load)
-    add_test(NAME cli.${name} COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py"
-                                      $<TARGET_FILE:zkr>)
+    zkr_add_unittest(cli.${name} ${name}_test.py SYSTEM_PYTHON $<TARGET_FILE:zkr>)
     set_tests_properties(
       cli.${name}
       PROPERTIES
         LABELS cli
-        SKIP_RETURN_CODE 77
         PROCESSORS 2
         COST 200
         TIMEOUT 600

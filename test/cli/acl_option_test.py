@@ -161,7 +161,7 @@ class bundled(tool_test):
         self.assert_private("/c", 2)
 
 
-@unittest.skipUnless(apache.WANTED and apache.INSTALLED, "needs ZKR_TEST_APACHE=1 and Apache ZooKeeper")
+@unittest.skipUnless(apache.WANTED and apache.INSTALLED, "only with scripts/test --apache")
 class on_apache(bundled):
     """The tool lets the server evaluate an ACL in a transaction that fails, so Apache has to behave in the same way."""
 

@@ -393,7 +393,7 @@ class loading(admin_test):
     """HTTP is in a module, of which a server that does not need it knows nothing."""
 
     def test_only_who_asks_for_a_port_pays_for_it(self):
-        heavy = re.compile(r"zkr_http|httplib|libssl|libcrypto|brotli")
+        heavy = re.compile(r"zkr_http|microhttpd|libssl|libcrypto|gnutls")
         for words, lines, loaded in [([], 1, False), (["--admin", "0"], 2, True), (["--faults"], 2, True)]:
             server = self.serve(*words, lines=lines)
             maps = Path(f"/proc/{server.pid}/maps").read_text(encoding="utf-8")

@@ -8,6 +8,8 @@ from servers import SERVER_JARS, apache_installed, apache_process, ask
 WANTED = os.environ.get("ZKR_TEST_APACHE", "0") == "1"
 INSTALLED = apache_installed()
 PERSISTENCE = re.compile(r"(WARN|ERROR) \S*\.(persistence\.\S*|DataTree|ZKDatabase)\b")
+# ZooKeeper 3.9 says this of every snapshot in the format of 3.8.
+OLDER_FORMAT = "reading the last processed zxid, likely due to reading an older snapshot"
 
 
 class apache_server:
@@ -21,7 +23,7 @@ class apache_server:
         figures = ask(self.process.port, "mntr")
         self.process.kill()
         assert "zk_digest_mismatches_count\t0\n" in figures, figures
-        said = [line for line in self.process.log().splitlines() if PERSISTENCE.search(line)]
+        said = [line for line in self.process.log().splitlines() if PERSISTENCE.search(line) and OLDER_FORMAT not in line]
         assert not said, said
 
 

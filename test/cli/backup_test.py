@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/backup.md on three Apache servers that have clients. Usage: backup_test.py ZKR"""
+"""Runs the commands of docs/operating/backup.md on three Apache servers that have clients. Usage: backup_test.py ZKR"""
 
 import os
 import re
@@ -11,7 +11,7 @@ from pathlib import Path
 from ensemble_config_test import local_ensemble
 from tool import FACTOR, PLAIN, TOOL, wait_until
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs/backup.md").read_text("utf-8")
+PAGE = (Path(__file__).resolve().parents[2] / "docs/operating/backup.md").read_text("utf-8")
 SESSION_S = 8
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the examples of docs/client.md and docs/errors.md. Usage: client_examples_test.py ZKR EXAMPLES_DIRECTORY"""
+"""Runs the examples of docs/client/client.md and docs/client/errors.md. Usage: client_examples_test.py ZKR EXAMPLES_DIRECTORY"""
 
 import http.client
 import json

@@ -51,7 +51,7 @@ class config_test(tool_test):
         self.assertEqual(self.config("set", "a=2", "--expect", "1"), "generation 2\n~ a=2\n")
 
     def test_history_and_rollback(self):
-        self.assertEqual(self.config("history"), "")
+        self.fails(0, "no configuration has been published", "config", "history", PATH)
         self.publish("a=1\n")
         self.publish("a=2\n")
         said = self.config("rollback", "1", "--json")
@@ -85,7 +85,7 @@ class config_test(tool_test):
                            ("a=1\na=2\n", "line 2: the key appears more than once")]:
             self.fails(1, says, "config", "publish", PATH, data=text.encode())
         self.fails(1, "cannot read /nowhere", "config", "publish", PATH, "/nowhere")
-        self.assertEqual(self.config("history"), "")
+        self.fails(0, "no configuration has been published", "config", "history", PATH)
 
     def test_a_file_without_keys_removes_none(self):
         self.publish("a=1\n")
@@ -122,7 +122,7 @@ class config_test(tool_test):
         self.config("set", "a=2", "--remove", "b")
         wait_until(lambda: watching.out().endswith("generation 2\n~ a=2\n- b\n"), "the second")
         watching.send(signal.SIGTERM)
-        self.assertEqual((watching.wait(), watching.err()), (0, ""))
+        self.assertEqual((watching.wait(), [line for line in watching.err().splitlines() if "waiting for one" not in line]), (0, []))
 
     def test_watch_in_json(self):
         self.publish("a=1\n")

@@ -15,7 +15,7 @@ from tool import FACTOR, TOOL
 
 HERE = Path(__file__).parent
 FILES = HERE / "configurations"
-# What this server cannot obey, or will not: docs/server-fidelity.md.
+# What this server cannot obey, or will not: docs/reference/server-fidelity.md.
 REFUSED = {"ansible-openstack": "ensemble", "bitnami-tls": "TLS needs a certificate", "strimzi": "ensemble", "bitnami-sasl": "cannot enforce this security setting",
            "docker-three": "ensemble", "wurstmeister": "ensemble", "kubernetes": "purgeInteval: unknown key",
            "nifi-unfilled": "is not HOST:PORT:PORT"}

@@ -252,7 +252,7 @@ class lives(folder_test):
         server.kill()
         apache = apache_server(folder, "zookeeper.extendedTypesEnabled=false")
         try:
-            wait_until(lambda: names(connection(apache.address)) == [1], "its end, as docs/server.md warns")
+            wait_until(lambda: names(connection(apache.address)) == [1], "its end, as docs/operating/server.md warns")
         finally:
             apache.process.kill()
 

@@ -51,7 +51,7 @@ class status(ensemble_test):
         done = self.run_tool("--timeout", "2s", "status", f"127.0.0.1:{port},127.0.0.1:{port + 1}")
         self.assertEqual(done.returncode, 1)
         self.assertIn("Connection refused", done.stdout)
-        self.assertIn("no quorum: 0 of 2 servers are serving; 2 must be running", done.stdout)
+        self.assertIn("no quorum: 0 of 2 servers are serving; a majority of the voters must be running", done.stdout)
 
     def test_connections_are_those_of_others(self):
         leader = self.elect("/e")
@@ -86,7 +86,7 @@ class status(ensemble_test):
         hosts = [self.plays(f"Zookeeper version: 3.8.0-x\nZxid: 0x100000001\nMode: {mode}\nNode count: 5\n")
                  for mode in ("leader", "follower", "observer", "observer")]
         done = self.run_tool("status", ",".join([*hosts, f"127.0.0.1:{free_ports(1)}"]))
-        self.assertIn(f"quorum: 2 of 3 voters are serving; the leader is {hosts[0]}; one more failure would stop the service\n", done.stdout)
+        self.assertIn(f"quorum: 2 of 3 voters are serving; the leader is {hosts[0]}; it is unknown how many more can fail\n", done.stdout)
 
     def test_one_that_accepts_and_says_nothing(self):
         with socket.create_server(("127.0.0.1", 0)) as mute:
@@ -110,7 +110,7 @@ class files(ensemble_test):
             text = (self.folder / f"member-{number}/zoo.cfg").read_text()
             self.assertIn(f"clientPort={3180 + number}\n", text)
             self.assertIn("server.2=127.0.0.1:2889:3889\n", text)
-            # What fits the client's defaults: docs/ensemble.md.
+            # What fits the client's defaults: docs/operating/ensemble.md.
             self.assertIn("\ntickTime=1000\n", text)
             self.assertIn("\nsyncLimit=3\n", text)
             self.assertIn("\nmaxSessionTimeout=40000\n", text)

@@ -111,7 +111,7 @@ class help_texts(unittest.TestCase):
         self.assertEqual([(origin, found[0]) for origin, text in texts() if (found := REPOSITORY_PATH.search(text))], [])
 
     def test_references_lead_to_a_heading_of_the_manual_or_to_a_man_page(self):
-        headings = {heading for page in ROOT.glob("docs/*.md") for heading in re.findall(r"^#+ (.*)$", page.read_text("utf-8"), re.MULTILINE)}
+        headings = {heading for page in ROOT.glob("docs/*/*.md") for heading in re.findall(r"^#+ (.*)$", page.read_text("utf-8"), re.MULTILINE)}
         titles = {title for _, text in texts() for title in re.findall(r'"([^"]+)" in the manual', " ".join(text.split()))}
         self.assertTrue(titles)
         self.assertLessEqual(titles, headings)

@@ -74,7 +74,15 @@ class arguments(input_test):
                               (("cp",), "--source-auth"), (("mirror",), "--target-cacert")}, set(found))
         for command, option in found:
             if option not in ("--payload", "--four-letter-words"):
-                self.fails(2, f"{option}: the value must not be empty", *(command or ["whoami"]), option, "")
+                words = [*(command or ["whoami"]), option, ""]
+                # Since version 2.6, CLI11 reports missing arguments before invalid ones.
+                for _ in range(4):
+                    said = self.fails(2, "", *words)
+                    if not (missing := re.search(r"(\S+) is required|requires (--[a-z-]+)", said)):
+                        break
+                    name = missing[1] or missing[2]
+                    words += [name, "/p" if name == "--job" else "1"] if name.startswith("--") else ["/p"]
+                self.assertIn(f"{option}: the value must not be empty", said, words)
 
     def test_no_integer_option_is_octal(self):
         found = list(self.options_with_values(placeholder="(?:N|K|PORT)"))

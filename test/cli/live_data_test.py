@@ -97,7 +97,7 @@ class live_directory(unittest.TestCase):
         with self.writing(server.address):
             self.read_repeatedly()
 
-    @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "needs Apache ZooKeeper")
+    @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "only with scripts/test --apache")
     def test_apache(self):
         server = apache.apache_server(str(self.folder), "zookeeper.snapCount=200")
         self.addCleanup(server.process.kill)

@@ -27,6 +27,7 @@ TEST(member_table, has_a_line_for_each_and_a_verdict) {
             "a:2181  leader              0x200000007       -            2         7\n"
             "b:2181  follower            0x200000004       3            2         7\n"
             "c:2181  unreachable  Connection refused\n"
+            "version: 3.8.0\n"
             "quorum: 2 of 3 servers are serving; the leader is a:2181; one more failure would stop the service\n");
 }
 
@@ -53,7 +54,9 @@ TEST(member_table, verdicts) {
   EXPECT_EQ(last_line({lost, down, down, lost}),
             "no quorum: 0 of 4 servers are serving; 3 must be running and able to reach each other");
   EXPECT_EQ(last_line({member("s", member_role::standalone)}), "this is a standalone server, not part of an ensemble");
-  EXPECT_EQ(last_line({follower}), "no leader found; check that the list names every server of the ensemble");
+  EXPECT_EQ(
+      last_line({follower}),
+      "no leader found; check that the list names every server of the ensemble, and that leaderServes is not off");
   EXPECT_EQ(last_line({leader, member("m", member_role::leader, 2), follower}),
             "2 leaders: one of them is partitioned and has not noticed yet; try again");
 }
@@ -64,7 +67,7 @@ TEST(member_table, a_majority_is_one_of_voters) {
   const auto observer = member("o", member_role::observer, 1);
   auto down = member("d", member_role::unreachable);
   EXPECT_EQ(last_line({leader, follower, follower, observer, observer}),
-            "quorum: all 5 servers are serving; the leader is l");
+            "quorum: all 5 servers are serving; the leader is l; 1 of 3 voters can fail without an outage");
   EXPECT_EQ(last_line({leader, follower, down, observer, observer}),
             "quorum: 2 of 3 voters are serving; the leader is l; one more failure would stop the service");
   down.votes = false;

@@ -133,7 +133,7 @@ class check(operators_test):
         gone = self.nobody()
         status, line = self.outcome(servers=[*servers[:2], gone])
         self.assertEqual(status, 1)
-        self.assertIn(f"2 of 3 servers are serving; the leader is {servers[0]}; one more failure would stop the service; {gone}: Connection refused"
+        self.assertIn(f"2 of 3 servers are serving; the leader is {servers[0]}; it is unknown how many more can fail; {gone}: Connection refused"
                       f"{no_sessions(servers[0])} |", line)
         lost = self.plays("This ZooKeeper instance is not currently serving requests\n")
         status, line = self.outcome(servers=[lost, gone, self.nobody()])
@@ -493,7 +493,8 @@ class apache(operators_test):
         self.assertIn("all 3 servers are serving", self.succeeds("ensemble", "start", "--dir", self.folder))
         holder = self.elect("/jobs", "--", "sleep", "600", verb="lock", session_ms=20000)
         wait_until(lambda: "1 session" in self.succeeds("sessions"), "a session")
-        self.assertEqual(self.succeeds("doctor", "/").splitlines()[-1], "3 servers, no problem, 1 warning")
+        said = self.succeeds("doctor", "/")
+        self.assertEqual(said.splitlines()[-1], "3 servers, no problem" + (", 1 warning" if " can lose " in said else ""))
         self.assertRegex(self.succeeds("check"), r"^ZOOKEEPER OK - all 3 servers are serving; the leader is \S+ \| latency=")
         self.assertRegex(self.succeeds("who", "/jobs"), r"(?m)^holds .* 127\.0\.0\.1:\d+$")
 

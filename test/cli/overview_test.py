@@ -114,7 +114,7 @@ class listing(fleet_test):
 
         metrics = self.succeeds("overview", "--prometheus")
         names = set(re.findall(r"# TYPE (\w+)", metrics)) | {"zkr_recipe_finding"}
-        self.assertEqual(set(re.findall(r"`(zkr_\w+)", (ROOT / "docs/overview.md").read_text())), names)
+        self.assertEqual(set(re.findall(r"`(zkr_\w+)", (ROOT / "docs/operating/overview.md").read_text())), names)
         self.assertLessEqual(set(re.findall(r"zkr_\w+", (RULES / "zkr-recipes.rules.yml").read_text())), names)
 
     def test_ordinary_znodes_with_suggestive_names_are_no_recipes(self):
@@ -343,7 +343,7 @@ class formats(fleet_test):
     def test_the_manual_lists_every_code(self):
         source = "".join(path.read_text() for path in (ROOT / "src/cli/status").glob("*.cpp"))
         codes = set(re.findall(r'(?:recipe_level::\w+,\s+|warn\()"(\w+)"', source)) | set(re.findall(r'"(job_\w+)"', source))
-        table = (ROOT / "docs/overview.md").read_text().split("## Problems and warnings")[1].split("\n## ")[0]
+        table = (ROOT / "docs/operating/overview.md").read_text().split("## Problems and warnings")[1].split("\n## ")[0]
         self.assertEqual({code for cell in re.findall(r"(?m)^\| (`.*?) \|", table) for code in re.findall(r"\w+", cell)}, codes)
 
 

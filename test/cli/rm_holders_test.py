@@ -66,6 +66,24 @@ class removing(tool_test):
                 self.assertIn(f"to give up /app/{kind};", said)
                 self.assert_one_holder_at_a_time(processes)
 
+    def test_a_holder_is_asked_whatever_its_path_and_its_neighbours(self):
+        names = ("locks", "leases", "members", "owners", "planner", "taken", "x", "x_epoch_lock")
+        places = [(kind, f"/app/{kind}/{name}") for kind in KINDS for name in names]
+        places += [(kind, "/app/shared") for kind in ("mutex", "semaphore", "leader_election")]
+        holders = [self.start(HOLDER, self.servers, kind, path, str(SESSION_MS)) for kind, path in places]
+        wait_until(lambda: all(one.out() for one in holders), "the holders")
+        said = self.remove()
+        self.assertNotIn("warning", said)
+        self.assertEqual(said.count("zkr: asking "), len(places), said)
+
+    def test_a_mutex_and_a_shared_mutex_on_one_path_have_one_queue(self):
+        processes = self.contenders("mutex", 1)
+        for kind in ("shared_mutex", "mutex"):
+            processes.append(self.start(HOLDER, self.servers, kind, "/app/mutex", str(SESSION_MS)))
+            wait_until(lambda: len(self.client.get_children("/app/mutex")) == len(processes), "a waiter")
+        self.assertNotIn("warning", self.remove())
+        self.assert_one_holder_at_a_time(processes)
+
     def test_candidates_that_campaign_again_do_not_keep_the_tree_alive(self):
         words = {"queue": [], "claim": ["--claim"]}
         candidates = {name: [self.elect(f"/app/{name}", "--events", *more) for _ in range(2)] for name, more in words.items()}

@@ -57,6 +57,15 @@ class shard(tool_test):
     def status(self, *options):
         return json.loads(self.succeeds("partitions", "/g", "--json", *options))
 
+    def test_a_member_exits_if_its_settings_allow_no_lease(self):
+        for is_planner in (True, False):
+            if not is_planner:
+                self.member("healthy")
+                self.runs(2)
+            done = self.zkr("--servers", f"zk://{self.env['ZKR_SERVERS']}?lease_margin=19s", "shard", "/g", "--count", "2", "--", "true")
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertEqual(done.stderr.count(b"leaves no time to renew"), 1, done.stderr)
+
     def test_only_moving_partitions_are_interrupted_and_checkpoints_follow_them(self):
         first = self.member("a", count=4)
         before = {run.partition: run for run in self.runs(4)}
@@ -258,7 +267,7 @@ class shard(tool_test):
         self.fails(1, "no_node", "partitions", "/g", "--drain", "nobody")
         self.fails(1, "is not drained", "partitions", "/g", "--undrain", "nobody")
         self.fails(1, "invalid_argument", "partitions", "/g", "--grow", "1")
-        self.fails(2, "1 to 20000", "partitions", "/g", "--grow", "0")
+        self.fails(2, "20000", "partitions", "/g", "--grow", "0")
         self.assertIn(b"no active member", self.zkr("--timeout", "1s", "partitions", "/g", "--drain", "a", "--wait").stderr)
 
 

@@ -108,6 +108,14 @@ class terminal(tool_test):
         self.type("again\n")
         self.shows("<again>")
 
+    def all_sleep(self, pid):
+        """Whether a process and its ancestors below the shell sleep. It looks in the order in which they pass signals on."""
+        def status():
+            with open(f"/proc/{pid}/stat", encoding="utf-8") as file:
+                return file.read().rpartition(")")[2].split()
+
+        return pid == self.shell or (self.all_sleep(int(status()[1])) and status()[0] == "S")
+
     def test_every_wrapper_can_be_suspended_and_resumed(self):
         lock = "$Z --session-timeout 60s lock"
         wrappers = ["timeout --foreground 600", f"{lock} /inner --"]
@@ -120,8 +128,9 @@ class terminal(tool_test):
             for line in "one", "two":
                 self.type(f"{line}\n")
                 self.shows(f"<{line}>")
+                wait_until(lambda: self.all_sleep(command), "that the wrappers have forwarded the last SIGCONT")
                 self.type("\x1a")
-                self.shows("Stopped", again="\x1a")  # a wrapper may still be forwarding the last SIGCONT
+                self.shows("Stopped", again="\x1a")
                 wait_until(lambda: stopped(command), "the stop of the command, which could still read the next line")
                 self.shows("$ ")
                 self.type("fg\n")

@@ -12,7 +12,7 @@ import time
 import unittest
 from pathlib import Path
 
-TOOL = sys.argv.pop(1) if len(sys.argv) > 1 else "build/release/zkr"
+TOOL = sys.argv.pop(1) if len(sys.argv) > 1 else "build/check/zkr"
 # Without what is said to tests: programs that read their options from there take it for a mistake.
 PLAIN = {name: value for name, value in os.environ.items() if not name.startswith("ZKR_TEST_")}
 FACTOR = int(os.environ.get("ZKR_TEST_TIME_FACTOR", "1"))
@@ -152,6 +152,7 @@ class tool_test(unittest.TestCase):
         said = run.stderr.decode()
         self.assertRegex(said, r"^zkr: [^\n]*\n$", words)
         self.assertIn(says, said, words)
+        return said
 
     def elect(self, *words, session_ms=SESSION_MS, verb="elect", **more):
         return self.start(TOOL, "--session-timeout", f"{session_ms}ms", verb, *words, env=self.env, **more)

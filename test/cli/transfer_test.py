@@ -202,7 +202,7 @@ class counters(transfer_test):
         there.write({"/busy": znode(counter=200)})
         self.succeeds("cp", "/same-ensemble", f"{address}/ahead")
 
-    @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "needs Apache ZooKeeper")
+    @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "only with scripts/test --apache")
     def test_to_and_from_apache(self):
         server = apache.apache_server(str(self.folder))
         self.addCleanup(server.process.kill)

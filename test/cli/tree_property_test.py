@@ -297,7 +297,7 @@ class chains(unittest.TestCase):
     def test_nothing_is_lost_beside_an_application(self):
         self.play(live_scenario, SEEDS, ["mv 0", "mv 1", "cp 0", "follow 0", "set", "recreate", "wipe"])
 
-    @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "needs Apache ZooKeeper")
+    @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "only with scripts/test --apache")
     def test_nothing_is_lost_on_apache(self):
         # The scenario decides when the server deletes containers and TTL znodes.
         server = apache.apache_server(self.enterContext(tempfile.TemporaryDirectory()),

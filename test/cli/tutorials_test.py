@@ -19,7 +19,7 @@ from pathlib import Path
 
 from tool import FACTOR, PLAIN, TOOL, background, wait_until
 
-DOCS = Path(__file__).resolve().parents[2] / "docs"
+DOCS = Path(__file__).resolve().parents[2] / "docs/getting_started"
 EXAMPLES = Path(sys.argv.pop(1)).resolve()
 STEP = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.DOTALL | re.MULTILINE)
 COMPILATION = re.compile(r"^g\+\+ -std=c\+\+20 examples/(\w+)\.cpp -o (\w+) .*$", re.MULTILINE)

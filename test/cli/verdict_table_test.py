@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from ensemble_config_test import local_ensemble
 from faulty_relay import fault, relays
 from prometheus_tools import prometheus
+from servers import apache_version
 from tool import FACTOR, PLAIN, TOOL, wait_until
 from tree_acl_test import as_user, digest_id, only
 
@@ -34,12 +35,15 @@ SILENT = "accepts connections but does not reply"
 REMOVED = r"\(server.1\) is no longer a member(?s:.*)lacks the voter"
 HEALTHY = {
     "status": (0, ALL_SERVE), "check": (0, "OK - all 3"), "metrics": (0, "zkr_check_status 0\n"),
-    "sessions": (0, r"\d sessions?\b"), "top": (0, ALL_SERVE), "doctor": (0, "^warning: .* 3.8.0 can lose .*\n3 servers, no problem, 1 warning\n"),
+    "sessions": (0, r"\d sessions?\b"), "top": (0, ALL_SERVE),
+    "doctor": (0, "^(warning: .* can lose .*\n3 servers, no problem, 1 warning|3 servers, no problem)\n"),
     "who": (0, "1 holds"), "watchers": (0, "1 holds"), "ensemble": (0, ALL_SERVE),
 }
 PRIVATE_ZNODE = HEALTHY | {
     "doctor": (3, "no READ permission"), "who": (1, "1 holds, 1 waits"), "watchers": (1, "no READ permission"),
 }
+# Newer servers also hide the stat, so the tool cannot tell a private znode from one that is being broken.
+HIDDEN_ZNODE = HEALTHY | dict.fromkeys(("doctor", "who", "watchers"), (0, "or its ACL denies READ permission"))
 ONE_FROZEN = HEALTHY | {
     "status": (0, TWO_SERVE), "check": (1, TWO_SERVE), "metrics": (0, "zkr_check_status 1\n"),
     "sessions": (1, r"\d sessions?.*incomplete"), "top": (0, TWO_SERVE), "doctor": (1, SILENT),
@@ -149,7 +153,7 @@ class verdict_table(local_ensemble):
 
         private = self.start(TOOL, "lock", "/job", "--acl", only("ann"), "--", "true", env=self.env | as_user("ann"))
         wait_until(lambda: "1 waits" in self.run_tool("who", "/job").stdout, "the private contender")
-        self.expect("a private znode", PRIVATE_ZNODE)
+        self.expect("a private znode", PRIVATE_ZNODE if apache_version() == "3.8.0" else HIDDEN_ZNODE)
         private.send(signal.SIGTERM)
         private.wait()
 
@@ -216,7 +220,7 @@ class tls_and_sasl(verdict_table):
         jaas = self.folder / "jaas.conf"
         jaas.write_text('Server { org.apache.zookeeper.server.auth.DigestLoginModule required\n'
                         'user_bob="secret"; };\n')
-        self.env["JVMFLAGS"] += f" -Djava.security.auth.login.config={jaas}"
+        self.env["JVMFLAGS"] += f" -Djava.security.auth.login.config={jaas} -Dzookeeper.fips-mode=false"
         self.env |= {"ZKR_LOGIN_USER": "bob", "ZKR_PASSWORD": "secret"}
         self.states_without_a_restart()
         self.default_whitelist()

@@ -63,6 +63,30 @@ class membership(fake_ensemble):
             self.assertEqual(json.loads(self.expect(0, "", listed, "status", "--json"))["notes"], [])
             self.expect(0, "0 sessions\n", listed, "sessions")
 
+    def test_observers_are_never_counted_as_voters(self):
+        servers = self.make(observers=(3,))
+        self.expect(0, "0 of 2 voters can fail", servers.values(), "status")
+        self.assertIn("it has only 2 voters", self.says(*SHORT, "doctor", servers=[one.address for one in servers.values()])[1])
+        for server in servers.values():
+            server.answers = dict.fromkeys(server.answers, "This ZooKeeper instance is not currently serving requests\n")
+        self.expect(1, "it is unknown which servers vote", servers.values(), "status")
+
+    def test_a_server_without_digests_does_not_differ(self):
+        servers = self.make()
+        for number, server in servers.items():
+            server.answers["hash"] = f"100000080: {0 if number == 1 else 77}\n"
+        self.expect(0, "OK - all", servers.values(), "check")
+
+    def test_doctor_checks_the_premises_of_a_lease(self):
+        servers = self.make()
+        for number, server in servers.items():
+            server.answers["conf"] += f"\ntickTime={number}000\nsyncLimit=5\nminSessionTimeout=4000\nmaxSessionTimeout={number}0000\n"
+        uri = f"zk://{','.join(one.address for one in servers.values())}?tick_time=2s&follower_timeout=10s"
+        said = self.zkr(*SHORT, "--servers", uri, "doctor").stdout.decode()
+        for text in ("less than twice its tickTime", "use tick_time=3000ms", "use follower_timeout=15000ms", "differ in tickTime",
+                     "differ in maxSessionTimeout", "option tick_time"):
+            self.assertEqual(said.count(text), 1, (text, said))
+
     def test_a_removed_server_and_an_unlisted_voter(self):
         servers = self.make(4, members=(1, 2, 4))
         listed = [servers[1], servers[2], servers[3]]
@@ -278,8 +302,13 @@ class certificates(fake_ensemble):
 
     def issue(self, days):
         request = self.openssl("req", "-new", "-key", "key", "-subj", '/CN=a"b', "-addext", "subjectAltName=IP:127.0.0.1")
-        signed = self.openssl("x509", "-req", "-CA", "ca.pem", "-CAkey", "key", "-copy_extensions", "copy", "-days", str(days),
-                              data=request)
+        # Only `openssl ca` can issue an expired certificate in every version of OpenSSL.
+        (self.folder / "request").write_bytes(request)
+        (self.folder / "index").write_text("")
+        (self.folder / "ca.cnf").write_text("[own]\ndatabase=index\nserial=serial\npolicy=any\ncopy_extensions=copy\n[any]\ncommonName=supplied\n")
+        start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + 86400 * one)) for one in (-30, days))
+        signed = self.openssl("ca", "-batch", "-notext", "-config", "ca.cnf", "-name", "own", "-cert", "ca.pem", "-keyfile", "key", "-md",
+                              "sha256", "-rand_serial", "-outdir", ".", "-startdate", start, "-enddate", end, "-in", "request")
         path = self.folder / f"{days}.pem"
         path.write_bytes((self.folder / "key").read_bytes() + signed)
         return path
@@ -371,6 +400,10 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
     return EAI_AGAIN;
   }
   const auto next = reinterpret_cast<decltype(&getaddrinfo)>(dlsym(RTLD_NEXT, "getaddrinfo"));
+  if (strcmp(host, "late.invalid") == 0 && (hints->ai_flags & AI_NUMERICHOST) == 0) {
+    (void)!write(2, "<lookup>", 8);
+    return next("127.0.0.1", service, hints, found);
+  }
   if (strcmp(host, "both.invalid") != 0) return next(host, service, hints, found);
   return next("127.0.0.1", service, hints, found) != 0 ? EAI_FAIL : next("::1", service, hints, &(*found)->ai_next);
 }
@@ -393,6 +426,12 @@ class slow_names(fake_ensemble):
         with socket.socket() as unused:
             unused.bind(("127.0.0.1", 0))
             self.assertIn(b"Connection refused", self.zkr("status", f"both.invalid:{unused.getsockname()[1]}").stdout)
+
+    def test_a_name_is_resolved_only_once(self):
+        self.preload_lookups()
+        for words in (["check", "--prometheus"], ["doctor", "/"], ["status"]):
+            run = self.zkr("--servers", self.servers.replace("127.0.0.1", "late.invalid"), *words)
+            self.assertEqual(run.stderr, b"<lookup>", words)
 
     def test_a_slow_name_costs_only_its_own_deadline(self):
         self.preload_lookups()

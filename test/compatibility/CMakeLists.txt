@@ -4,14 +4,13 @@ target_compile_definitions(compatibility PRIVATE "ZKR_FILES=\"${CMAKE_CURRENT_SO
 if(TARGET zkr)
   math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
   foreach(name IN ITEMS tool recipe)
-    add_test(NAME compatibility.${name} COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py" $<TARGET_FILE:zkr>)
+    zkr_add_unittest(compatibility.${name} ${name}_test.py $<TARGET_FILE:zkr>)
     set_tests_properties(compatibility.${name} PROPERTIES LABELS compatibility TIMEOUT ${timeout} ENVIRONMENT
                                                           "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support")
   endforeach()
 endif()
 
 if(ZKRECIPES_INSTALL)
-  add_test(NAME compatibility.version COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/version_test.py" "${CMAKE_COMMAND}"
-                                              "${PROJECT_BINARY_DIR}/zkrecipesConfigVersion.cmake")
+  zkr_add_unittest(compatibility.version version_test.py "${CMAKE_COMMAND}" "${PROJECT_BINARY_DIR}/zkrecipesConfigVersion.cmake")
   set_tests_properties(compatibility.version PROPERTIES LABELS compatibility TIMEOUT 120)
 endif()

@@ -4,7 +4,6 @@
 Usage: version_test.py CMAKE VERSION_FILE. VERSION_FILE is the zkrecipesConfigVersion.cmake of a build.
 """
 
-import json
 import re
 import shutil
 import subprocess
@@ -42,8 +41,7 @@ class version(unittest.TestCase):
             self.assertFalse(is_found(request), request)
 
     def test_all_files_name_this_version(self):
-        self.assertEqual(json.loads((ROOT / "packaging/vcpkg/vcpkg.json").read_text("utf-8"))["version"], VERSION)
-        for file in ("docs/install.md", "scripts/package", "test/package/bare"):
+        for file in ("docs/getting_started/install.md", "scripts/package", "test/package/installed"):
             self.assertEqual(set(re.findall(r"libzkrecipes(\d+\.\d+)", (ROOT / file).read_text("utf-8"))), {f"{MAJOR}.{MINOR}"}, file)
 
 

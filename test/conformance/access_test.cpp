@@ -41,7 +41,7 @@ TEST_F(access_conformance, every_operation_needs_its_permission) {
       {"create", perms::create, create_request{opcode::create, x, "", open_acl(), 0}},
       {"remove", perms::remove, wire::remove_request{y, -1}},
       {"get_acl", perms::read | perms::admin, wire::get_acl_request{n}},
-      {"exists", 0, wire::exists_request{n}},
+      {"exists", since_3_8_4() ? perms::read : 0, wire::exists_request{n}},
       {"sync", 0, wire::sync_request{n}},
       {"add_watch", 0, wire::add_watch_request{n, 0}},
   };
@@ -79,7 +79,7 @@ TEST_F(access_conformance, entries_must_be_well_formed) {
            row{"ip", "10.0.0.0/33", errc::invalid_acl},
            row{"ip", "10.0.0", errc::invalid_acl},
            row{"ip", "10.0.0.256", errc::invalid_acl},
-           row{"ip", "::1", errc::invalid_acl},
+           row{"ip", "::1", server_is_apache() && since_3_9() ? errc::ok : errc::invalid_acl},
            row{"auth", "", errc::invalid_acl},
            row{"sasl", "ann", errc::invalid_acl},
            row{"super", "", errc::invalid_acl},

@@ -26,13 +26,15 @@ class environment final : public ::testing::Environment {
           250ms, std::vector<std::string>{"zookeeper.enforceQuota=true", "znode.container.checkIntervalMs=200",
                                           "zookeeper.DigestAuthenticationProvider.superDigest=" + super_digest()});
       address = apache->connect_string();
+      profile = apache->profile();
     } else {
+      if (const char* name = std::getenv("ZKR_TEST_PROFILE")) profile = parse_server_compatibility(name).value();
       bundled.emplace(server::start({.tick_time = 250ms,
                                      .reap_interval = 200ms,
                                      .max_connections_per_address = 0,
                                      .enforce_quota = true,
                                      .super_digest = super_digest(),
-                                     .compatibility = profile_under_test()})
+                                     .compatibility = profile})
                           .value());
       address = bundled->connect_string();
     }
@@ -45,16 +47,14 @@ class environment final : public ::testing::Environment {
   std::unique_ptr<apache_server> apache;
   std::optional<server> bundled;
   std::string address;
+  server_compatibility profile = server_compatibility::apache_3_8;
 };
 
 environment* const the_environment = dynamic_cast<environment*>(::testing::AddGlobalTestEnvironment(new environment));
 
 }  // namespace
 
-server_compatibility profile_under_test() {
-  const char* name = std::getenv("ZKR_TEST_PROFILE");
-  return name == nullptr ? server_compatibility::apache_3_8 : parse_server_compatibility(name).value();
-}
+server_compatibility profile_under_test() { return the_environment->profile; }
 
 bool expire_on_keeper(std::int64_t session) {
   if (!to_string(profile_under_test()).starts_with("keeper")) return false;

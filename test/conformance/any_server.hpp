@@ -14,7 +14,12 @@ namespace zkr::testing {
 /// the super user's password is "secret".
 [[nodiscard]] const std::string& server_under_test();
 [[nodiscard]] bool server_is_apache();
+/// For Apache ZooKeeper, this is the profile that imitates its release.
 [[nodiscard]] server_compatibility profile_under_test();
+[[nodiscard]] inline bool since_3_9() { return profile_under_test() == server_compatibility::apache_3_9; }
+[[nodiscard]] inline bool since_3_8_4() {
+  return since_3_9() || profile_under_test() == server_compatibility::apache_3_8_4;
+}
 /// Expires a session if the server has a Keeper profile, where no other client can resume and close it.
 /// @return false on all other servers.
 bool expire_on_keeper(std::int64_t session);

@@ -137,7 +137,8 @@ TEST_F(frames_conformance, types_that_servers_use_among_themselves) {
   zk.create(at("c"), "", wire::create_flags::container);
   wire_client client;
   const incoming reaped = client.call_frame(frame_of(20, std::string("\0\0\0", 3) + "\x2" + "/c"));
-  EXPECT_EQ(reaped.code(), refused ? errc::unimplemented : errc::bad_arguments);
+  const auto on_apache = since_3_9() ? errc::connection_loss : errc::bad_arguments;
+  EXPECT_EQ(reaped.code(), refused ? errc::unimplemented : on_apache);
   wire_client other;
   other.send_frame(frame_of(-10, from_hex("00001388")));
   const incoming reply = other.next();
@@ -152,7 +153,7 @@ TEST_F(frames_conformance, a_check_of_its_own) {
         std::tuple(folder, 7, errc::bad_version)}) {
     wire_client client;
     const errc code = client.call(wire::check_request{path, version}).code();
-    EXPECT_EQ(code, differs("lone-check") ? errc::unimplemented : error) << path;
+    EXPECT_EQ(code, differs("lone-check") || since_3_9() ? errc::unimplemented : error) << path;
   }
 }
 

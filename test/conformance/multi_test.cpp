@@ -76,7 +76,7 @@ TEST_F(multi_conformance, containers_and_create2_answer_in_their_way) {
   const auto results = zk.multi({make(a, create_flags::container), make(b, create_flags::persistent, opcode::create2)});
   ASSERT_EQ(results.size(), 2U);
   EXPECT_NE(std::get<wire::create_reply>(results[0]).stat, std::nullopt) << "a container, always with its Stat";
-  EXPECT_EQ(std::get<wire::create_reply>(results[1]).stat, std::nullopt) << "until ZOOKEEPER-4026";
+  EXPECT_EQ(std::get<wire::create_reply>(results[1]).stat.has_value(), since_3_8_4()) << "ZOOKEEPER-4026";
 }
 
 TEST_F(multi_conformance, foreign_operations_fail_the_whole) {

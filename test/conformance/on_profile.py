@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the conformance tests against one profile of the bundled server. Usage: on_profile.py CONFORMANCE_PROGRAM PROFILE
 
-The tests describe Apache ZooKeeper 3.8.0. This script leaves out those that assert what the profile deliberately does
+The tests describe Apache ZooKeeper 3.8 and 3.9. This script leaves out those that assert what the profile deliberately does
 differently; profiles_test.cpp tests these differences.
 """
 
@@ -13,7 +13,7 @@ KEEPERS = "keeper-25 keeper-26.1 keeper"
 
 # (the difference, the profiles that have it, the tests that assert the behaviour of 3.8.0)
 DIFFERENCES = [
-    ("exists needs READ, or a request of the test's table is unknown", f"3.5 3.8.4 3.9 optimized-watches {KEEPERS}",
+    ("a request of the test's table is unknown", f"3.5 optimized-watches {KEEPERS}",
      "every_operation_needs_its_permission"),
     ("there are no persistent watches", "3.5 optimized-watches keeper-25",
      """persistent_ones_stay recursive_ones_tell_of_descendants_and_not_of_children any_kind_removes_all_kinds
@@ -28,9 +28,8 @@ DIFFERENCES = [
         malformed_requests_are_answered_and_the_connection_stays"""),
     ("events do not need READ", f"3.5 {KEEPERS}", "events_go_to_those_who_may_read"),
     ("a later watch replaces an earlier one", "3.8.4", "a_standard_one_on_the_path_of_a_persistent_one"),
-    ("events have a zxid", "3.9", "events_have_neither_a_request_nor_a_zxid own_events_precede_the_reply_of_the_write"),
-    ("create2 in a multi returns a Stat", f"3.8.4 3.9 {KEEPERS}", "containers_and_create2_answer_in_their_way"),
-    ("watches have more types", f"3.9 {KEEPERS}", "are_checked_and_removed_by_kind"),
+    ("create2 in a multi returns a Stat", KEEPERS, "containers_and_create2_answer_in_their_way"),
+    ("watches have more types", KEEPERS, "are_checked_and_removed_by_kind"),
     ("an unknown request gets no reply", KEEPERS,
      """unknown_types_are_unimplemented_and_end_the_connection types_that_servers_use_among_themselves a_check_of_its_own
         sasl_and_reconfig_are_not_there"""),

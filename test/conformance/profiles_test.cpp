@@ -12,7 +12,7 @@
 #include "wire/keeper.hpp"
 #include "zkrecipes/server.hpp"
 
-// What distinguishes the server profiles on the wire. The expectations are those of the table in docs/compatibility.md.
+// What distinguishes the server profiles on the wire. The expectations are those of the table in docs/reference/compatibility.md.
 namespace zkr::testing::profiles {
 namespace {
 
@@ -164,14 +164,14 @@ INSTANTIATE_TEST_SUITE_P(each, profile_conformance, ::testing::ValuesIn(server_c
   return name;
 });
 
-// The next two tests also run against Apache ZooKeeper 3.8.0, which shows that the profiles match it.
+// The next two tests also run against Apache ZooKeeper, which shows that the profiles match it.
 
-TEST(profile_of_apache, has_one_watch_mode_per_path) {
+TEST(profile_of_apache, has_one_watch_mode_per_path_before_3_9) {
   const auto bundled = server::start({.compatibility = apache_3_8_4}).value();
   const server_port port{server_is_apache() ? port_under_test() : bundled.port()};
   wire_client zk(port);
   wire_client writer(port);
-  EXPECT_EQ(events_of_mixed_watches(zk, writer, "/one_mode"), events_with_one_mode("/one_mode"));
+  EXPECT_EQ(events_of_mixed_watches(zk, writer, "/one_mode") == events_with_one_mode("/one_mode"), !since_3_9());
 }
 
 void expect_optimized_watch_manager(server_port port) {

@@ -63,12 +63,12 @@ TEST_F(watches_conformance, set_acl_and_failed_writes_fire_nothing) {
   EXPECT_TRUE(zk.events().empty());
 }
 
-TEST_F(watches_conformance, events_have_neither_a_request_nor_a_zxid) {
+TEST_F(watches_conformance, events_have_no_request_and_a_zxid_only_since_3_9) {
   zk.exists(a, true);
   zk.send(wire::create_request{opcode::create, a, "", open_acl(), 0});
   const incoming event = zk.next();
   EXPECT_EQ(event.header.xid, wire::xid_notification);
-  EXPECT_EQ(event.header.zxid, -1);
+  EXPECT_EQ(event.header.zxid, since_3_9() ? zk.next().header.zxid : -1);
   EXPECT_EQ(event.code(), errc::ok);
 }
 
@@ -78,7 +78,6 @@ TEST_F(watches_conformance, own_events_precede_the_reply_of_the_write) {
   const std::int32_t xid = zk.send(wire::set_data_request{a, "x", -1});
   const incoming event = zk.next();
   EXPECT_EQ(event.header.xid, wire::xid_notification);
-  EXPECT_EQ(event.header.zxid, -1);
   EXPECT_EQ(zk.next().header.xid, xid);
 }
 
@@ -124,8 +123,9 @@ TEST_F(watches_conformance, are_checked_and_removed_by_kind) {
   EXPECT_EQ(check(opcode::remove_watches, 2), errc::ok);
   EXPECT_EQ(check(opcode::remove_watches, 2), errc::no_watcher);
   for (const std::int32_t unknown : {0, 4, 5, 9}) {
-    EXPECT_EQ(check(opcode::check_watches, unknown), errc::marshalling_error) << unknown;
-    EXPECT_EQ(check(opcode::remove_watches, unknown), errc::marshalling_error) << unknown;
+    const auto expected = since_3_9() && (unknown == 4 || unknown == 5) ? errc::no_watcher : errc::marshalling_error;
+    EXPECT_EQ(check(opcode::check_watches, unknown), expected) << unknown;
+    EXPECT_EQ(check(opcode::remove_watches, unknown), expected) << unknown;
   }
   writer.set(a, "x");
   EXPECT_TRUE(zk.events().empty());
@@ -168,7 +168,7 @@ TEST_F(watches_conformance, a_standard_one_on_the_path_of_a_persistent_one) {
   writer.set(a, "1");
   writer.set(a, "2");
   const seen_event changed{event_type::data_changed, a};
-  EXPECT_EQ(zk.events(), (differs("watches-coexist") ? events{changed, changed} : events{changed}));
+  EXPECT_EQ(zk.events(), (differs("watches-coexist") || since_3_9() ? events{changed, changed} : events{changed}));
 }
 
 TEST_F(watches_conformance, on_the_empty_path_are_not_on_the_null_path) {

@@ -114,7 +114,10 @@ std::uint64_t number(const char* name, std::uint64_t otherwise) {
 struct differential : ::testing::Test {
   // Nothing happens by itself: what is reaped when would be a difference.
   apache_server apache{milliseconds(2000), {"znode.container.checkIntervalMs=3600000"}};
-  server bundled = server::start({.tick_time = milliseconds(2000), .reap_interval = std::chrono::hours(1)}).value();
+  server bundled =
+      server::start(
+          {.tick_time = milliseconds(2000), .reap_interval = std::chrono::hours(1), .compatibility = apache.profile()})
+          .value();
   side theirs{apache.port()};
   side ours{bundled.port()};
   std::vector<std::string> history;  ///< Of this round.

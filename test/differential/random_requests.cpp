@@ -109,7 +109,13 @@ wire::multi_request random_requests::multi() {
   for (auto left = below(5); left > 0; --left) {
     switch (below(5)) {
       case 0:
-      case 1: all.operations.emplace_back(create()); break;
+      case 1: {
+        auto made = create();
+        // Releases reject flags that do not fit the type in different ways.
+        while (made.flags < 0 || (made.flags > 4 && made.type != wire::opcode::create_ttl)) made = create();
+        all.operations.emplace_back(std::move(made));
+        break;
+      }
       case 2: all.operations.emplace_back(wire::remove_request{path(), version()}); break;
       case 3: all.operations.emplace_back(wire::set_data_request{path(), data(), version()}); break;
       default: all.operations.emplace_back(wire::check_request{path(), version()}); break;

@@ -35,23 +35,23 @@ class search_test(unittest.TestCase):
 
     def test_the_usual_terms_lead_to_the_right_page(self):
         expected = {
-            "znode": ["docs_glossary", "docs_client"],
-            "ACL": ["docs_security"],
-            "authentication": ["docs_security"],
-            "retry": ["docs_client", "docs_errors"],
-            "quorum": ["docs_ensemble"],
-            "failover": ["docs_failover", "docs_production", "docs_ensemble"],
-            "thread-safe": ["docs_client"],
-            "session expired": ["docs_sessions"],
-            "mutex": ["docs_mutex"],
-            "kerb": ["docs_security"],
+            "znode": ["docs_reference_glossary", "docs_client_client"],
+            "ACL": ["docs_client_security"],
+            "authentication": ["docs_client_security"],
+            "retry": ["docs_client_client", "docs_client_errors"],
+            "quorum": ["docs_operating_ensemble"],
+            "failover": ["docs_operating_failover", "docs_operating_production", "docs_operating_ensemble"],
+            "thread-safe": ["docs_client_client"],
+            "session expired": ["docs_client_sessions"],
+            "mutex": ["docs_recipes_mutex"],
+            "kerb": ["docs_client_security"],
             "mutex::try_acquire()": ["classzkr_1_1mutex"],
         }
         for query, urls in search(self.site, *expected).items():
             with self.subTest(query):
                 # The glossary may define a term before the page that explains it.
                 pages = [url.partition(".html")[0] for url in urls]
-                best = next(page for page in pages if page != "docs_glossary" or page in expected[query])
+                best = next(page for page in pages if page != "docs_reference_glossary" or page in expected[query])
                 self.assertIn(best, expected[query])
 
     def test_a_query_without_matches_finds_nothing(self):
@@ -116,7 +116,7 @@ void internal_function();
 
     def test_each_broken_link_fails_the_build(self):
         status, problems, _ = self.build({
-            "docs/added.md": "# Added\n\n[a](no_page.md) [b](errors.md#no-heading) [c](#no-section) ![d](pictures/no_image.svg)\n",
+            "docs/added.md": "# Added\n\n[a](no_page.md) [b](client/errors.md#no-heading) [c](#no-section) ![d](pictures/no_image.svg)\n",
             "include/zkrecipes/added.hpp": "/// @file\n/// See docs/no_topic.md and @ref no_symbol.\n"})
         self.assertEqual(status, 1)
         missing = ["no_page.md", "#no-heading", "#no-section", "no_image.svg", "docs/no_topic.md", "no_symbol"]

@@ -109,6 +109,7 @@ def try_case(number, folder, hosts, case):
 
 def main():
     if os.environ.get("ZKR_TEST_APACHE") != "1":
+        print("only with scripts/test --apache")
         return 77
     releases = {"this": (ZKR, sys.argv[2])} | ({"earlier": tuple(sys.argv[3:5])} if len(sys.argv) > 3 else {})
     holders = [("library", kind) for kind in LIBRARY] + [("tool", kind) for kind in TOOL]

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "ensemble/apache_installation.hpp"
 #include "support/eventually.hpp"
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/testing/apache_ensemble.hpp"
@@ -31,7 +32,7 @@ TEST_F(ensemble, one_leads_and_the_others_follow) {
   ASSERT_TRUE(leader);
   for (std::size_t i = 0; i < all.size(); ++i) {
     EXPECT_EQ(all[i].role, i == *leader ? member_role::leader : member_role::follower) << i;
-    EXPECT_EQ(all[i].version, "3.8.0");
+    EXPECT_EQ(all[i].version, apache_installation::find().value().version().value());
   }
 }
 

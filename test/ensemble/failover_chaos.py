@@ -375,6 +375,7 @@ def play(candidates, servers, seed, seconds):
 
 def main():
     if os.environ.get("ZKR_TEST_APACHE") != "1":
+        print("only with scripts/test --apache")
         return 77
     seed = int(os.environ.get("ZKR_TEST_FAILOVER_SEED", "1"))
     with tempfile.TemporaryDirectory(prefix="zkr-failover-") as name:

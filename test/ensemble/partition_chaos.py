@@ -360,6 +360,7 @@ def play(script):
 
 def main():
     if os.environ.get("ZKR_TEST_APACHE") != "1":
+        print("only with scripts/test --apache")
         return 77
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # Stop the servers in that case too.
     seed = int(os.environ.get("ZKR_TEST_PARTITION_SEED", "1"))

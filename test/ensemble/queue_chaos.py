@@ -137,6 +137,7 @@ class chaos:
 
 def main():
     if os.environ.get("ZKR_TEST_APACHE") != "1":
+        print("only with scripts/test --apache")
         return 77
     seed = int(os.environ.get("ZKR_TEST_QUEUE_SEED", "1"))
     with tempfile.TemporaryDirectory(prefix="zkr-queue-") as name:

@@ -28,7 +28,7 @@ endif()
 zkr_add_test(faults_random FRESH random_test.cpp LIBS zkrecipes zkrecipes_server)
 
 zkr_add_test(faults_async asio_forms_test.cpp fork_locks_test.cpp LIBS zkrecipes zkrecipes_server asio::asio)
-zkr_add_test(faults_leases lease_test.cpp LIBS zkrecipes zkrecipes_server)
+zkr_add_test(faults_leases host_process_test.cpp lease_test.cpp LIBS zkrecipes zkrecipes_server)
 
 zkr_add_test(
   faults_watches
@@ -57,6 +57,7 @@ zkr_add_test(
   faults_traps
   LIBZOOKEEPER
   traps_test.cpp
+  unrecoverable_test.cpp
   LIBS
   zkrecipes
   zkrecipes_server

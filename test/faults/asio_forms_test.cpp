@@ -1,5 +1,5 @@
 // clang-format off
-#include "zkrecipes/asio.hpp"  // before the headers of Asio; see docs/asio.md
+#include "zkrecipes/asio.hpp"  // before the headers of Asio; see docs/client/asio.md
 // clang-format on
 
 #include <gtest/gtest.h>

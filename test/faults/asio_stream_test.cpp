@@ -2,7 +2,7 @@
 
 #include "zkrecipes/asio.hpp"
 
-// Behind the standard library: see docs/asio.md.
+// Behind the standard library: see docs/client/asio.md.
 #include <asio/awaitable.hpp>
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/cancellation_signal.hpp>

@@ -8,9 +8,7 @@
 #include <asio/cancellation_signal.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
-#include <asio/experimental/as_tuple.hpp>
 #include <asio/experimental/awaitable_operators.hpp>
-#include <asio/experimental/deferred.hpp>
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/strand.hpp>
@@ -20,6 +18,7 @@
 #include <future>
 #include <thread>
 
+#include "faults/asio_tokens.hpp"
 #include "support/eventually.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/counter.hpp"
@@ -107,7 +106,7 @@ TEST_F(asio_form, throwing_coroutine_gets_the_value_or_the_exception) {
 }
 
 TEST_F(asio_form, deferred_starts_when_it_is_called) {
-  auto create = as.create("/a", "", {}, asio::experimental::deferred);
+  auto create = as.create("/a", "", {}, asio_tokens::deferred);
   EXPECT_FALSE(zk.exists("/a"));
   EXPECT_TRUE(std::move(create)(use_future).get());
   EXPECT_TRUE(zk.exists("/a"));
@@ -115,7 +114,7 @@ TEST_F(asio_form, deferred_starts_when_it_is_called) {
 
 TEST_F(asio_form, as_tuple) {
   const auto story = [&]() -> asio::awaitable<void> {
-    const auto [answer] = co_await as.exists("/", asio::experimental::as_tuple(use_awaitable));
+    const auto [answer] = co_await as.exists("/", asio_tokens::as_tuple(use_awaitable));
     EXPECT_TRUE(answer);
   };
   run(story());

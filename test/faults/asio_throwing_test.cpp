@@ -2,12 +2,12 @@
 
 #include <gtest/gtest.h>
 
-#include <asio/experimental/deferred.hpp>
 #include <asio/experimental/parallel_group.hpp>
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/use_future.hpp>
 
+#include "faults/asio_tokens.hpp"
 #include "zkrecipes/asio.hpp"
 #include "zkrecipes/server.hpp"
 
@@ -32,8 +32,8 @@ TEST_F(asio_throwing, future_throws) {
 TEST_F(asio_throwing, failure_is_no_success_of_a_group) {
   asio::steady_timer later(io, 20ms);
   bool over = false;
-  asio::experimental::make_parallel_group(as.get("/nowhere", throwing(asio::experimental::deferred)),
-                                          later.async_wait(asio::experimental::deferred))
+  asio::experimental::make_parallel_group(as.get("/nowhere", throwing(asio_tokens::deferred)),
+                                          later.async_wait(asio_tokens::deferred))
       .async_wait(asio::experimental::wait_for_one_success(),
                   [&](const std::array<std::size_t, 2>& order, const std::exception_ptr& problem, const node&,
                       const asio::error_code& timer) {

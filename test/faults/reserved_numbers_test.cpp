@@ -45,5 +45,15 @@ TEST(reserved_request_numbers, cost_a_connection_each_and_every_request_still_en
   for (auto& one : ended) EXPECT_EQ(one, 1);
 }
 
+/// In the test above, the loss of the connection usually comes before the reply to number -4.
+TEST(reserved_request_numbers, do_not_crash_a_client_without_credentials) {
+  const server zookeeper = server::start({.tick_time = 100ms}).value();
+  client zk = client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 2s}).value();
+  for (int i = 0; i < 50; ++i) {
+    (void)zk.set("/", "", any_version, {.timeout = 200ms});
+  }
+  EXPECT_GT(zk.session().connection, 1U);
+}
+
 }  // namespace
 }  // namespace zkr::testing

@@ -208,7 +208,7 @@ def main(tool):
         jaas, users = pathlib.Path(folder, "jaas.conf"), pathlib.Path(folder, "users")
         jaas.write_text(f"Server {{ {MODULE}\n{USERS}}};", encoding="utf-8")
         users.write_text(USERS, encoding="utf-8")
-        with apache(properties=(f"java.security.auth.login.config={jaas}", PROVIDER, "file.encoding=UTF-8")) as port:
+        with apache(properties=(f"java.security.auth.login.config={jaas}", PROVIDER, "zookeeper.fips-mode=false", "file.encoding=UTF-8")) as port:
             expected = play(port)
         with bundled(tool, "--sasl-users", str(users)) as port:
             seen = play(port)

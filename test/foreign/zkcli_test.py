@@ -9,7 +9,7 @@ import re
 import subprocess
 import sys
 
-from servers import apache, bundled, java
+from servers import apache, ask, bundled, java
 
 SCRIPT = pathlib.Path(__file__).with_name("zkcli.txt")
 # Printed by another thread than the answers, and in between them: only lines are whole.
@@ -49,7 +49,8 @@ def play(port):
 def main(tool):
     with apache() as port:
         expected, expected_events = play(port)
-    with bundled(tool) as port:
+        profile = "3.8" if "version: 3.8.0" in ask(port, "srvr") else "3.9"
+    with bundled(tool, "--compat", profile) as port:
         seen, seen_events = play(port)
     problems = list(difflib.unified_diff(expected, seen, "apache", "bundled", lineterm=""))
     problems += difflib.unified_diff(expected_events, seen_events, "apache's events", "bundled's events", lineterm="")

@@ -158,7 +158,7 @@ class program:
         environment.pop("GTEST_FILTER", None)
         environment["ZKRECIPES_TRANSPORT"] = "libzookeeper" if mutant["file"].startswith("src/transport/c_") else "native"
         limits = self.arguments if mutant["name"] else [one for one in self.arguments if one not in UNTIL_IT_SHOWS]
-        command = [copy / "build/release/test" / self.path, *limits]
+        command = [copy / "build/check/test" / self.path, *limits]
         for recipe in recipes_of(mutant) if self.option is not None else []:
             command += [*self.option, recipe]
         try:
@@ -271,7 +271,7 @@ def run(copy, names, first):
         return 2
     known = {mutant["name"]: mutant for mutant in mutants()}
     began = time.monotonic()
-    there = [one for one in NOTICING if (copy / "build/release/test" / one.path).exists()]
+    there = [one for one in NOTICING if (copy / "build/check/test" / one.path).exists()]
     with ThreadPoolExecutor(max_workers=int(os.environ.get("ZKR_JOBS", "2"))) as pool:
         healthy = list(pool.map(lambda one: (one, one.run(copy, {"name": "", "file": ""})), there))
         for one, said in healthy:

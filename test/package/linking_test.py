@@ -4,7 +4,7 @@
 Usage: linking_test.py BUILD_DIR PREFIX STATIC_PREFIX [unittest arguments]
 
 PREFIX has the shared and the static libraries, as the Debian packages have. STATIC_PREFIX has only the static ones. BUILD_DIR
-provides the tool and the fixtures. The build commands, the CMakeLists.txt and the components come from docs/install.md.
+provides the tool and the fixtures. The build commands, the CMakeLists.txt and the components come from docs/getting_started/install.md.
 """
 
 import itertools
@@ -25,7 +25,7 @@ HERE = Path(__file__).absolute().parent
 ROOT = HERE.parent.parent
 LIMIT_S = 300
 
-MANUAL = (ROOT / "docs/install.md").read_text("utf-8")
+MANUAL = (ROOT / "docs/getting_started/install.md").read_text("utf-8")
 PLAIN_COMMAND, SECURE_COMMAND = re.findall(r"^g\+\+ .*pkg-config.*$", MANUAL, re.MULTILINE)
 CMAKE_PROJECT, = re.findall(r"^cmake_minimum_required.*?(?=^```)", MANUAL, re.MULTILINE | re.DOTALL)
 PLAIN_LINK_LINE, SECURE_LINK_LINE = re.findall(r"^target_link_libraries.*$", MANUAL, re.MULTILINE)

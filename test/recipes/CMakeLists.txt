@@ -149,6 +149,15 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(
+  recipes_views
+  ONE_THREAD
+  common/steady_load_sim_test.cpp
+  common/views_sim_test.cpp
+  LIBS
+  zkr_test_objects
+  zkrecipes_testing)
+
+zkr_add_test(
   recipes_cache_sim
   ONE_THREAD
   common/cache_sim_test.cpp

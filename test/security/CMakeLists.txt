@@ -73,8 +73,7 @@ add_executable(make_certificates certificates.cpp make_certificates.cpp)
 target_compile_features(make_certificates PRIVATE cxx_std_20)
 target_link_libraries(make_certificates PRIVATE zkr_test_support OpenSSL::SSL)
 if(TARGET zkr)
-  add_test(NAME cli.security COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/../cli/security_test.py"
-                                     $<TARGET_FILE:zkr> $<TARGET_FILE:make_certificates>)
+  zkr_add_unittest(cli.security ../cli/security_test.py $<TARGET_FILE:zkr> $<TARGET_FILE:make_certificates>)
   math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
   set_tests_properties(
     cli.security

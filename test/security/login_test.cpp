@@ -38,7 +38,11 @@ TEST(login_tokens, are_those_of_a_session_that_apaches_server_took) {
 TEST(login_tokens, no_error_is_no_success_yet) {
   EXPECT_THAT(bobs().take(errc::ok, std::nullopt).text, HasSubstr("not configured for SASL"));
   EXPECT_THAT(bobs().take(errc::ok, "\x01\x02").text, HasSubstr("Kerberos"));
-  EXPECT_THAT(bobs().take(errc::auth_failed, std::nullopt).text, HasSubstr("rejected the SASL authentication of bob"));
+  EXPECT_THAT(bobs().take(errc::auth_failed, std::nullopt).text, HasSubstr("fips-mode"));
+  auto challenged = bobs();
+  ASSERT_EQ(challenged.take(errc::ok, challenge).is, step::kind::send);
+  EXPECT_THAT(challenged.take(errc::auth_failed, std::nullopt).text,
+              HasSubstr("rejected the SASL authentication of bob"));
   for (const std::optional<std::string_view> last :
        {std::optional<std::string_view>(), std::optional<std::string_view>("rspauth=guess")}) {
     auto one = bobs();

@@ -22,7 +22,7 @@
 #include "zkrecipes/recipes/shared_value.hpp"
 #include "zkrecipes/tree.hpp"
 
-// What a user's recipes leave on the servers is his: another user can neither take it nor break it (docs/security.md).
+// What a user's recipes leave on the servers is his: another user can neither take it nor break it (docs/client/security.md).
 namespace zkr::testing {
 namespace {
 

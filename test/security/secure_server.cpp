@@ -70,6 +70,7 @@ void secure_server::start() {
   }
   if (wish_.sasl) {
     settings.emplace_back("authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider");
+    properties.emplace_back("zookeeper.fips-mode=false");
     properties.push_back("java.security.auth.login.config=" + (folder_ / "jaas.conf").string());
   }
   if (wish_.login_required) settings.emplace_back("sessionRequireClientSASLAuth=true");

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <functional>
 #include <map>
+#include <sstream>
 
 #include "server/raw_client.hpp"
 #include "support/eventually.hpp"
@@ -22,7 +23,7 @@ using ::testing::HasSubstr;
 class durable_server : public ::testing::Test {
  protected:
   durable_server() {
-    std::string pattern = (std::filesystem::temp_directory_path() / "zkr-durable-XXXXXX").string();
+    std::string pattern = (std::filesystem::temp_directory_path() / "zkr's durable-XXXXXX").string();
     folder = ::mkdtemp(pattern.data());
     options.data_dir = folder / "data";
     options.tick_time = 50ms;
@@ -44,6 +45,18 @@ class durable_server : public ::testing::Test {
       if (one.path().filename().string().rfind(prefix, 0) == 0) ++count;
     }
     return count;
+  }
+
+  enum class choice { saved_znodes, other_files };
+  /// Expects the server to refuse to start, and runs one of the two commands in its message.
+  void choose(choice which) const {
+    const auto refused = server::start(options);
+    ASSERT_FALSE(refused);
+    std::istringstream message(refused.error().message());
+    std::vector<std::string> parts;
+    for (std::string part; std::getline(message, part, '`');) parts.push_back(part);
+    ASSERT_GE(parts.size(), 4U) << message.str();
+    ASSERT_EQ(std::system(parts[which == choice::saved_znodes ? 1 : 3].c_str()), 0);
   }
 
   std::filesystem::path folder;
@@ -173,6 +186,7 @@ TEST_F(durable_server, loses_no_acknowledged_write_whatever_happens_to_a_file) {
       fs::remove_all(folder / "data");
       std::vector<std::string> written;
       for (const std::string path : {"/0", "/1", "/2", "/3"}) {
+        if (path == "/2" && files("zkrecipes-undecided.") != 0) choose(choice::saved_znodes);
         const auto one = server::start(options);
         ASSERT_TRUE(one) << one.error().message();
         raw_client client(one->port());
@@ -196,8 +210,9 @@ TEST_F(durable_server, notices_a_deleted_snapshot_while_it_is_idle) {
   EXPECT_THAT(one.failure()->message(), HasSubstr("snapshot.0"));
 }
 
-TEST_F(durable_server, saves_nothing_into_the_directory_of_another_server) {
+TEST_F(durable_server, overwrites_nothing_in_the_directory_of_another_server) {
   for (const bool keeps_running : {true, false}) {
+    std::filesystem::remove_all(folder / "data");
     server first = server::start(options).value();
     raw_client client(first.port());
     client.greet();
@@ -217,7 +232,7 @@ TEST_F(durable_server, stops_and_changes_no_data_file_if_a_copy_replaces_a_direc
     std::map<fs::path, std::uintmax_t> sizes;
     for (const auto& file : fs::directory_iterator(directory / "version-2")) {
       const auto name = file.path().filename().string();
-      if (!name.starts_with("zkrecipes-saved.")) sizes[name] = file.file_size();
+      if (!name.starts_with("zkrecipes-undecided.")) sizes[name] = file.file_size();
     }
     return sizes;
   };
@@ -272,13 +287,8 @@ TEST_F(durable_server, loses_no_acknowledged_write_whichever_files_are_deleted_w
       one.stop();
       EXPECT_TRUE(one.failure());
     }
-    const bool looks_like_a_backup = deleted >= 4 && deleted < 7;
-    ASSERT_EQ(files("zkrecipes-saved."), looks_like_a_backup ? 1U : 0U);
-    if (looks_like_a_backup) {
-      EXPECT_EQ(files("snapshot."), 1 - deleted % 2);
-      for (const auto& name : names) fs::remove(directory / name);
-      fs::rename(directory / "zkrecipes-saved.snapshot.4", directory / "snapshot.4");
-    }
+    EXPECT_EQ(files("snapshot."), 1 - deleted % 2);
+    choose(choice::saved_znodes);
     const auto two = server::start(options);
     ASSERT_TRUE(two) << two.error().message();
     raw_client client(two->port());
@@ -298,8 +308,8 @@ TEST_F(durable_server, does_not_override_a_backup_that_has_a_part_of_its_current
   std::filesystem::rename(folder / "copy", folder / "data");
   one.reset();
 
+  choose(choice::other_files);
   const server two = server::start(options).value();
-  EXPECT_THAT(two.recovery().notes, ::testing::ElementsAre(HasSubstr("zkrecipes-saved.snapshot.3 holds")));
   raw_client next(two.port());
   next.greet();
   EXPECT_EQ(exists(next, "/saved"), errc::ok);
@@ -325,12 +335,62 @@ TEST_F(durable_server, does_not_mix_its_znodes_with_a_longer_log_that_is_copied_
     client.send(wire::create_request{wire::opcode::create, "/late", "data", open_acl(), 0});
     EXPECT_TRUE(client.is_closed());
   }
-  EXPECT_EQ(files("zkrecipes-saved."), 1U);
+  choose(choice::other_files);
   const server two = server::start(options).value();
   raw_client client(two.port());
   client.greet();
   for (const char* path : saved) EXPECT_EQ(exists(client, path), errc::ok) << path;
   EXPECT_EQ(exists(client, "/live"), errc::no_node);
+}
+
+TEST_F(durable_server, serves_the_chosen_data_after_a_restore_into_its_directories) {
+  namespace fs = std::filesystem;
+  options.data_dir = folder / "live/data";
+  for (const char* logs : {"live/data", "live/data/", "live/data/../data", "live/link", "live/logs"}) {
+    for (const auto which : {choice::saved_znodes, choice::other_files}) {
+      SCOPED_TRACE(logs);
+      for (const char* name : {"live", "backup"}) fs::remove_all(folder / name);
+      fs::create_directory(folder / "live");
+      fs::create_directory_symlink("data", folder / "live/link");
+      options.data_log_dir = folder / logs;
+      {
+        const server one = server::start(options).value();
+        raw_client client(one.port());
+        client.greet();
+        EXPECT_EQ(create(client, "/early"), errc::ok);
+        fs::copy(folder / "live", folder / "backup", fs::copy_options::recursive | fs::copy_options::skip_symlinks);
+        EXPECT_EQ(create(client, "/late"), errc::ok);
+        fs::copy(folder / "backup", folder / "live",
+                 fs::copy_options::recursive | fs::copy_options::overwrite_existing);
+      }
+      choose(which);
+      const server two = server::start(options).value();
+      raw_client client(two.port());
+      client.greet();
+      EXPECT_EQ(exists(client, "/early"), errc::ok);
+      EXPECT_EQ(exists(client, "/late"), which == choice::saved_znodes ? errc::ok : errc::no_node);
+    }
+  }
+}
+
+TEST_F(durable_server, starts_beside_a_snapshot_that_release_0_2_has_saved) {
+  server::start(options).value().stop();
+  std::filesystem::copy_file(folder / "data/version-2/snapshot.0",
+                             folder / "data/version-2/zkrecipes-saved.snapshot.0");
+  const server one = server::start(options).value();
+  EXPECT_THAT(one.recovery().notes, ::testing::ElementsAre(HasSubstr("zkrecipes-saved.snapshot.0 holds")));
+}
+
+TEST_F(durable_server, needs_no_choice_if_only_a_snapshot_could_not_be_written) {
+  options.snap_count = 1;
+  {
+    const server one = server::start(options).value();
+    std::ofstream(folder / "data/version-2/zkrecipes-new.snapshot.1") << "is in the way";
+    raw_client(one.port()).greet();
+    ASSERT_TRUE(eventually([&] { return one.failure().has_value(); }));
+  }
+  EXPECT_EQ(files("snapshot."), 1U);
+  EXPECT_EQ(server::start(options).value().statistics().last_zxid, 1);
 }
 
 TEST_F(durable_server, keeps_a_second_server_out_after_its_lock_file_was_deleted) {
@@ -339,6 +399,12 @@ TEST_F(durable_server, keeps_a_second_server_out_after_its_lock_file_was_deleted
   const auto two = server::start(options);
   ASSERT_FALSE(two);
   EXPECT_THAT(two.error().message(), HasSubstr("another server is using"));
+}
+
+TEST_F(durable_server, frees_its_directory_when_it_is_stopped) {
+  server one = server::start(options).value();
+  one.stop();
+  EXPECT_TRUE(server::start(options));
 }
 
 TEST_F(durable_server, has_its_folder_for_itself) {

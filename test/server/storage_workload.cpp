@@ -85,8 +85,8 @@ class players {
     data_.assign(pick_(200), 'x');
     request.path = path_;
     if (pick_(4) != 0) request.data = data_;
-    request.acl =
-        pick_(3) == 0 ? acl_list{{perms::all, "world", "anyone"}, {perms::read, "ip", "127.0.0.1"}} : open_acl();
+    request.acl = open_acl();
+    if (pick_(3) == 0) request.acl.push_back({perms::read, "ip", "127.0.0.1"});
     request.flags = static_cast<std::int32_t>(pick_(kinds));
     if (request.flags == 4) request.type = wire::opcode::create_container;
     if (request.flags > 4) {

@@ -47,6 +47,7 @@ zkr_add_test(sim_sessions ONE_THREAD restores_test.cpp session_lifetime_test.cpp
 zkr_add_test(sim_profiles ONE_THREAD profiles_test.cpp LIBS zkrecipes_testing)
 zkr_add_test(sim_network ONE_THREAD ephemeral_limit_test.cpp load_balancer_test.cpp rare_faults_test.cpp LIBS zkrecipes_testing)
 
+zkr_add_test(sim_settings ONE_THREAD settings_test.cpp TIMEOUT 300 LIBS zkrecipes_testing)
 zkr_add_test(sim_operator ONE_THREAD operator_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
 
 add_library(zkr_lease_figures STATIC EXCLUDE_FROM_ALL lease_figures.cpp)
@@ -54,7 +55,7 @@ target_link_libraries(zkr_lease_figures PUBLIC zkr_test_support zkrecipes_testin
 
 zkr_add_test(sim_lease_figures ONE_THREAD lease_figures_test.cpp LIBS zkr_lease_figures)
 
-# The recipe of docs/own_recipe.md.
+# The recipe of docs/recipes/own_recipe.md.
 if(TARGET example_once_simulation)
   add_test(NAME sim.own_recipe COMMAND example_once_simulation 300)
   set_tests_properties(sim.own_recipe PROPERTIES LABELS sim TIMEOUT 120)

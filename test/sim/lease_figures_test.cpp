@@ -39,7 +39,7 @@ TEST_P(LeaseFigures, a_clock_that_is_slower_than_the_margin_allows_claims_too_lo
 
 INSTANTIATE_TEST_SUITE_P(Ticks, LeaseFigures, ::testing::Values(2, 4, 8, 10, 20));
 
-// What the clocks of docs/promises.md are derived from.
+// What the clocks of docs/recipes/promises.md are derived from.
 TEST(lease_bounds, margin_covers_the_slowest_clock_and_the_spacing_the_fastest) {
   const exploration_bounds bounds;
   EXPECT_GT(least_by_margin(1 - bounds.slowest_clock), 0);

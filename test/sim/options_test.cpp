@@ -109,6 +109,34 @@ TEST(sim_options, warn_before_is_when_at_risk_fires) {
   }
 }
 
+TEST(sim_options, warn_before_is_limited_so_that_a_healthy_holder_is_not_at_risk) {
+  leading at({.session_timeout = 8s, .warn_before = 1h});
+  const auto at_risk = at.lead.at_risk();
+  EXPECT_FALSE(at.world.run_until([&] { return at_risk.stop_requested(); }, 1min));
+  at.process.cut();
+  ASSERT_TRUE(at.world.run_until([&] { return at_risk.stop_requested(); }));
+  EXPECT_GT(at.lead.remaining(), 2700ms);
+}
+
+TEST(sim_options, auth_goes_before_the_watches_of_a_reconnect) {
+  simulation world({.compatibility = server_compatibility::apache_3_9});
+  const client_options options{.auth = {{"digest", "ann:secret"}}};
+  auto& process = world.add_process();
+  auto reader = process.connect(options).value();
+  auto writer = world.add_process().connect(options).value();
+  bool changed = false;
+  reader.async_create("/a", "", {.acl = {{perms::all, "auth", ""}}}, {});
+  reader.async_get(
+      "/a", {}, {.watch = [&](const watch_event& event) { changed |= event.type == watch_event_type::data_changed; }});
+  world.run_for(1s);
+  process.refuse(0, true);
+  world.drop_connections(process);
+  writer.async_set("/a", "new", any_version, {});
+  EXPECT_FALSE(world.run_until([&] { return changed; }, 1s));
+  process.refuse(0, false);
+  EXPECT_TRUE(world.run_until([&] { return changed; }, 10s));
+}
+
 TEST(simulation_effects, tick_time_is_how_late_sessions_end_at_most) {
   for (const duration tick : {duration(200ms), duration(1s)}) {
     simulation world({.tick_time = tick});

@@ -61,6 +61,11 @@ TEST(regression_seeds, a_job_result_is_found_in_a_history_that_has_changed_since
   expect_seeds_pass("scheduled_job", {945});
 }
 
+/// The server ends a session early, while the reply that starts its run is delayed. The checks must accept that run.
+TEST(regression_seeds, an_earlier_attempt_may_start_late_outside_the_assumptions) {
+  expect_seeds_pass("scheduled_job", {900015502});
+}
+
 /// Idle workers fill the rest of the queue's quota.
 TEST(regression_seeds, a_dead_letter_can_be_retried_at_a_full_quota) {
   expect_seeds_pass("work_queue", {2043}, {.rare_events = work_queue_subject().rare_events});
@@ -69,6 +74,16 @@ TEST(regression_seeds, a_dead_letter_can_be_retried_at_a_full_quota) {
 /// Members that have been counted leave before `ready` is written (recipes/double_barrier/PROTOCOL.md).
 TEST(regression_seeds, nobody_enters_a_double_barrier_alone) {
   expect_seeds_pass("double_barrier", {825072, 5000151, 6037390});
+}
+
+/// The removal of another cache's recursive watch displaces the cache's watch, and the server throttles its replacement.
+TEST(regression_seeds, a_cache_without_its_watch_does_not_count_as_current) {
+  expect_seeds_pass("node_cache", {900005666}, {.rare_events = node_cache_subject().rare_events});
+}
+
+/// The reply to a deletion is lost, the client creates the znode again, and a restore brings the first one back.
+TEST(regression_seeds, a_restored_znode_is_deleted_although_its_deletion_was_never_confirmed) {
+  expect_seeds_pass("persistent_node", {910001610}, {.rare_events = persistent_node_subject().rare_events});
 }
 
 }  // namespace

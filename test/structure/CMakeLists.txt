@@ -1,8 +1,7 @@
 add_test(NAME structure.layers COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_layers.py"
                                        "${PROJECT_SOURCE_DIR}")
-add_test(NAME structure.layers_self_test COMMAND Python3::Interpreter -B
-                                                 "${CMAKE_CURRENT_SOURCE_DIR}/check_layers_test.py")
-add_test(NAME structure.parts_self_test COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_parts_test.py")
+zkr_add_unittest(structure.layers_self_test check_layers_test.py)
+zkr_add_unittest(structure.parts_self_test check_parts_test.py)
 add_test(NAME structure.differences COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_differences.py"
                                             "${PROJECT_SOURCE_DIR}")
 add_test(NAME structure.mutants COMMAND Python3::Interpreter -B "${PROJECT_SOURCE_DIR}/test/mutants/mutants.py" check
@@ -24,10 +23,11 @@ set_tests_properties(structure.async_forms PROPERTIES LABELS structure TIMEOUT 6
 add_test(NAME structure.asio_forms COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_asio_forms.py"
                                            "${PROJECT_SOURCE_DIR}" "${CMAKE_CXX_COMPILER}")
 set_tests_properties(structure.asio_forms PROPERTIES LABELS structure TIMEOUT 300)
-add_test(NAME structure.links_self_test COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_links_test.py")
+zkr_add_unittest(structure.links_self_test check_links_test.py)
+zkr_add_unittest(structure.run_ctest run_ctest_test.py)
 add_test(NAME structure.pictures COMMAND Python3::Interpreter -B "${PROJECT_SOURCE_DIR}/scripts/pictures" --check)
 set_tests_properties(structure.layers structure.layers_self_test structure.differences structure.mutants
                      structure.test_tables structure.coverage structure.samples structure.links
                      structure.pictures structure.parts_self_test
-                     structure.links_self_test
+                     structure.links_self_test structure.run_ctest
                      PROPERTIES LABELS structure TIMEOUT 60)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that zkr::async() accepts every asynchronous function that needs a client, as docs/asio.md says.
+"""Checks that zkr::async() accepts every asynchronous function that needs a client, as docs/client/asio.md says.
 
 Usage: check_asio_forms.py PROJECT_ROOT COMPILER [FLAG ...]. It writes one call for each function, and compiles them.
 """

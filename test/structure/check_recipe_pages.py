@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that every recipe has a page in the manual, and that all of these pages have the same sections.
 
-Usage: check_recipe_pages.py PROJECT_ROOT. Each directory recipes/NAME needs a page that docs/recipes.md links to. The page starts
+Usage: check_recipe_pages.py PROJECT_ROOT. Each directory recipes/NAME needs a page that docs/recipes/recipes.md links to. The page starts
 with the sections FIRST and ends with the sections LAST; other sections may come between them. Its example shows C++, and its
 section Options names every field of the recipe's options. Prints each problem, and exits with status 1 if there is one.
 """
@@ -14,7 +14,7 @@ from check_test_tables import members_of_options
 
 FIRST = ["When to use it", "Example"]
 LAST = ["Options", "Errors", "Guarantees", "Compatibility with other clients"]
-# Recipes that share a page. Every other recipe NAME is described in docs/NAME.md.
+# Recipes that share a page. Every other recipe NAME is described in docs/recipes/NAME.md.
 SHARED_PAGES = {"node_cache": "caches", "tree_cache": "caches"}
 
 
@@ -38,18 +38,18 @@ def problems_of_page(text, options):
 def problems_of(root):
     recipes = sorted(path.name for path in (root / "recipes").iterdir() if path.is_dir() and path.name != "common")
     options = members_of_options(root)
-    index = (root / "docs/recipes.md").read_text("utf-8")
+    index = (root / "docs/recipes/recipes.md").read_text("utf-8")
     if not recipes or not options:
         yield "found no recipes or no options"
     for recipe in recipes:
-        page = root / "docs" / f"{SHARED_PAGES.get(recipe, recipe)}.md"
+        page = root / "docs/recipes" / f"{SHARED_PAGES.get(recipe, recipe)}.md"
         if not page.exists():
-            yield f"recipes/{recipe} has no page docs/{page.name}"
+            yield f"recipes/{recipe} has no page docs/recipes/{page.name}"
             continue
         if f"]({page.name})" not in index:
-            yield f"docs/recipes.md does not link to {page.name}"
+            yield f"docs/recipes/recipes.md does not link to {page.name}"
         for problem in problems_of_page(page.read_text("utf-8"), options.get(f"{recipe}_options", [])):
-            yield f"docs/{page.name}: {problem}"
+            yield f"docs/recipes/{page.name}: {problem}"
 
 
 def main(root):

@@ -67,3 +67,7 @@ target_link_libraries(partition_member PRIVATE zkrecipes)
 if(TARGET benchmarks)
   add_dependencies(benchmarks partition_member)
 endif()
+
+# One use of each public object, for the tests that cross them all with something else.
+add_library(zkr_test_objects STATIC public_objects.cpp)
+target_link_libraries(zkr_test_objects PUBLIC zkr_test_support zkrecipes)

@@ -66,10 +66,19 @@ apache_server::apache_server(std::chrono::milliseconds tick_time, const std::vec
   std::vector<std::string> flags{"-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.forceSync=no"};
   for (const auto& one : properties) flags.push_back("-D" + one);
   const auto log = folder_ / "log";
-  pid_ = start_apache("org.apache.zookeeper.server.ZooKeeperServerMain", folder_ / "zoo.cfg", flags, log).value();
+  pid_ = apache_installation::find()
+             .value()
+             .start("org.apache.zookeeper.server.ZooKeeperServerMain", folder_ / "zoo.cfg", flags, log)
+             .value();
   const bool serves = eventually([this] { return ask_member("127.0.0.1", port_).role == member_role::standalone; },
                                  std::chrono::seconds(60));
   if (!serves) throw std::runtime_error("Apache ZooKeeper does not serve; its log: " + log.string());
+}
+
+server_compatibility apache_server::profile() const {
+  const auto version = ask_member("127.0.0.1", port_, std::chrono::seconds(60)).version;
+  if (version == "3.8.0") return server_compatibility::apache_3_8;
+  return version.starts_with("3.8.") ? server_compatibility::apache_3_8_4 : server_compatibility::apache_3_9;
 }
 
 apache_server::~apache_server() {

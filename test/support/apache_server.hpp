@@ -8,12 +8,14 @@
 #include <string>
 #include <vector>
 
+#include "zkrecipes/server_compatibility.hpp"
+
 namespace zkr::testing {
 
 /// A port that was free a moment ago: Apache cannot be asked for port 0.
 [[nodiscard]] std::uint16_t free_port();
 
-/// Apache ZooKeeper standalone from Debian's `zookeeper` package, as a process of its own on a free port of 127.0.0.1 with
+/// Apache ZooKeeper standalone, as a process of its own on a free port of 127.0.0.1 with
 /// a folder of its own; it and the folder go with this object.
 class apache_server {
  public:
@@ -29,6 +31,8 @@ class apache_server {
 
   [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
   [[nodiscard]] std::string connect_string() const { return "127.0.0.1:" + std::to_string(port_); }
+  /// The profile of the bundled server that imitates this release.
+  [[nodiscard]] server_compatibility profile() const;
 
   /// Whether java and the package are there.
   [[nodiscard]] static bool installed();

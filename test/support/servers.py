@@ -1,9 +1,12 @@
-"""The two servers that tests in Python compare: the bundled one, and Apache ZooKeeper from Debian's package."""
+"""The two servers that tests in Python compare: the bundled one, and Apache ZooKeeper from Debian's package or from ZKRECIPES_ZOOKEEPER."""
 
 import contextlib
 import difflib
+import functools
 import os
 import pathlib
+import re
+import shutil
 import socket
 import subprocess
 import tempfile
@@ -14,8 +17,16 @@ def jars(*names):
     return ":".join(f"/usr/share/java/{name}.jar" for name in names)
 
 
+def classpath_of(installation):
+    """Reads its argument as `zkr ensemble` reads --zookeeper."""
+    if installation in (None, "", "system"):
+        return jars("zookeeper", "slf4j-api", "slf4j-simple")
+    found = sorted(pathlib.Path(installation).glob("lib/*.jar")) if os.path.isdir(installation) else []
+    return ":".join(map(str, [f"{installation}/conf", *found])) if found else installation
+
+
 JARS = jars("zookeeper", "slf4j-api", "commons-cli")
-SERVER_JARS = jars("zookeeper", "slf4j-api", "slf4j-simple")
+SERVER_JARS = classpath_of(os.environ.get("ZKRECIPES_ZOOKEEPER"))
 CURATOR = jars("curator-recipes", "curator-framework", "curator-client", "curator-x-discovery", "guava", "jackson-core",
                "jackson-databind", "jackson-annotations", "metrics-core", "snappy-java")
 FAST_JVM = ("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
@@ -23,7 +34,13 @@ PATIENCE_S = 60
 
 
 def apache_installed():
-    return all(map(os.path.exists, ["/usr/bin/java", *SERVER_JARS.split(":")]))
+    return bool(shutil.which("java")) and (SERVER_JARS != classpath_of("system") or os.path.exists(jars("zookeeper")))
+
+
+@functools.cache
+def apache_version(class_path=SERVER_JARS):
+    printed = subprocess.run(java("org.apache.zookeeper.Version", class_path=class_path), capture_output=True, text=True, check=True)
+    return re.search(r"(?m)^\d+\.\d+\.\d+", printed.stdout)[0]
 
 
 def java(main, *arguments, properties=(), jvm=FAST_JVM, class_path=JARS):

@@ -29,6 +29,6 @@ if(TARGET sweep)
   endif()
   add_test(NAME sweep.table COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_table.py" "${PROJECT_SOURCE_DIR}"
                                     $<TARGET_FILE:sweep> ${tool})
-  add_test(NAME sweep.table_self_test COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_table_test.py")
+  zkr_add_unittest(sweep.table_self_test check_table_test.py)
   set_tests_properties(sweep.table sweep.table_self_test PROPERTIES LABELS sweep TIMEOUT 60)
 endif()

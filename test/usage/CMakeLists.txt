@@ -6,8 +6,7 @@ math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
 
 # CI checks GCC in the release build, and Clang in the build with the address sanitizer.
 if(NOT ZKRECIPES_SANITIZE STREQUAL "thread")
-  add_test(NAME usage.warnings COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/warnings_test.py"
-                                       "${CMAKE_CXX_COMPILER}")
+  zkr_add_unittest(usage.warnings warnings_test.py "${CMAKE_CXX_COMPILER}")
   set_tests_properties(usage.warnings PROPERTIES LABELS usage TIMEOUT ${timeout})
 endif()
 
@@ -32,8 +31,7 @@ if(ZKRECIPES_SANITIZE MATCHES "address" AND TARGET zkr AND TARGET example_electi
       LINKER:--wrap=_ZStlsISt11char_traitsIcEERSt13basic_ostreamIcT_ES5_PKc)
     list(APPEND files $<TARGET_FILE:${program}>)
   endforeach()
-  add_test(NAME usage.samples COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/samples_test.py"
-                                      $<TARGET_FILE:zkr> ${files})
+  zkr_add_unittest(usage.samples samples_test.py $<TARGET_FILE:zkr> ${files})
   set_tests_properties(usage.samples PROPERTIES LABELS usage COST 10 TIMEOUT ${timeout} ENVIRONMENT
                                                 "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
 endif()

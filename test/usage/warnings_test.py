@@ -36,6 +36,17 @@ class warnings(unittest.TestCase):
                         self.assertIn(mark[2], warning)
         self.assertEqual(dict(found), {})
 
+    def test_every_header_names_the_standard_in_its_first_error(self):
+        include = SOURCE.parents[2] / "include"
+        for header in sorted(set(include.rglob("*.hpp")) - {include / "zkrecipes/version.hpp"}):
+            # Only standard headers precede the check, so the preprocessor is enough for most headers.
+            mode = "-fsyntax-only" if header.name in ("asio.hpp", "client.hpp", "mutex.hpp") else "-M"
+            run = subprocess.run([COMPILER, "-std=c++17", f"-I{include}", mode, "-xc++", "-"], input=f'#include "{header}"',
+                                 capture_output=True, text=True, check=False, env=os.environ | {"LC_ALL": "C"})
+            errors = re.findall(r"error: .*", run.stderr)
+            self.assertEqual(len(errors), 2, (header, errors))
+            self.assertIn("zkrecipes needs C++20", errors[0], header)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -3,7 +3,7 @@
 /// @file
 /// A barrier that blocks processes until it is lifted.
 ///
-/// See docs/barrier.md.
+/// See docs/recipes/barrier.md.
 
 #include <string>
 
@@ -24,7 +24,7 @@ struct barrier_options {
 /// A barrier that blocks any number of processes until one of them lifts it.
 ///
 /// The barrier is set while its znode exists, as with Curator's `DistributedBarrier`. The znode is persistent, so it
-/// outlives the client that set it. See docs/barrier.md.
+/// outlives the client that set it. See docs/recipes/barrier.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

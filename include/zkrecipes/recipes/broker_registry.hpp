@@ -3,7 +3,7 @@
 /// @file
 /// Registering and listing brokers in Kafka's format.
 ///
-/// See docs/broker_registry.md.
+/// See docs/recipes/broker_registry.md.
 
 #include <cstdint>
 #include <map>
@@ -137,7 +137,7 @@ struct broker_registry_options {
   acl_list parent_acl = {};
 };
 
-/// Registers Kafka brokers and lists them with their IDs and epochs. See docs/broker_registry.md.
+/// Registers Kafka brokers and lists them with their IDs and epochs. See docs/recipes/broker_registry.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

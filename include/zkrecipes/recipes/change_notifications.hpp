@@ -3,7 +3,7 @@
 /// @file
 /// Applying a change and notifying other processes of it in one transaction.
 ///
-/// See docs/change_notifications.md.
+/// See docs/recipes/change_notifications.md.
 
 #include <chrono>
 #include <cstdint>
@@ -65,7 +65,7 @@ struct change_notifications_options {
 ///
 /// A change and its notification are written in one transaction. The notification says what changed, and the reader
 /// then loads the current value. The layout is compatible with Kafka's `ZkNodeChangeNotificationListener` in both
-/// directions. See docs/change_notifications.md and recipes/change_notifications/PROTOCOL.md.
+/// directions. See docs/recipes/change_notifications.md and recipes/change_notifications/PROTOCOL.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. Copies share their marker znodes.

@@ -3,7 +3,7 @@
 /// @file
 /// Leader election with a single ephemeral znode, like Kafka's controller election.
 ///
-/// See docs/claim_election.md.
+/// See docs/recipes/claim_election.md.
 
 #include <memory>
 #include <string>
@@ -36,7 +36,7 @@ struct claim_election_options {
 /// Leader election in which all candidates try to create the same ephemeral znode, as in Kafka's controller election.
 ///
 /// Every failover wakes all candidates (the herd effect), so use it with few candidates. The transaction that creates
-/// the znode also increments the epoch znode (KAFKA-7235), so every leader is fenced. See docs/claim_election.md.
+/// the znode also increments the epoch znode (KAFKA-7235), so every leader is fenced. See docs/recipes/claim_election.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

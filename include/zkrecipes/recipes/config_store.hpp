@@ -3,7 +3,7 @@
 /// @file
 /// A versioned key-value configuration that is published atomically.
 ///
-/// See docs/config_store.md.
+/// See docs/recipes/config_store.md.
 
 #include <cstddef>
 #include <cstdint>
@@ -118,7 +118,8 @@ struct config_store_options {
   unique_function<result<void>(const config_content&)> validate = {};
   /// An optional file that keeps the last valid configuration, so that the process can start while ZooKeeper is
   /// unavailable. Use a separate file for each store. The file is readable only by its owner. It is replaced atomically
-  /// on the client's executor, by writing `FILE.new`, syncing it and renaming it.
+  /// on the client's executor, by writing `FILE.new`, syncing it and renaming it. Its directory must exist. A failure
+  /// goes to the client's observer, or to standard error if there is none.
   std::string last_known_good = {};
   /// A larger configuration is split into znodes of this size, from 64 to 786,432 bytes.
   std::size_t part_bytes = 524'288;
@@ -133,10 +134,10 @@ struct config_store_options {
 ///
 /// Each publication creates a new *generation*, numbered from 1, of up to 64 MiB. The content is written next to the
 /// earlier generations, and then one transaction switches the store's znode to it. Readers watch that znode, so they
-/// never see a mixture of generations or go back to an earlier one. They may skip generations that follow each other
+/// never see a mixture of generations, and go back only if the servers do. They may skip generations that follow each other
 /// quickly, but never the latest.
 ///
-/// See docs/config_store.md, and recipes/config_store/PROTOCOL.md for the layout and failure handling.
+/// See docs/recipes/config_store.md, and recipes/config_store/PROTOCOL.md for the layout and failure handling.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. snapshot() only copies a pointer.
@@ -172,8 +173,8 @@ class config_store {
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()).
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
-  /// The call blocks for at most `wait.timeout` plus 100 ms. It also needs the client's executor, so other handlers
-  /// can extend this. If your event loop is that executor, use async_start(), or call this while the loop runs.
+  /// The call blocks for at most `wait.timeout` plus 100 ms. If the client's executor is busy or not running, the
+  /// calling thread runs config_store_options::validate and accesses the file.
   result<void> start(call_options wait = {});
   /// Asynchronous form of start(). `done` runs on the client's executor.
   void async_start(handler<void> done, call_options wait = {});
@@ -212,8 +213,7 @@ class config_store {
   ///   history no longer shows the outcome.
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
-  /// The call blocks for at most `wait.timeout` plus 100 ms. Other handlers that occupy the client's executor can
-  /// extend this.
+  /// The call blocks for at most `wait.timeout` plus 100 ms. Like start(), it does not need the executor.
   /// @par Cancellation
   /// You can cancel at any time. Content that was written but never became current is deleted.
   result<config_published> publish(config_changes changes, expectation expected = {}, call_options wait = {});

@@ -3,7 +3,7 @@
 /// @file
 /// A typed configuration value that follows a znode.
 ///
-/// See docs/config_value.md.
+/// See docs/recipes/config_value.md.
 
 #include <atomic>
 #include <charconv>
@@ -25,7 +25,7 @@ struct config_value_options {
   std::string path;  ///< The znode that holds the value. It need not exist.
   /// Parses and validates the znode's data. This function is required. It runs on the client's executor, once for each
   /// version of the znode that the client sees. The detail of an error is logged, so it should say what is wrong
-  /// without quoting the data.
+  /// without quoting the data. See config_value::start() for the case that the executor is not running.
   unique_function<result<T>(const std::string& data)> parse = {};
   /// The value to use until a valid one has been read. Without a fallback, config_value::start() fails if the znode has
   /// no valid value.
@@ -88,7 +88,7 @@ class config_state {
   [[nodiscard]] const operations& client() const noexcept { return client_; }
   [[nodiscard]] bool has_parser() const noexcept { return static_cast<bool>(parse_); }
 
-  /// Runs on the handlers' strand. A repeated snapshot is ignored.
+  /// Runs on the strand of on_relay(). A repeated snapshot is ignored.
   void arrive(const node_snapshot& now) {
     const bool same_node = now.node == node_;
     const auto problem = now.problem ? now.problem->code() : errc::ok;
@@ -167,7 +167,7 @@ class config_state {
   latest<snapshot> current_;
   std::atomic<bool> started_ = false;
 
-  // Accessed only on the handlers' strand:
+  // Accessed only on the strand of on_relay():
   unique_function<result<T>(const std::string&)> parse_;
   std::shared_ptr<const node> node_;
   freshness state_ = freshness::suspended;
@@ -185,7 +185,7 @@ class config_state {
 ///
 /// If the znode is missing, unreadable or fails to parse, the last valid value stays in effect. The reason is available
 /// in config_snapshot::problem, and a parser's error is also reported to the client's observer. Changes in quick
-/// succession may be coalesced, but the latest state is always reported. See docs/config_value.md.
+/// succession may be coalesced, but the latest state is always reported. See docs/recipes/config_value.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. value() and snapshot() only copy a pointer under a lock, and never wait for
@@ -195,7 +195,7 @@ class config_value {
  public:
   /// Creates the value. The constructor does not contact the server.
   config_value(operations client, config_value_options<T> options)
-      : cache_(client, {.path = options.path}),
+      : cache_(detail::on_relay(client), {.path = options.path}),
         state_(std::make_shared<detail::config_state<T>>(std::move(client), std::move(options))) {
     if (state_->has_parser()) {
       watching_ = cache_.observe([state = state_](const node_snapshot& now) { state->arrive(now); });
@@ -215,10 +215,10 @@ class config_value {
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()).
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
-  /// The call blocks for at most `wait.timeout` plus 100 ms. Other handlers that occupy the client's executor can
-  /// extend this.
+  /// The call blocks for at most `wait.timeout` plus 100 ms. If the client's executor is busy or not running, the
+  /// parser runs on the calling thread.
   result<void> start(call_options wait = {}) {
-    return recipes::block_on<void>(own_state()->client(), "start",
+    return recipes::block_on<void>(detail::on_relay(own_state()->client()), "start",
                                    [&](handler<void> done) { begin(std::move(done), std::move(wait)); });
   }
   /// Asynchronous form of start(). `done` runs on the client's executor.
@@ -245,21 +245,34 @@ class config_value {
   /// This function does not start the watch. Call start() before or after it.
   [[nodiscard]] subscription observe(unique_function<void(const config_snapshot<T>&)> handler) {
     using snapshot_pointer = std::shared_ptr<const config_snapshot<T>>;
-    return cache_.observe([state = own_state(), handler = std::move(handler),
-                           last = snapshot_pointer()](const node_snapshot& now) mutable {
+    // The result owns the cache's subscription, whose handler refers back to it until it ends.
+    const auto of_cache = std::make_shared<subscription>();
+    const auto way_back = std::make_shared<detail::latest<recipes::report_gate>>();
+    const recipes::report_gate gate(own_state()->client(), [of_cache, way_back] {
+      of_cache->cancel();
+      way_back->store(nullptr);
+    });
+    way_back->store(std::make_shared<const recipes::report_gate>(gate));
+    const auto report = std::make_shared<unique_function<void()>>(
+        [state = own_state(), handler = std::move(handler), last = snapshot_pointer()]() mutable {
+          const auto known = state->current();
+          if (std::exchange(last, known) != known) handler(*known);
+        });
+    *of_cache = cache_.observe([state = own_state(), way_back, report](const node_snapshot& now) {
       // This subscription may be notified before watching_ is.
       if (state->has_parser()) state->arrive(now);
-      const auto known = state->current();
-      if (std::exchange(last, known) != known) handler(*known);
+      if (const auto open = way_back->load()) open->run([report] { (*report)(); });
     });
+    return gate.handle();
   }
 
  private:
   /// Objects that were moved from share a state that has no client.
   [[nodiscard]] const std::shared_ptr<detail::config_state<T>>& own_state() const {
     if (state_) return state_;
-    static const auto empty = std::make_shared<detail::config_state<T>>(operations(), config_value_options<T>{});
-    return empty;
+    static const auto* const empty =
+        new auto(std::make_shared<detail::config_state<T>>(operations(), config_value_options<T>{}));
+    return *empty;
   }
 
   void begin(handler<void> done, call_options wait) {

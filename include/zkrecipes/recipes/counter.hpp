@@ -3,7 +3,7 @@
 /// @file
 /// A distributed atomic counter and ID allocator.
 ///
-/// See docs/counter.md.
+/// See docs/recipes/counter.md.
 
 #include <cstdint>
 #include <memory>
@@ -59,7 +59,7 @@ struct counter_change {
 /// it was applied, using marker znodes as shared_value does. The outcome is unknown only if the wait or the session
 /// ends before that is resolved.
 ///
-/// An empty znode counts as 0. An update that would overflow the format is rejected. See docs/counter.md.
+/// An empty znode counts as 0. An update that would overflow the format is rejected. See docs/recipes/counter.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. Copies share their marker znodes.

@@ -3,7 +3,7 @@
 /// @file
 /// A barrier with which a group of processes starts and finishes together.
 ///
-/// See docs/double_barrier.md.
+/// See docs/recipes/double_barrier.md.
 
 #include <cstdint>
 #include <memory>
@@ -79,7 +79,7 @@ class [[nodiscard]] barrier_member {
 ///
 /// The layout is that of Curator's `DistributedDoubleBarrier`: an ephemeral znode named by a UUID for each member, and
 /// a `ready` znode once all have entered. A `ready` znode left over from a round whose members all crashed is
-/// recognized as stale and lets no member through. See docs/double_barrier.md.
+/// recognized as stale and lets no member through. See docs/recipes/double_barrier.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. Each call of enter() is a separate member.

@@ -5,6 +5,8 @@
 
 #include <string_view>
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr {
 
 /// Whether a local copy of znodes is being kept up to date.

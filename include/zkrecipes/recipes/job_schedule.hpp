@@ -3,7 +3,7 @@
 /// @file
 /// The schedule of a job: a cron expression in a time zone, or a period.
 ///
-/// See docs/scheduled_job.md.
+/// See docs/recipes/scheduled_job.md.
 
 #include <chrono>
 #include <memory>

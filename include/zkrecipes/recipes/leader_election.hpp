@@ -3,7 +3,7 @@
 /// @file
 /// Leader election that is compatible with Curator's `LeaderLatch`.
 ///
-/// See docs/leader_election.md.
+/// See docs/recipes/leader_election.md.
 
 #include <cstdint>
 #include <memory>
@@ -63,7 +63,7 @@ struct leader_election_options {
 ///
 /// The layout is identical to that of Curator's `LeaderLatch`: znodes are named `_c_<uuid>-latch-NNNNNNNNNN` and hold
 /// the candidate's ID. Each call of campaign() is a separate candidate. You may destroy this object while a leadership
-/// is held. See docs/leader_election.md.
+/// is held. See docs/recipes/leader_election.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

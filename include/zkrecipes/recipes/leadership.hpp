@@ -8,6 +8,7 @@
 
 #include "zkrecipes/grant.hpp"
 #include "zkrecipes/operations.hpp"
+#include "zkrecipes/recipes/freshness.hpp"
 
 namespace zkr {
 
@@ -64,6 +65,9 @@ struct participant {
 struct leader_change {
   std::optional<participant> leader;  ///< The current leader. It is unset if there is none.
   std::optional<error> problem;       ///< Set if the election cannot be read or the subscription has ended (`closed`).
+  /// When the client is disconnected, the last notification is repeated with freshness::suspended. Another one follows as
+  /// soon as the election has been read again, even if the leader is the same.
+  freshness state = freshness::fresh;
 };
 
 }  // namespace zkr

@@ -3,7 +3,7 @@
 /// @file
 /// A distributed lock for `std::unique_lock`, `std::scoped_lock` and `std::lock_guard`.
 ///
-/// See docs/mutex.md.
+/// See docs/recipes/mutex.md.
 
 #include <chrono>
 #include <memory>

@@ -11,7 +11,7 @@
 /// you need to see every raw event.
 ///
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
-/// docs/own_recipe.md).
+/// docs/recipes/own_recipe.md).
 
 #include <any>
 #include <cstdint>

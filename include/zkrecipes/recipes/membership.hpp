@@ -3,7 +3,7 @@
 /// @file
 /// Group membership: a live list of running processes.
 ///
-/// See docs/membership.md.
+/// See docs/recipes/membership.md.
 
 #include <cstdint>
 #include <memory>
@@ -103,7 +103,7 @@ struct membership_options {
 /// A group in which each running process keeps an ephemeral znode.
 ///
 /// The layout is that of Curator's `GroupMember`. Unlike in Curator, the member list says whether it is up to date,
-/// includes this process only if its znode exists, and detects members that restart. See docs/membership.md.
+/// includes this process only if its znode exists, and detects members that restart. See docs/recipes/membership.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

@@ -3,7 +3,7 @@
 /// @file
 /// Acquiring several locks together without deadlock.
 ///
-/// See docs/multi_lock.md.
+/// See docs/recipes/multi_lock.md.
 
 #include <cstdint>
 #include <memory>
@@ -88,7 +88,7 @@ class [[nodiscard]] held_locks {
 ///
 /// The locks are acquired one by one in the order of their paths, so processes cannot deadlock no matter in which order
 /// they add them. Acquired locks stay held while the next one is awaited, and all are released if one fails or the wait
-/// ends. All locks use the same client, so they are lost together if its session expires. See docs/multi_lock.md.
+/// ends. All locks use the same client, so they are lost together if its session expires. See docs/recipes/multi_lock.md.
 ///
 /// @par Thread safety
 /// The acquire functions are thread-safe. add() and add_shared() are not.

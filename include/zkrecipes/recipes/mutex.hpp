@@ -3,7 +3,7 @@
 /// @file
 /// A distributed lock that is compatible with Curator's `InterProcessMutex`.
 ///
-/// See docs/mutex.md.
+/// See docs/recipes/mutex.md.
 
 #include <memory>
 #include <optional>
@@ -50,7 +50,7 @@ struct mutex_options {
 ///
 /// The layout is identical to that of Curator's `InterProcessMutex` (`_c_<uuid>-lock-NNNNNNNNNN`) and is compatible
 /// with go-zookeeper. A release wakes only the next two waiters. You may destroy this object while the lock is held.
-/// See docs/mutex.md.
+/// See docs/recipes/mutex.md.
 ///
 /// The lock is **not reentrant**. Every acquisition is a separate contender, so a thread that acquires a lock that it
 /// already holds waits for itself.

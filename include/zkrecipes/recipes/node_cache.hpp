@@ -3,7 +3,7 @@
 /// @file
 /// A local copy of one znode that is kept up to date.
 ///
-/// See docs/caches.md.
+/// See docs/recipes/caches.md.
 
 #include <cstdint>
 #include <memory>
@@ -45,7 +45,7 @@ struct node_snapshot {
 ///
 /// node_snapshot::as_of never decreases while the ensemble keeps its data, because in a new session the cache first has
 /// a quorum confirm that its server is up to date. It starts over if the ensemble was restored from a backup or
-/// restarted empty. See docs/caches.md.
+/// restarted empty. See docs/recipes/caches.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

@@ -3,7 +3,7 @@
 /// @file
 /// Spreads numbered partitions over the members of a group, with at most one owner each.
 ///
-/// See docs/partition_group.md. partition_map.hpp has the classes for processes that are not members.
+/// See docs/recipes/partition_group.md. partition_map.hpp has the classes for processes that are not members.
 
 #include <cstddef>
 #include <functional>
@@ -11,6 +11,7 @@
 #include <string>
 
 #include "zkrecipes/client.hpp"
+#include "zkrecipes/recipes/work_outcome.hpp"
 
 namespace zkr {
 
@@ -130,7 +131,7 @@ struct partition_group_options {
 ///
 /// The partitions are balanced by weight. When members join or leave, as few partitions as possible move, and the others
 /// are not interrupted. A member that loses its session loses its partitions, and joins again automatically. See
-/// docs/partition_group.md.
+/// docs/recipes/partition_group.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.
@@ -152,14 +153,21 @@ class partition_group {
   /// or destroys this object after the member has joined.
   ///
   /// `work` should return when grant::at_risk() fires. The partition is then released, which stores its last
-  /// partition::set_checkpoint(). If `work` returns earlier, it is called again after 100 ms. If it throws, the exception
-  /// goes to observer::on_callback_exception(), and it is called again after a second. If it does not return within
+  /// partition::set_checkpoint(). If `work` returns earlier, it is called again after 100 ms. If it returns
+  /// work_outcome::failed or throws, it is called again after a second. The exception goes to
+  /// observer::on_callback_exception(). If it does not return within
   /// `drain_timeout`, the partition is lost and moves on, and only the end of this function waits for the thread.
   ///
-  /// @param work What to do with a partition. Several threads call it at the same time.
+  /// @param work What to do with a partition. Several threads call it at the same time, but never for the same
+  ///   partition: if the member loses a partition and gets it back, the new call waits for the earlier one.
   /// @param wait Timeout (default: no limit) and stop token.
-  /// @return `cancelled` or `timed_out` after the member has left in order. Otherwise an error of join() or drain(), or
-  ///   `invalid_argument` if `work` is empty.
+  /// @return `cancelled` or `timed_out` after the member has left in order. Otherwise an error of join() or drain(),
+  ///   `connection_loss` if the servers did not respond during the drain, or `invalid_argument` if `work` is empty.
+  template <detail::returns_outcome<partition> Work>
+  result<void> run(Work work, call_options wait = {}) {
+    return run_loop(std::move(work), wait);
+  }
+  /// Like the other form, for a function that returns nothing. A return counts as work_outcome::done.
   result<void> run(const std::function<void(partition&)>& work, call_options wait = {});
 
   /// Joins the group, and creates it if necessary. Partitions arrive through `handlers`, possibly before the call
@@ -190,7 +198,7 @@ class partition_group {
   /// @param wait Timeout (default: none) and stop token. The member goes on leaving after the wait has ended.
   /// @par Errors
   /// - `ownership_lost`, `no_auth`, `quota_exceeded`: the member has left, but a checkpoint may not be stored.
-  /// - `invalid_state`: the member has not joined.
+  /// - `invalid_state`: the member has not joined, or leave_for_restart() has begun to reserve its partitions.
   /// - `timed_out`, `cancelled`, `closed`, `would_deadlock`.
   /// @par Blocking
   /// The call blocks until the application has released all partitions or `drain_timeout` has ended them.
@@ -206,7 +214,7 @@ class partition_group {
   /// @par Errors
   /// The errors of drain(), and `invalid_argument` if `grace` is negative or above partition_limits::grace.
   /// `ownership_lost` can also mean that the member has left, but that its partitions may not be reserved.
-  /// `invalid_state` can also mean that an earlier call has begun to leave with a shorter `grace`, or with none.
+  /// `invalid_state` can also mean that an earlier call has begun to leave with another `grace`, or with none.
   /// @par Blocking
   /// The call blocks like drain().
   result<void> leave_for_restart(duration grace, call_options wait = {});
@@ -214,6 +222,8 @@ class partition_group {
   void async_leave_for_restart(duration grace, handler<void> done, call_options wait = {});
 
  private:
+  result<void> run_loop(unique_function<std::optional<work_outcome>(partition&)> work, const call_options& wait);
+
   class state;
   std::unique_ptr<state> state_;
 };

@@ -3,7 +3,7 @@
 /// @file
 /// Following and administering a partition_group from any process.
 ///
-/// See docs/partition_group.md.
+/// See docs/recipes/partition_group.md.
 
 #include <cstdint>
 #include <memory>

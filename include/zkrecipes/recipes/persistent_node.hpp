@@ -3,7 +3,7 @@
 /// @file
 /// A znode that is recreated for as long as a process runs.
 ///
-/// See docs/persistent_node.md.
+/// See docs/recipes/persistent_node.md.
 
 #include <string>
 
@@ -39,7 +39,7 @@ struct persistent_node_options {
 ///
 /// This corresponds to Curator's `PersistentNode`, but it never adopts another session's ephemeral znode, which would
 /// disappear with that session. It also waits for the server to delete a znode from an earlier session of this client.
-/// If you call start() twice on one client, the second registration waits for the first. See docs/persistent_node.md.
+/// If you call start() twice on one client, the second registration waits for the first. See docs/recipes/persistent_node.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

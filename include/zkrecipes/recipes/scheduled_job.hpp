@@ -3,7 +3,7 @@
 /// @file
 /// A job that runs once per firing of a schedule, on one of several hosts.
 ///
-/// See docs/scheduled_job.md.
+/// See docs/recipes/scheduled_job.md.
 
 #include <cstdint>
 #include <functional>
@@ -14,6 +14,7 @@
 
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/recipes/job_schedule.hpp"
+#include "zkrecipes/recipes/work_outcome.hpp"
 
 namespace zkr {
 
@@ -111,6 +112,8 @@ class [[nodiscard]] job_run : public grant {
   [[nodiscard]] job_time scheduled() const noexcept;
   /// Returns the number of this attempt, starting at 1.
   [[nodiscard]] std::int32_t attempt() const noexcept;
+  /// Returns the fencing token of the run's lock, also after finish().
+  [[nodiscard]] std::int64_t fencing_token() const noexcept;
 
   /// Keeps this run from counting towards scheduled_job_options::max_attempts if finish() then records it as
   /// job_outcome::failed. Call it if this host is the reason, for example because it is shutting down.
@@ -142,7 +145,7 @@ class [[nodiscard]] job_run : public grant {
 /// A job that several hosts share, so that each firing of its schedule has one successful run or is recorded as missed.
 ///
 /// Runs never overlap. A run that fails or loses its host is repeated, so the work must be safe to repeat. You may destroy
-/// this object while calls are pending. See docs/scheduled_job.md.
+/// this object while calls are pending. See docs/recipes/scheduled_job.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.
@@ -161,18 +164,24 @@ class scheduled_job {
   /// Runs the job until `wait` ends: waits for each firing that this host is to run, calls `work` on the calling thread,
   /// and records the result.
   ///
-  /// The run succeeds if `work` returns, and fails with the status 1 if it throws. The exception goes to
+  /// The run succeeds if `work` returns work_outcome::done, and otherwise fails with the status 1. An exception goes to
   /// observer::on_callback_exception(), and the loop goes on. `work` may also call job_run::finish() itself. If that
   /// call is rejected and its status was not 0, the run fails with the status 1.
   ///
-  /// When `wait` ends during a run, grant::at_risk() fires, and the function returns after `work` has. If `work` has asked
-  /// for that token, and it has fired or `wait` has ended, a return does not count as a success, so the firing is retried.
-  /// If `wait` has ended, that run does not count as an attempt, unless it has exceeded `run_limit`.
+  /// When `wait` ends during a run, grant::at_risk() fires, and the function returns after `work` has. If `work` then
+  /// returns work_outcome::stopped, the run does not count as an attempt, unless it has exceeded `run_limit`.
   ///
   /// @param work The job.
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return The reason why the loop ended, such as `cancelled`, `timed_out` or `closed`. It is `invalid_argument` if
   ///   `work` is empty.
+  template <detail::returns_outcome<job_run> Work>
+  result<void> run(Work work, call_options wait = {}) {
+    return run_loop(std::move(work), wait);
+  }
+  /// Like the other form, for a function that returns nothing. A return counts as work_outcome::stopped if `work` has asked
+  /// for grant::at_risk(), and that token has fired or `wait` has ended. Otherwise it counts as work_outcome::done. If a
+  /// stop may have cut such work short, the client's observer receives `cancelled`.
   result<void> run(unique_function<void(job_run&)> work, call_options wait = {});
 
   /// Waits until a firing is due and this host is the one to run it. It continues across reconnects and expired sessions.
@@ -202,6 +211,8 @@ class scheduled_job {
   void async_history(handler<std::vector<job_record>> done, call_options wait = {});
 
  private:
+  result<void> run_loop(unique_function<std::optional<work_outcome>(job_run&)> work, const call_options& wait);
+
   operations client_;
   scheduled_job_options options_;
   std::shared_ptr<void> reading_;  // Holds the result of recipes::keep_reading().

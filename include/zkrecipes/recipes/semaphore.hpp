@@ -3,7 +3,7 @@
 /// @file
 /// A distributed semaphore that is compatible with Curator's `InterProcessSemaphoreV2`.
 ///
-/// See docs/semaphore.md.
+/// See docs/recipes/semaphore.md.
 
 #include <cstdint>
 #include <memory>
@@ -62,7 +62,7 @@ class [[nodiscard]] permit : public grant {
 /// The layout is identical to that of Curator's `InterProcessSemaphoreV2`: the holder of a lock under `locks` creates
 /// its permits under `leases`. Only the first contender in the queue watches the permits, and each of the others
 /// waits as in a mutex. Every acquisition is a separate contender, so a process that holds all permits and asks for
-/// more waits for itself. You may destroy this object while permits are held. See docs/semaphore.md.
+/// more waits for itself. You may destroy this object while permits are held. See docs/recipes/semaphore.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

@@ -4,7 +4,7 @@
 /// The base class for custom recipes.
 ///
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
-/// docs/own_recipe.md).
+/// docs/recipes/own_recipe.md).
 
 #include <array>
 #include <list>
@@ -25,7 +25,7 @@ namespace zkr::recipes {
 /// sees only final results.
 ///
 /// Implement begin(), and pass with each request the function that handles its reply. Call the protected functions only
-/// from begin(), the `on_` functions and reactions. docs/own_recipe.md has an example.
+/// from begin(), the `on_` functions and reactions. docs/recipes/own_recipe.md has an example.
 class settled_machine : public machine {
  public:
   settled_machine(const settled_machine&) = delete;

@@ -3,7 +3,7 @@
 /// @file
 /// A distributed read-write lock that is compatible with Curator's `InterProcessReadWriteLock`.
 ///
-/// See docs/shared_mutex.md.
+/// See docs/recipes/shared_mutex.md.
 
 #include <memory>
 #include <optional>
@@ -40,7 +40,7 @@ struct shared_mutex_options {
 ///
 /// The lock is **not reentrant**: every acquisition is a separate contender. A write lock can be downgraded to a read
 /// lock, but a read lock cannot be upgraded. You may destroy this object while the lock is held. See
-/// docs/shared_mutex.md.
+/// docs/recipes/shared_mutex.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

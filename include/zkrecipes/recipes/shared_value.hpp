@@ -3,7 +3,7 @@
 /// @file
 /// A value that several processes update by compare-and-set.
 ///
-/// See docs/shared_value.md.
+/// See docs/recipes/shared_value.md.
 
 #include <memory>
 #include <optional>
@@ -37,7 +37,7 @@ struct shared_value_options {
 /// Each write also updates an ephemeral marker znode, `receipt-<uuid>`, under the value's znode in the same
 /// transaction. After a connection loss, the marker shows whether the write was applied, even if other clients have
 /// written since. The write is retried only if it was not applied. The markers are deleted when this object is
-/// destroyed and its calls have completed. See docs/shared_value.md.
+/// destroyed and its calls have completed. See docs/recipes/shared_value.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. Copies share their marker znodes.

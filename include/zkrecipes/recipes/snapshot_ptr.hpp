@@ -7,6 +7,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr {
 
 namespace detail {

@@ -3,7 +3,7 @@
 /// @file
 /// A local copy of a subtree that is kept up to date.
 ///
-/// See docs/caches.md.
+/// See docs/recipes/caches.md.
 
 #include <cstddef>
 #include <limits>
@@ -30,7 +30,8 @@ struct tree_cache_options {
   std::vector<std::string> exclude = {};
   /// Maximum number of znodes, at least 1. If the tree grows larger, the cache stops with `too_large`.
   std::size_t max_nodes = 10'000;
-  std::size_t max_in_flight = 64;  ///< Maximum number of concurrent requests, at least 1.
+  /// Maximum number of concurrent requests, at least 1. A batch of reads counts as one.
+  std::size_t max_in_flight = 64;
 };
 
 /// A local copy of a subtree that stays up to date across reconnects, session expiry, and deletion and recreation of
@@ -48,7 +49,7 @@ struct tree_cache_options {
 ///
 /// tree_snapshot::as_of never decreases while the ensemble keeps its data, because in a new session the cache first has
 /// a quorum confirm that its server is up to date. It starts over if the ensemble was restored from a backup or
-/// restarted empty. See docs/caches.md.
+/// restarted empty. See docs/recipes/caches.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

@@ -3,7 +3,7 @@
 /// @file
 /// A bounded queue of tasks, each of which is finished at most once.
 ///
-/// See docs/work_queue.md.
+/// See docs/recipes/work_queue.md.
 
 #include <chrono>
 #include <cstddef>
@@ -15,6 +15,7 @@
 
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/grant.hpp"
+#include "zkrecipes/recipes/work_outcome.hpp"
 
 namespace zkr {
 
@@ -143,7 +144,7 @@ struct dead_letter {
 
 /// A bounded queue of tasks. Each task is attempted until one worker finishes it, or until it becomes a dead letter.
 ///
-/// The queue is not a message broker: all tasks are in the memory of every server. See docs/work_queue.md.
+/// The queue is not a message broker: all tasks are in the memory of every server. See docs/recipes/work_queue.md.
 ///
 /// Copies refer to the same producer and the same worker. Pending calls and claimed tasks may outlive the object. Every
 /// function fails with `invalid_path` or `invalid_argument` if an option is invalid, with `data_inconsistency` if the
@@ -191,13 +192,14 @@ class work_queue {
   /// Works on tasks until `wait` ends: takes one at a time, calls `work` on the calling thread, and ends the attempt. To
   /// work on several tasks at once, call the function on several threads.
   ///
-  /// The task is finished if `work` returns, and the attempt fails if it throws. The exception also goes to
+  /// The task is finished if `work` returns work_outcome::done. The attempt fails if it returns work_outcome::failed or
+  /// throws. The exception also goes to
   /// observer::on_callback_exception(), and the loop goes on. `work` may call claimed_task::finish() or
   /// claimed_task::fail() itself. If its last call of claimed_task::finish() fails, so does the attempt.
   ///
-  /// When `wait` ends during a task, grant::at_risk() fires, and the function returns after `work` has. If `work` has asked
-  /// for that token, and it has fired or `wait` has ended, a return does not finish the task. The task is then put back if
-  /// `wait` has ended, and otherwise the attempt fails. An attempt that exceeds `task_time_limit` always fails.
+  /// When `wait` ends during a task, grant::at_risk() fires, and the function returns after `work` has. After
+  /// work_outcome::stopped, the task is put back if `wait` has ended, and otherwise the attempt fails. An attempt that
+  /// exceeds `task_time_limit` always fails.
   ///
   /// To shut down, end `wait` and let this function return before you close the client. Closing it earlier costs the current
   /// task an attempt, as a crash does.
@@ -205,6 +207,13 @@ class work_queue {
   /// @param work What to do with a task.
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return The reason why the loop ended: an error of take(), or `invalid_argument` if `work` is empty.
+  template <detail::returns_outcome<claimed_task> Work>
+  result<void> run(Work work, call_options wait = {}) {
+    return run_loop(std::move(work), wait);
+  }
+  /// Like the other form, for a function that returns nothing. A return counts as work_outcome::stopped if `work` has asked
+  /// for grant::at_risk(), and that token has fired or `wait` has ended. Otherwise it counts as work_outcome::done. If a
+  /// stop may have cut such work short, the client's observer receives `cancelled`.
   result<void> run(unique_function<void(claimed_task&)> work, call_options wait = {});
 
   /// Waits for a task and claims it. The wait continues across reconnects and session expiry, and while a hard quota
@@ -285,6 +294,8 @@ class work_queue {
   void async_discard(std::int64_t id, handler<void> done, call_options wait = {});
 
  private:
+  result<void> run_loop(unique_function<std::optional<work_outcome>(claimed_task&)> work, const call_options& wait);
+
   std::shared_ptr<recipes::tasks::queue_service> service_;
 };
 

@@ -3,7 +3,7 @@
 /// @file
 /// Running a real Apache ZooKeeper ensemble in tests, and querying the status of servers.
 ///
-/// See docs/testing.md.
+/// See docs/client/testing.md.
 
 #include <chrono>
 #include <cstddef>
@@ -87,7 +87,8 @@ struct ensemble_options {
 
 /// Runs an ensemble of real Apache ZooKeeper servers as local processes, for testing failover and partitions.
 ///
-/// It needs the Debian packages `zookeeper` and `default-jre-headless`. The servers listen on free ports of 127.0.1.1,
+/// It needs Java, and runs the Debian package `zookeeper` unless the environment variable `ZKRECIPES_ZOOKEEPER` names the
+/// directory of an unpacked release or a classpath. The servers listen on free ports of 127.0.1.1,
 /// 127.0.1.2 and so on, or in their own network namespaces with ensemble_links::separate. You can kill, pause,
 /// partition and restart them, and they are stopped when this object is destroyed. Servers are numbered from 0.
 ///

@@ -3,6 +3,8 @@
 /// @file
 /// The direction of a simulated network partition.
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr::testing {
 
 /// Selects the direction in which a cut link drops traffic.

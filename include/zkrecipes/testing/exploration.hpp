@@ -5,7 +5,7 @@
 ///
 /// An *exploration* runs several contenders under a random schedule of faults, checks every invariant after each event,
 /// and shrinks a failing schedule to the steps that matter. This header is for advanced use, mainly to test custom
-/// recipes. See docs/simulation.md.
+/// recipes. See docs/client/simulation.md.
 
 #include <array>
 #include <bitset>
@@ -70,7 +70,7 @@ struct exploration_subject {
   bool condition_repeats = false;
 };
 
-/// Whether the faults of a schedule respect the assumptions in docs/promises.md.
+/// Whether the faults of a schedule respect the assumptions in docs/recipes/promises.md.
 enum class regime : std::uint8_t {
   /// The assumptions hold, so two simultaneous holders are a violation.
   inside,
@@ -192,6 +192,8 @@ struct exploration_schedule {
   std::vector<duration> longest_sessions = {};
   /// What an operator does during the steps, sorted by time. It applies only to recipes that hand out grants.
   std::vector<operator_break> breaks = {};
+  /// The options of every client, except for its session timeout and its observer.
+  client_options clients = {};
 };
 
 /// Fixes properties of a random schedule. A value of 0 lets draw_schedule() choose.
@@ -252,7 +254,7 @@ struct history_entry {
 
 /// A violated invariant.
 struct violation {
-  std::string_view invariant;  ///< The invariant's name, as listed in docs/simulation.md.
+  std::string_view invariant;  ///< The invariant's name, as listed in docs/client/simulation.md.
   std::string text;            ///< A description of what happened.
 };
 

@@ -10,7 +10,7 @@
 namespace zkr::testing {
 
 /// The limits within which an exploration injects faults, and the deadlines that it enforces. These are the numbers
-/// behind docs/promises.md. T stands for the session timeout.
+/// behind docs/recipes/promises.md. T stands for the session timeout.
 struct exploration_bounds {
   // ---- Within the documented assumptions ----
   /// The lowest speed of a client's clock relative to the server's. A lease is shortened by a margin of T/10, so the

@@ -3,7 +3,7 @@
 /// @file
 /// Deterministic simulation of clients and servers in virtual time.
 ///
-/// See docs/simulation.md.
+/// See docs/client/simulation.md.
 
 #include <chrono>
 #include <cstddef>
@@ -30,7 +30,8 @@ struct simulation_options {
   /// ZooKeeper's `syncLimit`: the ticks for which a leader and a follower tolerate each other's silence. It must be at
   /// least 1.
   std::size_t sync_limit = 5;
-  /// ZooKeeper's `tickTime`. Session timeouts range from 2 to 20 ticks, and a session expires at most one tick late.
+  /// ZooKeeper's `tickTime`. By default, session timeouts range from 2 to 20 ticks.
+  /// A session expires at most one tick late.
   duration tick_time = std::chrono::milliseconds(500);
   /// The minimum one-way network latency. Messages on a connection stay in order.
   duration least_latency = std::chrono::microseconds(200);
@@ -61,6 +62,12 @@ struct simulation_options {
   /// The credentials, as `user:password`, with which the scheme "digest" makes a client the super user, who passes every
   /// ACL. If it is empty, there is no super user.
   std::string super_user = {};
+  /// ZooKeeper's `minSessionTimeout`. If it is set, clients measure the tick, as they do on servers that do not tell it.
+  time_limit min_session_timeout = std::nullopt;
+  /// ZooKeeper's `maxSessionTimeout`.
+  time_limit max_session_timeout = std::nullopt;
+  /// How many of the `servers` are observers, which do not vote. They are the last ones. At least one server must vote.
+  std::size_t observers = 0;
 };
 
 /// How the SASL logins of a simulated process fail. The handshake comes first, and has already renewed the session.
@@ -86,7 +93,7 @@ enum class login_failure : std::uint8_t {
 ///
 /// Only asynchronous calls work, and blocking ones fail with `would_deadlock`. Clients start with
 /// start_mode::background. Time advances only in run_for() and run_until(). The simulation must outlive its clients.
-/// See docs/simulation.md.
+/// See docs/client/simulation.md.
 ///
 /// @par Thread safety
 /// The class is not thread-safe. Use a simulation and its clients from one thread.
@@ -246,6 +253,8 @@ class simulation {
 
   /// Returns the highest number of connections that watch any one znode whose path starts with `prefix`.
   [[nodiscard]] std::size_t most_watchers(std::string_view prefix) const;
+  /// Returns the path of each data watch and child watch on any server.
+  [[nodiscard]] std::vector<std::string> watches() const;
   /// Sets the number that the next sequential child of a znode gets. It works only with a standalone server.
   ///
   /// @return False if the znode does not exist.

@@ -8,6 +8,8 @@
 #include <tuple>
 #include <vector>
 
+#include "zkrecipes/language_check.hpp"
+
 namespace zkr::testing {
 
 /// One transition of a state machine. All members refer to string literals.

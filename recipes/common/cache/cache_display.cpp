@@ -20,14 +20,14 @@ void cache_display::change(const std::optional<stat_t>& before, const stat_t& no
 }
 
 /// @return whether what is known is to be shown.
-bool cache_display::settle(bool settled, bool all_is_known) noexcept {
-  view_->settled = settled;
-  if (settled) {
+bool cache_display::settle(const std::optional<read_waves::progress>& reached, bool all_is_known) noexcept {
+  if (reached) {
+    view_->reached = *reached;
     fresh_ = ever_fresh_ = true;
     complete_ = all_is_known;
-    view_->shown.as_of = std::max(view_->shown.as_of, seen_);
+    view_->shown.as_of = std::max(view_->shown.as_of, reached->zxid);
   }
-  if (!settled && (!ever_fresh_ || unshown_replies_ < most_unshown_replies)) return false;
+  if (!reached && (!ever_fresh_ || unshown_replies_ < most_unshown_replies)) return false;
   unshown_replies_ = 0;
   return true;
 }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "recipes/common/cache/read_waves.hpp"
 #include "zkrecipes/recipes/cached_tree.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
@@ -15,6 +16,8 @@ struct cache_view {
   tree_snapshot shown;
   /// Everything that was noticed has been read: all that the session's server has told so far is in `shown`.
   bool settled = false;
+  read_waves::number open_wave = 0;  ///< No event so far belongs to a later wave.
+  read_waves::progress reached;      ///< What `shown` has. Unlike `as_of`, its zxid is one of this session.
 };
 
 /// What a cache's machine shows of the tree that it knows, when, and up to which transaction; see PROTOCOL.md.
@@ -29,7 +32,8 @@ class cache_display {
     view_->shown.path = std::move(path);
   }
 
-  void session_began() noexcept { seen_ = 0; }
+  void session_began() noexcept { seen_ = view_->reached.zxid = 0; }
+  [[nodiscard]] std::int64_t seen() const noexcept { return seen_; }
   /// The connection is lost, or the session: what is shown is history.
   void suspend() noexcept { fresh_ = false; }
   void replied() noexcept { ++unshown_replies_; }
@@ -40,14 +44,17 @@ class cache_display {
   /// A node is about to be known as it is now. `before`: unset where there was none.
   void change(const std::optional<stat_t>& before, const stat_t& now) noexcept;
 
-  /// @param settled  everything that was noticed has been read.
+  /// @param follows  the watches are set, on the current connection.
   /// @param refused  why something is left out, or nullptr.
   /// @param root     gives the tree as it is known.
   template <typename Root>
-  void show(bool settled, const error* refused, Root root, actions& out) {
+  void show(bool follows, read_waves& waves, const error* refused, Root root, actions& out) {
     const auto before = view_->shown;
-    const bool newly_settled = settled && !view_->settled;
-    if (settle(settled, refused == nullptr)) {
+    const auto reached = follows ? waves.advance(seen_) : std::nullopt;
+    const bool newly_settled = reached && !view_->settled;
+    view_->settled = follows && waves.is_idle();
+    view_->open_wave = waves.open();
+    if (settle(reached, refused == nullptr)) {
       view_->shown.root = root();
       view_->shown.problem = refused == nullptr ? std::nullopt : std::optional(*refused);
     }
@@ -57,7 +64,7 @@ class cache_display {
   void end(std::optional<error> why, actions& out);
 
  private:
-  [[nodiscard]] bool settle(bool settled, bool all_is_known) noexcept;
+  [[nodiscard]] bool settle(const std::optional<read_waves::progress>& reached, bool all_is_known) noexcept;
   void tell(const tree_snapshot& before, bool newly_settled, actions& out);
 
   const std::shared_ptr<cache_view> view_;

@@ -90,17 +90,18 @@ void cache_hub::start(handler<void> done, call_options wait) {
 }
 
 void cache_hub::wait_for(std::int64_t zxid, handler<void> done, call_options wait) {
-  {
-    const std::scoped_lock lock(mutex_);
-    if (!started_)
-      return done(error(errc::invalid_state, settings_.recipe, settings_.path,
-                        "the cache has not been started; call start first"));
+  std::unique_lock lock(mutex_);
+  const bool has_started = started_;
+  const bool has_it = confirmed_ >= std::max<std::int64_t>(zxid, 0);
+  lock.unlock();
+  if (!has_started) {
+    return done(error(errc::invalid_state, settings_.recipe, settings_.path,
+                      "the cache has not been started; call start first"));
   }
-  const auto now = current();
-  if (now->state == freshness::fresh && now->as_of >= zxid) return done({});
+  if (has_it) return done({});
   if (!wait.timeout) wait.timeout = default_timeout;
-  // All notices of what was committed before the fence come before its answer, in the same session; so when the machine has
-  // nothing left to read after it, it shows all of that.
+  // All notices of what was committed before the fence come before its answer, in the same session; so the machine shows all
+  // of that when the wave that is open then is complete.
   limit(client_, settings_.recipe, std::move(done), wait, [self = shared_from_this(), wait](handler<void> answer) {
     auto fenced = [self, answer = std::move(answer)](result<void> how) mutable {
       if (!how) return answer(std::move(how));
@@ -138,10 +139,10 @@ subscription cache_hub::observe(snapshot_handler handler) {
   return handle;
 }
 
-std::optional<result<void>> cache_hub::verdict(waits_for what) const {
+std::optional<result<void>> cache_hub::verdict(waits_for what, read_waves::number wave) const {
   if (ended_) return result<void>(error(ended_->code(), settings_.recipe, settings_.path, ended_->detail()));
   const auto now = current();
-  const bool there = what == waits_for::settled ? view_->settled : has_loaded(*now);
+  const bool there = what == waits_for::settled ? view_->settled || view_->reached.wave >= wave : has_loaded(*now);
   if (!there) return std::nullopt;
   if (root_is_unreadable(*now)) return result<void>(*now->problem);
   return result<void>();
@@ -151,9 +152,10 @@ void cache_hub::await(waits_for what, handler<void> done) {
   std::optional<result<void>> now;
   {
     const std::scoped_lock lock(mutex_);
-    now = verdict(what);
+    const auto wave = what == waits_for::settled ? view_->open_wave : 0;
+    now = verdict(what, wave);
     if (!now) {
-      waiting_.push_back({what, std::move(done)});
+      waiting_.push_back({what, wave, std::move(done)});
       return;
     }
   }
@@ -161,6 +163,9 @@ void cache_hub::await(waits_for what, handler<void> done) {
 }
 
 void cache_hub::publish() {
+  auto& shown = view_->shown;
+  const bool is_inherited = shown.state == freshness::fresh && shown.as_of > view_->reached.zxid;
+  if (is_inherited && zkr::detail::is_ahead_of_servers(client_, shown.as_of)) shown.as_of = view_->reached.zxid;
   auto next = std::make_shared<tree_snapshot>(view_->shown);
   if (root_is_unreadable(*next)) next->state = freshness::suspended;  // no watch reports its changes
   const auto before = current();
@@ -170,12 +175,13 @@ void cache_hub::publish() {
   std::vector<std::pair<handler<void>, result<void>>> answers;
   {
     const std::scoped_lock lock(mutex_);
+    confirmed_ = next->state == freshness::fresh ? view_->reached.zxid : -1;
     if (differs) current_.store(std::move(next));
     for (const auto& one : observations_) {
       if (auto there = one.lock(); there && differs) tell.push_back(std::move(there));
     }
     std::erase_if(waiting_, [&](waiting& one) {
-      auto how = verdict(one.what);
+      auto how = verdict(one.what, one.wave);
       if (!how) return false;
       answers.emplace_back(std::move(one.done), *std::move(how));
       return true;

@@ -50,12 +50,13 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   };
   struct waiting {
     waits_for what;
+    read_waves::number wave;  ///< Which one has to be complete, for `settled`.
     handler<void> done;
   };
 
   void await(waits_for what, handler<void> done);
   /// What a wait comes to by now; unset: go on waiting.
-  [[nodiscard]] std::optional<result<void>> verdict(waits_for what) const;
+  [[nodiscard]] std::optional<result<void>> verdict(waits_for what, read_waves::number wave) const;
   void publish();
 
   const operations client_;
@@ -68,6 +69,7 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   std::weak_ptr<driver> driver_;
   bool started_ = false;
   bool stopped_ = false;
+  std::int64_t confirmed_ = -1;  ///< The zxid of cache_view::reached, while the snapshot is fresh.
   std::optional<error> ended_;
   std::vector<waiting> waiting_;
   std::vector<std::weak_ptr<observation>> observations_;

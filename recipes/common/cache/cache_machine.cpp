@@ -44,6 +44,7 @@ cache_machine::cache_machine(cache_settings settings, std::shared_ptr<cache_view
 
 void cache_machine::on(const event& what, context&, actions& out) {
   if (stage_ == stage::ended) return;
+  cause_ = waves_.open();
   if (std::holds_alternative<start>(what)) {
     connected_ = true;
     follow(out);
@@ -109,6 +110,13 @@ void cache_machine::follow(actions& out) {
   stage_ = stage::following;
   wanted_.clear();
   told_.clear();
+  waves_.restart(asked_.size());
+  cause_ = waves_.open();
+  batches_ = root_lists_ = 0;
+  for (const auto& [which, one] : asked_) {
+    if (one.ends_batch) ++batches_;
+    if (one.what == kind::list && is_root(one.path)) ++root_lists_;
+  }
   watch_stands_ = watch_by_ != cache_watch::whole_tree;
   if (!watch_stands_) {
     out.emplace_back(request{watch_ = ++last_tag_, check_exists{.path = settings_.path, .whole_tree = true}});
@@ -149,7 +157,7 @@ bool cache_machine::needs_member_watch() const {
 
 /// Sets that child watch before the cache counts as caught up, for example after the group was created.
 void cache_machine::keep_member_watch() {
-  if (stage_ != stage::following || !connected_ || !asked_.empty() || !wanted_.empty() || !needs_member_watch()) return;
+  if (stage_ != stage::following || !connected_ || root_lists_ != 0 || !needs_member_watch()) return;
   const auto& root = settings_.path;
   if (of_children_.contains(root) || known_.find(root) == nullptr || refused_.contains(root)) return;
   want(kind::list, root, reach::children);
@@ -166,35 +174,67 @@ void cache_machine::compare(const std::string& path) {
 }
 
 void cache_machine::want(kind what, std::string path, reach how) {
-  if (what == kind::read && how == reach::itself && !told_.insert(path).second) return;
-  wanted_.push_back({what, std::move(path), how});
+  if (what == kind::read && how == reach::itself) {
+    const auto [queued, is_new] = told_.try_emplace(path, cause_);
+    if (!is_new && queued->second <= cause_) return;
+  }
+  if (what == kind::list && is_root(path)) ++root_lists_;
+  waves_.add(cause_, display_.seen());
+  wanted_.push_back({.what = what, .path = std::move(path), .how = how, .wave = cause_});
 }
 
-/// Returns how many requests may be in flight. A server keeps all replies in memory until it has sent them. After n reads,
+/// The watch on which a request has counted fired meanwhile. The retry sets its own, or that could happen for ever.
+void cache_machine::retry(const question& asked) {
+  waves_.retried(cause_);
+  const auto queued = wanted_.size();
+  want(asked.what, asked.path, asked.how);
+  if (wanted_.size() != queued) wanted_.back().watch = true;
+}
+
+/// The driver sends about four times as many reads of siblings as it has sizes of, and then waits. Other directories use those
+/// waits. `siblings` is the number of reads at the back of the queue.
+void cache_machine::take_turns(std::size_t siblings) {
+  for (std::size_t sent = 4; sent < siblings; sent *= 4) {
+    wanted_[wanted_.size() - siblings + sent - 1].postpones = static_cast<std::uint32_t>(siblings - sent);
+  }
+}
+
+/// Returns how many reads may be in flight. A server keeps all replies in memory until it has sent them. After n reads,
 /// the chance that the next znode is larger than all of them, and as large as servers allow, is at most 1 / (n + 1).
 std::size_t cache_machine::window() const {
-  if (watch_by_ != cache_watch::one_shots) return settings_.max_in_flight;
+  const auto requests = settings_.max_in_flight;
+  if (watch_by_ == cache_watch::nothing) return requests;
   constexpr std::size_t largest_znode = std::size_t{1} << 20U;
   const auto expected = std::max({largest_read_, largest_znode / (reads_ + 1), std::size_t{1}});
-  return std::clamp<std::size_t>(most_watched_bytes / expected, 1, settings_.max_in_flight);
+  if (watch_by_ == cache_watch::one_shots) return std::clamp<std::size_t>(most_watched_bytes / expected, 1, requests);
+  constexpr std::size_t reads_per_request = 64;
+  return std::max(requests, std::min(most_watched_bytes / expected, requests * std::min(requests, reads_per_request)));
 }
 
+/// The reads of one step share a request, so the machine waits until there is room for many.
 void cache_machine::pump(actions& out) {
-  const auto most = window();
-  // Many reads at a time share a request: so not one for each answer that comes.
-  if (stage_ != stage::following || asked_.size() > most / 2) return;
-  while (asked_.size() < most && !wanted_.empty()) {
+  if (stage_ != stage::following) return;
+  const auto most_reads = window();
+  const auto most = std::min(most_reads, settings_.max_in_flight);
+  if (asked_.size() > most / 2 && (asked_.size() + most > most_reads || batches_ >= most)) return;
+  const auto before = last_tag_;
+  while (!wanted_.empty() && asked_.size() < (wanted_.front().what == kind::read ? most_reads : most)) {
     auto next = std::move(wanted_.front());
     wanted_.pop_front();
+    for (std::uint32_t i = 0; i < next.postpones; ++i, wanted_.pop_front())
+      wanted_.push_back(std::move(wanted_.front()));
     ask(std::move(next), out);
   }
+  if (last_tag_ == before) return;
+  asked_.at(last_tag_).ends_batch = true;
+  ++batches_;
 }
 
 void cache_machine::ask(question next, actions& out) {
   if (next.what == kind::read && next.how == reach::itself) told_.erase(next.path);
   const auto which = ++last_tag_;
   const bool needs_watch = watch_by_ == cache_watch::one_shots || (next.what == kind::list && needs_member_watch());
-  next.watch = needs_watch && !watches_by(next.what).contains(next.path);
+  next.watch = needs_watch && (next.watch || !watches_by(next.what).contains(next.path));
   switch (next.what) {
     case kind::read: out.emplace_back(request{which, read_node{next.path, next.watch}}); break;
     case kind::list: out.emplace_back(request{which, list_children{next.path, next.watch}}); break;
@@ -211,14 +251,15 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   if (!found) return;
   const auto& asked = found.mapped();
   display_.replied();
+  waves_.answered(cause_ = asked.wave);
+  if (asked.ends_batch) --batches_;
+  if (asked.what == kind::list && is_root(asked.path)) --root_lists_;
   const bool asks_whether = asked.what == kind::exists || asked.what == kind::bare;
   const bool leaves_watch = answer.value || (asks_whether && answer.value.error().code() == errc::no_node);
   auto& watches = watches_by(asked.what);
   if (asked.watch && leaves_watch) watches[asked.path] = answer.tag;
   if (!answer.value) return on_failure(asked, answer.value.error(), out);
-  if (watch_by_ == cache_watch::one_shots && !watches.contains(asked.path)) {
-    return want(asked.what, asked.path, asked.how);  // the watch on which it has counted fired meanwhile
-  }
+  if (watch_by_ == cache_watch::one_shots && !watches.contains(asked.path)) return retry(asked);
   switch (asked.what) {
     case kind::read: return on_read(asked, *settled<node>(answer.value), out);
     case kind::list: return on_listed(asked, *settled<child_list>(answer.value), out);
@@ -234,7 +275,9 @@ void cache_machine::on_failure(const question& asked, const error& why, actions&
       connected_ = false;
       return display_.suspend();
     case trouble::refused: return on_refused(asked, why, out);
-    default: return asked.how == reach::everything ? compare(asked.path) : want(asked.what, asked.path, asked.how);
+    default:
+      waves_.retried(cause_);
+      return asked.how == reach::everything ? compare(asked.path) : want(asked.what, asked.path, asked.how);
   }
 }
 
@@ -273,6 +316,7 @@ void cache_machine::on_listed(const question& asked, const child_list& now, acti
   if (names.size() >= settings_.max_nodes) return end_too_large(out);
   std::sort(names.begin(), names.end());
   known_.keep_children(asked.path, names);
+  const auto queued = wanted_.size();
   visit_samples_first(names, [&](const std::string& name) {
     auto path = join_path(asked.path, name);
     if (asked.how == reach::everything) {
@@ -281,6 +325,7 @@ void cache_machine::on_listed(const question& asked, const child_list& now, acti
       want(kind::read, std::move(path));
     }
   });
+  if (asked.how == reach::everything && watch_by_ == cache_watch::whole_tree) take_turns(wanted_.size() - queued);
 }
 
 void cache_machine::on_exists(const question& asked, const stat_t& now) {
@@ -346,7 +391,7 @@ void cache_machine::on_round(actions& out) {
   if (stage_ == stage::fencing && fence_ == 0) return fence(out);
   if (stage_ != stage::following || !connected_) return;
   if (!watch_stands_ && watch_ == 0) return follow(out);
-  const bool busy = !wanted_.empty();
+  const bool busy = skipped_round_ = !wanted_.empty() && !skipped_round_;
   for (const auto& [path, why] : refused_) {
     // With a recursive watch, the exists requests below cover the unreadable members.
     const bool covered = watch_by_ == cache_watch::whole_tree && known_.find(path) != nullptr;
@@ -391,12 +436,12 @@ void cache_machine::forget(const std::string& path) {
 // ---- what is shown --------------------------------------------------------------------------------------------------
 
 void cache_machine::show(actions& out) {
-  const bool settled = stage_ == stage::following && connected_ && watch_stands_ && asked_.empty() && wanted_.empty();
+  const bool follows = stage_ == stage::following && connected_ && watch_stands_;
   const auto first = refused_.begin();  // the root, if it is among them
   const bool incomplete = first != refused_.end() && (!settings_.members || is_root(first->first));
   display_.show(
-      settled, incomplete ? &first->second : nullptr, [this] { return known_.share(); }, out);
-  if (!settled || watch_by_ != cache_watch::nothing) return;
+      follows, waves_, incomplete ? &first->second : nullptr, [this] { return known_.share(); }, out);
+  if (!follows || !waves_.is_idle() || watch_by_ != cache_watch::nothing) return;
   stage_ = stage::ended;
   out.emplace_back(finish{});
 }

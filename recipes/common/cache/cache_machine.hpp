@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
 #include "recipes/common/cache/cache_display.hpp"
@@ -50,7 +49,7 @@ class cache_machine final : public machine {
   static constexpr std::size_t least_rounds = 8;  ///< and so many for all nodes, at least.
   /// The size up to which a group always has a child watch; see needs_member_watch().
   static constexpr std::size_t most_listed_members = 256;
-  /// The most data that the reads with one-shot watches in flight are expected to return. The driver limits the other reads.
+  /// The most data that the reads in flight are expected to return. The driver limits batched reads further.
   static constexpr std::size_t most_watched_bytes = std::size_t{16} << 20U;
 
   cache_machine(cache_settings settings, std::shared_ptr<cache_view> view);
@@ -71,7 +70,11 @@ class cache_machine final : public machine {
     kind what = kind::read;
     std::string path;
     reach how = reach::itself;
-    bool watch = false;  ///< Leaves a one-shot watch, for none waits there.
+    bool watch = false;       ///< Leaves a one-shot watch, for none waits there.
+    bool ends_batch = false;  ///< It is the last request of its step.
+    std::uint32_t postpones =
+        0;  ///< When it is sent, so many of the following questions move to the back of the queue.
+    read_waves::number wave = 0;
   };
 
   void on_reply(const reply& answer, actions& out);
@@ -92,6 +95,8 @@ class cache_machine final : public machine {
   void keep_member_watch();
   void compare(const std::string& path);
   void want(kind what, std::string path, reach how = reach::itself);
+  void retry(const question& asked);
+  void take_turns(std::size_t siblings);
   void pump(actions& out);
   void ask(question next, actions& out);
   std::unordered_map<std::string, tag>& watches_by(kind what) { return what == kind::list ? of_children_ : of_nodes_; }
@@ -126,7 +131,13 @@ class cache_machine final : public machine {
 
   known_tree known_;
   std::deque<question> wanted_;
-  std::unordered_set<std::string> told_;  ///< Of those: nodes to be read because something has told of them.
+  /// Of those: nodes to be read because something has told of them, with the wave of that read.
+  std::unordered_map<std::string, read_waves::number> told_;
+  read_waves waves_;
+  read_waves::number cause_ = 0;  ///< The wave of the event or reply that is being handled.
+  std::size_t batches_ = 0;       ///< In flight.
+  std::size_t root_lists_ = 0;    ///< Queued or in flight.
+  bool skipped_round_ = false;
   std::unordered_map<tag, question> asked_;
   std::size_t reads_ = 0;
   std::size_t largest_read_ = 0;  ///< In bytes.

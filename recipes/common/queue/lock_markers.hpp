@@ -12,12 +12,12 @@ inline constexpr std::string_view writer_marker = "__WRIT__";
 inline constexpr std::string_view reader_marker = "__READ__";
 inline constexpr std::string_view latch_marker = "latch-";
 
-/// The fourth group of the UUID of a writer that writes to its znode before it downgrades. In a random UUID, that group starts
-/// with 8, 9, a or b.
+/// The fourth group of the UUID of a writer that writes to its znode before it downgrades, and of a ranked candidate that
+/// writes to its znode when it leads. In a random UUID, that group starts with 8, 9, a or b.
 inline constexpr std::string_view announcing_group = "-e0d6-";
 inline constexpr std::size_t announcing_group_at = 18;
 
-[[nodiscard]] inline bool announces_downgrade(std::string_view name) {
+[[nodiscard]] inline bool announces_itself(std::string_view name) {
   constexpr auto at = std::string_view("_c_").size() + announcing_group_at;
   return name.size() > at && name.substr(at).starts_with(announcing_group);
 }

@@ -4,6 +4,7 @@
 #include <array>
 #include <limits>
 
+#include "recipes/common/queue/lock_markers.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
@@ -31,6 +32,18 @@ void queue_machine::begin() {
   if (joins_in_crowd_) return;
   ask_behind(operation(list_children{settings_.path}),
              [this](settled<reply_value> children) { on_listed(sorted(children)); });
+}
+
+std::string queue_machine::announcing_uuid() const {
+  const auto lets_us_write = [](const acl_entry& one) {
+    return (one.perms & perms::write) != 0 && (one.scheme == "world" || one.scheme == "auth");
+  };
+  const bool may_write =
+      settings_.acl.empty() || std::any_of(settings_.acl.begin(), settings_.acl.end(), lets_us_write);
+  auto made = uuid();
+  if (may_write && made.size() > announcing_group_at)
+    made.replace(announcing_group_at, announcing_group.size(), announcing_group);
+  return made;
 }
 
 void queue_machine::begin_anew() {

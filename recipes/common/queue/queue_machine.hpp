@@ -77,6 +77,8 @@ class queue_machine : public settled_machine {
   void on_reconnected() override;
   /// A new UUID for our name.
   [[nodiscard]] virtual std::string own_uuid() const { return uuid(); }
+  /// Returns a UUID for which announces_itself() holds, if the ACL certainly lets us write to our znode.
+  [[nodiscard]] std::string announcing_uuid() const;
   /// The part of our name between the UUID and the number. It ends with the first of queue_settings::markers.
   [[nodiscard]] virtual std::string own_marker() const { return settings_.markers.front(); }
   /// Acts on a listing of the queue.

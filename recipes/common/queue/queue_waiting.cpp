@@ -4,6 +4,7 @@
 #include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/common/queue/queue_machine.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 
 // How a contender waits: which znode it watches, and what it concludes when that znode is gone.
 namespace zkr::recipes {
@@ -50,7 +51,10 @@ void queue_machine::on_watched(settled<reply_value> found) {
   // Newer servers send no event for a znode that we may not read (CVE-2024-23944). zkr break may make a znode unreadable after
   // it has written to it.
   const auto* const read = found ? std::get_if<node>(&*found) : nullptr;
-  if (use_exists_ || (read != nullptr && read->stat.version != 0)) after(look_again_after, &queue_machine::arm);
+  const bool only_announced = read != nullptr && read->stat.version == 1 && announces_itself(watched()) &&
+                              parse_sequence(watched(), latch_marker) && !zkr::detail::is_marked(*read);
+  if (use_exists_ || (read != nullptr && read->stat.version != 0 && !only_announced))
+    after(look_again_after, &queue_machine::arm);
   if (is_next(true) && !std::exchange(guards_own_, true)) {
     after(watch_own_after, &queue_machine::watch_own, lasting::session);
   }
@@ -86,7 +90,7 @@ bool queue_machine::is_gone_for_good(std::string_view name, bool saw_removal) co
   if (!is(writer_marker)) return is(mutex_marker) || is(latch_marker) || is(reader_marker);
   const auto& passed = settings_.passes;
   return std::find(passed.begin(), passed.end(), reader_marker) != passed.end() ||
-         (saw_removal && announces_downgrade(name));
+         (saw_removal && announces_itself(name));
 }
 
 /// Whether it is our turn when the watched znode is gone.

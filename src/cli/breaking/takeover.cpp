@@ -72,21 +72,25 @@ takeover::takeover(const connection_settings& settings, client& with, operations
 bool takeover::advance(const scanned_tree& tree) {
   has_acted_ = false;
   const auto& root = tree.znodes.front().path;
-  std::set<std::string> queues;
+  // An election and a lock can share a directory. Each has its own queue there, with its own holders.
+  std::map<std::string, std::set<std::string_view>> queues;
   for (const auto& [path, stat] : tree.ephemerals) {
     if (stat.ephemeral_owner == session_ || !has_contender_name(path)) continue;
     const std::string directory(parent_path(path));
     if (!has_marker(path, contender_names::lease)) {
-      queues.insert(directory);
+      queues[directory].insert(exclusive_marker_beside(path));
     } else if (can_ask(directory, path)) {
       ask(directory, {.path = path});
-      if (node_name(directory) == "leases" && path != root) queues.insert(join_path(parent_path(directory), "locks"));
+      if (node_name(directory) == "leases" && path != root)
+        queues[join_path(parent_path(directory), "locks")].insert(contender_names::mutex);
     }
   }
-  for (const auto& directory : queues) {
-    const auto leases = join_path(parent_path(directory), "leases");
-    if (stop_.stop_requested() || given_up_.contains(directory)) continue;
-    take_queue(directory, node_name(directory) == "locks" && on_.exists(leases).has_value(), root);
+  for (auto& [directory, kinds] : queues) {
+    if (kinds.size() > 1) kinds.erase(contender_names::kazoos_lock);  // its contenders count in the other queues
+    if (kinds.contains(contender_names::writer)) kinds.erase(contender_names::mutex);  // they wait for each other
+    for (const auto kind : kinds) {
+      if (!stop_.stop_requested() && !given_up_.contains(directory)) take_queue(directory, kind, root);
+    }
   }
   take_claims(tree);
   await_answers();
@@ -103,7 +107,7 @@ bool takeover::is_own(const stat_t& stat) const {
 
 bool takeover::is_blocker(std::string_view path) const { return node_name(path).starts_with(blocker_prefix_); }
 
-void takeover::take_queue(const std::string& directory, bool is_of_semaphore, const std::string& root) {
+void takeover::take_queue(const std::string& directory, std::string_view kind, const std::string& root) {
   const auto children = on_.children(directory);
   if (!children && children.error().code() == errc::no_auth)
     return give_up(directory, "a client",
@@ -114,7 +118,10 @@ void takeover::take_queue(const std::string& directory, bool is_of_semaphore, co
   std::vector<std::string> queue;
   const std::vector<std::string> markers(contender_names::all.begin(), contender_names::all.end());
   for (const auto& one : recipes::sort_contenders(children->names, markers).ordered) {
-    queue.push_back(join_path(directory, one.name));
+    auto path = join_path(directory, one.name);
+    const bool is_of_kind = has_marker(path, contender_names::latch) == (kind == contender_names::latch) &&
+                            !has_marker(path, contender_names::lease);
+    if (is_of_kind || is_kazoos(one.name)) queue.push_back(std::move(path));
   }
   const auto own = [this](const std::string& path) { return is_blocker(path); };
   const bool is_blocked = std::count_if(queue.begin(), queue.end(), own) >= blockers_per_queue;
@@ -124,18 +131,18 @@ void takeover::take_queue(const std::string& directory, bool is_of_semaphore, co
   const auto readers = std::find_if_not(ahead.begin(), ahead.end(), is_reader) - ahead.begin();
   const auto holders = std::min(ahead.size(), std::max<std::size_t>(1, static_cast<std::size_t>(readers)));
 
-  // The first in a semaphore's queue holds nothing yet. It goes on to a permit, and is asked then.
   const bool may_block =
       std::none_of(queue.begin(), queue.end(), [](const auto& one) { return is_kazoos(node_name(one)); });
   if (parent_path(root) == directory) {
-    if (!is_of_semaphore) take_contender(directory, {.path = root, .may_block = may_block}, std::move(ahead), holders);
+    take_contender(directory, {.path = root, .may_block = may_block}, std::move(ahead), holders);
     return;
   }
-  for (std::size_t i = 0; i < holders && !is_of_semaphore; ++i) {
+  // The first in a semaphore's queue is asked too, because it looks like the holder of a mutex. It goes on to a permit.
+  for (std::size_t i = 0; i < holders; ++i) {
     if (!can_ask(directory, ahead[i])) return;
     ask(directory, {.path = ahead[i], .may_block = may_block});
   }
-  if (is_blocked || add_blockers(directory, queue)) send_back(ahead, holders);
+  if (is_blocked || add_blockers(directory, kind, queue)) send_back(ahead, holders);
 }
 
 /// For a tree that is one contender's znode. The lock stays, so its other contenders are left alone.
@@ -160,8 +167,8 @@ void takeover::take_contender(const std::string& directory, detail::break_reques
 }
 
 /// Queues up, so that no contender that comes later gets the lock.
-bool takeover::add_blockers(const std::string& directory, const std::vector<std::string>& queue) {
-  const auto marker = exclusive_marker_beside(queue.empty() ? directory : queue.front());
+bool takeover::add_blockers(const std::string& directory, std::string_view marker,
+                            const std::vector<std::string>& queue) {
   transaction writes;
   for (const auto& one : queue) {
     if (is_blocker(one)) writes.remove(one);  // another client has deleted its partner
@@ -365,8 +372,10 @@ void takeover::await_answers() {
   for (std::size_t i = 0; i < requests_.size(); ++i) {
     if (given_up_.contains(locks_[i])) continue;
     asked.emplace_back(locks_[i], requests_[i].path);
-    fmt::print(stderr, "zkr: asking {} to give up {}; waiting until it does or its session expires\n",
-               name_of(requests_[i].path), printable(without_leases(locks_[i])));
+    fmt::print(
+        stderr, "zkr: asking {} to give up {}; waiting until it does or its session expires\n",
+        name_of(requests_[i].path),
+        printable(has_marker(requests_[i].path, contender_names::lease) ? without_leases(locks_[i]) : locks_[i]));
     requests.push_back(std::move(requests_[i]));
   }
   requests_.clear();

@@ -31,10 +31,11 @@ class takeover {
   void warn_of_others(const scanned_tree& tree);
 
  private:
-  void take_queue(const std::string& directory, bool is_of_semaphore, const std::string& root);
+  void take_queue(const std::string& directory, std::string_view kind, const std::string& root);
   void take_contender(const std::string& directory, detail::break_request contender, std::vector<std::string> queue,
                       std::size_t holders);
-  [[nodiscard]] bool add_blockers(const std::string& directory, const std::vector<std::string>& queue);
+  [[nodiscard]] bool add_blockers(const std::string& directory, std::string_view marker,
+                                  const std::vector<std::string>& queue);
   void send_back(const std::vector<std::string>& ahead, std::size_t holders);
   void delete_waiters(const std::vector<std::string>& ahead, std::size_t holders, std::size_t staying);
   void take_claims(const scanned_tree& tree);

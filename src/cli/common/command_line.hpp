@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/common/commands.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/signals.hpp"
 
@@ -17,35 +18,6 @@ struct command_line {
   std::vector<std::string> command;  ///< What stands behind `--` of a command that runs another.
   std::function<int()> run;          ///< The chosen command; returns the tool's exit status.
 };
-
-// Each adds the commands of one file.
-void add_read_commands(CLI::App& app, command_line& line);
-void add_who_command(CLI::App& app, command_line& line);
-void add_history_command(CLI::App& app, command_line& line);
-void add_overview_command(CLI::App& app, command_line& line);
-void add_write_commands(CLI::App& app, command_line& line);
-void add_access_commands(CLI::App& app, command_line& line);
-void add_elect_command(CLI::App& app, command_line& line);
-void add_lock_command(CLI::App& app, command_line& line);
-void add_cron_command(CLI::App& app, command_line& line);
-void add_handoff_command(CLI::App& app, command_line& line);
-void add_break_command(CLI::App& app, command_line& line);
-void add_register_command(CLI::App& app, command_line& line);
-void add_queue_command(CLI::App& app, command_line& line);
-void add_shard_command(CLI::App& app, command_line& line);
-void add_partitions_command(CLI::App& app, command_line& line);
-void add_server_command(CLI::App& app, command_line& line);
-void add_status_command(CLI::App& app, command_line& line);
-void add_ensemble_command(CLI::App& app, command_line& line);
-void add_reconfig_command(CLI::App& app, command_line& line);
-void add_data_command(CLI::App& app, command_line& line);
-void add_config_command(CLI::App& app, command_line& line);
-void add_copy_commands(CLI::App& app, command_line& line);
-void add_tree_commands(CLI::App& app, command_line& line);
-void add_operator_commands(CLI::App& app, command_line& line);
-
-/// The last of them: they tell about the others.
-void add_manual_commands(CLI::App& app, command_line& line);
 
 /// Accepts a valid path of a znode.
 CLI::Validator path_validator();

@@ -2,7 +2,7 @@
 
 namespace zkr::cli::exit_status {
 
-// What the tool ends with; docs/tool.md and `zkr --help` explain them to users.
+// What the tool ends with; docs/tool/tool.md and `zkr --help` explain them to users.
 inline constexpr int ok = 0;
 inline constexpr int failure = 1;
 inline constexpr int usage = 2;

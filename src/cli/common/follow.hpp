@@ -50,9 +50,10 @@ class inbox {
 ///
 /// @param begin  takes the client and the inbox; what it returns is kept meanwhile.
 /// @param show   takes an item; a status that is not exit_status::ok is the end.
+/// @param once   ends after the first item.
 /// @return       the tool's exit status.
 template <typename Item, typename Begin, typename Show>
-int follow(const connection_settings& with, Begin begin, Show show) {
+int follow(const connection_settings& with, Begin begin, Show show, bool once = false) {
   inbox<Item> seen;
   signal_source signals({SIGTERM, SIGINT, SIGHUP, SIGQUIT});
   std::stop_source give_up;
@@ -79,7 +80,7 @@ int follow(const connection_settings& with, Begin begin, Show show) {
       following.emplace(begin(connected, seen));
     }
     while (const auto next = seen.take()) {
-      if (const int status = show(*next); status != exit_status::ok) return status;
+      if (const int status = show(*next); status != exit_status::ok || once) return status;
     }
   }
 }

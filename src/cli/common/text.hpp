@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "core/duration_text.hpp"
+#include "core/shell_word.hpp"
 #include "zkrecipes/clock.hpp"
 
 namespace zkr::cli {
@@ -17,8 +18,7 @@ using detail::parse_duration;
 /// Like `printable`, but keeps tabs and line endings.
 [[nodiscard]] std::string printable_lines(std::string_view text);
 
-/// Quotes `text` for a shell if necessary, so that the operator can paste a command from the advice.
-[[nodiscard]] std::string shell_word(std::string_view text);
+using detail::shell_word;
 
 /// As in "1 task" and "2 tasks".
 [[nodiscard]] std::string counted(std::size_t count, std::string_view noun);

@@ -4,7 +4,7 @@
 
 #include "core/whole_file.hpp"
 
-// The limits for every file that the tool reads. docs/tool.md lists them.
+// The limits for every file that the tool reads. docs/tool/tool.md lists them.
 namespace zkr::cli {
 
 using detail::max_settings_bytes;

@@ -85,6 +85,8 @@ struct check_context {
 /// Checks the server list, the membership, the quorum, writes, the certificates, and each server's version, data, lag, queue
 /// and disk. Fills in `context.servers` and `context.complete`.
 void examine_servers(check_context& context, ensemble_survey survey, unsigned certificate_days, diagnosis& found);
+/// Checks the settings on which mutual exclusion depends.
+void examine_lease_premises(const check_context& context, diagnosis& found);
 /// Opens a session with each server, and checks session timeouts and clocks.
 void examine_sessions(const check_context& context, diagnosis& found);
 /// Checks the sessions of the contenders among `znodes`.

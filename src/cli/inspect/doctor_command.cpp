@@ -65,6 +65,7 @@ int examine(const connection_settings& with, const std::string& path, unsigned c
   diagnosis found;
   check_context ensemble{with, with.timeout.value_or(default_query_timeout), {}, false};
   examine_servers(ensemble, survey_ensemble(with, query_states(with, *named)), certificate_days, found);
+  examine_lease_premises(ensemble, found);
   examine_sessions(ensemble, found);
   if (!path.empty()) examine_znodes(ensemble, path, found);
   return found.status(as_json ? print_json(found.json())

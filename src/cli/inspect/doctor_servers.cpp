@@ -2,7 +2,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <thread>
 
@@ -143,21 +142,21 @@ void examine_quorum(const ensemble_survey& survey, diagnosis& found) {
   } else if (!together.leader && together.serving > 0) {
     found.skip("the servers' lag: their leader is not among the servers that could be examined");
   }
+  const auto& configured = survey.config.servers;
+  const auto voters = std::count_if(configured.begin(), configured.end(), [](const auto& one) { return one.votes; });
+  if (configured.size() > 1 && voters < 3) {
+    found.warn("ensemble",
+               fmt::format("it has only {}, so the failure of one voter stops the service",
+                           counted(static_cast<std::size_t>(voters), "voter")),
+               "run three voters; observers do not count toward the quorum");
+  }
   if (!survey.write_problem.empty()) found.skip("whether writes commit: " + survey.write_problem);
 }
 
 void examine_versions(const std::vector<server_info>& servers, diagnosis& found) {
-  std::map<std::string, std::vector<std::string>> by_version;
-  for (const auto& one : servers) {
-    if (one.state.serves() && !one.state.status.version.empty())
-      by_version[one.state.status.version].push_back(one.state.status.address);
-  }
-  if (by_version.size() < 2) return;
-  std::string text;
-  for (const auto& [version, names] : by_version) {
-    text += fmt::format("{}{} on {}", text.empty() ? "" : ", ", version, fmt::join(names, " and "));
-  }
-  found.add("ensemble", "versions differ: " + text,
+  const auto versions = member_versions(statuses_of(servers));
+  if (versions.size() < 2) return;
+  found.add("ensemble", fmt::format("versions differ: {}", fmt::join(versions, ", ")),
             "upgrade the older servers to the newest of these versions, one at a time");
 }
 
@@ -270,6 +269,10 @@ void examine_data(const check_context& context, const data_survey& data, diagnos
     found.warn(fmt::format("{}", fmt::join(data.without_hash, ", ")),
                "data can be compared only by the number of znodes", "add hash to 4lw.commands.whitelist in zoo.cfg");
   }
+  if (!data.without_digests.empty()) {
+    found.warn(fmt::format("{}", fmt::join(data.without_digests, ", ")),
+               "data can be compared only by the number of znodes", "remove the setting digest.enabled=false");
+  }
   // The counter does not say which side is wrong. If the leader's data differs, all correct servers count mismatches.
   for (const auto& one : context.servers) {
     if (value_of(one.figures, "zk_digest_mismatches_count").value_or(0) <= 0) continue;
@@ -300,7 +303,8 @@ void examine_servers(check_context& context, ensemble_survey survey, unsigned ce
     if (one.listed && one.server.addresses.empty()) continue;
     context.servers.push_back({one.server, one.state, {}, {}, {}});
     context.servers.back().state.status = one.shown_status();
-    if (one.relation == server_relation::member) context.servers.back().membership = one.identity.config;
+    if (one.relation == server_relation::member && !one.may_have_old_config())
+      context.servers.back().membership = one.identity.config;
   }
   if (!survey.membership_problem.empty()) found.skip("the server list: " + survey.membership_problem);
   context.complete = covers_ensemble(survey);

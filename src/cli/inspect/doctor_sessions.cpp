@@ -78,11 +78,19 @@ void examine_timeouts(const check_context& context, const std::vector<session_pr
         static_cast<std::int64_t>(tick.value_or(0) * value_of(one.configuration, "syncLimit").value_or(0) * 2));
     const auto least = std::max(ticks, silence);
     const auto ms = std::chrono::duration_cast<milliseconds>(asked).count();
-    if (granted != asked) {
+    if (granted > asked) {
       by_advice[{fmt::format("negotiates a session timeout of {} instead of the requested {}", format_duration(granted),
                              format_duration(asked)),
-                 fmt::format("set {}={} in zoo.cfg, or request the negotiated timeout with --session-timeout",
-                             granted < asked ? "maxSessionTimeout" : "minSessionTimeout", ms)}]
+                 fmt::format("request at least {} with --session-timeout, or lower tickTime in zoo.cfg; never set "
+                             "minSessionTimeout below two ticks",
+                             format_duration(std::max<duration>(granted, least)))}]
+          .push_back(one.server.name);
+    } else if (granted < asked) {
+      by_advice[{fmt::format("negotiates a session timeout of {} instead of the requested {}", format_duration(granted),
+                             format_duration(asked)),
+                 fmt::format(
+                     "set maxSessionTimeout={} in zoo.cfg, or request the negotiated timeout with --session-timeout",
+                     ms)}]
           .push_back(one.server.name);
     } else if (granted < least) {
       by_advice[{fmt::format("a session timeout of {} is too short for tickTime={} and syncLimit={}; a session can "

@@ -67,6 +67,7 @@ class surveyor {
     examine_unlisted();
     match_by_elimination();
     ask_leader();
+    doubt_hidden_leader();
     return std::move(found_);
   }
 
@@ -110,8 +111,8 @@ class surveyor {
       const auto& config = one.identity.config;
       const auto peers = std::count_if(
           all.begin(), all.end(), [&](const auto& other) { return is_same_ensemble(config, other.identity.config); });
-      return std::tuple(!config.servers.empty(), peers, config.version, one.state.status.role == member_role::leader,
-                        !one.identity.problem.empty());
+      return std::tuple(!config.servers.empty(), peers, config.version, !one.may_have_old_config(),
+                        one.state.status.role == member_role::leader, !one.identity.problem.empty());
     };
     const auto best =
         std::max_element(all.begin(), all.end(), [&rank](const auto& a, const auto& b) { return rank(a) < rank(b); });
@@ -216,7 +217,9 @@ class surveyor {
       named.push_back(&one);
     }
     if (names.empty()) return;
-    for (auto& server : find_servers(with_, names, step_deadline())) {
+    // These lookups share their timeout with those of the server list.
+    const auto left = std::max(timeout_ - found_.servers.back().server.lookup_time, timeout_ / 10);
+    for (auto& server : find_servers(with_, names, deadline_after(boot_clock::now(), left))) {
       auto& address = named[server.entry]->address;
       if (address) {  // One server can have several addresses.
         address->addresses.push_back(server.addresses.front());
@@ -341,6 +344,18 @@ class surveyor {
     }
   }
 
+  /// A leader with leaderServes=no replies like a server that is outside the quorum.
+  void doubt_hidden_leader() {
+    const auto together = testing::judge(found_.members());
+    if (together.leader || together.serving == 0) return;
+    for (auto& one : found_.servers) {
+      auto& status = one.state.status;
+      if (status.role != member_role::not_serving || !status.problem.empty()) continue;
+      status.role = member_role::unknown;
+      status.problem = "serves no clients; it is either outside the quorum, or the leader with leaderServes=no";
+    }
+  }
+
   /// The leader can vouch for unlisted voters that this host cannot reach, for example because of a firewall.
   void ask_leader() {
     auto& all = found_.servers;
@@ -413,6 +428,9 @@ data_survey survey_data(const connection_settings& with, const ensemble_survey& 
   for (std::size_t i = 0; i < members.size(); ++i) {
     if (hashes[i][0].forbidden()) found.without_hash.push_back(members[i].name);
     digests.push_back({members[i].name, testing::read_digests(hashes[i][0].text)});
+    // With digest.enabled=false, a server reports every digest as 0.
+    if (std::erase_if(digests.back().by_zxid, [](const auto& entry) { return entry.second == 0; }) > 0)
+      found.without_digests.push_back(members[i].name);
   }
   found.comparison = testing::compare_data(digests, size);
   if (found.comparison.differs()) return found;

@@ -32,6 +32,10 @@ struct surveyed_server {
 
   /// Whether its state says anything about the ensemble or about the clients' server list.
   [[nodiscard]] bool is_distinct() const noexcept { return relation != server_relation::alias; }
+  /// A leader keeps the /zookeeper/config of its snapshot, even if its zoo.cfg has been edited since.
+  [[nodiscard]] bool may_have_old_config() const noexcept {
+    return identity.is_from_znode && state.status.role == testing::member_role::leader;
+  }
   /// Its status for a table. The problem also says if the leader vouches for it.
   [[nodiscard]] testing::member_status shown_status() const;
   /// A sentence that says why it is not serving, or why that is not known.
@@ -78,9 +82,10 @@ struct ensemble_survey {
 
 struct data_survey {
   testing::data_comparison comparison = {};
-  bool digests_agree = false;                  ///< A majority has the same digest, and no server has another one.
-  std::vector<std::string> without_hash = {};  ///< The servers that do not allow the four-letter command hash.
-  std::vector<std::string> uncompared = {};    ///< Members that neither comparison has found to agree with a majority.
+  bool digests_agree = false;                     ///< A majority has the same digest, and no server has another one.
+  std::vector<std::string> without_hash = {};     ///< The servers that do not allow the four-letter command hash.
+  std::vector<std::string> without_digests = {};  ///< The servers that compute no digests.
+  std::vector<std::string> uncompared = {};  ///< Members that neither comparison has found to agree with a majority.
 };
 
 /// Compares the data of the members that are serving, by their digests and by their numbers of znodes.

@@ -88,7 +88,7 @@ std::string ensemble_survey::verdict() const {
     return fmt::format("no writes: {} of {} servers report that they are serving, but they commit no write in time",
                        testing::judge(counted).serving, counted.size());
   }
-  if (quorum() == quorum_of(counted)) return member_verdict(counted);
+  if (quorum() == quorum_of(counted)) return member_verdict(counted, !config.servers.empty() || counted.size() == 1);
   return "quorum unknown: servers report that they are serving, but none of them opened a session in time";
 }
 

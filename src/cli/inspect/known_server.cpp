@@ -35,6 +35,7 @@ std::string shown_name(const transport::server_name& server) {
 
 std::vector<known_server> find_servers(const connection_settings& with,
                                        const std::vector<transport::server_name>& named, time_point until) {
+  const auto began = boot_clock::now();
   std::vector<testing::host_lookup> lookups;
   lookups.reserve(named.size());
   for (const auto& one : named) lookups.emplace_back(one.host);
@@ -48,6 +49,7 @@ std::vector<known_server> find_servers(const connection_settings& with,
       one.entry = i;
       one.host = named[i].host;
       one.tls = tls;
+      one.lookup_time = boot_clock::now() - began;
       found.push_back(std::move(one));
     }
   }

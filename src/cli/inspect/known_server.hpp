@@ -24,6 +24,7 @@ struct known_server {
   std::size_t entry = 0;                    ///< Which of the names it was found by.
   std::string host = {};  ///< The name or address in the server list. The server's certificate must match it.
   std::shared_ptr<testing::query_tls> tls = nullptr;  ///< Set if the client connects with TLS.
+  duration lookup_time = {};  ///< How long find_servers() waited for this name and those before it.
 
   [[nodiscard]] testing::query_target target() const { return {addresses, port, problem, host, tls}; }
 };

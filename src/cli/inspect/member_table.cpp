@@ -1,8 +1,10 @@
 #include "cli/inspect/member_table.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 
 #include "cli/common/text.hpp"
@@ -39,7 +41,7 @@ std::size_t unexamined_voters(const std::vector<member_status>& members) {
       members.begin(), members.end(), [](const auto& one) { return one.votes && one.role == member_role::unknown; }));
 }
 
-std::string verdict(const std::vector<member_status>& members, const quorum_status& together) {
+std::string verdict(const std::vector<member_status>& members, const quorum_status& together, bool knows_voters) {
   // Observers have no vote: with or without them, the service goes on.
   const auto needed = together.voters / 2 + 1;
   const char* const who = together.voters == members.size() ? "servers" : "voters";
@@ -48,6 +50,12 @@ std::string verdict(const std::vector<member_status>& members, const quorum_stat
     return fmt::format("{} leaders: one of them is partitioned and has not noticed yet; try again", together.leaders);
   }
   const auto quorum = quorum_of(members);
+  if (quorum == quorum_state::lost && !knows_voters) {
+    return fmt::format(
+        "no quorum: {} of {} servers are serving; a majority of the voters must be running and able to reach each "
+        "other, and it is unknown which servers vote and which are observers",
+        together.serving, members.size());
+  }
   if (quorum == quorum_state::lost) {
     return fmt::format("no quorum: {} of {} {} are serving; {} must be running and able to reach each other",
                        together.serving_voters, together.voters, who, needed);
@@ -57,16 +65,22 @@ std::string verdict(const std::vector<member_status>& members, const quorum_stat
     return fmt::format("quorum unknown: {} of {} {} are known to be serving, and {} could not be examined",
                        together.serving_voters, together.voters, who, unexamined);
   }
-  if (!together.leader) return "no leader found; check that the list names every server of the ensemble";
+  if (!together.leader)
+    return "no leader found; check that the list names every server of the ensemble, and that leaderServes is not off";
   const member_status& leader = members[*together.leader];
   if (leader.role == member_role::standalone) return "this is a standalone server, not part of an ensemble";
   if (together.serving == members.size()) {
-    return fmt::format("quorum: all {} servers are serving; the leader is {}", members.size(), leader.address);
+    const bool has_observers = knows_voters && together.voters < members.size();
+    return fmt::format("quorum: all {} servers are serving; the leader is {}{}", members.size(), leader.address,
+                       has_observers ? fmt::format("; {} of {} can fail without an outage", together.voters - needed,
+                                                   counted(together.voters, "voter"))
+                                     : "");
   }
   const auto serving = together.serving_voters;
   return fmt::format("quorum: {} of {} {} are serving; the leader is {}; {}", serving, together.voters, who,
                      leader.address,
                      unexamined > 0      ? fmt::format("{} could not be examined", unexamined)
+                     : !knows_voters     ? "it is unknown how many more can fail"
                      : serving <= needed ? "one more failure would stop the service"
                                          : fmt::format("{} more can fail without an outage", serving - needed));
 }
@@ -90,8 +104,21 @@ quorum_state quorum_of(const std::vector<member_status>& members) {
   return together.serving_voters + unexamined_voters(members) < needed ? quorum_state::lost : quorum_state::unknown;
 }
 
-std::string member_verdict(const std::vector<member_status>& members) {
-  return verdict(members, testing::judge(members));
+std::string member_verdict(const std::vector<member_status>& members, bool knows_voters) {
+  return verdict(members, testing::judge(members), knows_voters);
+}
+
+std::vector<std::string> member_versions(const std::vector<member_status>& members) {
+  std::map<std::string, std::vector<std::string>> by_version;
+  for (const auto& one : members) {
+    if (serves(one) && !one.version.empty()) by_version[one.version].push_back(one.address);
+  }
+  std::vector<std::string> found;
+  found.reserve(by_version.size());
+  for (const auto& [version, names] : by_version) {
+    found.push_back(by_version.size() == 1 ? version : fmt::format("{} on {}", version, fmt::join(names, " and ")));
+  }
+  return found;
 }
 
 lag_list member_lags(const std::vector<member_status>& members) {
@@ -117,7 +144,10 @@ std::string member_rows(const std::vector<member_status>& servers, const lag_lis
 }
 
 std::string member_table(const std::vector<member_status>& members) {
-  return member_rows(members, member_lags(members)) + member_verdict(members) + '\n';
+  const auto versions = member_versions(members);
+  const auto version_line =
+      versions.empty() ? "" : printable(fmt::format("version: {}", fmt::join(versions, ", "))) + '\n';
+  return member_rows(members, member_lags(members)) + version_line + member_verdict(members) + '\n';
 }
 
 json member_json_rows(const std::vector<member_status>& servers, const lag_list& lags) {
@@ -146,7 +176,7 @@ json member_json(const std::vector<member_status>& members) {
   const quorum_status together = testing::judge(members);
   json all{{"members", member_json_rows(members, member_lags(members))}, {"serving", together.serving}};
   all["leader"] = together.leader ? json(members[*together.leader].address) : json();
-  all["verdict"] = verdict(members, together);
+  all["verdict"] = member_verdict(members);
   all["quorum"] = quorum_json(quorum_of(members));
   return all;
 }

@@ -22,7 +22,10 @@ enum class quorum_state {
 [[nodiscard]] const testing::member_status* stray_standalone(const std::vector<testing::member_status>& members);
 
 /// One line, such as "quorum: all 3 servers are serving; the leader is 127.0.0.1:2183".
-[[nodiscard]] std::string member_verdict(const std::vector<testing::member_status>& members);
+/// @param knows_voters  False if `members` is only a server list, which may include observers and lack voters.
+[[nodiscard]] std::string member_verdict(const std::vector<testing::member_status>& members, bool knows_voters = true);
+/// Returns each version that a serving member runs. If there are several, they have the form "3.9.4 on zk1:2181".
+[[nodiscard]] std::vector<std::string> member_versions(const std::vector<testing::member_status>& members);
 
 /// For each server, the number of transactions by which it lags behind the leader. Unset if that is not known.
 using lag_list = std::vector<std::optional<std::int64_t>>;
@@ -30,7 +33,7 @@ using lag_list = std::vector<std::optional<std::int64_t>>;
 
 /// A heading, and a line for each server.
 [[nodiscard]] std::string member_rows(const std::vector<testing::member_status>& servers, const lag_list& lags);
-/// The rows, followed by the verdict.
+/// The rows, followed by the versions and the verdict.
 [[nodiscard]] std::string member_table(const std::vector<testing::member_status>& members);
 
 /// An array with an object for each server.

@@ -54,8 +54,10 @@ void identify_by_session(const connection_settings& with, const known_server& se
       return;
     }
     into.config = testing::read_published_config(node->data);
+    into.is_from_znode = true;
     const bool is_apache = path == "/zookeeper/config" && !into.config.servers.empty();
-    if (!into.id && is_apache && session_address(with, server) == server.name) {
+    const bool is_this_server = !(with.tls || with.kerberos) || session_address(with, server) == server.name;
+    if (!into.id && is_apache && is_this_server) {
       into.id = creator_of(session->session().id, into.config);
     }
     return;
@@ -98,7 +100,10 @@ std::vector<server_identity> identify_servers(const connection_settings& with, c
 }
 
 std::string session_address(const connection_settings& with, const known_server& server) {
-  return with.tls || with.kerberos ? shown_name({server.host, server.port}) : server.name;
+  if (with.tls || with.kerberos || server.addresses.empty()) return shown_name({server.host, server.port});
+  std::string list;  // numeric, so that the client does not wait for the name a second time
+  for (const auto& one : server.addresses) list += (list.empty() ? "" : ",") + shown_name({one, server.port});
+  return list;
 }
 
 client_options probe_options(const connection_settings& with, const known_server& server, duration timeout) {

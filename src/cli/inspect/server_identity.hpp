@@ -16,6 +16,7 @@ struct server_identity {
   testing::published_config config;  ///< Has no servers if it publishes no membership, or if `problem` is set.
   std::string problem;               ///< Why the membership could not be read.
   bool stalled = false;              ///< It did not open a session in time, which requires a quorum.
+  bool is_from_znode = false;        ///< `config` was read from a znode, not with conf.
 };
 
 /// Parses the reply to conf.

@@ -46,7 +46,7 @@ struct arguments {
   std::vector<std::string> removed;
   std::uint64_t generation = 0;  // 0: the current one
   config_store::expectation expected;
-  std::size_t history = config_store_options().history;
+  std::size_t history = 0;  // 0: --history was not given
   bool json = false;
   bool publishes = false;
   acl_list acl;
@@ -102,6 +102,8 @@ int get(config_store& store, const arguments& given, const call_options& wait) {
 int history(config_store& store, const arguments& given, const call_options& wait) {
   const auto all = store.history(wait);
   if (!all) return complain(all.error());
+  if (all->empty())
+    fmt::print(stderr, "zkr: config: no configuration has been published at {}\n", printable(given.path));
   if (given.json) {
     json list = json::array();
     for (const auto& one : *all) {
@@ -128,6 +130,30 @@ result<acl_list> acl_for_generation(client& connection, const arguments& given) 
   return acl;
 }
 
+/// The number of generations to keep. Only --history makes the history shorter.
+result<std::size_t> history_length(client& connection, const arguments& given, const call_options& wait) {
+  if (given.history != 0) return given.history;
+  const auto usual = config_store_options().history;
+  if (!given.publishes) return usual;
+  const auto kept = config_store(connection, {.path = given.path}).history(wait);
+  if (!kept) return kept.error();
+  return std::max(kept->size(), usual);
+}
+
+/// Publishes with `publish`, unless the content that `has_it` looks for is current already.
+template <typename Condition, typename Publish>
+int publish_if_changed(config_store& store, const arguments& asked, const call_options& wait, Condition has_it,
+                       Publish publish) {
+  const auto kept = store.history(wait);
+  if (kept && !kept->empty() && (asked.history == 0 || kept->size() <= asked.history)) {
+    const std::uint64_t current = kept->front().number;
+    const auto held = store.content(current, wait);
+    if (asked.expected.value_or(current) == current && held && has_it(*held))
+      return print_changes(current, {}, asked.form());
+  }
+  return report(publish(), asked);
+}
+
 /// Connects and runs `what` with the store. @return the tool's exit status.
 template <typename Action>
 int with_store(const connection_settings& with, const arguments& given, Action what) {
@@ -137,11 +163,13 @@ int with_store(const connection_settings& with, const arguments& given, Action w
   if (acl_status != exit_status::ok) return acl_status;
   const auto acl = acl_for_generation(*connected, given);
   if (!acl) return complain(acl.error());
+  const auto length = history_length(*connected, given, wait_of(with));
+  if (!length) return complain(length.error());
   const bool is_hidden = std::any_of(acl->begin(), acl->end(), hides_its_hash);
   const auto part_bytes =
       std::min(config_store_options().part_bytes, (make_client_options(with).max_request_bytes + 1) / 2);
   config_store store(*connected, {.path = given.path,
-                                  .history = given.history,
+                                  .history = *length,
                                   .part_bytes = part_bytes,
                                   .acl = is_hidden ? acl_list() : *acl,
                                   .parent_acl = given.acl});
@@ -172,7 +200,8 @@ CLI::App* add_publication(CLI::App& config, const char* name, const char* meanin
   auto* action = add_action(config, name, meaning, given);
   add_integer(*action, "--expect", given->expected,
               "Publish only if the current generation is N (use 0 to require that none exists)");
-  add_integer(*action, "--history", given->history, "Number of generations to keep, from 1 to 1000 (default: 10)")
+  add_integer(*action, "--history", given->history,
+              "Number of generations to keep, from 1 to 1000\n(default: as many as the store has now, and at least 10)")
       ->check(CLI::Range(1, 1000).description(""));
   add_acl(*action, given->acl)
       ->description(
@@ -198,9 +227,8 @@ void add_set(CLI::App& config, command_line& line) {
   const auto given = std::make_shared<arguments>();
   auto* action =
       add_publication(config, "set", "Publish a new generation in which some keys are set or removed", given);
-  action
-      ->add_option("KEY=VALUE", given->pairs,
-                   "Keys to set, with their literal values (backslashes are not escapes here)")
+  action->add_option("PAIR", given->pairs, "Keys to set, with their literal values (backslashes are not escapes here)")
+      ->option_text("KEY=VALUE")
       ->type_name("");
   action->add_option("--remove", given->removed, "Remove KEY (you can repeat this option)")
       ->type_name("KEY")
@@ -224,21 +252,17 @@ void add_set(CLI::App& config, command_line& line) {
       }
       if (changes.empty()) return say_usage("set: nothing to change; give KEY=VALUE or --remove KEY");
       return with_store(line.with, *given, [&](config_store& store, const arguments& asked, const call_options& wait) {
-        return report(store.publish(std::move(changes), asked.expected, wait), asked);
+        const auto has_it = [&changes](const config_content& held) {
+          return std::all_of(changes.begin(), changes.end(), [&held](const auto& change) {
+            const auto found = held.find(change.first);
+            return found == held.end() ? !change.second : change.second == found->second;
+          });
+        };
+        return publish_if_changed(store, asked, wait, has_it,
+                                  [&] { return store.publish(std::move(changes), asked.expected, wait); });
       });
     };
   });
-}
-
-/// The current generation, where it holds this already: then there is nothing to publish, and the history stays.
-std::optional<std::uint64_t> generation_of(config_store& store, const config_content& content, const arguments& asked,
-                                           const call_options& wait) {
-  const auto kept = store.history(wait);
-  if (!kept || kept->empty()) return std::nullopt;
-  const std::uint64_t current = kept->front().number;
-  if (asked.expected && *asked.expected != current) return std::nullopt;
-  const auto held = store.content(current, wait);
-  return held && *held == content ? std::optional(current) : std::nullopt;
 }
 
 /// Prints warnings and errors on standard error.
@@ -283,9 +307,9 @@ void add_publish(CLI::App& config, command_line& line) {
       auto content = read_config_file(*given);
       if (!content) return exit_status::failure;
       return with_store(line.with, *given, [&](config_store& store, const arguments& asked, const call_options& wait) {
-        if (const auto same = generation_of(store, *content, asked, wait))
-          return print_changes(*same, {}, asked.form());
-        return report(store.replace(*std::move(content), asked.expected, wait), asked);
+        return publish_if_changed(
+            store, asked, wait, [&](const config_content& held) { return held == *content; },
+            [&] { return store.replace(*std::move(content), asked.expected, wait); });
       });
     };
   });
@@ -300,7 +324,12 @@ void add_rollback(CLI::App& config, command_line& line) {
       ->check(CLI::Range(std::int64_t{1}, std::int64_t{INT64_MAX}).description(""))
       ->type_name("");
   runs(*action, line, given, [](config_store& store, const arguments& asked, const call_options& wait) {
-    return report(store.rollback(asked.generation, asked.expected, wait), asked);
+    const auto has_it = [&](const config_content& held) {
+      const auto earlier = store.content(asked.generation, wait);
+      return earlier && *earlier == held;
+    };
+    return publish_if_changed(store, asked, wait, has_it,
+                              [&] { return store.rollback(asked.generation, asked.expected, wait); });
   });
 }
 

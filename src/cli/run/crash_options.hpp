@@ -6,7 +6,7 @@ namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's own
 class App;
 }
 
-// How `zkr elect`, `lock` and `register` get their session closed if they are killed. See docs/failover.md.
+// How `zkr elect`, `lock` and `register` get their session closed if they are killed. See docs/operating/failover.md.
 namespace zkr::cli {
 
 /// Adds --close-on-crash-delay and --session-file.

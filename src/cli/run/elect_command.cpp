@@ -119,11 +119,23 @@ int run_observe(const connection_settings& connection, const holder_settings& se
     auto watching = election.observe([&seen](const leader_change& change) { seen.put({change, boot_clock::now()}); });
     return std::pair(std::move(election), std::move(watching));
   };
-  return follow<observation>(connection, begin, [&printer](const observation& next) {
-    if (next.change.problem) return complain(*next.change.problem);
-    printer.leads(next.change.leader, next.at);
-    return printer.works() ? exit_status::ok : exit_status::failure;
-  });
+  std::optional<leader_change> last;
+  return follow<observation>(
+      connection, begin,
+      [&](const observation& next) {
+        if (next.change.problem) return complain(*next.change.problem);
+        const auto before = std::exchange(last, next.change);
+        if (before && before->state != next.change.state) {
+          fmt::print(stderr, "zkr: {}\n",
+                     next.change.state == freshness::fresh
+                         ? "following the election again"
+                         : "cannot follow the election at the moment, so the leader may have changed");
+        }
+        if (before && before->leader == next.change.leader) return exit_status::ok;
+        printer.leads(next.change.leader, next.at);
+        return printer.works() ? exit_status::ok : exit_status::failure;
+      },
+      settings.when_lost == after_loss_action::exit);
 }
 
 }  // namespace
@@ -143,7 +155,8 @@ void add_holder_options(CLI::App& command, holder_settings& settings) {
                    "Print events (granted, renewed, ended) as JSON lines, with times on CLOCK_BOOTTIME");
   add_duration(
       command, "--warn-before", [&settings](duration span) { settings.warn_before = span; },
-      "Send SIGTERM to COMMAND this long before the lease runs out\n(default: a tenth of the session timeout)");
+      "Send SIGTERM to COMMAND this long before the lease runs out\n(default: a tenth of the session timeout; limited "
+      "to about a third of it)");
 }
 
 void add_contender_options(CLI::App& command, holder_settings& settings, bool& restart) {
@@ -160,7 +173,9 @@ void add_elect_command(CLI::App& app, command_line& line) {
                     "queue below PATH)");
   command->add_flag("--observe", given->observe,
                     "Print the current leader and every change of leader, without being a candidate");
-  command->add_flag("--once", given->once, "Exit with status 111 if the leadership is lost (only without COMMAND)");
+  command->add_flag("--once", given->once,
+                    "Exit with status 111 if the leadership is lost (only without COMMAND).\nWith --observe: print the "
+                    "current leader, and exit");
   add_contender_options(*command, given->settings, given->restart);
   add_ranking_options(*command, given->candidate);
   add_check_options(*command, given->settings.check);

@@ -82,7 +82,7 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
   const auto leader = await_handoff(election, given, with.timeout, signals);
   await_request_removal(*client, session, given.path);
   if (!leader) {
-    const bool may_go_on = leader.error().outcome() == outcome::unknown;
+    const bool may_go_on = leader.error().outcome() == zkr::outcome::unknown;
     return complain(leader.error(),
                     may_go_on ? "the leader may already be resigning; `zkr elect --observe` shows when it has" : "");
   }

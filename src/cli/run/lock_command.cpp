@@ -32,8 +32,8 @@ its descendants before it releases the lock, and before its lease runs out. COMM
 contains ZKR_FENCING_TOKEN, ZKR_PATH, ZKR_NODE and ZKR_ID. Pass the token to every resource that
 COMMAND writes to, and have the resource reject tokens smaller than the largest one it has seen.
 
-COMMAND can use the terminal. The options -n, -w, -s, -x, -E and -c work as in flock(1), and you
-can omit the `--`.
+COMMAND can use the terminal. The options -n, -w, -s, -x and -E work as in flock(1). So does -c,
+but with /bin/sh instead of $SHELL. You can omit the `--`, unless COMMAND has one of its own.
 
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:

@@ -17,7 +17,7 @@ namespace {
 constexpr const char* register_footer =
     R"(zkr maintains an ephemeral znode at PATH for as long as COMMAND runs. Without COMMAND, it does so
 until it receives SIGTERM or SIGINT. With --service, it registers an instance for Curator's service
-discovery below PATH instead.
+discovery below PATH instead, and removes it as soon as it forwards one of these signals to COMMAND.
 
 If the session expires or another client deletes the znode, zkr recreates the znode, and COMMAND
 keeps running. If another session owns the znode, zkr waits, unless you give --no-wait. When COMMAND

@@ -38,6 +38,7 @@ class register_loop final : public command_loop {
  private:
   int begin() override;
   bool release() override;
+  void on_stop(int signal) override;
 
   void start_registering();
   void on_registered(result<registration> end);
@@ -125,6 +126,15 @@ void register_loop::on_status(const registration_status& now) {
   fmt::print(stderr, "zkr: {} was lost: {}\n", resource(), printable(now.problem ? now.problem->message() : "ended"));
   if (command_runs()) return command_->terminate(grace);
   status_ = exit_status::leadership_lost;
+}
+
+/// An instance that is finishing its requests must get no new ones.
+void register_loop::on_stop(int signal) {
+  if (settings_.service && command_runs() && (signal == SIGTERM || signal == SIGINT)) {
+    watching_ = {};
+    registered_.async_remove({});
+  }
+  command_loop::on_stop(signal);
 }
 
 bool register_loop::release() {

@@ -8,7 +8,7 @@
 
 namespace zkr::cli {
 
-/// HTTP with the commands of Apache's AdminServer as JSON, and with metrics for Prometheus: see docs/server.md. Whoever
+/// HTTP with the commands of Apache's AdminServer as JSON, and with metrics for Prometheus: see docs/operating/server.md. Whoever
 /// reaches it may read everything but nodes' data, and reset counters, as with Apache.
 ///
 /// @par Threads  its own.

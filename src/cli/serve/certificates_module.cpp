@@ -59,7 +59,7 @@ bool to_pem(const X509* certificate, const EVP_PKEY* key, std::string& into) {
   if (key != nullptr && PEM_write_bio_PrivateKey(out.get(), key, nullptr, nullptr, 0, nullptr, nullptr) != 1)
     return false;
   char* bytes = nullptr;
-  const long size = BIO_ctrl(out.get(), BIO_CTRL_INFO, 0, &bytes);
+  const long size = BIO_get_mem_data(out.get(), &bytes);
   into.assign(bytes, static_cast<std::size_t>(size));
   return true;
 }

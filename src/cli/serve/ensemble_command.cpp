@@ -19,6 +19,7 @@
 #include "cli/inspect/operator_commands.hpp"
 #include "cli/serve/certificates.hpp"
 #include "cli/serve/ensemble_start.hpp"
+#include "cli/serve/member_releases.hpp"
 #include "core/atomic_file.hpp"
 #include "ensemble/ensemble_member.hpp"
 
@@ -31,12 +32,14 @@ using testing::ensemble_member;
 using testing::member_status;
 
 constexpr const char* ensemble_footer =
-    R"(The command runs Apache ZooKeeper from the Debian packages zookeeper and default-jre-headless. Each server has its own
-directory, such as member-1. It contains the configuration (zoo.cfg, which you can edit), the data (data/) and the log (log).
+    R"(The command needs java on the PATH. Each server has its own directory, such as member-1. It contains the configuration
+(zoo.cfg, which you can edit), the data (data/) and the log (log). A server keeps its installation of Apache ZooKeeper
+until you give --zookeeper again.
 
 Examples:
   zkr ensemble init 3               create the files for three servers in the current directory
   zkr ensemble init 3 --tls         the same, with certificates and TLS for clients and between the servers
+  zkr ensemble init 3 --zookeeper /opt/apache-zookeeper-3.9.4-bin
   zkr ensemble start                start the servers in the background, and wait until they are serving
   zkr ensemble status               show the role and the lag of each server
   zkr ensemble stop --member 2      stop server 2; zkr ensemble start restarts it)";
@@ -56,6 +59,7 @@ int usage(const std::string& problem, const char* command) {
 /// What the command line says of an ensemble.
 struct ensemble_request {
   std::string folder = ".";
+  std::string installation;
   std::size_t members = 3;
   int client_port = 2181;
   int quorum_port = 2888;
@@ -94,6 +98,12 @@ int init(const ensemble_request& asked) {
     if (port + last > 65535)
       return usage(fmt::format("{} ports starting at {} would go past 65535", asked.members, port), "ensemble");
   }
+  // Without --zookeeper, the files can be written on a host that has no Java.
+  const auto installation = testing::apache_installation::find(asked.installation);
+  const auto version = asked.installation.empty() ? result<std::string>(std::string())
+                       : installation             ? installation->version()
+                                                  : installation.error();
+  if (!version) return complain(version.error());
   testing::ensemble_plan plan;
   if (asked.tick_time) {
     // Whoever knows what he wants gets the other limits of Apache's sample configuration.
@@ -120,6 +130,14 @@ int init(const ensemble_request& asked) {
     return complain(written.error());
   }
   std::string text;
+  if (!version->empty()) {
+    const auto members = testing::open_ensemble(asked.folder);
+    if (!members) return complain(members.error());
+    for (const auto& one : *members) {
+      if (const auto kept = member_releases::remember(one, *installation); !kept) return complain(kept.error());
+    }
+    text = fmt::format("version: {}\n", *version);
+  }
   std::string servers;
   for (int i = 0; i <= last; ++i) {
     const auto& place = plan.members[static_cast<std::size_t>(i)];
@@ -180,7 +198,7 @@ int start(const connection_settings& with, const ensemble_request& asked) {
   const auto query = member_query::prepare(*members, with, default_query_timeout);
   if (!query) return exit_status::failure;
   const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(with.timeout.value_or(60s));
-  return start_ensemble(*members, *query, asked.member, asked.folder, timeout);
+  return start_ensemble(*members, *query, asked.member, asked.folder, timeout, asked.installation);
 }
 
 int stop(const ensemble_request& asked) {
@@ -252,6 +270,14 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
   auto* starting =
       add_action(*ensemble, "start", "Start the servers in the background, and wait until they are serving", asked);
   one_member(starting);
+  for (auto* action : {making, starting}) {
+    action
+        ->add_option("--zookeeper", asked->installation,
+                     "Apache ZooKeeper to run from now on: the directory of an unpacked binary release, a\n"
+                     "classpath, or `system` for Debian's package (default: the server's last choice, or\n"
+                     "else the variable ZKRECIPES_ZOOKEEPER, or else system)")
+        ->type_name("WHERE");
+  }
   starting->callback([&line, asked] { line.run = [&line, asked] { return start(line.with, *asked); }; });
   auto* stopping = add_action(*ensemble, "stop", "Stop the servers, keeping their data", asked);
   one_member(stopping);

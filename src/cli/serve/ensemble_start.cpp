@@ -14,6 +14,7 @@
 #include "cli/common/text.hpp"
 #include "cli/inspect/member_table.hpp"
 #include "cli/serve/apache_files.hpp"
+#include "cli/serve/member_releases.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -38,8 +39,12 @@ std::string problem_with_files_of(const ensemble_member& one) {
 class starter {
  public:
   starter(const members_list& members, const member_query& query, std::size_t only, const std::string& folder,
-          std::chrono::milliseconds timeout)
-      : members_(members), query_(query), folder_(folder), until_(std::chrono::steady_clock::now() + timeout) {
+          std::chrono::milliseconds timeout, const std::string& installation)
+      : members_(members),
+        query_(query),
+        folder_(folder),
+        until_(std::chrono::steady_clock::now() + timeout),
+        releases_(installation) {
     for (const auto& one : members) {
       if (only == 0 || only == one.number()) meant_.push_back(&one);
     }
@@ -52,6 +57,10 @@ class starter {
       if (problem.empty()) continue;
       fmt::print(stderr, "zkr: ensemble: {}\n", printable(problem));
       return exit_status::failure;
+    }
+    for (const auto* one : meant_) {
+      if (!member_runs(*one)) continue;
+      if (const auto same = releases_.check(*one, members_); !same) return complain(same.error());
     }
     while (true) {
       const auto answers = query_.ask();
@@ -89,9 +98,10 @@ class starter {
     }
     const turn when = turn_of(one, answers);
     if (when == turn::never) return exit_status::failure;
+    if (const auto usable = releases_.check(one, members_); !usable) return complain(usable.error());
     if (const auto stopped = one.stop_stray(std::chrono::seconds(10)); !stopped) return complain(stopped.error());
     if (when == turn::later) return exit_status::ok;
-    const auto started = one.start();
+    const auto started = releases_.start(one, members_);
     if (!started) return complain(started.error());
     started_.insert(&one);
     return exit_status::ok;
@@ -133,7 +143,10 @@ class starter {
   [[nodiscard]] bool are_up(const std::vector<member_status>& answers) const {
     const auto running = of_running(answers);
     if (count([](const auto& one) { return one.votes() && member_runs(one); }) >= majority()) {
-      return testing::judge(running).complete(running.size());
+      const auto together = testing::judge(running);
+      const bool hides_leader = count([](const auto& one) { return one.config().value("leaderServes") == "no"; }) > 0;
+      return together.complete(running.size()) ||
+             (hides_leader && !together.leader && together.serving > 0 && together.serving + 1 == running.size());
     }
     return std::none_of(running.begin(), running.end(),
                         [](const auto& one) { return one.role == member_role::unreachable; });
@@ -149,6 +162,7 @@ class starter {
   const member_query& query_;
   const std::string& folder_;
   const std::chrono::steady_clock::time_point until_;
+  member_releases releases_;
   std::vector<const ensemble_member*> meant_;      ///< Those with data first.
   std::set<const ensemble_member*> started_ = {};  ///< By us: if such a one ends, that is a failure.
 };
@@ -156,8 +170,8 @@ class starter {
 }  // namespace
 
 int start_ensemble(const members_list& members, const member_query& query, std::size_t only, const std::string& folder,
-                   std::chrono::milliseconds timeout) {
-  return starter(members, query, only, folder, timeout).run();
+                   std::chrono::milliseconds timeout, const std::string& installation) {
+  return starter(members, query, only, folder, timeout, installation).run();
 }
 
 }  // namespace zkr::cli

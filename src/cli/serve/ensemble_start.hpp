@@ -17,8 +17,9 @@ namespace zkr::cli {
 /// can: they might elect one that lacks what others know, and those would throw it away.
 ///
 /// @param only  the number of the one that is meant; 0: all.
+/// @param installation  The value of --zookeeper, or empty.
 /// @return      the exit status; standard error says what went wrong.
 int start_ensemble(const std::vector<testing::ensemble_member>& members, const member_query& query, std::size_t only,
-                   const std::string& folder, std::chrono::milliseconds timeout);
+                   const std::string& folder, std::chrono::milliseconds timeout, const std::string& installation);
 
 }  // namespace zkr::cli

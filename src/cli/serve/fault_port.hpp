@@ -8,7 +8,7 @@
 namespace zkr::cli {
 
 /// HTTP with JSON on a free port of 127.0.0.1, through which tests in any language make a server misbehave: see
-/// docs/testing.md. Every request needs the token, made at random for each port.
+/// docs/client/testing.md. Every request needs the token, made at random for each port.
 ///
 /// @par Threads  its own.
 class fault_port {

@@ -7,8 +7,7 @@
 
 namespace zkr::cli {
 
-// A server without these ports would pay for what the module brings along, TLS and compression among it: a third of its
-// memory, and most of the time of its start.
+// HTTP is in a module, so that a process without these ports does not load libmicrohttpd and its TLS library.
 result<std::unique_ptr<http_server>> open_http(const std::string& address, int port, const http_handler& answer,
                                                const http_gate& gate) {
   const auto found = find_in_module("zkr_http.so", "zkr_open_http");

@@ -17,7 +17,7 @@ struct http_request {
   std::map<std::string, std::string> parameters;  // of the query; the first of each name
   std::string authorization;                      // the header
   std::string address;                            // where it comes from
-  std::string body;                               // of a POST only
+  std::string body;
 };
 
 struct http_answer {

@@ -1,270 +1,210 @@
-// The module zkr_http.so: the one file that knows cpp-httplib, and nothing of the project but the header of its seam.
+// The module zkr_http.so. It is the only file that uses libmicrohttpd, which parses requests and writes responses. This
+// file accepts the connections and limits their time, because the library has no deadline for a whole request.
 
-#include <httplib.h>
+#include <microhttpd.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <chrono>
-#include <condition_variable>
 #include <cstdlib>
-#include <limits>
-#include <mutex>
-#include <set>
+#include <exception>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "cli/serve/http.hpp"
+#include "core/descriptor.hpp"
 
 namespace zkr::cli {
-
 namespace {
 
+using detail::descriptor;
+using std::chrono::milliseconds;
 using std::chrono::steady_clock;
-using time_point = steady_clock::time_point;
 
-constexpr std::size_t workers = 8;
-constexpr std::size_t largest_body = std::size_t{64} << 10U;
-// The library matches them with regular expressions, whose need of stack grows with the length.
-constexpr std::size_t longest_path_of_post = 1024;
-constexpr std::size_t largest_request = largest_body + (std::size_t{16} << 10U);
-constexpr steady_clock::duration patience = std::chrono::seconds(5);
+constexpr std::size_t worker_count = 8;
+constexpr std::size_t max_body_bytes = std::size_t{64} << 10U;
+constexpr std::size_t max_header_bytes = std::size_t{80} << 10U;
+constexpr milliseconds transfer_timeout{5000};
+constexpr milliseconds accept_retry_delay{100};
+constexpr milliseconds forever{-1};
 
-/// So many threads, and no queue: who gives them more work than they can do waits.
-class few_workers final : public httplib::TaskQueue {
- public:
-  few_workers() : pool_(workers) {}
+struct socket_address {
+  sockaddr_storage storage{};
+  socklen_t size = sizeof storage;
 
-  /// This is void in old versions of cpp-httplib. In newer ones it is a bool that says whether the work was accepted.
-  using accepted = decltype(std::declval<httplib::TaskQueue&>().enqueue({}));
-
-  accepted enqueue(std::function<void()> work) override {
-    std::unique_lock lock(mutex_);
-    free_.wait(lock, [this] { return busy_ < workers; });
-    ++busy_;
-    return pool_.enqueue([this, work = std::move(work)] {
-      work();
-      const std::lock_guard done(mutex_);
-      --busy_;
-      free_.notify_one();
-    });
-  }
-  void shutdown() override { pool_.shutdown(); }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable free_;
-  std::size_t busy_ = 0;  // guarded by mutex_
-  httplib::ThreadPool pool_;
-};
-
-bool wait_for(socket_t on, short what, time_point until) {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - steady_clock::now()).count();
-  pollfd one{on, what, 0};
-  return left > 0 && ::poll(&one, 1, static_cast<int>(left)) == 1;
-}
-
-/// One request and its answer.
-class connection final : public httplib::Stream {
- public:
-  explicit connection(socket_t on) : socket_(on) {}
-
-  /// Of the request that this thread works on.
-  static connection*& here() noexcept {
-    thread_local connection* one = nullptr;
-    return one;
-  }
-  /// Whoever it is may send and take as much as he likes, as long as something moves.
-  void trust() noexcept { trusted_ = true; }
-
-#ifdef CPPHTTPLIB_VERSION_NUM  // only recent versions of cpp-httplib define it
-  bool is_readable() const override { return at_ < got_; }
-  bool wait_readable() const override { return can_read(); }
-  bool wait_writable() const override { return can_write(); }
-  time_t duration() const override { return 0; }  // only the library's HTTP client uses it
-#else
-  bool is_readable() const override { return can_read(); }
-  bool is_writable() const override { return can_write(); }
-#endif
-
-  ssize_t read(char* into, std::size_t size) override {
-    if (at_ == got_) {
-      if (trusted_) read_until_ = steady_clock::now() + patience;
-      if ((total_ >= largest_request && !trusted_) || !wait_for(socket_, POLLIN, read_until_)) return -1;
-      const ssize_t got = ::recv(socket_, buffer_.data(), buffer_.size(), 0);
-      if (got <= 0) return got;
-      at_ = 0;
-      got_ = static_cast<std::size_t>(got);
-      total_ += got_;
-    }
-    size = std::min(size, got_ - at_);
-    std::copy_n(buffer_.data() + at_, size, into);
-    at_ += size;
-    return static_cast<ssize_t>(size);
-  }
-
-  ssize_t write(const char* from, std::size_t size) override {
-    if (!can_write()) return -1;
-    return ::send(socket_, from, size, MSG_NOSIGNAL | MSG_DONTWAIT);
-  }
-
-  void get_remote_ip_and_port(std::string& ip, int& port) const override {
-    sockaddr_storage address{};
-    socklen_t size = sizeof address;
+  sockaddr* get() noexcept { return reinterpret_cast<sockaddr*>(&storage); }
+  /// The port has the same position in an IPv6 address.
+  [[nodiscard]] int port() const noexcept { return ntohs(reinterpret_cast<const sockaddr_in*>(&storage)->sin_port); }
+  std::string host() {
     std::array<char, NI_MAXHOST> text{};
-    auto* const peer = reinterpret_cast<sockaddr*>(&address);
-    if (::getpeername(socket_, peer, &size) != 0) return;
-    if (::getnameinfo(peer, size, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST) != 0) return;
-    ip = text.data();
-    port = ntohs(reinterpret_cast<const sockaddr_in*>(&address)->sin_port);  // where it stands for IPv6, too
+    return ::getnameinfo(get(), size, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST) == 0 ? text.data() : "";
   }
-  // Nobody asks for that.
-  void get_local_ip_and_port(std::string&, int&) const override {}
-  socket_t socket() const override { return socket_; }
-
- private:
-  bool can_read() const { return at_ < got_ || wait_for(socket_, POLLIN, read_until_); }
-  bool can_write() const { return wait_for(socket_, POLLOUT, write_until()); }
-
-  // The time for the answer begins with the answer.
-  time_point write_until() const {
-    if (write_until_ == time_point() || trusted_) write_until_ = steady_clock::now() + patience;
-    return write_until_;
-  }
-
-  socket_t socket_;
-  time_point read_until_ = steady_clock::now() + patience;
-  mutable time_point write_until_;
-  std::array<char, 4096> buffer_{};
-  std::size_t at_ = 0;
-  std::size_t got_ = 0;
-  std::size_t total_ = 0;
-  bool trusted_ = false;
 };
 
-http_request read(const httplib::Request& from) {
-  http_request made{from.method, from.path, {}, from.get_header_value("Authorization"), from.remote_addr, {}};
-  for (const auto& [name, value] : from.params) made.parameters.emplace(name, value);
-  return made;
+/// Waits until `source` is readable or the timeout has passed. Returns false if `stop` is readable.
+bool wait_unless_stopped(int source, const descriptor& stop, milliseconds timeout) {
+  std::array<pollfd, 2> both{{{source, POLLIN, 0}, {stop.get(), POLLIN, 0}}};
+  ::poll(both.data(), both.size(), static_cast<int>(timeout.count()));
+  return both[1].revents == 0;
 }
 
-class bounded_server final : public httplib::Server, public http_server {
+http_answer body_too_large() { return {.status = 413, .body = "{\"error\":\"the request body is too large\"}\n"}; }
+
+/// One request and its response. The library's callbacks run inside run(), on the caller's thread.
+class exchange {
  public:
-  bounded_server(const http_handler& answer, const http_gate& gate) {
-    new_task_queue = [] { return new few_workers; };
-    set_payload_max_length(std::numeric_limits<std::size_t>::max());  // it is bounded below
-    set_socket_options([](socket_t listening) {
-      const int on = 1;
-      ::setsockopt(listening, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    });
-    const auto send = [](const http_answer& made, httplib::Response& to) {
-      to.status = made.status;
-      for (const auto& [name, value] : made.headers) to.set_header(name, value);
-      if (made.large) connection::here()->trust();
-      to.set_content(made.body, made.type);
-    };
-    // All but a POST, which has a body, before the library's own routes.
-    set_pre_routing_handler([answer, send](const httplib::Request& from, httplib::Response& to) {
-      if (from.method == "POST" && from.path.size() <= longest_path_of_post) return HandlerResponse::Unhandled;
-      if (from.method == "POST") {
-        to.status = 414;
-      } else {
-        send(answer(read(from)), to);
-      }
-      return HandlerResponse::Handled;
-    });
-    Post(R"([\s\S]*)", [answer, gate, send](const httplib::Request& from, httplib::Response& to,
-                                            const httplib::ContentReader& content) {
-      http_request asked = read(from);
-      std::size_t most = largest_body;
-      if (std::strtoull(from.get_header_value("Content-Length").c_str(), nullptr, 10) > most) {
-        auto refused = gate ? gate(asked) : http_answer{.status = 413, .body = {}};
-        if (refused) return send(*std::move(refused), to);
-        most = std::numeric_limits<std::size_t>::max();
-        connection::here()->trust();
-      }
-      const bool whole = content([&](const char* data, std::size_t size) {
-        if (size > most - asked.body.size()) return false;
-        asked.body.append(data, size);
-        return true;
-      });
-      if (!whole) {
-        to.status = 413;
-        return;
-      }
-      send(answer(asked), to);
-    });
-    set_error_handler([](const httplib::Request&, httplib::Response& to) {
-      if (to.body.empty())
-        to.set_content("{\"error\":\"the request is malformed, too large or not supported\"}\n", "application/json");
-    });
+  exchange(const http_handler& handler, const http_gate& gate) : handler_(handler), gate_(gate) {}
+
+  /// Takes ownership of `socket`.
+  void run(int socket, socket_address peer, const descriptor& stop) {
+    request_.address = peer.host();
+    // Version 1.0 is stricter than 0.9 by default. For example, it rejects a request without the header Host.
+    const std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon(
+        MHD_start_daemon(MHD_USE_NO_LISTEN_SOCKET | MHD_USE_EPOLL, 0, nullptr, nullptr, &on_request, this,
+                         MHD_OPTION_CONNECTION_MEMORY_LIMIT, max_header_bytes, MHD_OPTION_STRICT_FOR_CLIENT, -1,
+                         MHD_OPTION_END),
+        &MHD_stop_daemon);
+    if (!daemon) {
+      ::close(socket);
+      return;
+    }
+    if (MHD_add_connection(daemon.get(), socket, peer.get(), peer.size) != MHD_YES) return;  // it has closed the socket
+    const int events = MHD_get_daemon_info(daemon.get(), MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+    restart_timeout();
+    while (steady_clock::now() < deadline_ && MHD_run(daemon.get()) == MHD_YES &&
+           MHD_get_daemon_info(daemon.get(), MHD_DAEMON_INFO_CURRENT_CONNECTIONS)->num_connections > 0) {
+      if (is_large_) restart_timeout();
+      MHD_UNSIGNED_LONG_LONG next_run = 0;
+      const bool has_work = MHD_get_timeout(daemon.get(), &next_run) == MHD_YES && next_run == 0;
+      const auto left = std::chrono::ceil<milliseconds>(deadline_ - steady_clock::now());
+      if (!wait_unless_stopped(events, stop, has_work || left.count() < 0 ? milliseconds(0) : left)) return;
+    }
   }
+
+ private:
+  /// The library calls this after the headers, for each piece of the body, and at the end of the request.
+  static MHD_Result on_request(void* self, MHD_Connection* connection, const char* path, const char* method,
+                               const char* /*version*/, const char* data, std::size_t* size, void** /*state*/) try {
+    auto& one = *static_cast<exchange*>(self);
+    if (one.request_.method.empty()) return one.take_headers(connection, method, path);
+    if (*size == 0) return one.respond(connection, one.has_too_much() ? body_too_large() : one.handler_(one.request_));
+    // No response is possible in the middle of a body, so the rest of an oversized one is read and discarded.
+    if (!one.has_too_much()) one.request_.body.append(data, *size);
+    *size = 0;
+    return MHD_YES;
+  } catch (const std::exception&) {
+    return MHD_NO;  // closes the connection
+  }
+
+  static MHD_Result on_parameter(void* self, MHD_ValueKind /*kind*/, const char* name, const char* value) {
+    static_cast<exchange*>(self)->request_.parameters.emplace(name, value == nullptr ? "" : value);
+    return MHD_YES;
+  }
+
+  MHD_Result take_headers(MHD_Connection* connection, const char* method, const char* path) {
+    const auto header = [connection](const char* name) {
+      const char* const value = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
+      return value == nullptr ? "" : value;
+    };
+    request_.method = method;
+    request_.path = path;
+    request_.authorization = header("Authorization");
+    MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, &on_parameter, this);
+    if (std::strtoull(header("Content-Length"), nullptr, 10) <= max_body_bytes) return MHD_YES;
+    if (auto refusal = gate_ ? gate_(request_) : body_too_large()) return respond(connection, *std::move(refusal));
+    is_large_ = true;
+    return MHD_YES;
+  }
+
+  MHD_Result respond(MHD_Connection* connection, http_answer answer) {
+    answer_ = std::move(answer);
+    answer_.headers["Content-Type"] = answer_.type;
+    answer_.headers["Connection"] = "close";
+    is_large_ = answer_.large;
+    restart_timeout();
+    const std::unique_ptr<MHD_Response, decltype(&MHD_destroy_response)> response(
+        MHD_create_response_from_buffer(answer_.body.size(), answer_.body.data(), MHD_RESPMEM_PERSISTENT),
+        &MHD_destroy_response);
+    if (!response) return MHD_NO;
+    for (const auto& [name, value] : answer_.headers)
+      MHD_add_response_header(response.get(), name.c_str(), value.c_str());
+    return MHD_queue_response(connection, static_cast<unsigned>(answer_.status), response.get());
+  }
+
+  [[nodiscard]] bool has_too_much() const noexcept { return !is_large_ && request_.body.size() > max_body_bytes; }
+  void restart_timeout() noexcept { deadline_ = steady_clock::now() + transfer_timeout; }
+
+  const http_handler& handler_;
+  const http_gate& gate_;
+  http_request request_;
+  http_answer answer_;
+  steady_clock::time_point deadline_;
+  bool is_large_ = false;  ///< The transfer may have any size, and may last for as long as it makes progress.
+};
+
+descriptor listen_on(const std::string& address, int port) {
+  addrinfo wanted{};
+  wanted.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(address.c_str(), std::to_string(port).c_str(), &wanted, &found) != 0) return {};
+  const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, &::freeaddrinfo);
+  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
+    descriptor socket(::socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    const int on = 1;
+    const int off = 0;
+    ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (one->ai_family == AF_INET6) ::setsockopt(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    if (::bind(socket.get(), one->ai_addr, one->ai_addrlen) == 0 && ::listen(socket.get(), SOMAXCONN) == 0)
+      return socket;
+  }
+  return {};
+}
+
+/// Each worker serves one connection at a time. Further connections wait in the kernel's queue.
+class bounded_server final : public http_server {
+ public:
+  bounded_server(http_handler handler, http_gate gate) : handler_(std::move(handler)), gate_(std::move(gate)) {}
   bounded_server(const bounded_server&) = delete;
   bounded_server& operator=(const bounded_server&) = delete;
-  ~bounded_server() override { close(); }
+  ~bounded_server() override {
+    ::eventfd_write(stop_.get(), 1);
+    for (auto& worker : workers_) worker.join();
+  }
 
   bool open(const std::string& address, int port) {
-    port_ = port != 0 ? (bind_to_port(address, port) ? port : -1) : bind_to_any_port(address);
-    if (port_ < 0) return false;
-    thread_ = std::thread([this] { listen_after_bind(); });
-    // Until it runs, a stop would be forgotten.
-    while (!is_running()) std::this_thread::yield();
+    listener_ = listen_on(address, port);
+    if (!stop_ || !listener_ || ::getsockname(listener_.get(), address_.get(), &address_.size) != 0) return false;
+    while (workers_.size() < worker_count) workers_.emplace_back([this] { serve(); });
     return true;
   }
 
-  int port() const noexcept override { return port_; }
+  [[nodiscard]] int port() const noexcept override { return address_.port(); }
 
  private:
-  void close() noexcept {
-    {
-      const std::lock_guard lock(mutex_);
-      closing_ = true;
-      for (const socket_t one : sockets_) ::shutdown(one, SHUT_RDWR);
+  void serve() const {
+    while (wait_unless_stopped(listener_.get(), stop_, forever)) {
+      socket_address peer;
+      const int socket = ::accept4(listener_.get(), peer.get(), &peer.size, SOCK_CLOEXEC | SOCK_NONBLOCK);
+      if (socket >= 0) {
+        exchange(handler_, gate_).run(socket, peer, stop_);
+      } else if (errno != EAGAIN) {  // for example, the process has no descriptors left
+        wait_unless_stopped(-1, stop_, accept_retry_delay);
+      }
     }
-    if (!thread_.joinable()) return;
-    stop();
-    thread_.join();
   }
 
-  bool process_and_close_socket(socket_t socket) override {
-    bool serve = false;
-    {
-      const std::lock_guard lock(mutex_);
-      serve = !closing_;
-      if (serve) sockets_.insert(socket);
-    }
-    bool done = false;
-    if (serve) {
-      connection bytes(socket);
-      connection::here() = &bytes;
-      bool closed = false;
-      // Ranges are not for answers that are made anew each time, and a list of them would multiply what they are made
-      // of.
-      const auto drop_ranges = [](httplib::Request& asked) { asked.ranges.clear(); };
-#ifdef CPPHTTPLIB_VERSION_NUM
-      std::string peer;
-      int peer_port = 0;
-      bytes.get_remote_ip_and_port(peer, peer_port);
-      done = process_request(bytes, peer, peer_port, {}, port_, true, closed, drop_ranges);
-#else
-      done = process_request(bytes, true, closed, drop_ranges);
-#endif
-      const std::lock_guard lock(mutex_);
-      sockets_.erase(socket);
-    }
-    ::shutdown(socket, SHUT_RDWR);
-    ::close(socket);
-    return done;
-  }
-
-  int port_ = -1;
-  std::thread thread_;
-  std::mutex mutex_;
-  bool closing_ = false;        // guarded by mutex_
-  std::set<socket_t> sockets_;  // guarded by mutex_
+  const http_handler handler_;
+  const http_gate gate_;
+  const descriptor stop_{::eventfd(0, EFD_CLOEXEC)};
+  descriptor listener_;
+  socket_address address_;
+  std::vector<std::thread> workers_;
 };
 
 }  // namespace

@@ -58,7 +58,8 @@ void add_shard_times(CLI::App& command, shard_settings& given) {
       "Time to wait for an earlier process with the same ID to disappear (default: 2s)", zero::allowed);
   add_duration(
       command, "--warn-before", [&given](duration span) { given.warn_before = span; },
-      "Send SIGTERM to COMMAND this long before the lease runs out\n(default: a tenth of the session timeout)");
+      "Send SIGTERM to COMMAND this long before the lease runs out\n(default: a tenth of the session timeout; limited "
+      "to about a third of it)");
 }
 
 }  // namespace

@@ -88,6 +88,12 @@ class shard_loop final : public command_loop {
   }
 
   void on_background_error(const error& problem) override {
+    // The settings allow no lease, so the library has left the group.
+    if (problem.code() == errc::invalid_argument) {
+      is_member_ = false;
+      if (!leaving_) leave(complain(problem));
+      return;
+    }
     if (problem.operation() != "checkpoint") command_loop::on_background_error(problem);  // see on_unconfirmed()
   }
 

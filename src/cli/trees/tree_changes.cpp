@@ -5,14 +5,14 @@
 namespace zkr::cli {
 namespace {
 
-bool is_same(const stat_t& was, const stat_t& is) noexcept {
-  return was.czxid == is.czxid && was.mzxid == is.mzxid && was.mtime == is.mtime && was.aversion == is.aversion;
+bool is_same(const node& was, const node& is) noexcept {
+  return is_same_write(was, is) && was.stat.aversion == is.stat.aversion;
 }
 
 // Snapshots share what has not changed: it is passed over at its top.
 void compare(const std::string& path, const cached_node* was, const cached_node* is, const change_report& report) {
   if (was == is) return;
-  if (was == nullptr || is == nullptr || !is_same(was->node->stat, is->node->stat)) report(path, was, is);
+  if (was == nullptr || is == nullptr || !is_same(*was->node, *is->node)) report(path, was, is);
   static const decltype(cached_node::children) none;
   const auto& before = was == nullptr ? none : was->children;
   const auto& now = is == nullptr ? none : is->children;
@@ -28,6 +28,11 @@ void compare(const std::string& path, const cached_node* was, const cached_node*
 }
 
 }  // namespace
+
+bool is_same_write(const node& was, const node& is) noexcept {
+  return was.stat.czxid == is.stat.czxid && was.stat.mzxid == is.stat.mzxid && was.stat.mtime == is.stat.mtime &&
+         was.data == is.data;
+}
 
 void for_each_change(const tree_snapshot& before, const tree_snapshot& now, const change_report& report) {
   compare(now.path, before.root.get(), now.root.get(), report);

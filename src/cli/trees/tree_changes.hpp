@@ -14,4 +14,7 @@ using change_report = std::function<void(const std::string&, const cached_node*,
 /// anew, or have another access list or data.
 void for_each_change(const tree_snapshot& before, const tree_snapshot& now, const change_report& report);
 
+/// Whether two states come from one write. Zxids alone do not tell, because they repeat when a history starts again.
+[[nodiscard]] bool is_same_write(const node& was, const node& is) noexcept;
+
 }  // namespace zkr::cli

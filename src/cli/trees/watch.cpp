@@ -46,7 +46,7 @@ class watch_loop final : public command_loop {
   // Each returns the tool's exit status.
   int on_state(const node_change& now);
   int on_state(const tree_snapshot& now);
-  int tell(const std::string& path, const stat_t* was, std::shared_ptr<const node> is);
+  int tell(const std::string& path, const node* was, std::shared_ptr<const node> is);
   int tell(node_event what);
 
   /// Runs the command for the latest event, unless it is running.
@@ -56,7 +56,7 @@ class watch_loop final : public command_loop {
   std::optional<tree_cache> cache_;
   subscription changes_;
   bool has_begun_ = false;
-  std::optional<stat_t> known_;
+  std::optional<node> known_;
   tree_snapshot tree_;
   std::string complaint_;
   std::optional<node_event> next_;
@@ -105,7 +105,7 @@ void watch_loop::run_next() {
 
 int watch_loop::on_state(const node_change& now) {
   if (now.problem) return complain(*now.problem);
-  const auto was = std::exchange(known_, now.node ? std::optional(now.node->stat) : std::nullopt);
+  const auto was = std::exchange(known_, now.node);
   return tell(now.path, was ? &*was : nullptr, now.node ? std::make_shared<const node>(*now.node) : nullptr);
 }
 
@@ -121,7 +121,7 @@ int watch_loop::on_state(const tree_snapshot& now) {
   } else {
     for_each_change(tree_, now, [&](const std::string& path, const cached_node* was, const cached_node* is) {
       if (status == exit_status::ok) {
-        status = tell(path, was == nullptr ? nullptr : &was->node->stat, is == nullptr ? nullptr : is->node);
+        status = tell(path, was == nullptr ? nullptr : was->node.get(), is == nullptr ? nullptr : is->node);
       }
     });
   }
@@ -129,11 +129,11 @@ int watch_loop::on_state(const tree_snapshot& now) {
   return status;
 }
 
-int watch_loop::tell(const std::string& path, const stat_t* was, std::shared_ptr<const node> is) {
+int watch_loop::tell(const std::string& path, const node* was, std::shared_ptr<const node> is) {
   if (!std::exchange(has_begun_, true)) return tell({is ? "exists" : "missing", path, std::move(is)});
   if (!is) return was == nullptr ? exit_status::ok : tell({"removed", path, nullptr});
-  if (was == nullptr || was->czxid != is->stat.czxid) return tell({"created", path, std::move(is)});
-  return was->mzxid == is->stat.mzxid ? exit_status::ok : tell({"changed", path, std::move(is)});
+  if (was == nullptr || was->stat.czxid != is->stat.czxid) return tell({"created", path, std::move(is)});
+  return is_same_write(*was, *is) ? exit_status::ok : tell({"changed", path, std::move(is)});
 }
 
 int watch_loop::tell(node_event what) {

@@ -62,9 +62,9 @@ std::string overview_report(const overview_request& asked, const recipe_survey& 
 
 int print_overview_metrics(const connection_settings& settings, const std::string& path) {
   auto with = connect_or_complain(settings);
-  const auto survey =
-      with ? survey_recipes(*with, path)
-           : recipe_survey{.findings = {{recipe_level::unknown, "not_read", path, "no session"}}, .is_cut_short = true};
+  const recipe_survey unread{.findings = {{recipe_level::unknown, "not_read", path, "no session"}},
+                             .is_cut_short = true};
+  const auto survey = with ? survey_recipes(*with, path) : unread;
   const auto found = with ? diagnosis_of(survey) : diagnosis();
   for (const auto& one : found.skipped()) fmt::print(stderr, "zkr: warning: not checked: {}\n", printable(one));
   const auto metrics = overview_metrics(survey, wall_clock_ms());

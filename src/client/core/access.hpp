@@ -28,7 +28,7 @@ class client_access {
     return client(operations(std::move(core), nullptr, 0));
   }
   [[nodiscard]] static const session_ticket::password& secret(const session_ticket& of) noexcept { return of.secret_; }
-  /// Whether the client counts on its session at this moment: what its grants rest on (docs/leases.md).
+  /// Whether the client counts on its session at this moment: what its grants rest on (docs/recipes/leases.md).
   [[nodiscard]] static bool lease_in_force(const client& of) {
     const auto& core = recipe_access::core(of);
     if (!core) return false;

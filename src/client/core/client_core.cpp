@@ -76,7 +76,8 @@ void client_core::tell_load() {
 
 client_core::client_core(client_options options, transport::factory make_transport, std::string hosts,
                          std::string chroot)
-    : options_(std::move(options)),
+    : threads_(options.runtime),
+      options_(std::move(options)),
       make_transport_(std::move(make_transport)),
       chroot_(std::move(chroot)),
       process_(process_number()),
@@ -103,6 +104,7 @@ client_core::client_core(client_options options, transport::factory make_transpo
           [this](unique_function<void()> work) {
             if (inner_strand_->push(std::move(work))) kick_inner_ = true;
           }) {
+  options_.runtime = without_threads(threads_);
   if (!options_.observer) options_.observer = std::make_shared<silent_observer>();
   inner_executor_ = std::make_shared<zkr::detail::inner_executor>(options_.runtime);
   inner_strand_ = strand_of(inner_executor_.get());
@@ -146,6 +148,7 @@ result<void> client_core::start() {
   how.handshake_timeout = options_.handshake_timeout.value_or(std::clamp<duration>(
       options_.session_timeout / 3, std::chrono::milliseconds(200), std::chrono::milliseconds(3300)));
   how.largest_frame_bytes = options_.max_request_bytes;
+  how.close_timeout = options_.close_timeout;
   how.tls = options_.tls;
   how.login = options_.login;
   how.kerberos = options_.kerberos;
@@ -286,23 +289,8 @@ void session_link::on_log(int level, std::string_view line) {
 
 // ---- what it has for others -----------------------------------------------------------------------------------------
 
-std::shared_ptr<strand> client_core::strand_of(executor* where) {
-  if (where == nullptr && own_strand_) return own_strand_;  // most calls: without the lock
-  const std::scoped_lock lock(mutex_);
-  if (where == nullptr) where = options_.callback_executor;
-  if (where == nullptr) where = &runtime().dispatch();
-  auto& found = strands_[where];
-  if (!found) {
-    // Executors of users outlive the client by contract; our own live as long as the strand.
-    auto owner = where == inner_executor_.get()           ? inner_executor_
-                 : where == step_executor_.get()          ? step_executor_
-                 : where == &options_.runtime->dispatch() ? std::shared_ptr<executor>(options_.runtime, where)
-                                                          : std::shared_ptr<executor>(std::shared_ptr<void>(), where);
-    found = std::make_shared<strand>(std::move(owner), [observer = options_.observer](std::string_view what) {
-      observer->on_callback_exception(what);
-    });
-  }
-  return found;
+void client_core::report_loudly(const error& problem) const {
+  observed_ ? observer().on_background_error(problem) : stderr_observer().on_background_error(problem);
 }
 
 std::size_t client_core::largest_request_bytes() const noexcept { return options_.max_request_bytes - chroot_.size(); }
@@ -345,6 +333,24 @@ void client_core::take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr
     return;
   }
   keeper_.take(std::move(grant), std::move(who));
+}
+
+void client_core::check_tick(duration timeout) {
+  std::unique_lock lock(mutex_);
+  const auto link = link_;
+  lock.unlock();
+  probe_tick(link ? link->wire().current_server() : nullptr, runtime().clock(), timeout, options_.tick_time,
+             [weak = weak_from_this(), timeout](const tick_verdict& verdict) {
+               const auto self = weak.lock();
+               if (!self) return;
+               const section held(*self);
+               self->keeper_.probed(timeout, verdict);
+             });
+}
+
+void client_core::trust_servers() {
+  const std::scoped_lock lock(mutex_);
+  keeper_.trust_servers();
 }
 
 void client_core::drop_grant(const grant_state& grant) {

@@ -25,6 +25,7 @@ class gate;
 class inner_call;
 class pending_waits;
 class question_call;
+class relay;
 class session_link;
 class stat_call;
 
@@ -66,6 +67,12 @@ class client_core : public std::enable_shared_from_this<client_core> {
   /// Like begin_close(), but recipes first get some time for their accepted work. Meanwhile the client counts as closed for
   /// the application.
   std::shared_ptr<gate> begin_orderly_close(unique_function<void()> then = {}) noexcept;
+  /// Enforces the rule of client::~client(). Call it after close().
+  void retire() noexcept;
+  /// See detail::has_fallen_silent().
+  [[nodiscard]] bool has_fallen_silent();
+  /// Reports a problem to the observer, or on standard error if the client has none.
+  void report_loudly(const error& problem) const;
   /// See recipes::keep_open().
   [[nodiscard]] std::shared_ptr<void> keep_open(unique_function<void()> hurry);
 
@@ -83,6 +90,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] watch_budget& watched() noexcept { return watched_; }
   /// Lets go of the watches of a path whose owners are gone, here and on the server.
   void forget_watches(const std::string& path);
+  /// Does the same for all paths, a little later, so that the requests delay no handoff.
+  void forget_watches_later();
   /// One of the client's own requests has failed: it is repeated, or told, or ends the session.
   void on_inner_failure(const std::shared_ptr<inner_call>& one, const error& why);
   /// A piece of an earlier connection's watches is registered on this one.
@@ -100,6 +109,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
   void take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who);
   void drop_grant(const grant_state& grant);
+  /// See lease_premises::trust_servers().
+  void trust_servers();
   void keep_warm(int change);
   void keep_reading(int change);
   [[nodiscard]] std::shared_ptr<lease_cell> lease_of(std::uint64_t generation) const;
@@ -119,6 +130,10 @@ class client_core : public std::enable_shared_from_this<client_core> {
   [[nodiscard]] std::int64_t last_zxid() const;
   /// The strand of an executor on this client; nullptr: the client's own.
   [[nodiscard]] std::shared_ptr<strand> strand_of(executor* where);
+  /// The relay to strand_of(where).
+  [[nodiscard]] executor& relay_to(executor* where);
+  /// Returns null unless relay_to() has returned `where`.
+  [[nodiscard]] std::shared_ptr<relay> as_relay(const executor* where) const;
   /// The library's own strand (deferred_work.hpp).
   [[nodiscard]] const std::shared_ptr<strand>& inner_strand() const noexcept { return inner_strand_; }
   [[nodiscard]] executor* inner_executor() const noexcept { return inner_executor_.get(); }
@@ -222,6 +237,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void finish(section& held, const std::shared_ptr<call>& one, error why);
   void deliver(section& held, const std::shared_ptr<call>& one);
   void announce(section& held, errc cause);
+  void check_tick(duration timeout);
   void poll_keeper(effects& todo);
   void submit_auth(const auth_entry& entry);
   void rearm_watches();
@@ -279,6 +295,15 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void search_for_strays_later();
   void continue_stray_search();
 
+  void drop_abandoned_watches();
+  void probe_for_shutdown();
+  // core_lifetime.cpp
+  [[nodiscard]] std::shared_ptr<strand> make_strand(std::shared_ptr<executor> where, bool needs_threads) const;
+  [[nodiscard]] bool is_own(const executor* where) const noexcept;
+  [[nodiscard]] bool await_quiet(time_point deadline, bool on_loss_thread);
+  /// How long a shutdown waits for something that does not respond.
+  [[nodiscard]] duration shutdown_wait() const noexcept;
+
   // The receivers of question_call.
   void on_recount_answer(const question_call& one);
   void on_stray_answer(const question_call& one);
@@ -289,6 +314,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void repeat_later(const std::shared_ptr<inner_call>& one);
   void log(log_level level, std::string_view line) const;
 
+  std::shared_ptr<zkr::runtime> threads_;  ///< Keeps the threads running until retire(). Guarded by mutex_.
   client_options options_;
   const transport::factory make_transport_;
   const std::string chroot_;
@@ -337,6 +363,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   std::deque<std::string> to_look_at_;
   std::size_t looking_ = 0;  ///< Looks under way.
   bool look_armed_ = false;
+  std::atomic<bool> forgetting_armed_ = false;
   bool adopted_ = false;
   std::vector<auth_entry> auth_;
   std::int64_t last_zxid_ = 0;
@@ -346,6 +373,9 @@ class client_core : public std::enable_shared_from_this<client_core> {
   stray_search strays_{ephemerals_, recipe_znodes_};
   lease_keeper keeper_;
   std::map<executor*, std::shared_ptr<strand>> strands_;
+  std::map<const strand*, std::shared_ptr<relay>> relays_;
+  bool retired_ = false;
+  std::atomic<time_point> silent_at_ = no_deadline;  ///< When the pending request of has_fallen_silent() is overdue.
   std::vector<listening> listeners_;
   std::map<const void*, std::shared_ptr<void>> kept_;
   scheduler::timer loss_timer_ = 0;

@@ -76,6 +76,11 @@ void client_core::poll_keeper(effects& todo) {
   if (keeper_.idle()) return;
   if (keeper_.take_leave()) todo.leave = link_;
   if (machine_.info().state != session_state::connected) return;
+  if (const auto timeout = keeper_.take_probe()) {
+    runtime().clock().post([weak = weak_from_this(), timeout = *timeout] {
+      if (const auto self = weak.lock()) self->check_tick(timeout);
+    });
+  }
   const auto send = [this](std::shared_ptr<call> one) {
     one->generation = machine_.info().generation;
     one->submitted = runtime().clock().now();
@@ -288,7 +293,11 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, errc code
       }
       const bool lost = lost_on_the_way(code);
       if (code == errc::unimplemented) return finish(held, one, unsupported_error(*one));
-      error why(lost && code != errc::auth_failed ? errc::connection_loss : code, one->name, one->path);
+      error why(lost && code != errc::auth_failed ? errc::connection_loss : code, one->name, one->path,
+                lost && support_.may_lack(one->sent_as)
+                    ? "the connection was lost; if that happens every time, the request " +
+                          std::string(server_support::name_of(one->sent_as)) + " is unsupported by this server"
+                    : "");
       const bool in_doubt = lost || code == errc::request_timeout;  // the server has waited for the others, in vain
       why.set_sent(in_doubt && !repeatable(one->type) ? outcome::unknown : outcome::not_applied);
       one->refine(why, body);

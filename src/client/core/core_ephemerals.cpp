@@ -134,10 +134,12 @@ void client_core::count_deletion(const call& by, std::string_view path, errc cod
 void client_core::count_read(const call& one, errc code, const wire::reply& body) {
   if (!one.internal || creates_in_doubt_ || (code != errc::ok && code != errc::no_node)) return;
   const auto count = [&](std::string_view path, const auto& answer) {
-    std::int64_t owner = 0;
-    if (const auto* found = std::get_if<wire::stat_reply>(&answer)) owner = found->stat.ephemeral_owner;
-    if (const auto* found = std::get_if<wire::get_data_reply>(&answer)) owner = found->stat.ephemeral_owner;
-    code == errc::ok&& owner == machine_.info().id ? name_ephemeral(path) : count_deletion(one, path, errc::no_node);
+    stat_t stat;
+    if (const auto* found = std::get_if<wire::stat_reply>(&answer)) stat = found->stat;
+    if (const auto* found = std::get_if<wire::get_data_reply>(&answer)) stat = found->stat;
+    if (code != errc::ok || stat.ephemeral_owner != machine_.info().id) return count_deletion(one, path, errc::no_node);
+    name_ephemeral(path);
+    recipe_znodes_.seen(path, stat.czxid);
   };
   if (one.type != wire::opcode::multi_read) return count(one.path, body);
   const auto* const answers = code == errc::ok ? std::get_if<wire::multi_reply>(&body) : nullptr;

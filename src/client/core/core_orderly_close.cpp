@@ -44,8 +44,29 @@ std::shared_ptr<void> client_core::keep_open(unique_function<void()> hurry) {
           }};
 }
 
+// All callers share one request, and so one deadline. A barrier also shows whether the servers still commit writes.
+bool client_core::has_fallen_silent() {
+  const auto now = runtime().clock().now();
+  auto due = no_deadline;
+  if (!silent_at_.compare_exchange_strong(due, deadline_after(now, shutdown_wait()))) return now >= due;
+  probe_for_shutdown();
+  return false;
+}
+
+void client_core::probe_for_shutdown() {
+  transaction barrier;
+  barrier.check("/");
+  auto answered = [weak = weak_from_this()](const result<std::vector<transaction_result>>& how) {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (!how && how.error().code() == errc::connection_loss) return self->probe_for_shutdown();
+    self->silent_at_ = no_deadline;
+  };
+  operations(shared_from_this(), inner_executor(), 0).async_commit(std::move(barrier), std::move(answered));
+}
+
 std::shared_ptr<gate> client_core::begin_orderly_close(unique_function<void()> then) noexcept {
-  const bool has_work = !accepted_.empty();
+  const bool has_work = !accepted_.empty() && runtime().clock().now() < silent_at_.load();
   std::shared_ptr<gate> ended;
   {
     const std::scoped_lock lock(mutex_);

@@ -45,6 +45,8 @@ void client_core::tell_missed(section& held, const stat_call& one) {
     all = watches_.take_missed(one.path, one.stat(), *inner_strand_);
   // Since 3.8.4 and 3.9.2, exists needs READ too. Recipes and subscriptions read again, and so report the error.
   if (one.code() == errc::no_auth) all = watches_.take_unreadable(one.path, *inner_strand_);
+  // The server has no watch until the retry. Recipes and subscriptions read again, so that they do not count as current.
+  if (one.code() == errc::throttled) all = watches_.take_rereading(one.path, *inner_strand_);
   const auto now = runtime().clock().now();
   for (auto& each : all) tell(held, std::move(each.watch), each.type, one.path, now);
 }

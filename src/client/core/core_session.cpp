@@ -80,7 +80,7 @@ void client_core::take_session_event(section& held, const transport::session_eve
       keeper_.can_leave_server(can.can_leave_server && !event.clickhouse_keeper);
       support_.connected(event.clickhouse_keeper, can.exact_zxid);
       // A transport sends again what it was told, and on its first connection it was told nothing: the session may be another
-      // process's.
+      // process's. Credentials go before the watches, because ZooKeeper 3.9.6 drops missed events that we may not read.
       if (is_first || !can.resends_auth) {
         for (const auto& entry : auth_) submit_auth(entry);
       }

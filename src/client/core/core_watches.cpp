@@ -27,6 +27,7 @@ void client_core::keep_watch(section& held, call& of, errc code, const wire::rep
   watches_.add(kind, of.path, {std::move(of.watch), of.watch_where, std::move(of.watch_owner), since, children},
                runtime().clock().now());
   if (unwanted) drop_unwanted_watches(held, of.path);
+  if (watches_.has_abandoned()) forget_watches_later();
   arm_look();
 }
 
@@ -98,6 +99,38 @@ void client_core::forget_watches(const std::string& path) {
   drop_unwanted_watches(held, path);
 }
 
+void client_core::forget_watches_later() {
+  if (forgetting_armed_.exchange(true)) return;
+  auto& clock = runtime().clock();
+  clock.schedule(clock.now() + std::chrono::seconds(1), [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->drop_abandoned_watches();
+  });
+}
+
+void client_core::drop_abandoned_watches() {
+  forgetting_armed_ = false;
+  const section held(*this);
+  auto abandoned = watches_.take_abandoned();
+  // A server keeps watches only for a connection, but libzookeeper would set them again.
+  if (abandoned.empty() || (machine_.info().state != session_state::connected && !can_.rearms_watches)) return;
+  const auto spare = [&](const std::shared_ptr<call>& one) {
+    if (!one->has_watch || one->at == call::stage::done) return;
+    for (const bool of_children : {false, true}) {
+      if (abandoned.erase({one->path, of_children}) != 0) watches_.abandon({one->path, of_children});
+    }
+  };
+  in_flight_.for_each(spare);
+  queue_.for_each(spare);
+  if (watches_.has_abandoned()) forget_watches_later();
+  for (const auto& [path, of_children] : abandoned) {
+    if (has_tree_watch(path)) continue;
+    using kind = remove_watches_call::kind;
+    auto one = std::make_shared<remove_watches_call>(weak_from_this(), path, of_children ? kind::children : kind::data);
+    one->generation = machine_.info().generation;
+    queue_.add(std::move(one));
+  }
+}
+
 // Whether a matching request for the path is queued or in flight. A removal that follows it would undo its watch.
 bool client_core::is_asked_for(const std::string& path, bool (*by)(const call&)) const {
   bool asked_for = false;
@@ -115,7 +148,11 @@ void client_core::drop_unwanted_watches(section& held, const std::string& path) 
   const auto drop = [&](std::initializer_list<watch_kind> kinds, remove_watches_call::kind which) {
     auto unwanted = watches_.take_unwanted(kinds, path);
     std::move(unwanted.watches.begin(), unwanted.watches.end(), std::back_inserter(held.todo.forgotten));
-    if (!unwanted.nobody_left || asked_for || has_tree_watch(path)) return;
+    if (!unwanted.nobody_left || has_tree_watch(path)) return;
+    if (asked_for) {  // That request may fail, or set the other kind of watch.
+      watches_.abandon({path, which == remove_watches_call::kind::children});
+      return forget_watches_later();
+    }
     auto one = std::make_shared<remove_watches_call>(weak_from_this(), path, which);
     one->generation = machine_.info().generation;
     queue_.add(std::move(one));

@@ -43,7 +43,8 @@ void look_call::deliver() {
 void restore_watch_call::deliver() {
   const auto to = core();
   if (!to) return;
-  if (code() != errc::throttled) return to->on_watch_restored(*this);
+  to->on_watch_restored(*this);
+  if (code() != errc::throttled) return;
   to->on_inner_failure(std::static_pointer_cast<inner_call>(shared_from_this()), error(code(), name, path));
 }
 

@@ -40,7 +40,7 @@ class inner_call : public call {
   std::optional<error> problem_;
 };
 
-/// A heartbeat of the lease (docs/leases.md): a transaction of checks, or a read of the root. The lease keeper is told how
+/// A heartbeat of the lease (docs/recipes/leases.md): a transaction of checks, or a read of the root. The lease keeper is told how
 /// it ends.
 class heartbeat_call final : public inner_call {
  public:

@@ -14,7 +14,7 @@
 namespace zkr {
 namespace {
 
-class threaded_runtime final : public runtime {
+class threaded_runtime final : public runtime, public std::enable_shared_from_this<threaded_runtime> {
  public:
   threaded_runtime() {
     // Whoever runs on these threads must not wait for a client: the client may need them.
@@ -37,6 +37,14 @@ class threaded_runtime final : public runtime {
   [[nodiscard]] bool on_own_thread() const noexcept {
     return clock_.on_thread() || loss_clock_.on_thread() || dispatch_.on_thread() || reaper_.on_thread();
   }
+  [[nodiscard]] bool on_loss_thread() const noexcept { return loss_clock_.on_thread(); }
+
+  void end_threads() {
+    reaper_.end();
+    dispatch_.end();
+    loss_clock_.end();
+    clock_.end();
+  }
 
  private:
   static void mark() { thread_local const detail::no_blocking while_it_lives; }
@@ -50,20 +58,47 @@ class threaded_runtime final : public runtime {
   detail::thread_executor reaper_{"zkr-reaper"};
 };
 
-/// The last client may let go on a thread of the runtime itself, which cannot wait for its own end.
-void end_runtime(threaded_runtime* which) {
-  // To end it is its own process's business: what it would wait for is not here, and its descriptors are the parent's, too.
-  if (!which->is_ours()) return;
-  if (!which->on_own_thread()) {
-    delete which;
-    return;
+/// Keeps the threads of a runtime running. The runtime itself lives on while a handle of a destroyed client refers to it.
+class thread_owner {
+ public:
+  thread_owner() = default;
+  thread_owner(const thread_owner&) = delete;
+  thread_owner& operator=(const thread_owner&) = delete;
+  ~thread_owner() {
+    if (!of_->is_ours()) return;
+    if (of_->on_own_thread()) {  // A thread cannot wait for its own end.
+      detail::start_thread("zkr-end", [of = std::move(of_)] { of->end_threads(); }).detach();
+    } else {
+      of_->end_threads();
+    }
   }
-  detail::start_thread("zkr-end", [which] { delete which; }).detach();
-}
+  [[nodiscard]] runtime* get() const noexcept { return of_.get(); }
+
+ private:
+  /// A forked child has none of the threads, and its descriptors are the parent's too.
+  static void destroy(const threaded_runtime* which) {
+    if (which->is_ours()) delete which;
+  }
+
+  std::shared_ptr<threaded_runtime> of_{new threaded_runtime, destroy};
+};
 
 }  // namespace
 
-std::shared_ptr<runtime> runtime::create() { return {new threaded_runtime, end_runtime}; }
+std::shared_ptr<runtime> runtime::create() {
+  const auto owner = std::make_shared<thread_owner>();
+  return {owner, owner->get()};
+}
+
+std::shared_ptr<runtime> detail::without_threads(const std::shared_ptr<runtime>& given) {
+  auto* const threads = dynamic_cast<threaded_runtime*>(given.get());
+  return threads != nullptr ? threads->shared_from_this() : given;
+}
+
+bool detail::on_loss_thread(const runtime& of) noexcept {
+  const auto* const threads = dynamic_cast<const threaded_runtime*>(&of);
+  return threads != nullptr && threads->on_loss_thread();
+}
 
 std::shared_ptr<runtime> runtime::shared_default() {
   struct shared_runtime {

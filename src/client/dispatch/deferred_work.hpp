@@ -17,6 +17,8 @@ class deferred_work {
   deferred_work(const deferred_work&) = delete;
   deferred_work& operator=(const deferred_work&) = delete;
 
+  [[nodiscard]] static bool is_here() noexcept { return of_this_thread() != nullptr; }
+
  private:
   friend class inner_executor;
   struct waiting {

@@ -32,7 +32,8 @@ result<void> grant_state::release(handler<void> done) noexcept {
   // Also of a grant that has ended: whatever is left of it on the server goes now.
   if (first) give_back_(recipes::release_of::grant, {});
   if (done) {
-    recipes::run_handler(client_, [done = std::move(done), ended]() mutable { done(ended); });
+    recipes::run_handler(recipes::on_machine_thread(client_),
+                         [done = std::move(done), ended]() mutable { done(ended); });
   }
   return ended;
 }

@@ -84,6 +84,12 @@ duration lease::spacing() const noexcept {
   return rules_.timeout / (rules_.tick_is_quarter ? 8 : 4) + milliseconds(20);
 }
 
+// A renewal rests on the one before it, so a lease has to last for two intervals. The history may have
+// kept a slightly older request instead of that one.
+duration lease::reserve() const noexcept {
+  return std::max(duration::zero(), rules_.timeout - rules_.margin - 2 * spacing() - rules_.timeout / 32);
+}
+
 bool lease::transaction_extends(time_point now, duration by) const noexcept {
   const auto touched = std::max(reattach_submitted_, firsts_.best(now));
   return touched != time_point::min() && touched + rules_.timeout - rules_.margin > valid_until_ + by;
@@ -94,6 +100,23 @@ bool lease::link_ready(time_point now, time_point beyond) const noexcept {
     return touched != time_point::min() && touched + rules_.timeout - rules_.margin > beyond;
   };
   return reaches(reattach_submitted_) || reaches(firsts_.best(now)) || reaches(requests_.best(now - spacing()));
+}
+
+time_point lease::renewable_at(time_point now) const noexcept {
+  for (const auto& one : requests_.all()) {
+    if (one.touched + rules_.timeout - rules_.margin > std::max(now, valid_until_))
+      return std::max(now, one.acked + spacing());
+  }
+  return no_deadline;
+}
+
+bool lease::can_keep(time_point now, duration least) const noexcept {
+  if (valid_until_ <= now + least) return false;
+  auto until = std::max(valid_until_, reattach_submitted_ + rules_.timeout - rules_.margin);
+  for (const auto& one : requests_.all()) {
+    if (one.acked + spacing() + least < until) until = std::max(until, one.touched + rules_.timeout - rules_.margin);
+  }
+  return now + spacing() + least < until;
 }
 
 }  // namespace zkr::detail

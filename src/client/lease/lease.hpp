@@ -3,12 +3,13 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 
 #include "zkrecipes/clock.hpp"
 
 namespace zkr::detail {
 
-/// How long a session is certain to live on the server: the rule of docs/leases.md, and nothing else. Pure: every time is
+/// How long a session is certain to live on the server: the rule of docs/recipes/leases.md, and nothing else. Pure: every time is
 /// an argument.
 ///
 /// On one connection: j any acknowledged request; k1 a transaction of ours, submitted at least `spacing` after j's
@@ -42,10 +43,16 @@ class lease {
   [[nodiscard]] duration margin() const noexcept { return rules_.margin; }
   /// S: the least time between j's acknowledgement and k1.
   [[nodiscard]] duration spacing() const noexcept;
+  /// How much of a healthy holder's lease is left when a renewal begins.
+  [[nodiscard]] duration reserve() const noexcept;
   /// True where a transaction sent at `now` would by itself extend the lease by more than `by`, once acknowledged.
   [[nodiscard]] bool transaction_extends(time_point now, duration by = duration::zero()) const noexcept;
   /// True where a transaction sent at `now` would, once acknowledged, prove a lease beyond `beyond`: no need to wait.
   [[nodiscard]] bool link_ready(time_point now, time_point beyond) const noexcept;
+  /// The earliest time, from `now` on, at which transactions can extend the lease; no_deadline without a recent request.
+  [[nodiscard]] time_point renewable_at(time_point now) const noexcept;
+  /// Whether renewals can keep more than `least` of the lease left, until a request of `now` can support it.
+  [[nodiscard]] bool can_keep(time_point now, duration least) const noexcept;
 
  private:
   static constexpr std::size_t kept = 48;
@@ -62,6 +69,7 @@ class lease {
     void clear() noexcept { size_ = 0; }
     /// The latest touch among links acknowledged at or before `limit`; time_point::min() where there is none.
     [[nodiscard]] time_point best(time_point limit) const noexcept;
+    [[nodiscard]] std::span<const link> all() const noexcept { return {links_.data(), size_}; }
 
    private:
     std::array<link, kept> links_{};

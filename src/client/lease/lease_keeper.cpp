@@ -11,9 +11,13 @@ lease::settings lease_keeper::rules_for(duration timeout) const noexcept {
           .follower_drops_early = rules_.follower_timeout && *rules_.follower_timeout <= timeout / 2};
 }
 
-duration lease_keeper::warn_before() const noexcept { return rules_.warn_before.value_or(lease_.timeout() / 10); }
+// The last sixteenth of the reserve is for the round trips of the renewal.
+duration lease_keeper::warn_before() const noexcept {
+  return std::min(rules_.warn_before.value_or(lease_.timeout() / 10), lease_.reserve() / 16 * 15);
+}
 
 void lease_keeper::session_began(const transport::session_event& event) {
+  premises_.session_began();
   lease_ = {};
   lease_.session_created(rules_for(event.session_timeout), event.handshake_submitted);
   cell_ = std::make_shared<lease_cell>();
@@ -39,6 +43,7 @@ void lease_keeper::disconnected() {
   connected_ = false;
   forget_beat();
   lease_.disconnected();
+  premises_.disconnected();
   lost_at_ = tried_since_ = clock_.now();
   plan();
   watch_server();
@@ -67,6 +72,7 @@ void lease_keeper::forget_beat() {
 
 void lease_keeper::acked(const transport::reply_info& info, bool transaction) {
   if (!connected_) return;
+  premises_.saw_zxid(info.zxid);
   last_request_acked_ = std::max(last_request_acked_, info.received);
   if (!transaction) {
     lease_.request_acked(info.submitted, info.received);
@@ -78,6 +84,7 @@ void lease_keeper::acked(const transport::reply_info& info, bool transaction) {
 
 void lease_keeper::take(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who) {
   active_until_ = deadline_after(clock_.now(), lease_.timeout());
+  premises_.saw_zxid(grant->from().fencing_token);
   const auto* const key = grant.get();
   waiting_.push_back(&holders_.push_back(key, {std::move(grant), std::move(who)}));
   lease_may_have_grown();
@@ -112,6 +119,8 @@ void lease_keeper::lease_may_have_grown() {
   const auto now = clock_.now();
   // Whatever ran out before this renewal stays ended, even though no alarm has told of it yet.
   end_lapsed(now);
+  refuse_unsound_settings(now);
+  if (!premises_.hold(lease_.timeout())) return arm_loss();
   if (lease_.valid_until() > cell_->valid_until.load()) cell_->valid_until = lease_.valid_until();
   for (auto* one : waiting_) {
     if (one->check == holder::stage::reading || one->grant->ended() || !is_long_enough(*one, now)) continue;
@@ -122,14 +131,38 @@ void lease_keeper::lease_may_have_grown() {
   arm_loss();
 }
 
-// A grant with little left would warn as soon as it is there: it waits for the next renewal, and then takes what there is.
+void lease_keeper::refuse_unsound_settings(time_point now) {
+  if (waiting_.empty()) return;
+  const auto reason = premises_.refusal(lease_, now);
+  if (reason.empty()) return;
+  for (auto* one : std::exchange(waiting_, {})) {
+    one->grant->end();
+    clock_.post([who = one->who, why = error(errc::invalid_argument, "lease", one->grant->from().path, reason)] {
+      who->on_refused(why);
+    });
+    remove(*one);
+  }
+}
+
+std::optional<duration> lease_keeper::take_probe() {
+  const auto timeout = lease_.timeout();
+  if (!connected_ || premises_.hold(timeout) || !premises_.take_probe(clock_.now(), holds())) return std::nullopt;
+  return timeout;
+}
+
+void lease_keeper::probed(duration timeout, const tick_verdict& verdict) {
+  premises_.probed(timeout, verdict, clock_.now());
+  lease_may_have_grown();
+  plan();
+}
+
+// After an idle time, the lease may rest on an old request and run low before it can be renewed. The grant then waits.
+// Its goal stays fixed, so that slow servers reach it too.
 bool lease_keeper::is_long_enough(holder& one, time_point now) const noexcept {
   const auto valid_until = cell_->valid_until.load();
   if (valid_until <= now) return false;
-  const auto enough = std::min(warn_before(), lease_.timeout() / 10);  // what is longer, no renewal is certain to bring
-  if (valid_until - now > enough || valid_until > one.put_off) return true;
-  one.put_off = valid_until;
-  return false;
+  one.put_off = std::min(one.put_off, now + lease_.spacing() + comfortable());
+  return valid_until > one.put_off || lease_.can_keep(now, comfortable());
 }
 
 void lease_keeper::end_lapsed(time_point now) {
@@ -161,7 +194,7 @@ void lease_keeper::plan() {
   if (now >= active_until_) active_until_ = time_point::min();
   auto due = no_deadline;
   if (connected_ && !outstanding_) {
-    const bool waits = !waiting_.empty();
+    const bool waits = !waiting_.empty() && premises_.hold(lease_.timeout());
     if (!holders_.empty() || warm_ > 0 || active_until_ != time_point::min()) {
       due = last_beat_acked_ == time_point::min() ? now : last_beat_acked_ + lease_.spacing();
       // Somebody waits for a certain lease, and a transaction sent now would give it, or bring it on.
@@ -171,6 +204,8 @@ void lease_keeper::plan() {
       if (!holders_.empty() && lease_.transaction_extends(now, lease_.timeout() / 5)) due = now;
       // The lease would come near its end before then, and can be extended now.
       if (lease_.valid_until() - warn_before() < due && lease_.transaction_extends(now)) due = now;
+      if (!holders_.empty() && lease_.valid_until() - comfortable() < due)
+        due = std::min(due, lease_.renewable_at(now));
     } else if (reading_ > 0) {
       due = last_request_acked_ + lease_.timeout() / 4;
     }

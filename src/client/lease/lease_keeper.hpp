@@ -7,6 +7,7 @@
 
 #include "client/lease/grant_state.hpp"
 #include "client/lease/lease.hpp"
+#include "client/lease/lease_premises.hpp"
 #include "client/lease/stall_rule.hpp"
 #include "core/indexed_list.hpp"
 #include "transport/transport.hpp"
@@ -18,6 +19,8 @@ struct grant_watcher {
   virtual ~grant_watcher() = default;
   virtual void on_given() = 0;                  ///< Among the client's inner work.
   virtual void on_ended(const error& why) = 0;  ///< On the scheduler's thread.
+  /// Takes the place of on_ended() if the settings allow no lease, so that asking again would not help.
+  virtual void on_refused(const error& why) { on_ended(why); }
 };
 
 /// Keeps the lease of a client's session warm and its grants honest: sends the heartbeats, hands out grants once the
@@ -77,6 +80,11 @@ class lease_keeper {
   /// lease runs out; it counts as left.
   [[nodiscard]] bool take_leave();
 
+  /// Returns the session timeout for which the core must now call probe_tick(), if any.
+  [[nodiscard]] std::optional<duration> take_probe();
+  void probed(duration timeout, const tick_verdict& verdict);
+  void trust_servers() noexcept { premises_.trust_servers(); }
+
   // What the core has to send.
   struct heartbeat {
     bool read = false;         ///< A local read instead of a transaction.
@@ -107,16 +115,19 @@ class lease_keeper {
     std::shared_ptr<grant_watcher> who;
     bool given = false;
     bool warned = false;
-    time_point put_off = time_point::max();  ///< The end of the lease that was too near for it to be given.
+    time_point put_off = time_point::max();  ///< A lease beyond this time is long enough to give it.
     stage check = stage::passed;
   };
 
   [[nodiscard]] lease::settings rules_for(duration timeout) const noexcept;
   [[nodiscard]] duration warn_before() const noexcept;
+  /// A renewal that begins with this much of the lease left has time to finish before the warning.
+  [[nodiscard]] duration comfortable() const noexcept { return warn_before() + lease_.timeout() / 64; }
   void lease_may_have_grown();
   [[nodiscard]] bool is_long_enough(holder& one, time_point now) const noexcept;
   /// The holder is notified at once. Its recipe, which deletes the znode, is notified at `clean_up_at`.
   void end(holder& one, const error& why, time_point clean_up_at = time_point::min());
+  void refuse_unsound_settings(time_point now);
   void end_lapsed(time_point now);
   void remove(const holder& one);
   [[nodiscard]] std::size_t given() const noexcept { return holders_.size() - waiting_.size(); }
@@ -141,6 +152,7 @@ class lease_keeper {
   const soon inner_work_;
 
   lease lease_;
+  lease_premises premises_{rules_.tick_time};
   std::shared_ptr<lease_cell> cell_ = std::make_shared<lease_cell>();
   // A worker can hold thousands of grants, so taking or dropping one must not visit the others.
   indexed_list<const grant_state*, holder> holders_;

@@ -7,7 +7,7 @@
 
 namespace zkr::detail {
 
-/// What an answer proves of the session whose request it answers (docs/leases.md).
+/// What an answer proves of the session whose request it answers (docs/recipes/leases.md).
 enum class lease_proof : std::uint8_t {
   nothing,  ///< No request of this kind has got anywhere, as far as anybody can tell: neither renews a lease nor ends it.
   heard,    ///< The server that was asked has heard of the session.

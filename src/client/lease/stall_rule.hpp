@@ -6,7 +6,7 @@
 
 namespace zkr::detail {
 
-/// When a server that leaves a heartbeat unanswered is left for another (docs/leases.md). Pure: every time is an argument.
+/// When a server that leaves a heartbeat unanswered is left for another (docs/recipes/leases.md). Pure: every time is an argument.
 ///
 /// It is left after T/3. Where holders would be warned before the next server has renewed their lease it is left earlier:
 /// 3/20 T ahead of the warning, if it has had T/20 to answer. Not again within T; and where the move was no

@@ -1,6 +1,7 @@
 #include "client/session/recipe_znodes.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "zkrecipes/path.hpp"
 
@@ -38,6 +39,14 @@ recipe_znodes::record& recipe_znodes::use(std::string_view key) {
 
 void recipe_znodes::created(std::string_view path, std::int64_t zxid) {
   if (!is_marked(path)) use(path).created_after = zxid;
+}
+
+void recipe_znodes::seen(std::string_view path, std::int64_t czxid) {
+  const auto found = records_.find(path);
+  if (found == records_.end() || czxid <= found->second.newest_czxid) return;
+  if (std::exchange(found->second.newest_czxid, czxid) == 0) return;
+  found->second.was_deleted = true;
+  found->second.created_after = std::max(found->second.created_after, czxid - 1);
 }
 
 void recipe_znodes::disown(std::string_view path) {

@@ -25,6 +25,9 @@ class recipe_znodes {
 
   /// A recipe has created the znode, or may have, in a transaction that is later than `zxid`.
   void created(std::string_view path, std::int64_t zxid);
+  /// A read has shown a znode of this session. If the replies to a deletion and to the next create were both lost, its
+  /// czxid is the only sign of them.
+  void seen(std::string_view path, std::int64_t czxid);
   /// The application has created the znode itself.
   void disown(std::string_view path);
   /// An ephemeral znode of the session is gone.
@@ -45,6 +48,7 @@ class recipe_znodes {
   struct record {
     std::uint64_t used = 0;  ///< Higher for the records that were used more recently.
     std::int64_t created_after = 0;
+    std::int64_t newest_czxid = 0;
     bool was_deleted = false;
   };
 

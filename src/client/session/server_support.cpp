@@ -53,6 +53,11 @@ std::string_view server_support::name_of(wire::opcode type) noexcept {
   return index == universal ? "this request" : optional_requests[index].name;
 }
 
+bool server_support::may_lack(wire::opcode type) const noexcept {
+  const auto index = feature_index(type);
+  return index != universal && !features_[index].was_answered && features_[index].losses > 0;
+}
+
 // The next server may be another version, so only what is expensive to find out is kept.
 void server_support::connected(bool keeper, bool exact_zxid) noexcept {
   static_assert(std::tuple_size_v<decltype(features_)> == universal);

@@ -31,7 +31,7 @@ struct traffic {
 };
 
 /// Learns which optional request types the servers lack, and decides how each request is sent. It lives as long as the
-/// client, does no I/O and is not thread-safe. docs/compatibility.md describes the rules.
+/// client, does no I/O and is not thread-safe. docs/reference/compatibility.md describes the rules.
 ///
 /// A server shows that it lacks a request type in one of three ways:
 /// - ClickHouse Keeper is recognized by its handshake and publishes feature flags, so it never gets such a request.
@@ -68,6 +68,9 @@ class server_support {
   /// @param promptly  false if the server had been silent for a long time.
   /// @return true if the type now counts as missing.
   bool lost(wire::opcode type, support_role role, bool promptly, time_point now) noexcept;
+
+  /// Whether the type is optional, no server has ever answered it, and a connection has ended just after it was sent.
+  [[nodiscard]] bool may_lack(wire::opcode type) const noexcept;
 
   /// Whether the server has rejected an unknown type, and probably closes this connection next.
   [[nodiscard]] bool expects_hang_up() const noexcept { return closing_; }

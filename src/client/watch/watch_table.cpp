@@ -4,6 +4,7 @@
 #include <functional>
 #include <iterator>
 #include <limits>
+#include <utility>
 
 namespace zkr {
 
@@ -35,10 +36,21 @@ void watch_table::sweep() {
     for (auto at = paths.begin(); at != paths.end();) {
       auto& waiting = at->second.waiting;
       size_ -= std::erase_if(waiting, [](const auto& one) { return one.owner && one.owner->expired(); });
+      if (waiting.empty())
+        abandoned_.emplace(at->first, &paths == &kinds_[static_cast<std::size_t>(watch_kind::child)]);
       at = waiting.empty() ? paths.erase(at) : std::next(at);
     }
   }
   sweep_at_ = std::max(least_sweep, 2 * size_);
+}
+
+std::set<watch_table::server_watch> watch_table::take_abandoned() {
+  sweep();
+  std::erase_if(abandoned_, [this](const server_watch& one) {
+    const auto left = of(one.first);
+    return one.second ? !left.child.empty() : !left.data.empty() || !left.exist.empty();
+  });
+  return std::exchange(abandoned_, {});
 }
 
 bool watch_table::watches(std::string_view path) const noexcept {
@@ -102,6 +114,7 @@ std::vector<std::pair<std::string, waiting_watch>> watch_table::take_all() {
     }
     paths.clear();
   }
+  abandoned_.clear();
   size_ = 0;
   return all;
 }
@@ -123,8 +136,15 @@ void watch_table::take_if(watch_kind kind, std::string_view path, wire::event_ty
 std::vector<watch_table::missed> watch_table::take_unreadable(std::string_view path, const strand& rereading) {
   std::vector<missed> all;
   const auto any = [](const waiting_watch&) { return true; };
-  const auto rereads = [&rereading](const waiting_watch& one) { return one.where.get() == &rereading; };
   take_if(watch_kind::exist, path, wire::event_type::created, any, all);
+  for (auto& one : take_rereading(path, rereading)) all.push_back(std::move(one));
+  return all;
+}
+
+std::vector<watch_table::missed> watch_table::take_rereading(std::string_view path, const strand& rereading) {
+  std::vector<missed> all;
+  const auto rereads = [&rereading](const waiting_watch& one) { return one.where.get() == &rereading; };
+  take_if(watch_kind::exist, path, wire::event_type::data_changed, rereads, all);
   take_if(watch_kind::data, path, wire::event_type::data_changed, rereads, all);
   take_if(watch_kind::child, path, wire::event_type::children_changed, rereads, all);
   return all;

@@ -4,6 +4,7 @@
 #include <initializer_list>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -51,6 +52,13 @@ class watch_table {
     bool nobody_left = false;
   };
   [[nodiscard]] unwanted take_unwanted(std::initializer_list<watch_kind> kinds, std::string_view path);
+  /// A path, and whether its child watch is meant or its data watch.
+  using server_watch = std::pair<std::string, bool>;
+  /// Drops the watches whose owner is gone, and returns those that the server may still have although none is left here.
+  [[nodiscard]] std::set<server_watch> take_abandoned();
+  /// Leaves a watch to the next call of take_abandoned().
+  void abandon(server_watch which) { abandoned_.insert(std::move(which)); }
+  [[nodiscard]] bool has_abandoned() const noexcept { return !abandoned_.empty(); }
   /// The watches that an event fires; they are gone from the table.
   [[nodiscard]] std::vector<waiting_watch> take(wire::event_type type, std::string_view path);
   [[nodiscard]] bool watches(std::string_view path) const noexcept;
@@ -68,6 +76,8 @@ class watch_table {
   /// Takes out the watches that fire when their znode turns out to exist but to be unreadable: those that wait for its
   /// creation, and those whose handlers run on `rereading`.
   [[nodiscard]] std::vector<missed> take_unreadable(std::string_view path, const strand& rereading);
+  /// Takes out the watches whose handlers run on `rereading`. Their events claim neither a creation nor a deletion.
+  [[nodiscard]] std::vector<missed> take_rereading(std::string_view path, const strand& rereading);
   /// Paths that were set or returned by this before `before`, `most` at most.
   [[nodiscard]] std::vector<std::string> silent_since(time_point before, time_point now, std::size_t most);
 
@@ -97,6 +107,7 @@ class watch_table {
   };
   using by_path = std::unordered_map<std::string, place, text_hash, std::equal_to<>>;
   std::array<by_path, 3> kinds_;
+  std::set<server_watch> abandoned_;
   std::size_t size_ = 0;
   std::size_t sweep_at_ = least_sweep;
 };

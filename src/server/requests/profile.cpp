@@ -69,7 +69,11 @@ profile profile_of(compatibility which) noexcept {
       return {.persistent_watches = false, .multi_read = false, .queries = false, .events_need_read = false};
     case compatibility::v3_8_4: return {.exists_needs_read = true, .stat_in_multi = true, .one_mode_per_path = true};
     case compatibility::v3_9:
-      return {.exists_needs_read = true, .events_have_zxid = true, .stat_in_multi = true, .exact_watch_types = true};
+      return {.exists_needs_read = true,
+              .events_have_zxid = true,
+              .stat_in_multi = true,
+              .exact_watch_types = true,
+              .missed_events_need_read = true};
     case compatibility::optimized_watches: return {.rejects_add_watch = true};
     case compatibility::keeper: return keeper_profile();
     case compatibility::keeper_26_1: {

@@ -16,7 +16,7 @@ enum class compatibility : std::uint8_t { v3_8, v3_9, v3_5, v3_8_4, optimized_wa
 }
 
 /// How one kind of server behaves on the wire. The default values are those of the default profile.
-/// docs/compatibility.md names the upstream source of each difference.
+/// docs/reference/compatibility.md names the upstream source of each difference.
 struct profile {
   // Requests that not every server knows.
   bool create2 = true;
@@ -26,14 +26,15 @@ struct profile {
   bool multi_read = true;
   bool queries = true;  ///< getEphemerals, getAllChildrenNumber and whoAmI.
 
-  bool exists_needs_read = false;  ///< ZOOKEEPER-2590.
-  bool events_need_read = true;    ///< CVE-2024-23944.
-  bool events_have_zxid = false;   ///< ZOOKEEPER-4655.
-  bool stat_in_multi = false;      ///< A create2 inside a multi returns a Stat (ZOOKEEPER-4026).
-  bool exact_watch_types = false;  ///< removeWatches distinguishes persistent watches (ZOOKEEPER-4471).
-  bool one_mode_per_path = false;  ///< A later watch replaces an earlier one (before ZOOKEEPER-4466).
-  bool rejects_add_watch = false;  ///< The watch manager throws, which the client sees as a marshalling error.
-  bool add_watch_has_body = true;  ///< The reply to addWatch contains an error code.
+  bool exists_needs_read = false;        ///< ZOOKEEPER-2590.
+  bool events_need_read = true;          ///< CVE-2024-23944.
+  bool events_have_zxid = false;         ///< ZOOKEEPER-4655.
+  bool stat_in_multi = false;            ///< A create2 inside a multi returns a Stat (ZOOKEEPER-4026).
+  bool exact_watch_types = false;        ///< removeWatches distinguishes persistent watches (ZOOKEEPER-4471).
+  bool one_mode_per_path = false;        ///< A later watch replaces an earlier one (before ZOOKEEPER-4466).
+  bool rejects_add_watch = false;        ///< The watch manager throws, which the client sees as a marshalling error.
+  bool add_watch_has_body = true;        ///< The reply to addWatch contains an error code.
+  bool missed_events_need_read = false;  ///< setWatches checks the ACL before it reports a missed change.
 
   /// The server is ClickHouse Keeper:
   /// - It never resumes a session, and its session password is all zeros.

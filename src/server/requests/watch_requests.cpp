@@ -53,6 +53,8 @@ void processor::set_watches(call& of) {
   if (!of.body.ok()) return reply_empty(of, errc::marshalling_error);
   const connection_id who = of.from.id;
   const auto tell = [&](wire::event_type type, std::string_view path) {
+    const node* checked = profile_.missed_events_need_read ? of.from.sees->state.nodes().find(path) : nullptr;
+    if (checked != nullptr && !permits(of.from.sees->state.acl_of(*checked), perms::read, of.from.who)) return;
     wire::append_event_frame(of.from.output, {type, 3, path});
     ++of.from.sent;
     ++statistics_.sent;

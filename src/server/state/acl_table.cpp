@@ -5,8 +5,8 @@
 namespace zkr::backend {
 
 const acl_list& missing_acl() {
-  static const acl_list list{{0, "missing", ""}};
-  return list;
+  static const auto* const list = new acl_list{{0, "missing", ""}};  // A server may run during exit.
+  return *list;
 }
 
 acl_table::acl_table() { acquire(read_acl()); }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <filesystem>
 #include <optional>
 
 namespace zkr::backend {
@@ -38,15 +39,19 @@ std::string temporary(const std::string& path) { return prefixed(temporary_prefi
 }  // namespace
 
 data_folder data_folder::at(file_system& files, const std::string& data_dir, const std::string& log_dir) {
-  return {files, data_dir + "/version-2", (log_dir.empty() ? data_dir : log_dir) + "/version-2"};
+  const std::string snapshots = data_dir + "/version-2";
+  const std::string logs = log_dir + "/version-2";
+  std::error_code missing;
+  return {files, snapshots,
+          log_dir.empty() || std::filesystem::equivalent(snapshots, logs, missing) ? snapshots : logs};
 }
 
 result<data_folder> data_folder::open(file_system& files, const std::string& data_dir, const std::string& log_dir) {
-  data_folder folder = at(files, data_dir, log_dir);
+  const data_folder folder = at(files, data_dir, log_dir);
   for (const std::string& one : {folder.snapshots_, folder.logs_}) {
     if (auto failed = files.make_directory(one); !failed) return std::move(failed).error();
   }
-  return folder;
+  return at(files, data_dir, log_dir);  // only directories that exist can be compared
 }
 
 result<data_folder> data_folder::open_existing(file_system& files, const std::string& data_dir,

@@ -5,6 +5,7 @@
 #include "server/storage/log_file.hpp"
 #include "server/storage/record_codec.hpp"
 #include "server/storage/snapshot.hpp"
+#include "server/storage/snapshots.hpp"
 
 namespace zkr::backend {
 
@@ -138,6 +139,9 @@ result<folder_report> inspect(const data_folder& folder, const writer_probe& may
   if (!logs) return std::move(logs).error();
   report.logs = *std::move(logs);
   report.start = foresee(folder, report.state, {.may_be_written = may_be_written});
+  const auto warnings = check_snapshots_aside(folder);
+  if (!warnings) report.start = warnings.error();
+  if (report.start) report.start->notes.insert(report.start->notes.end(), warnings->begin(), warnings->end());
   return report;
 }
 

@@ -26,8 +26,9 @@ result<void> log_writer::append(std::string_view entries, std::int64_t first) {
   return done ? check_size() : done;
 }
 
-result<void> log_writer::check_size() const {
-  if (to_.files().current_size(path_).value_or(size_) != size_) return changed_file(path_);
+result<void> log_writer::check_size() {
+  was_changed_ = to_.files().current_size(path_).value_or(size_) != size_;
+  if (was_changed_) return changed_file(path_);
   return {};
 }
 

@@ -24,6 +24,8 @@ class log_writer {
   void roll() noexcept { file_.reset(); }
   /// If false, the next entries go into a new file.
   [[nodiscard]] bool is_open() const noexcept { return file_ != nullptr; }
+  /// Whether `append` has failed because another program has changed the file.
+  [[nodiscard]] bool was_changed() const noexcept { return was_changed_; }
   /// How long the disk took for the last of them.
   [[nodiscard]] duration last_sync() const noexcept { return last_sync_; }
   /// The file of the last entries, and its size.
@@ -31,13 +33,14 @@ class log_writer {
   [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
 
  private:
-  [[nodiscard]] result<void> check_size() const;
+  [[nodiscard]] result<void> check_size();
 
   data_folder to_;
   std::string path_;
   std::unique_ptr<file> file_;
   std::uint64_t size_ = 0;
   duration last_sync_{};
+  bool was_changed_ = false;
 };
 
 }  // namespace zkr::backend

@@ -1,19 +1,10 @@
 #include "server/storage/needed_files.hpp"
 
-#include <algorithm>
-
 namespace zkr::backend {
-namespace {
-
-constexpr std::string_view file_was_changed = "the file was deleted, truncated or replaced while the server needed it";
-
-}  // namespace
 
 error changed_file(const std::string& path) {
-  return error(errc::io_error, "check", path, std::string(file_was_changed));
+  return error(errc::io_error, "check", path, "the file was deleted, truncated or replaced while the server needed it");
 }
-
-bool is_changed_file(const error& why) { return why.detail() == file_was_changed; }
 
 void needed_files::add_log(const std::string& path, std::uint64_t size, std::int64_t last) {
   const std::lock_guard lock(mutex_);
@@ -48,13 +39,6 @@ result<void> needed_files::check() const {
     if (files_.current_size(path).value_or(known.size) < known.size) return changed_file(path);
   }
   return {};
-}
-
-bool needed_files::ends_with(const std::string& path) const {
-  const auto size = files_.current_size(path);
-  const std::lock_guard lock(mutex_);
-  const auto newest = std::ranges::max_element(by_path_, {}, [](const auto& one) { return one.second.last; });
-  return newest != by_path_.end() && newest->first == path && size == newest->second.size;
 }
 
 }  // namespace zkr::backend

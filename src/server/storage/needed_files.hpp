@@ -11,7 +11,6 @@ namespace zkr::backend {
 
 /// The error for a file that another program has deleted, truncated or replaced.
 [[nodiscard]] error changed_file(const std::string& path);
-[[nodiscard]] bool is_changed_file(const error& why);
 
 /// The files that the next start needs: the newest snapshot, and the logs with later transactions. It is thread-safe.
 class needed_files {
@@ -26,8 +25,6 @@ class needed_files {
   void add_snapshot(const std::string& path, std::int64_t zxid);
   /// Fails if one of the files is missing or has shrunk.
   [[nodiscard]] result<void> check() const;
-  /// Whether `path` is the file with the last transaction, and still has the size that the server gave it.
-  [[nodiscard]] bool ends_with(const std::string& path) const;
 
  private:
   struct extent {

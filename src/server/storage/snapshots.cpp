@@ -2,13 +2,29 @@
 
 #include <fmt/format.h>
 
+#include "core/shell_word.hpp"
 #include "server/storage/recovery.hpp"
 #include "server/storage/snapshot.hpp"
 
 namespace zkr::backend {
 namespace {
 
+// The first kind of file keeps a server from starting. A server only warns of the second kind, which release 0.2 writes.
+constexpr std::string_view undecided_prefix = "zkrecipes-undecided.";
 constexpr std::string_view saved_prefix = "zkrecipes-saved.";
+
+std::string choices_for(const data_folder& in, const std::string& name) {
+  using detail::shell_word;
+  const auto path_of = [&in](const std::string& file) { return shell_word(in.snapshots() + "/" + file); };
+  const std::string snapshot = name.substr(undecided_prefix.size());
+  return fmt::format(
+      "a server saved its znodes in this file, because its data files were changed while it ran. Choose which data to "
+      "serve. To continue with the saved znodes, run `find {0}{1} -maxdepth 1 '(' -name 'log.*' -o -name 'snapshot.*' "
+      "')' -exec mv -t \"$(mktemp -d {2})\" {{}} + && mv {3} {4}`. To use the other files instead, for example after a "
+      "restore, run `rm {3}`",
+      path_of(""), in.logs() == in.snapshots() ? "" : " " + shell_word(in.logs() + "/"), path_of("replaced-XXXXXX"),
+      path_of(name), path_of(snapshot.substr(0, snapshot.find('.', snapshot.find('.') + 1))));
+}
 
 result<void> save_snapshot_as(const data_folder& to, const std::string& path, const database& state) {
   const auto made = to.make(to.snapshots(), path, [&](file& fresh) { return write_snapshot(fresh, state); });
@@ -23,21 +39,28 @@ result<void> save_snapshot(const data_folder& to, const database& state) {
 }
 
 result<std::string> save_snapshot_aside(const data_folder& to, const database& state) {
-  auto path = to.name_aside(to.snapshot_path(state.last_zxid()), saved_prefix);
+  auto path = to.name_aside(to.snapshot_path(state.last_zxid()), undecided_prefix);
   if (!path) return path;
   if (auto failed = save_snapshot_as(to, *path, state); !failed) return std::move(failed).error();
   return path;
 }
 
-std::vector<std::string> snapshots_aside(const data_folder& in) {
-  std::vector<std::string> paths;
-  for (const auto& name : in.files().list(in.snapshots()).value_or(std::vector<std::string>())) {
-    if (name.starts_with(saved_prefix)) paths.push_back(fmt::format("{}/{}", in.snapshots(), name));
+result<std::vector<std::string>> check_snapshots_aside(const data_folder& in) {
+  const auto names = in.files().list(in.snapshots());
+  if (!names) return names.error();
+  std::vector<std::string> warnings;
+  for (const auto& name : *names) {
+    const auto path = fmt::format("{}/{}", in.snapshots(), name);
+    if (name.starts_with(undecided_prefix)) return error(errc::io_error, "open", path, choices_for(in, name));
+    if (!name.starts_with(saved_prefix)) continue;
+    warnings.push_back(path +
+                       " holds the znodes of an earlier run, which the server has not loaded; delete the file if you "
+                       "do not need them");
   }
-  return paths;
+  return warnings;
 }
 
-result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid) {
+result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid, bool* has_loaded) {
   database copy;
   load_options options;
   options.up_to = zxid;
@@ -47,21 +70,8 @@ result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid) {
     return error(errc::io_error, "snapshot", in.snapshots(),
                  fmt::format("the logs end at transaction {:#x}, not {:#x}", copy.last_zxid(), zxid));
   }
+  if (has_loaded != nullptr) *has_loaded = true;
   return save_snapshot(in, copy);
-}
-
-result<void> set_damaged_logs_aside(const data_folder& in, std::int64_t zxid) {
-  auto logs = in.list_logs();
-  if (!logs) return logs.error();
-  for (;; logs->pop_back()) {
-    database copy;
-    const auto loaded = load(in, copy, {});
-    if (loaded) return in.files().sync_directory(in.logs());
-    if (logs->empty() || logs->back().zxid > zxid || logs->back().path != loaded.error().path()) return loaded.error();
-    const auto aside = in.name_aside(logs->back().path);
-    if (!aside) return aside.error();
-    if (auto failed = in.files().rename(logs->back().path, *aside); !failed) return failed;
-  }
 }
 
 namespace {

@@ -1,6 +1,5 @@
 #include "server/storage/store.hpp"
 
-#include <fmt/format.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -22,14 +21,6 @@ error replaced_lock(const std::string& directory) {
                "the directory or its lock file was deleted or replaced while the server used it");
 }
 
-// A start would apply the later transactions of such files to the server's snapshot, and so mix two histories.
-bool reaches_beyond(const data_folder& folder, std::int64_t zxid) {
-  database copy;
-  load_options options;
-  options.at_ends = load_options::ends::foresee;
-  return load(folder, copy, options) && copy.last_zxid() > zxid;
-}
-
 }  // namespace
 
 result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, store_options options, database& into) {
@@ -39,6 +30,8 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   auto locks = opened->folder_.lock();
   if (!locks) return std::move(locks).error();
   opened->locks_ = *std::move(locks);
+  const auto warnings = check_snapshots_aside(opened->folder_);
+  if (!warnings) return warnings.error();
   if (auto failed = opened->folder_.remove_leftovers(); !failed) return std::move(failed).error();
   load_options repair;
   repair.at_ends = load_options::ends::repair;
@@ -46,12 +39,7 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   if (!report) return std::move(report).error();
   opened->report_ = *std::move(report);
   if (opened->report_.incomplete_until) opened->report_.notes.push_back(opened->report_.fuzzy_warning());
-  for (const auto& path : snapshots_aside(opened->folder_)) {
-    opened->report_.notes.push_back(
-        fmt::format("{} holds the znodes of an earlier run, which the server has not loaded; delete the file if you "
-                    "do not need them",
-                    path));
-  }
+  opened->report_.notes.insert(opened->report_.notes.end(), warnings->begin(), warnings->end());
   // A log alone says nothing: what it is to be applied to comes first.
   const bool saves = opened->report_.fresh || opened->report_.lacked_acls;
   if (saves) {
@@ -107,37 +95,11 @@ std::optional<error> store::why_incomplete() const {
   return incomplete_;
 }
 
-result<void> store::rescue(const database& state) {
+result<std::string> store::rescue(const database& state) const {
   if (auto found = files_->list(options_.data_dir); !found) return std::move(found).error();
   if (auto made = data_folder::open(*files_, options_.data_dir, options_.log_dir); !made)
     return std::move(made).error();
-  // The path may lead to a new directory by now, which another server uses or which holds a restored backup.
-  const bool lost_lock = !locks_.front()->is_in_place();
-  locks_.clear();
-  auto locks = folder_.lock();
-  if (!locks) return std::move(locks).error();
-  locks_ = *std::move(locks);
-  if ((lost_lock && may_hold_backup()) || reaches_beyond(folder_, state.last_zxid())) {
-    const auto aside = save_snapshot_aside(folder_, state);
-    if (!aside) return aside.error();
-    return error(errc::io_error, "save", folder_.snapshots(),
-                 fmt::format("the files in the directory may be a restored backup, so they are unchanged. "
-                             "The server's znodes are in {}. To start with those znodes, move "
-                             "all snapshots and logs away, and rename that file to {}",
-                             *aside, folder_.snapshot_path(state.last_zxid())));
-  }
-  if (auto failed = save_snapshot(folder_, state); !failed) return failed;
-  return set_damaged_logs_aside(folder_, state.last_zxid());
-}
-
-bool store::may_hold_backup() const {
-  if (folder_.logs() == folder_.snapshots()) {
-    const auto logs = folder_.list_logs();
-    // Files that end with the server's last transaction hold no older state that a snapshot could override.
-    if (!logs || !logs->empty()) return !logs || !needed_.ends_with(logs->back().path);
-  }
-  const auto snapshots = folder_.list_snapshots();
-  return !snapshots || !snapshots->empty();
+  return save_snapshot_aside(folder_, state);
 }
 
 void store::append(const transaction& what) {
@@ -227,7 +189,7 @@ void store::write_log() {
     // The log writer notices a replacement only of the file that it has open.
     if (!log_.is_open() && !locks_.back()->is_in_place()) return fail(replaced_lock(folder_.logs()), true);
     if (auto failed = log_.append(now.entries, now.first); !failed) {
-      return fail(failed.error(), is_changed_file(failed.error()));
+      return fail(failed.error(), log_.was_changed());
     }
     needed_.add_log(log_.path(), log_.size(), now.last);
     waiting_bytes_ -= now.entries.size();
@@ -271,9 +233,10 @@ void store::make_snapshots() {
       continue;
     }
     const time_point before = boot_clock::now();
-    auto done = snapshot_from_files(folder_, zxid);
+    bool has_loaded = false;
+    auto done = snapshot_from_files(folder_, zxid, &has_loaded);
     const duration took = boot_clock::now() - before;
-    if (!done) return fail(done.error(), done.error().operation() != "write" && done.error().operation() != "sync");
+    if (!done) return fail(done.error(), !has_loaded);
     needed_.add_snapshot(folder_.snapshot_path(zxid), zxid);
     done = remove_old_files(folder_, options_.snapshots_kept, zxid);
     if (!done) return fail(std::move(done).error(), false);

@@ -60,9 +60,11 @@ class store final : public journal {
   void stop() noexcept;
   /// After `stop`: returns why the files may lack acknowledged transactions, so that the caller can save them from memory.
   [[nodiscard]] std::optional<error> why_incomplete() const;
-  /// After `stop`: saves a snapshot, and sets aside the damaged logs that it replaces, so that the next start succeeds.
-  /// If the directory may hold a restored backup, it saves the snapshot under a name that no start reads, and fails.
-  result<void> rescue(const database& state);
+  /// After `stop`: saves the znodes beside the files, and returns the path. No server starts there until the operator has
+  /// chosen between them. It fails if the data directory itself is gone, because its disk may have been unmounted.
+  result<std::string> rescue(const database& state) const;
+  /// After `stop`: lets another server use the directories.
+  void unlock() noexcept { locks_.clear(); }
 
   /// From now on a start finds this state, whatever the files held: its snapshot is on the disk when this returns. What
   /// they held stays there, as what was before.
@@ -97,7 +99,6 @@ class store final : public journal {
   void fail(error why, bool is_incomplete);
   /// Fails if a needed file has changed, or if a directory is no longer the one that this store has locked.
   [[nodiscard]] result<void> check_files() const;
-  [[nodiscard]] bool may_hold_backup() const;
 
   std::unique_ptr<file_system> files_;
   const store_options options_;

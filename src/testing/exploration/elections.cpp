@@ -7,8 +7,10 @@ namespace {
 
 /// The holder's token out of an election's report.
 auto token_of(std::function<void(std::int64_t)> report) {
-  return [report = std::move(report)](const leader_change& now) {
-    if (!now.problem) report(now.leader ? now.leader->fencing_token : 0);
+  return [report = std::move(report), last = std::optional<leader_change>()](const leader_change& now) mutable {
+    const bool is_same = last && !last->problem && last->leader == now.leader;
+    last = now;
+    if (!now.problem && !is_same) report(now.leader ? now.leader->fencing_token : 0);
   };
 }
 

@@ -129,7 +129,7 @@ void draw_meeting_faults(dice& random, exploration_schedule& into) {
   into.world.most_latency = milliseconds(2 + static_cast<int>(random.below(8)));  // leases need many messages in T
   const auto ticks = 2 + random.below(3);
   into.session_timeout = static_cast<int>(ticks) * into.world.tick_time;
-  // A server that is silent for T is borne, where docs/leases.md demands nothing of it.
+  // A server that is silent for T is borne, where docs/recipes/leases.md demands nothing of it.
   if (random.one_in(2)) into.world.sync_limit = ticks + 1 + random.below(ticks);
   into.spectator = random.one_in(2);
   author(random, into).write();

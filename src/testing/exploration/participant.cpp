@@ -47,7 +47,9 @@ time_point participant::end_of(duration wait) const {
 
 bool participant::open() {
   if (dead_ || !closed_) return false;
-  client_options options{.session_timeout = schedule_.session_timeout, .observer = listener_};
+  client_options options = schedule_.clients;
+  options.session_timeout = schedule_.session_timeout;
+  options.observer = listener_;
   if (!schedule_.world.users.empty()) options.login = schedule_.world.users.front();
   if (!schedule_.world.super_user.empty()) options.auth = {{"digest", schedule_.world.super_user}};
   client_ = process_.connect(std::move(options)).value();
@@ -90,7 +92,7 @@ void participant::look_for_session() {
   const auto id = client_.session().id;
   if (id == 0 || world_.has_session(id)) return;
   gone_ = id;
-  // docs/promises.md assumes that a client learns of it when a server shortens its session.
+  // docs/recipes/promises.md assumes that a client learns of it when a server shortens its session.
   const auto shortened = world_.shortened_timeout(id);
   if (shortened && *shortened < client_.session().timeout && client_access::lease_in_force(client_)) {
     into_.judge().leave_assumptions();

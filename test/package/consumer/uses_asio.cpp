@@ -1,6 +1,6 @@
 #include <zkrecipes/asio.hpp>
 
-// Behind the standard library: see docs/asio.md.
+// Behind the standard library: see docs/client/asio.md.
 #include <asio/use_future.hpp>
 
 int main() {

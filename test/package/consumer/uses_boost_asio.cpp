@@ -1,7 +1,7 @@
 #define ZKRECIPES_BOOST_ASIO
 #include <zkrecipes/asio.hpp>
 
-// Behind the standard library: see docs/asio.md.
+// Behind the standard library: see docs/client/asio.md.
 #include <boost/asio/use_future.hpp>
 
 int main() {

@@ -10,7 +10,7 @@
 #include "zkrecipes/recipes/tree_cache.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/caches.md and docs/config_value.md: what stands between "// sample x" and "// end".
+// The samples of docs/recipes/caches.md and docs/recipes/config_value.md: what stands between "// sample x" and "// end".
 namespace {
 
 using namespace std::chrono_literals;

@@ -390,6 +390,7 @@ TEST_P(ElectionsInSimulation, observers_see_every_leader) {
   std::vector<std::string> seen;
   const auto note = [&](const leader_change& now) {
     seen.push_back(now.problem ? std::string(to_string(now.problem->code())) : now.leader ? now.leader->id : "-");
+    if (!now.problem && now.state == freshness::suspended) seen.back() += "?";
   };
   auto observation = GetParam() == kind::leader
                          ? leader_election(watcher.zk, {.path = "/e"}).observe(note)
@@ -402,7 +403,7 @@ TEST_P(ElectionsInSimulation, observers_see_every_leader) {
   world.expire_sessions(watcher.process);
   world.drop_connections(a.process);
   world.run_for(3s);
-  EXPECT_THAT(seen, ::testing::ElementsAre("-", "a")) << "only changes";
+  EXPECT_THAT(seen, ::testing::ElementsAre("-", "a", "a?", "a"));
   a.process.crash();
   ASSERT_TRUE(until([&] { return seen.back() == "b"; }));
   ASSERT_TRUE(until([&] { return b.lead.held(); })) << "others may hear of it first";

@@ -927,7 +927,7 @@ TEST_F(SharedMutexQueue, a_writer_waits_for_readers_and_writers) {
   EXPECT_EQ(m.answer("read", errc::no_node), lines{grant()});
 }
 
-TEST_F(SharedMutexQueue, a_writer_trusts_only_the_reported_deletion_of_a_writer_that_announces_downgrades) {
+TEST_F(SharedMutexQueue, a_writer_trusts_only_the_reported_deletion_of_a_writer_that_announces_itselfs) {
   const std::string announcing = "_c_01234567-89ab-4def-e0d6-0123456789ab-__WRIT__0000000003";
   const auto waiting = [&] {
     listing(lock_mode::exclusive);

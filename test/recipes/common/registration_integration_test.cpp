@@ -210,7 +210,7 @@ TEST_F(Members, members_that_may_not_be_read_are_members) {
   ASSERT_EQ(all.size(), 1U);
   EXPECT_EQ(all[0].id, "hidden");
   EXPECT_EQ(all[0].data, "");
-  EXPECT_EQ(all[0].czxid, hidden.status().czxid);
+  EXPECT_EQ(all[0].czxid, since_3_8_4() ? 0 : hidden.status().czxid);  // those servers hide the stat
 }
 
 TEST_F(Members, a_thousand_members_are_seen) {

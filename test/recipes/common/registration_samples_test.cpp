@@ -10,7 +10,7 @@
 #include "zkrecipes/recipes/service_discovery.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/persistent_node.md, docs/membership.md, docs/broker_registry.md and docs/service_discovery.md: what stands between "// sample x" and "// end".
+// The samples of docs/recipes/persistent_node.md, docs/recipes/membership.md, docs/recipes/broker_registry.md and docs/recipes/service_discovery.md: what stands between "// sample x" and "// end".
 // check_samples.py compares them.
 namespace {
 

@@ -12,11 +12,12 @@
 
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
+#include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/partition_map.hpp"
 #include "zkrecipes/recipes/scheduled_job.hpp"
 #include "zkrecipes/recipes/work_queue.hpp"
-#include "zkrecipes/server.hpp"
+#include "zkrecipes/testing/server_fixture.hpp"
 
 // The loops and the shutdowns that block, and so cannot run in the simulation.
 namespace zkr::testing::run_loops_test {
@@ -37,23 +38,107 @@ void await(const std::stop_token& token) {
   fired.get_future().wait();
 }
 
-struct run_loops : ::testing::Test {
-  client open() {
-    return client::connect(
-               {.hosts = host.connect_string(), .session_timeout = 20s, .close_timeout = 60s, .observer = thrown})
-        .value();
-  }
+struct run_loops : server_fixture<::testing::Test> {
+  run_loops() : server_fixture({.tick_time = 1s}) {}
+  client open() { return connect({.session_timeout = 20s, .close_timeout = 60s, .observer = thrown}); }
   std::string checkpoint(int number) {
     const auto found = zk.get("/g/checkpoints/" + std::to_string(number));
     return found ? found->data : "";
   }
 
-  server host = server::start({.tick_time = 1s}).value();
+  server& host = zookeeper();
   std::shared_ptr<exceptions> thrown = std::make_shared<exceptions>();
   client zk = open();
   std::stop_source stop;
   const call_options until_stop{.stop = stop.get_token()};
 };
+
+TEST_F(run_loops, record_what_the_work_says_whether_or_not_it_has_asked_for_at_risk) {
+  int number = 0;
+  for (const auto said : {work_outcome::done, work_outcome::stopped, work_outcome::failed}) {
+    for (const bool asks : {false, true}) {
+      SCOPED_TRACE(::testing::PrintToString(std::pair(said, asks)));
+      const auto work = [&](grant& mine) {
+        if (asks) (void)mine.at_risk();
+        stop.request_stop();
+        return said;
+      };
+      work_queue queue(zk, {.path = "/q" + std::to_string(++number), .max_attempts = 1});
+      ASSERT_TRUE(queue.put("task"));
+      EXPECT_EQ(code_of(queue.run(work, {.stop = (stop = {}).get_token()})), errc::cancelled);
+      EXPECT_EQ(queue.status().value().stored, said == work_outcome::done ? 0U : 1U);
+      EXPECT_EQ(queue.status().value().dead, said == work_outcome::failed ? 1U : 0U);
+
+      scheduled_job job(zk, {.path = "/j" + std::to_string(number), .schedule = job_schedule::every(1s).value()});
+      EXPECT_EQ(code_of(job.run(work, {.stop = (stop = {}).get_token()})), errc::cancelled);
+      const auto all = job.history().value();
+      const auto own = std::find_if(all.begin(), all.end(), [](const job_record& one) { return one.status >= 0; });
+      ASSERT_NE(own, all.end());
+      EXPECT_EQ(own->outcome, said == work_outcome::done ? job_outcome::succeeded : job_outcome::failed);
+      EXPECT_EQ(own->given_back, said == work_outcome::stopped);
+    }
+  }
+  EXPECT_EQ(thrown->problems, 0);
+}
+
+TEST_F(run_loops, tell_the_observer_if_a_stop_may_have_cut_short_work_that_returns_nothing) {
+  work_queue queue(zk, {.path = "/q"});
+  ASSERT_TRUE(queue.put("task"));
+  EXPECT_EQ(code_of(queue.run([&](claimed_task&) { stop.request_stop(); }, until_stop)), errc::cancelled);
+  EXPECT_EQ(queue.status().value().stored, 0U);
+  EXPECT_EQ(thrown->problems, 1);
+}
+
+TEST_F(run_loops, share_one_deadline_while_the_server_is_silent) {
+  auto own = connect({.observer = thrown});
+  std::atomic<int> working = 0;
+  const auto work = [&](grant& mine) {
+    ++working;
+    await(mine.at_risk());
+  };
+  std::vector<std::jthread> loops;
+  for (const std::string name : {"a", "b", "c"}) {
+    ASSERT_TRUE(work_queue(own, {.path = "/q" + name}).put("task"));
+    loops.emplace_back([&, name](const std::stop_token& end) {
+      (void)work_queue(own, {.path = "/q" + name}).run(work, {.stop = end});
+    });
+    loops.emplace_back([&, name](const std::stop_token& end) {
+      (void)scheduled_job(own, {.path = "/j" + name, .schedule = job_schedule::every(1s).value()})
+          .run(work, {.stop = end});
+    });
+    loops.emplace_back([&, name](const std::stop_token& end) {
+      (void)partition_group(own, {.path = "/g" + name, .id = "a", .count = 1}).run(work, {.stop = end});
+    });
+    loops.emplace_back([&, name](const std::stop_token& end) {
+      (void)leader_election(own, {.path = "/e" + name}).run(work, {.stop = end});
+    });
+  }
+  ASSERT_TRUE(eventually([&] { return working == 12; }));
+  host.pause();
+  const auto began = boot_clock::now();
+  loops.clear();  // stops one after the other
+  own = {};
+  const auto took = (boot_clock::now() - began) / 1ms;
+  RecordProperty("milliseconds", static_cast<int>(took));
+  EXPECT_LT(took, 5000 * time_factor());
+  host.resume();
+}
+
+TEST_F(run_loops, a_drain_does_not_succeed_if_the_partitions_stay_reserved) {
+  partition_group group(zk, {.path = "/g", .id = "a", .count = 1});
+  ASSERT_TRUE(group.join({.on_assigned = [](const partition&) {}}));
+  host.pause();
+  EXPECT_EQ(code_of(group.leave_for_restart(1h, {.timeout = 10ms})), errc::timed_out);
+  host.resume();
+  EXPECT_EQ(code_of(group.drain()), errc::invalid_state);
+}
+
+TEST_F(run_loops, a_finished_run_keeps_its_fencing_token) {
+  auto run = scheduled_job(zk, {.path = "/j", .schedule = job_schedule::every(1s).value()}).start_next().value();
+  const auto token = static_cast<const grant&>(run).fencing_token();
+  ASSERT_TRUE(run.finish(0));
+  EXPECT_EQ(run.fencing_token(), token);
+}
 
 TEST_F(run_loops, a_queue_finishes_a_task_whose_function_returns_and_fails_one_whose_function_throws) {
   work_queue queue(zk, {.path = "/q", .max_attempts = 2, .retry_delay = 0s});

@@ -12,7 +12,7 @@
 #include "zkrecipes/recipes/work_queue.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/server.md, shared_value.md, counter.md, barrier.md, double_barrier.md and change_notifications.md: what
+// The samples of docs/operating/server.md, shared_value.md, counter.md, barrier.md, double_barrier.md and change_notifications.md: what
 // stands between "// sample x" and "// end". check_samples.py compares them.
 namespace {
 
@@ -64,8 +64,11 @@ TEST_F(SmallSamples, queue_worker) {
   zkr::work_queue queue(client, {.path = "/jobs/thumbnails"});
   queue.put("photo-17").value();  // in a producer
 
-  const auto work = [&](zkr::claimed_task& task) { make_thumbnail(task.data()); };  // throws if it fails
-  const auto ended = queue.run(work, {.stop = shutdown});                           // in each worker
+  const auto work = [&](zkr::claimed_task& task) {
+    make_thumbnail(task.data());  // throws if it fails
+    return zkr::work_outcome::done;
+  };
+  const auto ended = queue.run(work, {.stop = shutdown});  // in each worker
   if (ended.error().code() != zkr::errc::cancelled) std::cerr << ended.error().message() << '\n';
   // end
   EXPECT_EQ(queue.status().value().stored, 0U);

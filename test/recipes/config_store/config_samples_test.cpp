@@ -8,7 +8,7 @@
 #include "zkrecipes/recipes/config_store.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/config_store.md: what stands between "// sample x" and "// end".
+// The samples of docs/recipes/config_store.md: what stands between "// sample x" and "// end".
 namespace {
 
 using namespace std::chrono_literals;

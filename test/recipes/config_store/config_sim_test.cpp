@@ -133,7 +133,7 @@ TEST(ConfigStoresInSimulation, a_reply_that_is_lost_with_the_session_is_found_ou
   }
 }
 
-TEST(ConfigStoresInSimulation, a_running_store_does_not_go_back_where_the_servers_have_lost_their_history) {
+TEST(ConfigStoresInSimulation, a_running_store_follows_servers_that_have_lost_their_history) {
   one_store at;
   for (int i = 0; i < 50; ++i) at.zk.async_create("/n-" + std::to_string(i), "", {}, [](const auto&) {});
   for (const std::string value : {"1", "2", "3"}) ASSERT_TRUE(at.publish({{"k", value}}));
@@ -147,9 +147,9 @@ TEST(ConfigStoresInSimulation, a_running_store_does_not_go_back_where_the_server
   ASSERT_TRUE(at.world.run_until([&] { return published; }));
   at.world.run_for(20s);
   ASSERT_EQ(at.zk.session().state, session_state::connected);
-  EXPECT_EQ(at.store.snapshot()->generation, 3U);
-  EXPECT_EQ(std::shared_ptr(at.store.snapshot())->content->at("k"), "3");
-  EXPECT_EQ(std::shared_ptr(at.store.snapshot())->problem.value_or(error(errc::ok)).code(), errc::data_inconsistency);
+  EXPECT_EQ(at.store.snapshot()->generation, 1U);
+  EXPECT_EQ(std::shared_ptr(at.store.snapshot())->content->at("k"), "anew");
+  EXPECT_FALSE(std::shared_ptr(at.store.snapshot())->problem);
 }
 
 // A load that is cut off at any moment of it: another generation is there, and maybe nothing of this one, when it goes on.

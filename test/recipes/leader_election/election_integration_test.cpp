@@ -224,7 +224,8 @@ TEST_F(LeaderElections, observers_are_told_of_every_change) {
   std::vector<std::string> seen;
   auto observation = election(three).observe([&](const leader_change& now) {
     const std::scoped_lock lock(mutex);
-    seen.push_back(now.problem ? "?" : now.leader ? now.leader->id : "-");
+    const auto name = now.problem ? "?" : now.leader ? now.leader->id : "-";
+    if (seen.empty() || seen.back() != name) seen.push_back(name);
   });
   const auto saw = [&](const std::vector<std::string>& all) {
     return eventually([&] {

@@ -7,7 +7,7 @@
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/leader_election.md and docs/claim_election.md: what stands between "// sample x" and "// end".
+// The samples of docs/recipes/leader_election.md and docs/recipes/claim_election.md: what stands between "// sample x" and "// end".
 // check_samples.py compares them.
 namespace {
 

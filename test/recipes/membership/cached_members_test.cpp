@@ -90,8 +90,7 @@ TEST_F(cached_members, a_large_group_has_a_child_watch_only_while_a_member_is_un
   EXPECT_EQ(m.fire("list", watch_event_type::children_changed), lines{list});
   EXPECT_EQ(m.answer(list, listed(ids)), seen_again);
   m.fire("exists", watch_event_type::data_changed, "/g/1000");
-  m.answer("read /g/1000", errc::no_auth);
-  EXPECT_EQ(m.answer("exists /g/1000", errc::no_auth), lines{"list /g watch"});
+  EXPECT_EQ(m.answer("read /g/1000", errc::no_auth).back(), "list /g watch");
 }
 
 TEST_F(cached_members, stay_while_the_connection_is_lost_and_are_compared_afterwards) {

@@ -5,7 +5,7 @@
 #include "zkrecipes/recipes/multi_lock.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/multi_lock.md: what stands between "// sample x" and "// end". check_samples.py compares them.
+// The samples of docs/recipes/multi_lock.md: what stands between "// sample x" and "// end". check_samples.py compares them.
 namespace {
 
 using namespace std::chrono_literals;

@@ -12,7 +12,7 @@
 #include "zkrecipes/recipes/shared_mutex.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/mutex.md and docs/shared_mutex.md: what stands between "// sample x" and "// end". check_samples.py compares them.
+// The samples of docs/recipes/mutex.md and docs/recipes/shared_mutex.md: what stands between "// sample x" and "// end". check_samples.py compares them.
 namespace {
 
 using namespace std::chrono_literals;

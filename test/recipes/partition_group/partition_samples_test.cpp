@@ -10,7 +10,7 @@
 #include "zkrecipes/recipes/partition_map.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/partition_group.md. check_samples.py compares them with the page.
+// The samples of docs/recipes/partition_group.md. check_samples.py compares them with the page.
 namespace partition_samples_test {
 namespace {
 
@@ -43,6 +43,7 @@ TEST_F(partition_samples, member) {
       position = process_batch(owned.number(), position, owned.fencing_token());
       (void)owned.set_checkpoint(position);  // is stored when the partition is released
     }
+    return zkr::work_outcome::stopped;
   };
   const auto ended = group.run(work, {.stop = shutdown});  // hands the partitions over at the end
   if (ended.error().code() != zkr::errc::cancelled) std::cerr << ended.error().message() << '\n';

@@ -6,7 +6,7 @@
 #include "zkrecipes/recipes/semaphore.hpp"
 #include "zkrecipes/server.hpp"
 
-// The samples of docs/semaphore.md: what stands between "// sample x" and "// end". check_samples.py compares them.
+// The samples of docs/recipes/semaphore.md: what stands between "// sample x" and "// end". check_samples.py compares them.
 namespace {
 
 using namespace std::chrono_literals;

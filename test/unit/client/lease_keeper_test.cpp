@@ -231,10 +231,13 @@ TEST(lease_keeper, a_grant_whose_node_is_being_replaced_is_not_checked_until_it_
   EXPECT_EQ(first.path, "/l/n-1") << "whoever has looked at it may go on";
 }
 
-TEST(lease_keeper, a_grant_is_given_at_once_where_more_than_the_warning_is_left) {
-  keeper_in_session at;
-  at.take_at(7990ms);
-  EXPECT_EQ(at.watcher->given, 1);
+TEST(lease_keeper, a_grant_is_given_at_once_if_the_lease_can_be_renewed_before_the_warning) {
+  for (const bool has_recent_request : {false, true}) {
+    keeper_in_session at;
+    if (has_recent_request) at.transaction_at(4s);
+    at.take_at(7500ms);
+    EXPECT_EQ(at.watcher->given, has_recent_request ? 1 : 0);
+  }
 }
 
 TEST(lease_keeper, a_grant_with_little_left_waits_for_one_heartbeat_sent_at_once) {
@@ -248,7 +251,7 @@ TEST(lease_keeper, a_grant_with_little_left_waits_for_one_heartbeat_sent_at_once
   EXPECT_EQ(at.grant->remaining(), 1500ms);
 }
 
-TEST(lease_keeper, a_grant_waits_for_one_renewal_and_takes_what_it_brings) {
+TEST(lease_keeper, a_grant_waits_for_a_second_renewal_if_the_first_leaves_it_at_risk) {
   keeper_in_session at;
   at.transaction_at(500ms);
   at.transaction_at(4s);
@@ -256,8 +259,10 @@ TEST(lease_keeper, a_grant_waits_for_one_renewal_and_takes_what_it_brings) {
   at.keeper.acked({1, at.clock.at, at.clock.at, 1}, false);  // a read renews nothing
   EXPECT_EQ(at.watcher->given, 0);
   EXPECT_TRUE(at.beat());
+  EXPECT_EQ(at.watcher->given, 0);
+  EXPECT_TRUE(at.beat());
   EXPECT_EQ(at.watcher->given, 1);
-  EXPECT_EQ(at.grant->remaining(), 700ms);
+  EXPECT_EQ(at.grant->remaining(), 4200ms);
 }
 
 TEST(lease_keeper, a_grant_with_little_left_sends_nothing_that_would_not_bring_it_on) {

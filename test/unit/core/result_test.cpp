@@ -99,7 +99,12 @@ TEST(result, tells_googletest_why_there_is_no_value) {
                failed_without_value().error().message().c_str());
   EXPECT_TRUE(::testing::AssertionResult(result<int>(1)));
   EXPECT_EQ(::testing::PrintToString(failed()), failed().error().message());
-  EXPECT_EQ(::testing::PrintToString(result<int>(1)), "a value");
+  EXPECT_EQ(::testing::PrintToString(result<int>(1)), "1");
+  EXPECT_EQ(::testing::PrintToString(result<std::string>("x")), "\"x\"");
+  EXPECT_EQ(::testing::PrintToString(failed().error()), failed().error().message());
+  EXPECT_EQ(::testing::PrintToString(errc::no_node), "no_node");
+  EXPECT_EQ(::testing::PrintToString(outcome::unknown), "unknown");
+  EXPECT_EQ(::testing::PrintToString(static_cast<outcome>(7)), "7");
 }
 
 TEST(result, what_it_does_not_have_ends_the_program_with_a_message) {

@@ -4,7 +4,7 @@
 /// The actions that a machine can ask its driver to perform.
 ///
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
-/// docs/own_recipe.md).
+/// docs/recipes/own_recipe.md).
 
 #include <cstdint>
 #include <optional>

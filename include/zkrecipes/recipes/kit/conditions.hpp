@@ -4,7 +4,7 @@
 /// Conditions that keep a write from hitting a znode that has changed or has been replaced.
 ///
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
-/// docs/own_recipe.md).
+/// docs/recipes/own_recipe.md).
 
 #include <cstddef>
 #include <cstdint>

@@ -4,7 +4,7 @@
 /// The events that a driver delivers to a machine.
 ///
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
-/// docs/own_recipe.md).
+/// docs/recipes/own_recipe.md).
 
 #include <cstdint>
 #include <string>

@@ -4,7 +4,7 @@
 /// Building blocks for a recipe's public functions: handlers, timeouts, blocking calls and subscriptions.
 ///
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
-/// docs/own_recipe.md).
+/// docs/recipes/own_recipe.md).
 
 #include <chrono>
 #include <cstdint>
@@ -21,6 +21,7 @@
 
 namespace zkr::detail {
 class gate;
+class relay;
 [[nodiscard]] std::shared_ptr<gate> make_gate();
 void open_gate(gate& which);
 void await_gate(gate& which);
@@ -31,6 +32,28 @@ void report_exception(const operations& client, std::string_view what);
 /// Returns how long the session of a crashed process with this client's options lives on before its companion closes it, or
 /// `std::nullopt` without client_options::close_on_crash.
 [[nodiscard]] time_limit close_on_crash_delay(const operations& client) noexcept;
+/// Passes an error to observer::on_background_error(), or prints it on standard error if the client has no observer.
+void report_loudly(const operations& client, const error& problem);
+/// Returns true if a shutdown has waited long enough for the servers. Call it repeatedly; the first call of any recipe starts
+/// the client's deadline, and a reply resets it.
+[[nodiscard]] bool has_fallen_silent(const operations& client);
+/// Returns true if the servers are known not to have reached this zxid.
+[[nodiscard]] bool is_ahead_of_servers(const operations& client, std::int64_t zxid);
+/// Like grant::async_release(), but `done` does not wait for the client's executor.
+void start_release(const grant& held, handler<void> done);
+/// Returns a handle for steps that call the application, and that a blocking call waits for. They run on the client's executor.
+/// If that does not get to them, they run inside recipes::block_on() of this handle.
+[[nodiscard]] operations on_relay(const operations& client);
+/// Returns null unless the handle comes from on_relay().
+[[nodiscard]] std::shared_ptr<relay> relay_of(const operations& client);
+/// Like await_gate(), and runs the overdue steps of `steps` meanwhile, unless it is null.
+void await_gate(gate& which, relay* steps);
+/// Like operations::watch(), but also reports the problem `connection_loss` for each outage, and the state after it.
+[[nodiscard]] subscription watch_with_outages(const operations& client, std::string path,
+                                              unique_function<void(const node_change&)> handler);
+/// The same for operations::watch_children().
+[[nodiscard]] subscription watch_children_with_outages(const operations& client, std::string path,
+                                                       unique_function<void(const children_change&)> handler);
 }  // namespace zkr::detail
 
 namespace zkr::recipes {
@@ -131,13 +154,14 @@ result<T> block_on(const operations& client, std::string_view what, Start start)
   if (auto why = why_not_block(client, what)) return *std::move(why);
   std::optional<result<T>> outcome;
   auto done = zkr::detail::make_gate();
+  const auto relay = zkr::detail::relay_of(client);
   zkr::detail::start_here([&] {
     start(handler<T>([&outcome, done](result<T> value) {
       outcome.emplace(std::move(value));
       zkr::detail::open_gate(*done);
     }));
   });
-  zkr::detail::await_gate(*done);
+  zkr::detail::await_gate(*done, relay.get());
   return *std::move(outcome);
 }
 

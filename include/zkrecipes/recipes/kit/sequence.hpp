@@ -4,13 +4,15 @@
 /// Parsing and ordering the names of sequential znodes.
 ///
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
-/// docs/own_recipe.md).
+/// docs/recipes/own_recipe.md).
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "zkrecipes/language_check.hpp"
 
 namespace zkr::recipes {
 

@@ -4,7 +4,7 @@
 /// The interface that every recipe's state machine implements.
 ///
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
-/// docs/own_recipe.md).
+/// docs/recipes/own_recipe.md).
 
 #include <any>
 #include <cstdint>

@@ -76,7 +76,6 @@ class config_store_work final : public exploration_work {
     for (auto* const one : all_) one->published = false;
     freshness_.calm();
     read_index();
-    if (restored() && !contents_.empty()) outdated_ = contents_.rbegin()->first;
   }
 
   /// Each has published once more, and sees the last one.
@@ -87,15 +86,8 @@ class config_store_work final : public exploration_work {
     if (!all_.all([](const publisher& one) { return one.published && !one.busy; })) return false;
     read_index();
     const auto last = data_lost() ? newest_ : contents_.rbegin()->first;
-    // docs/config_store.md: after a restore, a reader keeps its configuration until the servers have a later one.
-    if (last <= outdated_) {
-      all_[0].published = false;
-      return false;
-    }
     if (!all_.all([&](const publisher& one) {
           const auto now = one.store.snapshot();
-          // A reader that has followed a recreated store says that the restored one is older, and asks for a restart.
-          if (restored() && now->problem && now->problem->code() == errc::data_inconsistency) return true;
           return one.last == last && now->state == freshness::fresh;
         })) {
       return false;
@@ -215,7 +207,6 @@ class config_store_work final : public exploration_work {
   std::int64_t changed_ = 0;                       ///< The index, at the last look.
   std::map<std::uint64_t, std::string> contents_;  ///< Of each generation.
   std::uint64_t newest_ = 0;                       ///< The last generation in the index.
-  std::uint64_t outdated_ = 0;  ///< The last generation that a reader may have seen before a restore.
 };
 
 }  // namespace

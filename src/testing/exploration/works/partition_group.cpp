@@ -107,7 +107,7 @@ class partition_work final : public exploration_work {
     if (!all_.all([](const partition_worker& one) { return one.joined && one.calls == 0; })) return false;
     auto& first = all_[0];
     if (data_lost() && !world_.find("/g/config")) {
-      first.group.reset();  // docs/partition_group.md: a joining member creates a deleted group again
+      first.group.reset();  // docs/recipes/partition_group.md: a joining member creates a deleted group again
       return false;
     }
     if (!first.routes) first.routes.emplace(first.at.client, "/g").async_start({});

@@ -148,7 +148,11 @@ class job_work final : public exploration_work {
 
   void check_start(const job_host& one) {
     const auto firing = one.run.scheduled();
-    if (confirmed_.contains(firing)) broken("once per firing", "a firing runs again after its success");
+    if (const auto success = confirmed_.find(firing); success != confirmed_.end()) {
+      // Outside the assumptions, a lease can outlive its session, so a host may learn late of an earlier attempt.
+      const bool is_overtaken = where_ != regime::inside && one.run.fencing_token() < success->second;
+      if (!is_overtaken) broken("once per firing", "a firing runs again after its success");
+    }
     // The attempts of misdated runs are forgotten.
     const bool may_repeat = most_ahead_ + usual_job_skew > recipes::job_clock_tolerance;
     if ((!attempts_.emplace(firing, one.run.attempt()).second && !may_repeat) || one.run.attempt() > 3) {

@@ -1,0 +1,23 @@
+// Tests epoll_primary.hpp with GoogleTest and a server in the same process.
+#include "epoll_primary.hpp"
+
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <zkrecipes/testing/server_fixture.hpp>
+
+// sample
+using primary = zkr::testing::server_fixture<testing::Test>;
+
+TEST_F(primary, fails_over_after_a_restart_of_the_server) {
+  std::optional<epoll_primary> first(hosts());
+  while (!first->poll(100)) continue;
+  epoll_primary second(hosts());
+  EXPECT_FALSE(second.poll(100));
+
+  restart_server();
+  EXPECT_TRUE(connect().exists("/example-epoll"));
+  first.reset();
+  while (!second.poll(100)) continue;
+}
+// end

@@ -1,0 +1,56 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <chrono>
+#include <set>
+
+#include "cli/inspect/diagnosis.hpp"
+
+// Checks those premises of a lease that a server's settings show. docs/design/leases.md lists all of them.
+namespace zkr::cli {
+
+void examine_lease_premises(const check_context& context, diagnosis& found) {
+  const auto client = make_client_options(context.with);
+  const auto ms = [](duration span) { return std::chrono::duration<double, std::milli>(span).count(); };
+  std::set<double> ticks;
+  std::set<double> negotiated;
+  for (const auto& one : context.servers) {
+    const auto setting = [&one](std::string_view name) { return value_of(one.configuration, name); };
+    const auto tick = setting("tickTime");
+    if (!tick || one.state.status.role == testing::member_role::standalone) continue;
+    ticks.insert(*tick);
+    if (const auto most = setting("maxSessionTimeout")) negotiated.insert(std::min(*most, ms(client.session_timeout)));
+    if (const auto least = setting("minSessionTimeout"); least && *least < 2 * *tick) {
+      found.warn(one.server.name,
+                 fmt::format("allows sessions of {} ms, which is less than twice its tickTime of {} ms; a lock is "
+                             "unsafe with such a session",
+                             *least, *tick),
+                 "remove minSessionTimeout from zoo.cfg, and lower tickTime if you need short sessions");
+    }
+    if (client.tick_time && ms(*client.tick_time) < *tick) {
+      found.add(one.server.name, "its tickTime is longer than the client option tick_time says, so locks are unsafe",
+                fmt::format("use tick_time={}ms, or remove that option", *tick));
+    }
+    if (const auto limit = *tick * setting("syncLimit").value_or(0);
+        client.follower_timeout && ms(*client.follower_timeout) < limit) {
+      found.add(one.server.name,
+                "its syncLimit x tickTime is longer than the client option follower_timeout says, so locks are unsafe",
+                fmt::format("use follower_timeout={}ms, or remove that option", limit));
+    }
+  }
+  if (ticks.size() > 1) {
+    found.add(
+        "ensemble",
+        fmt::format("the servers differ in tickTime ({} ms), so clients cannot tell which session timeouts are safe",
+                    fmt::join(ticks, " and ")),
+        "set the same tickTime on all servers");
+  }
+  if (negotiated.size() > 1) {
+    found.warn(
+        "ensemble",
+        "the servers differ in maxSessionTimeout, so a reconnect can shorten a session without its client knowing",
+        "set the same maxSessionTimeout on all servers");
+  }
+}
+
+}  // namespace zkr::cli

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "ensemble/ensemble_member.hpp"
+
+namespace zkr::cli {
+
+/// Decides which installation of Apache ZooKeeper each member of a local ensemble runs. A member's file `installation`
+/// names its installation, and its file `last-version` has the version that was last started.
+class member_releases {
+ public:
+  /// @param named  The value of --zookeeper. If it is not empty, it replaces what a member's file says.
+  explicit member_releases(std::string named) : named_(std::move(named)) {}
+
+  /// Checks that the member can run its installation, and changes nothing. A member without a file follows the others.
+  [[nodiscard]] result<void> check(const testing::ensemble_member& one,
+                                   const std::vector<testing::ensemble_member>& all);
+  /// Starts the member and writes its two files. It warns on standard error of a downgrade, and of a release that
+  /// loses writes.
+  [[nodiscard]] result<void> start(const testing::ensemble_member& one,
+                                   const std::vector<testing::ensemble_member>& all);
+
+  [[nodiscard]] static result<void> remember(const testing::ensemble_member& one,
+                                             const testing::apache_installation& chosen);
+
+ private:
+  struct release {
+    testing::apache_installation installation;
+    std::string version;
+    bool has_warned = false;
+  };
+  [[nodiscard]] result<release*> release_of(const testing::ensemble_member& one,
+                                            const std::vector<testing::ensemble_member>& all);
+
+  std::string named_;
+  std::map<std::string, release> by_name_;
+};
+
+}  // namespace zkr::cli

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "client/lease/lease.hpp"
+#include "client/lease/tick_probe.hpp"
+
+namespace zkr::detail {
+
+/// Decides whether the settings allow a lease, and when to probe the servers for that. It does no I/O.
+class lease_premises {
+ public:
+  explicit lease_premises(std::optional<duration> stated_tick) : stated_tick_(stated_tick) {}
+
+  /// Only an ensemble elects a leader, which starts an epoch in the upper half of the zxids.
+  void saw_zxid(std::int64_t zxid) noexcept { may_be_ensemble_ = may_be_ensemble_ || (zxid >> 32U) != 0; }
+  /// For simulated servers whose minimum session timeout is known to be two ticks.
+  void trust_servers() noexcept { trusts_servers_ = true; }
+  /// The servers may have been restarted with other settings.
+  void session_began() noexcept { proven_from_ = duration::max(); }
+  void disconnected() noexcept { failures_ = 0; }
+
+  /// Whether the lease may be extended, and a grant may be given.
+  [[nodiscard]] bool hold(duration timeout) const noexcept;
+  /// Returns the message with which acquisitions fail at present, or an empty string.
+  [[nodiscard]] std::string refusal(const lease& of, time_point now) const;
+
+  /// While hold() is false: returns true if the caller must start a probe now.
+  /// @param is_needed  Whether a grant depends on it. Otherwise, a probe that has failed is not repeated.
+  [[nodiscard]] bool take_probe(time_point now, bool is_needed) noexcept;
+  void probed(duration timeout, const tick_verdict& verdict, time_point now);
+
+ private:
+  const std::optional<duration> stated_tick_;
+  bool may_be_ensemble_ = false;
+  bool trusts_servers_ = false;
+  bool is_probing_ = false;
+  duration proven_from_ = duration::max();  ///< The shortest timeout that a probe has found sound.
+  int failures_ = 0;                        ///< Probes in a row that have not succeeded on this connection.
+  std::string refusal_;                     ///< Applies until `next_probe_`.
+  time_point next_probe_ = time_point::min();
+};
+
+}  // namespace zkr::detail

@@ -1,0 +1,239 @@
+#include "client/lease/tick_probe.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <limits>
+#include <list>
+#include <string>
+#include <vector>
+
+#include "wire/codec.hpp"
+#include "wire/frame.hpp"
+#include "wire/stream.hpp"
+
+namespace zkr::detail {
+namespace {
+
+/// Its timer owns it. Destroying it closes its connections, which drops their handlers.
+class tick_probe : public std::enable_shared_from_this<tick_probe> {
+ public:
+  tick_probe(transport::dialer dial, scheduler& clock, duration timeout, std::optional<duration> tick,
+             unique_function<void(tick_verdict)> done)
+      : dial_(std::move(dial)), clock_(clock), timeout_(timeout), tick_(tick), done_(std::move(done)) {}
+  tick_probe(const tick_probe&) = delete;
+  tick_probe& operator=(const tick_probe&) = delete;
+  ~tick_probe() { close_all(); }
+
+  void start() { tick_ ? ask_mode() : ask_configuration(); }
+
+ private:
+  using kind = tick_verdict::kind;
+  using milliseconds = std::chrono::milliseconds;
+
+  static constexpr duration reply_timeout = std::chrono::seconds(3);
+  /// Two ticks of Apache's sample configuration. Below it, the servers' limits are not trusted as a hint.
+  static constexpr duration usual_minimum = std::chrono::seconds(4);
+  static constexpr int measuring_sessions = 7;
+  static constexpr std::size_t max_reply_bytes = std::size_t{64} << 10U;
+
+  struct connection {
+    std::shared_ptr<wire::stream> stream;
+    std::string received = {};
+    std::function<void(connection&, const wire::connect_reply&)> on_handshake = {};
+    std::function<void(connection&)> on_closed = {};
+  };
+
+  // ---- what the server tells ----
+
+  void ask_configuration() {
+    const auto read = [this](const std::string& text) {
+      constexpr std::string_view key = "\ntickTime=";
+      const auto at = text.find(key);
+      std::int32_t ms = 0;
+      if (at != std::string::npos) std::from_chars(text.data() + at + key.size(), text.data() + text.size(), ms);
+      if (ms > 0) tick_ = milliseconds(ms);
+      if (tick_ && *tick_ <= timeout_ / 2) return finish(kind::sound);
+      ask_mode();
+    };
+    ask("conf", read);
+  }
+
+  void ask_mode() {
+    ask("srvr", [this](const std::string& text) {
+      if (text.find("Mode: standalone") != std::string::npos || text.starts_with("ClickHouse Keeper"))
+        return finish(kind::sound);
+      if (tick_) return finish(kind::too_short);
+      timeout_ < usual_minimum ? measure() : ask_limits();
+    });
+  }
+
+  /// By default, the limits are 2 and 20 ticks.
+  void ask_limits() {
+    negotiate(1, [this](duration least) {
+      if (least >= usual_minimum) return finish(kind::sound);
+      negotiate(std::numeric_limits<std::int32_t>::max(),
+                [this](duration most) { most <= 10 * timeout_ ? finish(kind::sound) : measure(); });
+    });
+  }
+
+  // ---- the measurement: sessions expire only at multiples of the tick ----
+
+  void measure() {
+    measured_since_ = clock_.now();
+    measure_step(0);
+  }
+
+  void measure_step(int step) {
+    const auto interval = timeout_ / 8;
+    const auto due = measured_since_ + step * interval;
+    if (clock_.now() > due + interval)
+      return finish(kind::unknown);  // this process was paused, so its times mean nothing
+    if (step < measuring_sessions) open_silent_session();
+    // With a tick of T/2, the last session expires at most 3/4 T after its own timeout.
+    if (due > measured_since_ + shortest_timeout_.value_or(timeout_) + 2 * timeout_)
+      return finish(undisturbed_sessions_ == measuring_sessions ? kind::too_short : kind::unknown);
+    set_timer(due + interval, [this, step] { measure_step(step + 1); });
+  }
+
+  void open_silent_session() {
+    handshake(1).on_handshake = [this](connection& on, const wire::connect_reply& session) {
+      if (session.timeout_ms <= 0) return;
+      ++undisturbed_sessions_;
+      shortest_timeout_ = std::min<duration>(milliseconds(session.timeout_ms), timeout_);
+      on.on_closed = [this, id = session.session_id, password = std::string(session.password)](connection&) {
+        --undisturbed_sessions_;
+        // A server also closes a connection that is merely idle.
+        handshake(1, id, password).on_handshake = [this, at = clock_.now()](connection&,
+                                                                            const wire::connect_reply& again) {
+          if (again.timeout_ms > 0) return;
+          ++undisturbed_sessions_;
+          note_expiry(at);
+        };
+      };
+    };
+  }
+
+  /// Some multiple of every tick up to T/2 lies between T/4 and T/2, and no multiple of a longer tick does.
+  void note_expiry(time_point at) {
+    const bool fits = std::any_of(expiries_.begin(), expiries_.end(), [&](time_point other) {
+      const auto apart = std::chrono::abs(at - other);
+      return apart >= timeout_ / 5 && apart <= timeout_ * 9 / 16;  // allows for jitter and a fast clock
+    });
+    expiries_.push_back(at);
+    if (fits) finish(kind::sound);
+  }
+
+  // ---- connections ----
+
+  /// The text is empty if the server does not reply.
+  void ask(const char* command, const std::function<void(const std::string&)>& then) {
+    auto& on = connect(command);
+    on.on_closed = [then](connection& closed) { then(closed.received); };
+    set_timer(clock_.now() + reply_timeout, [&on] { end(on); });
+  }
+
+  /// Opens a session and closes it.
+  void negotiate(std::int32_t requested_ms, std::function<void(duration)> then) {
+    auto& first = handshake(requested_ms);
+    first.on_closed = [this](connection&) { finish(kind::unknown); };
+    first.on_handshake = [then = std::move(then)](connection& on, const wire::connect_reply& session) {
+      if (session.timeout_ms <= 0) return;
+      std::string request;
+      wire::append_request_frame(request, 1, wire::close_session_request{});
+      (void)on.stream->write(request);
+      on.on_closed = [then, timeout = milliseconds(session.timeout_ms)](connection&) { then(timeout); };
+    };
+    set_timer(clock_.now() + reply_timeout, [&first] { end(first); });
+  }
+
+  connection& handshake(std::int32_t timeout_ms, std::int64_t id = 0,
+                        const std::string& password = std::string(16, '\0')) {
+    std::string request;
+    wire::append_connect_request_frame(
+        request, {.timeout_ms = timeout_ms, .session_id = id, .password = password, .read_only = false});
+    return connect(std::move(request));
+  }
+
+  connection& connect(std::string request) {
+    auto& on = connections_.emplace_back(connection{dial_()});
+    send(on, std::move(request));
+    return on;
+  }
+
+  void send(connection& on, std::string rest) {
+    on.stream->when_writable([weak = weak_from_this(), &on, rest = std::move(rest)] {
+      const auto self = weak.lock();
+      if (!self) return;
+      const auto sent = on.stream->write(rest);
+      sent.over || sent.bytes == rest.size() ? self->receive(on) : self->send(on, rest.substr(sent.bytes));
+    });
+  }
+
+  void receive(connection& on) {
+    std::array<char, 1024> buffer{};
+    wire::stream::progress got;
+    do {
+      got = on.stream->read(buffer.data(), buffer.size());
+      on.received.append(buffer.data(), got.bytes);
+      got.over = got.over || on.received.size() > max_reply_bytes;
+    } while (got.bytes > 0 && !got.over);
+    if (const auto first = wire::split_frame(on.received, max_reply_bytes);
+        on.on_handshake && first.status == wire::frame_status::complete) {
+      const auto then = std::exchange(on.on_handshake, nullptr);
+      if (const auto reply = wire::decode_connect_reply(first.frame)) then(on, *reply);
+    }
+    if (!done_) return;
+    if (got.over) return end(on);
+    on.stream->when_readable([weak = weak_from_this(), &on] {
+      if (const auto self = weak.lock()) self->receive(on);
+    });
+  }
+
+  static void end(connection& on) {
+    on.stream->close();
+    if (const auto then = std::exchange(on.on_closed, nullptr)) then(on);
+  }
+
+  void close_all() {
+    for (auto& one : connections_) one.stream->close();
+  }
+
+  void set_timer(time_point at, unique_function<void()> work) {
+    clock_.cancel(std::exchange(
+        timer_, clock_.schedule(at, [self = shared_from_this(), number = ++timers_, work = std::move(work)]() mutable {
+          if (self->done_ && self->timers_ == number) work();
+        })));
+  }
+
+  void finish(kind verdict) {
+    close_all();
+    clock_.cancel(timer_);
+    std::exchange(done_, nullptr)({verdict, tick_});
+  }
+
+  const transport::dialer dial_;
+  scheduler& clock_;
+  const duration timeout_;
+  std::optional<duration> tick_;
+  unique_function<void(tick_verdict)> done_;
+  std::list<connection> connections_;
+  scheduler::timer timer_ = 0;
+  int timers_ = 0;
+
+  time_point measured_since_;
+  std::optional<duration> shortest_timeout_;
+  int undisturbed_sessions_ = 0;
+  std::vector<time_point> expiries_;
+};
+
+}  // namespace
+
+void probe_tick(transport::dialer dial, scheduler& clock, duration session_timeout, std::optional<duration> stated_tick,
+                unique_function<void(tick_verdict)> done) {
+  if (!dial) return clock.post([done = std::move(done)]() mutable { done({}); });
+  clock.post([probe = std::make_shared<tick_probe>(std::move(dial), clock, session_timeout, stated_tick,
+                                                   std::move(done))] { probe->start(); });
+}
+
+}  // namespace zkr::detail

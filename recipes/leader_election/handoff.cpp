@@ -7,7 +7,6 @@
 #include "recipes/leader_election/leader_election_machine.hpp"
 #include "recipes/leader_election/ranked_machine.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/turn.hpp"
 
@@ -67,12 +66,8 @@ void fail_back(const operations& client, const leader_election_options& options,
 void start_ranked_campaign(const operations& client, const leader_election_options& options, handler<leadership> done,
                            call_options wait) {
   std::stop_source yield;
-  auto make = [asked = yield.get_token(), grace = options.handoff_grace, id = options.id](verdict end) {
-    leadership won(zkr::detail::make_yielding(std::move(end.held), asked, grace));
-    // The znode's version shows observers that this candidate has not stepped aside.
-    if (announces_itself(node_name(won.path())))
-      zkr::detail::async_set_payload(won, id, {}, {.timeout = duration::max()});
-    return won;
+  auto make = [asked = yield.get_token(), grace = options.handoff_grace](verdict end) {
+    return leadership(zkr::detail::make_yielding(std::move(end.held), asked, grace));
   };
   auto notice = [client, options, yield](const emit& what) mutable {
     if (what.number == ranked_machine::notice_yield) yield.request_stop();

@@ -20,7 +20,8 @@ bool may_step_aside(const std::vector<contender>& queue) {
 
 }  // namespace
 
-subscription leader_observation::begin(operations client, std::string directory, std::vector<std::string> markers,
+subscription leader_observation::begin(const operations& client, std::string directory,
+                                       std::vector<std::string> markers,
                                        unique_function<void(const leader_change&)> handler) {
   const auto self = std::make_shared<leader_observation>(client, directory, std::move(markers), std::move(handler));
   // The subscriber's handle owns this object through its gate; end() undoes that circle.

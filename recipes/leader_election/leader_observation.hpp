@@ -16,7 +16,8 @@ namespace zkr::recipes {
 /// first of them. Reports differences only.
 class leader_observation : public std::enable_shared_from_this<leader_observation> {
  public:
-  [[nodiscard]] static subscription begin(operations client, std::string directory, std::vector<std::string> markers,
+  [[nodiscard]] static subscription begin(const operations& client, std::string directory,
+                                          std::vector<std::string> markers,
                                           unique_function<void(const leader_change&)> handler);
 
   leader_observation(operations client, std::string directory, std::vector<std::string> markers,

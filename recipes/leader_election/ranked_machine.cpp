@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/leader_election/leader_election_machine.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -65,6 +66,29 @@ bool ranked_machine::steps_aside(const std::vector<contender>& turns, std::size_
     if (own == 0 && *priority > priority_) return true;
   }
   return false;
+}
+
+// ---- showing observers that this candidate has not stepped aside -----------------------------------------------------
+
+void ranked_machine::on_grant_given() {
+  answer_as_leader();
+  confirm();
+}
+
+void ranked_machine::confirm() {
+  if (has_confirmed_ || !holds_grant() || !own_ || !announces_itself(node_name(own_->path))) return;
+  ask_lasting(list_children{path(), true}, &ranked_machine::on_listed_as_leader, &ranked_machine::confirm);
+}
+
+/// A write would use up the watch of a Curator candidate directly behind ours, and that candidate would never lead.
+void ranked_machine::on_listed_as_leader(settled<child_list> children) {
+  if (!children || has_confirmed_ || !holds_grant() || !own_) return;
+  const auto turns = sort_contenders(children->names, settings().markers).ordered;
+  if (turns.size() < 2 || !is_own(turns[0].name) || !priority_in(turns[1].name)) return;
+  transaction writes;
+  writes.check(join_path(path(), turns[1].name), any_version).set(own_->path, settings().id, 0);
+  ask_lasting(commit{std::move(writes)},
+              [this](settled<committed> written) { has_confirmed_ = written || written.is(errc::bad_version); });
 }
 
 // ---- handoff requests -----------------------------------------------------------------------------------------------

@@ -23,12 +23,15 @@ class ranked_machine final : public queue_machine {
   [[nodiscard]] std::string own_uuid() const override { return announcing_uuid(); }
   void begin() override;
   void take_turn(const std::vector<contender>& turns) override;
-  void on_grant_given() override { answer_as_leader(); }
+  void on_grant_given() override;
   void on_session_over() override;
   void on_reconnected() override;
 
   [[nodiscard]] bool steps_aside(const std::vector<contender>& turns, std::size_t own) const;
   [[nodiscard]] bool is_own(const std::string& name) const;
+
+  void confirm();
+  void on_listed_as_leader(settled<child_list> children);
 
   void follow_request();
   void on_request_stat(settled<stat_t> found);
@@ -50,6 +53,7 @@ class ranked_machine final : public queue_machine {
   std::string stable_leader_;     // the leader's name when the stable period began
   tag stable_timer_ = 0;
   duration retry_pause_{};  // lengthens the stable period after a failed attempt behind the same leader
+  bool has_confirmed_ = false;
   bool is_stable_ = false;
   bool reported_blocker_ = false;
 };

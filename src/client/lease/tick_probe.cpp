@@ -34,7 +34,7 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
   static constexpr duration reply_timeout = std::chrono::seconds(3);
   /// Two ticks of Apache's sample configuration. Below it, the servers' limits are not trusted as a hint.
   static constexpr duration usual_minimum = std::chrono::seconds(4);
-  static constexpr int measuring_sessions = 7;
+  static constexpr int measuring_sessions = 9;
   static constexpr std::size_t max_reply_bytes = std::size_t{64} << 10U;
 
   struct connection {
@@ -97,15 +97,17 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
   }
 
   void open_silent_session() {
-    handshake(1).on_handshake = [this](connection& on, const wire::connect_reply& session) {
+    const auto opened = clock_.now();
+    handshake(1).on_handshake = [this, opened](connection& on, const wire::connect_reply& session) {
       if (session.timeout_ms <= 0) return;
       ++undisturbed_sessions_;
       shortest_timeout_ = std::min<duration>(milliseconds(session.timeout_ms), timeout_);
-      on.on_closed = [this, id = session.session_id, password = std::string(session.password)](connection&) {
+      on.on_closed = [this, due = opened + milliseconds(session.timeout_ms), id = session.session_id,
+                      password = std::string(session.password)](connection&) {
         --undisturbed_sessions_;
         // A server also closes a connection that is merely idle.
-        handshake(1, id, password).on_handshake = [this, at = clock_.now()](connection&,
-                                                                            const wire::connect_reply& again) {
+        handshake(1, id, password).on_handshake = [this, at = observed_expiry{due, clock_.now()}](
+                                                      connection&, const wire::connect_reply& again) {
           if (again.timeout_ms > 0) return;
           ++undisturbed_sessions_;
           note_expiry(at);
@@ -114,11 +116,9 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
     };
   }
 
-  /// Some multiple of every tick up to T/2 lies between T/4 and T/2, and no multiple of a longer tick does.
-  void note_expiry(time_point at) {
-    const bool fits = std::any_of(expiries_.begin(), expiries_.end(), [&](time_point other) {
-      const auto apart = std::chrono::abs(at - other);
-      return apart >= timeout_ / 5 && apart <= timeout_ * 9 / 16;  // allows for jitter and a fast clock
+  void note_expiry(observed_expiry at) {
+    const bool fits = std::any_of(expiries_.begin(), expiries_.end(), [&](observed_expiry other) {
+      return shows_short_tick(other, at, timeout_) || shows_short_tick(at, other, timeout_);
     });
     expiries_.push_back(at);
     if (fits) finish(kind::sound);
@@ -224,10 +224,18 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
   time_point measured_since_;
   std::optional<duration> shortest_timeout_;
   int undisturbed_sessions_ = 0;
-  std::vector<time_point> expiries_;
+  std::vector<observed_expiry> expiries_;
 };
 
 }  // namespace
+
+bool shows_short_tick(observed_expiry first, observed_expiry second, duration session_timeout) noexcept {
+  // Whatever the delays, these are different ticks, and less than T apart.
+  if (second.due <= first.seen || second.seen - first.due >= session_timeout) return false;
+  // Some multiple of every tick up to T/2 lies between T/4 and T/2. The limits allow for jitter and a fast clock.
+  const auto apart = second.seen - first.seen;
+  return apart >= session_timeout / 5 && apart <= session_timeout * 9 / 16;
+}
 
 void probe_tick(transport::dialer dial, scheduler& clock, duration session_timeout, std::optional<duration> stated_tick,
                 unique_function<void(tick_verdict)> done) {

@@ -12,7 +12,16 @@ struct tick_verdict {
   std::optional<duration> tick = std::nullopt;  ///< The servers' tickTime, if it is known.
 };
 
-/// Finds that out on further connections to the client's server. docs/design/leases.md explains the steps.
+/// An idle session has expired at a tick between these two times.
+struct observed_expiry {
+  time_point due;   ///< The start of its handshake plus its timeout.
+  time_point seen;  ///< When the client saw its connection close.
+};
+
+/// Whether two expiries show that the session timeout is at least two ticks.
+[[nodiscard]] bool shows_short_tick(observed_expiry first, observed_expiry second, duration session_timeout) noexcept;
+
+/// Finds the verdict on further connections to the client's server. docs/design/leases.md explains the steps.
 ///
 /// @param stated_tick  The client's option `tick_time`.
 /// @param done         Is called once, on the thread of `clock`.

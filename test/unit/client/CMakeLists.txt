@@ -14,6 +14,7 @@ zkr_add_test(
   session_ticket_test.cpp
   stall_rule_test.cpp
   strand_test.cpp
+  tick_probe_test.cpp
   turn_test.cpp
   watch_table_test.cpp
   request_rules_test.cpp

@@ -37,6 +37,7 @@ class category final : public std::error_category {
 }  // namespace
 
 const std::error_category& error_category() noexcept {
+  // NOLINTNEXTLINE(bugprone-unhandled-exception-at-new): no error can be reported without the category
   static const auto* const only = new category;  // The destructors of global objects may use it.
   return *only;
 }

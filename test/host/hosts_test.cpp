@@ -20,7 +20,7 @@
 namespace zkr::testing::hosts_test {
 
 using namespace std::chrono_literals;
-using zkr::PrintTo;
+using zkr::PrintTo;  // NOLINT(misc-unused-using-decls): GoogleTest finds it for the enums below
 
 enum class loop_kind { library_thread, asio_loop, epoll_loop, not_started, stopped };
 enum class ends_first { objects, client };

@@ -3,6 +3,7 @@ target_sources(
   PRIVATE
     cron_fields.cpp
     host_zone.cpp
+    job_actions.cpp
     job_clocks.cpp
     job_history.cpp
     job_machines.cpp

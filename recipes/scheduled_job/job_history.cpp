@@ -13,12 +13,18 @@ namespace {
 
 constexpr std::array<std::string_view, 7> job_outcome_names{"running",     "succeeded", "failed",    "timed_out",
                                                             "interrupted", "missed",    "registered"};
+constexpr std::array<std::string_view, 4> job_action_names{"none", "pause", "resume", "retry"};
 
 }  // namespace
 
 std::string_view to_string(job_outcome outcome) noexcept {
   const auto index = static_cast<std::size_t>(outcome);
   return index < job_outcome_names.size() ? job_outcome_names[index] : "unknown";
+}
+
+std::string_view to_string(job_action action) noexcept {
+  const auto index = static_cast<std::size_t>(action);
+  return index < job_action_names.size() ? job_action_names[index] : "unknown";
 }
 
 namespace recipes {
@@ -71,10 +77,14 @@ std::optional<job_record> parse_job_record(const nlohmann::json& entry) {
   const auto status = job_number(entry, "status", std::numeric_limits<int>::max());
   if (!id || !scheduled || !started || !took || !status) return std::nullopt;
   const auto outcome = job_outcome_of(static_cast<int>(*status), job_string(entry, "outcome").value_or(""));
+  const auto* const named =
+      std::find(job_action_names.begin(), job_action_names.end(), job_string(entry, "action").value_or(""));
+  const auto action =
+      named == job_action_names.end() ? job_action::none : static_cast<job_action>(named - job_action_names.begin());
   return job_record{.id = *id,
                     .outcome = outcome,
                     .scheduled = *scheduled,
-                    .first_missed = outcome == job_outcome::missed
+                    .first_missed = outcome == job_outcome::missed || action == job_action::retry
                                         ? job_instant(entry, "first_missed_ms").value_or(*scheduled)
                                         : job_time(),
                     .started = *started,
@@ -84,7 +94,8 @@ std::optional<job_record> parse_job_record(const nlohmann::json& entry) {
                     .schedule = job_string(entry, "schedule").value_or(""),
                     .misdated = job_flag(entry, "misdated"),
                     .dated_by_server = job_flag(entry, "dated_by_server"),
-                    .given_back = job_flag(entry, "given_back")};
+                    .given_back = job_flag(entry, "given_back"),
+                    .action = action};
 }
 
 /// The first entry also holds what applies to the whole history.
@@ -191,7 +202,9 @@ std::string job_history_text(const job_history& history) {
     entry["took_ms"] = one.took.count();
     entry["status"] = one.status;
     entry["outcome"] = std::string(to_string(one.outcome));
-    if (one.outcome == job_outcome::missed) entry["first_missed_ms"] = one.first_missed.time_since_epoch().count();
+    if (one.action != job_action::none) entry["action"] = std::string(to_string(one.action));
+    if (one.outcome == job_outcome::missed || one.action == job_action::retry)
+      entry["first_missed_ms"] = one.first_missed.time_since_epoch().count();
     if (one.fencing_token != 0) entry["fencing_token"] = one.fencing_token;
     if (!one.schedule.empty()) entry["schedule"] = one.schedule;
     if (one.misdated) entry["misdated"] = true;

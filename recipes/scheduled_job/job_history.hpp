@@ -19,6 +19,8 @@ inline constexpr int timed_out = 124;  ///< As with timeout(1).
 }  // namespace job_status
 
 inline constexpr std::size_t job_records_kept = 100;
+/// Keeps a history of 100 entries far below the limit of a znode's size.
+inline constexpr std::size_t longest_job_id = 1024;
 inline constexpr std::string_view job_history_suffix = "-runs";
 
 /// The firings from `first` to `last`, both included.

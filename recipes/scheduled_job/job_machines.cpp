@@ -12,7 +12,8 @@ job_update_machine::job_update_machine(settings with)
 void job_update_machine::begin() {
   if (!with_.read_clock) return read_history();
   enter("reading_clock");
-  const auto probe = join_path(with_.path, "clock-" + uuid());
+  // The lock's directory exists only while it has contenders.
+  const auto probe = join_path(with_.fence.operations().empty() ? path() : with_.path, "clock-" + uuid());
   auto writes = with_.fence;
   writes.create_with_stat(probe).remove(probe);
   ask(commit{std::move(writes)}, [this, take = with_.read_clock()](settled<committed> results) {
@@ -23,6 +24,7 @@ void job_update_machine::begin() {
 }
 
 void job_update_machine::on_session_over() {
+  if (with_.fence.operations().empty()) return settled_machine::on_session_over();
   const auto lost = own_error(errc::ownership_lost, "the session ended, and with it the job's lock");
   fail(written_.empty() ? lost : interruption(lost.code(), lost.detail()));
 }
@@ -66,10 +68,13 @@ void job_update_machine::on_written(settled<committed> written) {
 
 void job_read_machine::begin() {
   enter("reading");
-  ask(read_node{path()}, [this](settled<node> found) {
-    if (!found && !found.is(errc::no_node)) return fail(found.error());
-    succeed({.what = 1, .text = found ? found->data : "[]"});
-  });
+  if (!until_) return ask(read_node{path()}, &job_read_machine::on_history);
+  ask(read_node{path(), true}, &job_read_machine::on_history, &job_read_machine::begin);
+}
+
+void job_read_machine::on_history(settled<node> found) {
+  if (!found && !found.is(errc::no_node)) return fail(found.error());
+  if (!found || !until_ || until_(found->data)) succeed({.what = 1, .text = found ? found->data : "[]"});
 }
 
 }  // namespace zkr::recipes

@@ -16,12 +16,12 @@ class job_update_machine final : public settled_machine {
  public:
   struct settings {
     std::string path;   ///< The job's path.
-    transaction fence;  ///< Contains only the `only_while` of the lock.
+    transaction fence;  ///< Contains only the `only_while` of the lock. It is empty for an operator's request.
     acl_list acl = {};  ///< For the history, if it has to be created.
     /// If it is set, the machine first reads the server's clock. It calls this function before it asks, and the
     /// function that this returns with the answer.
     std::function<std::function<void(job_time)>()> read_clock = {};
-    std::function<job_history(job_history)> change = {};  ///< Called once.
+    std::function<job_history(job_history)> change = {};  ///< Called again after a conflict.
   };
 
   explicit job_update_machine(settings with);
@@ -40,10 +40,15 @@ class job_update_machine final : public settled_machine {
 /// Reads the history. Its verdict has the data, or "[]" if there is no history.
 class job_read_machine final : public settled_machine {
  public:
-  explicit job_read_machine(const std::string& job) : settled_machine("scheduled_job", job_history_path(job)) {}
+  /// @param until  If it is set, the machine watches the history until its data satisfies this.
+  explicit job_read_machine(const std::string& job, std::function<bool(std::string_view)> until = {})
+      : settled_machine("scheduled_job", job_history_path(job)), until_(std::move(until)) {}
 
  private:
   void begin() override;
+  void on_history(settled<node> found);
+
+  const std::function<bool(std::string_view)> until_;
 };
 
 }  // namespace zkr::recipes

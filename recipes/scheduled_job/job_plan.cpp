@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "recipes/scheduled_job/job_actions.hpp"
+
 namespace zkr::recipes {
 namespace {
 
@@ -30,7 +32,10 @@ class job_planner {
       if (one.outcome == job_outcome::running) one.outcome = job_outcome::interrupted;
     }
     choose_clock();
-    if (check_dates()) {
+    if (!check_dates() || current_pause(records()) != nullptr) return std::move(plan_);
+    if (const auto again = pending_retry(records())) {
+      start(*again, attempts_of(*again), true);
+    } else {
       const auto period = schedule_.approximate_period();
       period ? plan_period(*period) : plan_firings();
     }
@@ -177,7 +182,8 @@ class job_planner {
       return record_new_schedule(successes.front()->scheduled);
     }
     // A call that soon follows a failed run repeats its firing.
-    const auto last = std::find_if(records().begin(), records().end(), [](const auto& one) { return !one.misdated; });
+    const auto last = std::find_if(records().begin(), records().end(),
+                                   [](const auto& one) { return !one.misdated && one.action == job_action::none; });
     const bool repeats = last != records().end() && is_unsuccessful_run(*last) && !last->schedule.empty() &&
                          called_ - last->scheduled < period / 2;
     const auto firing = repeats ? last->scheduled : called_;
@@ -215,7 +221,9 @@ class job_planner {
   void pass_over(job_time last) {
     add(job_outcome::registered, job_status::registered, last);
     // Hosts that disagree must not push the runs out of the history.
-    if (records().size() > 2 && records()[1].outcome == job_outcome::registered) records().erase(records().begin() + 1);
+    if (records().size() > 2 && records()[1].outcome == job_outcome::registered &&
+        records()[1].action == job_action::none)
+      records().erase(records().begin() + 1);
   }
 
   /// The unsuccessful runs of a firing, the newest first.
@@ -259,8 +267,9 @@ class job_planner {
     return !is_of_another(tried.front()) && tried.front()->id == options_.id ? full : full / 2;
   }
 
-  void start(job_time firing, const std::vector<const job_record*>& tried) {
-    if (const auto left = tried.empty() ? std::chrono::milliseconds() : until_retry(firing, tried); left.count() > 0) {
+  void start(job_time firing, const std::vector<const job_record*>& tried, bool is_requested = false) {
+    const bool starts_at_once = tried.empty() || (is_requested && !tried.front()->given_back);
+    if (const auto left = starts_at_once ? std::chrono::milliseconds() : until_retry(firing, tried); left.count() > 0) {
       plan_.sleep = std::min(plan_.sleep, left);
       return;
     }

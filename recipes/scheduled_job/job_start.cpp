@@ -7,6 +7,7 @@
 
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/queue/acquisitions.hpp"
+#include "recipes/scheduled_job/job_actions.hpp"
 #include "recipes/scheduled_job/job_machines.hpp"
 #include "recipes/scheduled_job/job_plan.hpp"
 #include "zkrecipes/path.hpp"
@@ -19,8 +20,6 @@ namespace {
 
 /// A sleeping host takes a smaller difference between its wall clock and its monotonic clock for noise.
 constexpr std::chrono::milliseconds smallest_clock_step{500};
-/// Keeps a history of 100 entries far below the limit of a znode's size.
-constexpr std::size_t longest_job_id = 1024;
 /// The attempts are counted in the history, so they have to fit into it.
 constexpr std::int32_t most_job_attempts = 50;
 
@@ -49,6 +48,13 @@ std::optional<error> why_no_job(const scheduled_job_options& options, job_wait h
     return invalid("max_clock_skew: must be positive or unset");
   }
   return std::nullopt;
+}
+
+job_history without_run(job_history history, std::int64_t token) {
+  std::erase_if(history.records, [token](const job_record& one) {
+    return one.fencing_token == token && one.outcome == job_outcome::running;
+  });
+  return history;
 }
 
 /// One call of start_job(): lock, plan, and either hand out the run or unlock and sleep. One step is pending at a time,
@@ -144,6 +150,8 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
   }
 
   job_history plan(job_history history) {
+    // After a lost reply, an operator's request may lie on top of our own entry.
+    history = without_run(std::move(history), lock_.fencing_token());
     compare_clocks();
     note_failure(history.records);
     plan_ = plan_job(std::move(history), options_,
@@ -168,7 +176,27 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
     (void)held.release();
     if (!stored && stored.error().code() != errc::ownership_lost) return done_(stored.error());
     if (!stored || plan_.attempt > 0) return lock();
-    how_ == job_wait::for_firing ? sleep() : done_(std::optional<job_run>());
+    if (how_ != job_wait::for_firing) return done_(std::optional<job_run>());
+    await_action();
+    sleep();
+  }
+
+  /// An operator can make a run due only if the job is paused or has failed, so a healthy job needs no watch.
+  void await_action() {
+    awake_ = {};
+    if (current_pause(plan_.history.records) == nullptr && !failed_firing(plan_.history)) return;
+    const auto actions = [](job_history history) {
+      std::erase_if(history.records, [](const job_record& one) { return one.action == job_action::none; });
+      return std::move(history.records);
+    };
+    const auto has_news = [actions, known = actions(plan_.history)](std::string_view text) {
+      return actions(parse_job_history(text).value_or(job_history())) != known;
+    };
+    handler<void> then = [awake = awake_](const result<void>& read) mutable {
+      if (read) awake.request_stop();
+    };
+    run_machine(client_, std::make_unique<job_read_machine>(options_.path, has_news), std::move(then),
+                {.stop = awake_.get_token()});
   }
 
   /// A call reports each finding once. A clock that it has named stays the wrong one until the clocks agree.
@@ -180,13 +208,10 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
 
   /// The call has ended while its entry was being written. No run takes place, so the entry must not cost an attempt.
   void withdraw_run(held_lock held) {
-    const auto without_run = [token = held.fencing_token()](job_history history) {
-      std::erase_if(history.records, [token](const job_record& one) {
-        return one.fencing_token == token && one.outcome == job_outcome::running;
-      });
-      return history;
+    const auto change = [token = held.fencing_token()](job_history history) {
+      return without_run(std::move(history), token);
     };
-    job_update_machine::settings update{.path = options_.path, .fence = fence_, .change = without_run};
+    job_update_machine::settings update{.path = options_.path, .fence = fence_, .change = change};
     handler<void> then = [held = std::move(held), open = keep_open(client_)](const result<void>& /*stored*/) mutable {
       (void)held.release();
     };
@@ -217,8 +242,10 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
     const auto interval =
         std::clamp<duration>(client_.session().timeout / 20, std::chrono::seconds(1), std::chrono::minutes(15));
     auto then = [self = shared_from_this(), is_last = left <= interval](const result<void>& slept) {
-      if (!slept) return self->done_(error(slept.error().code(), "scheduled_job", self->options_.path));
-      is_last || self->was_clock_set() || self->has_reconnected() ? self->lock() : self->sleep();
+      const bool wakes = is_last || self->awake_.stop_requested();
+      if (slept && !wakes && !self->was_clock_set() && !self->has_reconnected()) return self->sleep();
+      self->awake_.request_stop();
+      slept ? self->lock() : self->done_(error(slept.error().code(), "scheduled_job", self->options_.path));
     };
     zkr::detail::start_wait(client_, std::clamp<duration>(left, std::chrono::milliseconds(1), interval),
                             std::move(then), remaining());
@@ -261,7 +288,8 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
   run_key failure_;  // the newest unsuccessful run
   time_point failure_seen_at_ = called_;
   job_plan plan_;
-  session_info read_in_;  // when the history was read
+  std::stop_source awake_;  // ends both the sleep and the wait for an operator
+  session_info read_in_;    // when the history was read
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/common/unhandled.hpp"
 #include "recipes/common/work_loop.hpp"
+#include "recipes/scheduled_job/job_actions.hpp"
 #include "recipes/scheduled_job/job_machines.hpp"
 #include "recipes/scheduled_job/job_start.hpp"
 #include "zkrecipes/path.hpp"
@@ -219,6 +220,39 @@ result<std::vector<job_record>> scheduled_job::history(call_options wait) {
 
 void scheduled_job::async_history(handler<std::vector<job_record>> done, call_options wait) {
   read_job_records(client_, options_.path, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+}
+
+result<void> scheduled_job::pause(call_options wait) {
+  return recipes::block_on<void>(client_, job_recipe_name, [&](handler<void> done) {
+    recipes::request_action(client_, options_, job_action::pause, std::move(done), std::move(wait));
+  });
+}
+
+void scheduled_job::async_pause(handler<void> done, call_options wait) {
+  recipes::request_action(client_, options_, job_action::pause, recipes::answer_or_report(client_, std::move(done)),
+                          std::move(wait));
+}
+
+result<void> scheduled_job::resume(call_options wait) {
+  return recipes::block_on<void>(client_, job_recipe_name, [&](handler<void> done) {
+    recipes::request_action(client_, options_, job_action::resume, std::move(done), std::move(wait));
+  });
+}
+
+void scheduled_job::async_resume(handler<void> done, call_options wait) {
+  recipes::request_action(client_, options_, job_action::resume, recipes::answer_or_report(client_, std::move(done)),
+                          std::move(wait));
+}
+
+result<void> scheduled_job::retry(call_options wait) {
+  return recipes::block_on<void>(client_, job_recipe_name, [&](handler<void> done) {
+    recipes::request_action(client_, options_, job_action::retry, std::move(done), std::move(wait));
+  });
+}
+
+void scheduled_job::async_retry(handler<void> done, call_options wait) {
+  recipes::request_action(client_, options_, job_action::retry, recipes::answer_or_report(client_, std::move(done)),
+                          std::move(wait));
 }
 
 }  // namespace zkr

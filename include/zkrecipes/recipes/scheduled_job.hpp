@@ -75,6 +75,17 @@ enum class job_outcome {
 /// Returns the name of the enumerator.
 [[nodiscard]] std::string_view to_string(job_outcome outcome) noexcept;
 
+/// What an operator has asked of a job.
+enum class job_action {
+  none,    ///< A host has written the entry.
+  pause,   ///< See scheduled_job::pause().
+  resume,  ///< See scheduled_job::resume().
+  retry,   ///< See scheduled_job::retry(). job_record::first_missed is the firing.
+};
+
+/// Returns the name of the enumerator.
+[[nodiscard]] std::string_view to_string(job_action action) noexcept;
+
 /// An entry of a job's history.
 struct job_record {
   std::string id = {};                         ///< The scheduled_job_options::id of the host that wrote the entry.
@@ -92,6 +103,8 @@ struct job_record {
   bool misdated = false;
   bool dated_by_server = false;  ///< True if the host followed the server's clock instead of its own.
   bool given_back = false;       ///< True if the run does not count as an attempt; see job_run::give_back_attempt().
+  /// An operator's request. Its entry has job_outcome::registered.
+  job_action action = job_action::none;
 
   /// Compares all members.
   friend bool operator==(const job_record&, const job_record&) = default;
@@ -209,6 +222,33 @@ class scheduled_job {
   [[nodiscard]] result<std::vector<job_record>> history(call_options wait = {});
   /// Asynchronous form of history(). `done` runs on the client's executor.
   void async_history(handler<std::vector<job_record>> done, call_options wait = {});
+
+  /// Keeps all hosts from starting a run until resume() is called. A run that is going on continues.
+  ///
+  /// Like resume() and retry(), it needs no option except `path`, and succeeds without a change if its request is already
+  /// in effect. Hosts of release 0.2.0 and earlier ignore these requests, and erase them when they record a run.
+  ///
+  /// @param wait Timeout (default: 15 s) and stop token.
+  /// @par Errors
+  /// - `no_node`: the job has no history, because no host has started it yet.
+  /// - `unsupported`: the history names no schedule that this host can evaluate.
+  result<void> pause(call_options wait = {});
+  /// Asynchronous form of pause(). `done` runs on the client's executor.
+  void async_pause(handler<void> done, call_options wait = {});
+
+  /// Ends a pause. The firings during the pause are neither run nor missed. See pause() for `wait` and the errors.
+  result<void> resume(call_options wait = {});
+  /// Asynchronous form of resume(). `done` runs on the client's executor.
+  void async_resume(handler<void> done, call_options wait = {});
+
+  /// Has the next host that asks run the last firing once more, whatever `max_attempts`, `retry_delay` and `missed` say.
+  /// It does not wait for that run. See pause() for `wait` and further errors.
+  ///
+  /// @par Errors
+  /// - `invalid_state`: the last firing has neither failed nor been missed.
+  result<void> retry(call_options wait = {});
+  /// Asynchronous form of retry(). `done` runs on the client's executor.
+  void async_retry(handler<void> done, call_options wait = {});
 
  private:
   result<void> run_loop(unique_function<std::optional<work_outcome>(job_run&)> work, const call_options& wait);

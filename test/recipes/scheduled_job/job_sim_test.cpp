@@ -51,6 +51,68 @@ TEST_F(simulated_job, records_a_run_with_its_token) {
   EXPECT_TRUE(world.find("/jobs/a-runs"));
 }
 
+class steered_job : public simulated_job {
+ public:
+  steered_job() {
+    options.clock = {};
+    options.schedule = job_schedule::every(10min).value();
+    options.max_attempts = 1;
+    options.missed = missed_firings::run_all;
+  }
+  errc ask(void (scheduled_job::*call)(handler<void>, call_options)) {
+    scheduled_job job(zk, {.path = options.path});
+    const auto asked = wait_for<void>(world, [&](auto done) { (job.*call)(std::move(done), {}); });
+    return asked ? errc::ok : asked.error().code();
+  }
+};
+
+TEST_F(steered_job, a_retry_wakes_a_sleeping_host_and_runs_the_firing_once_more) {
+  EXPECT_EQ(ask(&scheduled_job::async_retry), errc::no_node);
+  auto first = started();
+  EXPECT_EQ(ask(&scheduled_job::async_retry), errc::invalid_state);
+  ASSERT_TRUE(finish(first, 1).has_value());
+  for (const int status : {1, 0}) {
+    const auto again = std::make_shared<job_run>();
+    scheduled_job(zk, options).async_start_next([again](result<job_run> run) {
+      if (run) *again = *std::move(run);
+    });
+    world.run_for(3s);
+    EXPECT_FALSE(again->valid());
+    EXPECT_EQ(ask(&scheduled_job::async_retry), errc::ok);
+    world.run_for(2s);
+    ASSERT_EQ(again->scheduled(), first.scheduled());
+    ASSERT_TRUE(finish(*again, status).has_value());
+  }
+  EXPECT_EQ(ask(&scheduled_job::async_retry), errc::invalid_state);
+  EXPECT_FALSE(started().valid());
+}
+
+TEST_F(steered_job, a_pause_lets_a_run_finish_and_skips_its_firings) {
+  auto run = started();
+  EXPECT_EQ(ask(&scheduled_job::async_pause), errc::ok);
+  EXPECT_EQ(ask(&scheduled_job::async_pause), errc::ok);
+  EXPECT_EQ(finish(run, 0).value(), job_outcome::succeeded);
+  world.run_for(30min);
+  EXPECT_FALSE(started().valid());
+  EXPECT_EQ(ask(&scheduled_job::async_resume), errc::ok);
+  EXPECT_FALSE(started().valid());
+  EXPECT_EQ(history().size(), 3U);
+  world.run_for(10min);
+  EXPECT_EQ(started().scheduled(), run.scheduled() + 40min);
+}
+
+TEST_F(steered_job, a_pause_between_two_firings_keeps_the_remaining_attempts) {
+  options.max_attempts = 2;
+  options.retry_delay = 0s;
+  auto run = started();
+  ASSERT_TRUE(finish(run, 1).has_value());
+  EXPECT_EQ(ask(&scheduled_job::async_pause), errc::ok);
+  EXPECT_FALSE(started().valid());
+  EXPECT_EQ(ask(&scheduled_job::async_resume), errc::ok);
+  world.run_for(1s);
+  EXPECT_EQ(started().attempt(), 2);
+}
+
 TEST_F(simulated_job, follows_the_servers_clock_if_its_own_is_wrong) {
   EXPECT_GT(started().scheduled(), utc_time(2023, 1, 1));
   options.path = "/jobs/b";

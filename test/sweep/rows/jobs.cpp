@@ -85,6 +85,44 @@ operation history() {
               }};
 }
 
+int requests(party& p, job_action action) {
+  const auto all = recipes::parse_job_history(p.world.data("/lock-runs")).value().records;
+  return static_cast<int>(std::count_if(
+      all.begin(), all.end(), [&](const job_record& one) { return one.action == action && one.id == p.name; }));
+}
+
+operation request(job_action action, void (scheduled_job::*call)(handler<void>, call_options), step prepare) {
+  return {.name = "scheduled_job." + std::string(to_string(action)),
+          .prepare =
+              [action, prepare = std::move(prepare)](party& p) {
+                prepare(p.world.who("x"));
+                p.number = requests(p, action);
+              },
+          .start = [call](party& p) { (job_of(p).*call)(p.done<void>(), p.wait); },
+          .applied = [action](party& p) { return requests(p, action) - static_cast<int>(p.number); }};
+}
+
+/// Leaves a job that is not paused, and whose last run has failed.
+void fail_a_run(party& x) {
+  if (!x.world.data("/lock-runs").empty()) {
+    x.run({.name = "resume", .start = [](party& p) { job_of(p).async_resume(p.done<void>(), p.wait); }});
+  }
+  x.run(start_next());
+  x.run({.name = "fail", .start = [](party& p) { p.get<job_run>().async_finish(1, p.done<job_outcome>(), p.wait); }});
+}
+
+operation pause() { return request(job_action::pause, &scheduled_job::async_pause, fail_a_run); }
+operation retry() { return request(job_action::retry, &scheduled_job::async_retry, fail_a_run); }
+operation resume() {
+  return request(job_action::resume, &scheduled_job::async_resume, [](party& x) { x.run(pause()); });
+}
+
+/// A rival that writes the history without undoing the victim's preparation.
+operation unprepared(operation rival) {
+  rival.prepare = {};
+  return rival;
+}
+
 }  // namespace
 }  // namespace of_jobs
 
@@ -94,7 +132,8 @@ table job_rows() {
   return {
       {on, start_next(), {start_next()}},        {on, start_due(), {start_next()}},
       {on, accepting(finish()), {start_next()}}, {on, release("scheduled_job", start_next()), {start_next()}},
-      {on, history(), {start_next()}},
+      {on, history(), {start_next()}},           {on, of_jobs::pause(), {unprepared(retry())}},
+      {on, resume(), {unprepared(retry())}},     {on, retry(), {unprepared(of_jobs::pause())}},
   };
 }
 

@@ -1,0 +1,133 @@
+#include "recipes/scheduled_job/job_actions.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "recipes/scheduled_job/job_machines.hpp"
+#include "recipes/scheduled_job/job_plan.hpp"
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
+#include "zkrecipes/turn.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+/// Makes `resume` close the firings of the pause. An earlier firing that is still open is then missed.
+void skip_paused_firings(job_history& history, const job_schedule& schedule, job_time paused, job_record& resume) {
+  const auto last = schedule.latest_at(resume.started);
+  if (schedule.approximate_period() || !last || *last <= std::max(paused, resume.scheduled)) return;
+  auto closed = resume.scheduled;
+  for (const auto& one : history.records) {
+    if (one.outcome == job_outcome::running) closed = std::max(closed, one.scheduled);
+  }
+  if (const auto open = schedule.next_after(closed); open && *open <= paused) {
+    add_record(history, {.id = resume.id,
+                         .outcome = job_outcome::missed,
+                         .scheduled = schedule.latest_at(paused).value_or(*open),
+                         .first_missed = *open,
+                         .started = resume.started,
+                         .status = job_status::missed,
+                         .schedule = resume.schedule});
+  }
+  resume.scheduled = *last;
+}
+
+/// Leaves the history as it is if the request is rejected or already in effect.
+result<void> add_action(job_history& history, job_record request, bool may_be_written) {
+  const auto& records = history.records;
+  if (records.empty()) return error(errc::no_node);
+  const auto* const pause = current_pause(records);
+  const bool was_written =
+      may_be_written && std::any_of(records.begin(), records.end(), [&](const job_record& one) {
+        return one.action == request.action && one.started == request.started && one.id == request.id;
+      });
+  const bool is_retry = request.action == job_action::retry;
+  const bool is_in_effect =
+      is_retry ? pending_retry(records).has_value() : (request.action == job_action::pause) == (pause != nullptr);
+  if (was_written || is_in_effect) return {};
+
+  request.schedule = records.front().schedule;
+  const auto schedule = job_schedule::parse(request.schedule);
+  if (!schedule)
+    return error::with_detail(errc::unsupported, "cannot evaluate the job's schedule: " + schedule.error().detail());
+  request.scheduled = closed_until(history, *schedule).value_or(request.started);
+  if (is_retry) {
+    const auto firing = failed_firing(history);
+    if (!firing)
+      return error::with_detail(errc::invalid_state,
+                                "nothing to retry: the last firing has neither failed nor been missed");
+    request.first_missed = *firing;
+  }
+  history.confirmed = confirmed_time(history);
+  if (request.action == job_action::resume && pause != nullptr)
+    skip_paused_firings(history, *schedule, pause->started, request);
+  const auto past = request.started;
+  add_record(history, std::move(request), past);
+  return {};
+}
+
+}  // namespace
+
+const job_record* current_pause(const std::vector<job_record>& records) {
+  for (const auto& one : records) {
+    if (one.action == job_action::pause) return &one;
+    if (one.action == job_action::resume) break;
+  }
+  return nullptr;
+}
+
+std::optional<job_time> pending_retry(const std::vector<job_record>& records) {
+  for (const auto& one : records) {
+    if (one.action == job_action::retry) return one.first_missed;
+    if (one.status == 0 || (is_unsuccessful_run(one) && !one.given_back)) break;
+  }
+  return std::nullopt;
+}
+
+std::optional<job_time> failed_firing(const job_history& history) {
+  for (const auto& one : history.records) {
+    if (one.outcome == job_outcome::registered || one.misdated) continue;
+    if (one.outcome == job_outcome::running || has_succeeded(history, one.scheduled)) break;
+    return one.scheduled;
+  }
+  return std::nullopt;
+}
+
+void request_action(const operations& client, const scheduled_job_options& options, job_action action,
+                    handler<void> done, call_options wait) {
+  if (auto valid = check_path(options.path); !valid) return done(std::move(valid).error());
+  if (!wait.timeout) wait.timeout = default_timeout;
+  struct progress {
+    job_record request;
+    result<void> verdict = {};
+    bool has_tried = false;
+  };
+  const auto state = std::make_shared<progress>(progress{{.id = options.id.substr(0, longest_job_id),
+                                                          .outcome = job_outcome::registered,
+                                                          .status = job_status::registered,
+                                                          .action = action}});
+  // A date in the future would hold the job up, so the earlier clock counts. The date also identifies the request.
+  const auto take_clock = [state, client, clock = options.clock](job_time server) {
+    if (state->request.started == job_time())
+      state->request.started = std::min(server, clock ? clock() : wall_clock_now(client));
+  };
+  job_update_machine::settings update{.path = options.path,
+                                      .fence = {},
+                                      .read_clock = [take_clock] { return take_clock; },
+                                      .change =
+                                          [state](job_history history) {
+                                            state->verdict = add_action(history, state->request,
+                                                                        std::exchange(state->has_tried, true));
+                                            return history;
+                                          }};
+  handler<void> then = [state, path = options.path, done = std::move(done)](const result<void>& stored) mutable {
+    if (!stored && stored.error().code() != errc::no_node) return done(stored);
+    if (stored && state->verdict) return done({});
+    const auto& why = stored ? state->verdict.error() : stored.error();
+    done(error(why.code(), "scheduled_job", path,
+               why.code() == errc::no_node ? "the job has no history; check the path" : why.detail()));
+  };
+  run_machine(client, std::make_unique<job_update_machine>(std::move(update)), std::move(then), std::move(wait));
+}
+
+}  // namespace zkr::recipes

@@ -1,0 +1,22 @@
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "recipes/scheduled_job/job_history.hpp"
+
+// An operator's requests. They are entries of the history, and only their order counts, not their dates.
+namespace zkr::recipes {
+
+/// Returns the entry of the pause that is in effect, or null.
+[[nodiscard]] const job_record* current_pause(const std::vector<job_record>& records);
+/// Returns the firing of a retry that has not run yet.
+[[nodiscard]] std::optional<job_time> pending_retry(const std::vector<job_record>& records);
+/// Returns the last firing, if it has failed or was missed.
+[[nodiscard]] std::optional<job_time> failed_firing(const job_history& history);
+
+/// Adds a request to the history. `done` is called on a thread of the library or inside this call.
+void request_action(const operations& client, const scheduled_job_options& options, job_action action,
+                    handler<void> done, call_options wait);
+
+}  // namespace zkr::recipes

@@ -1,6 +1,7 @@
 #include "zkrecipes/recipes/claim_election.hpp"
 
 #include "recipes/claim_election/claim_election_machine.hpp"
+#include "recipes/claim_election/epoch_path.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/leader_reports.hpp"
@@ -83,7 +84,7 @@ result<std::vector<participant>> as_participants(result<participant> leader) {
 
 claim_election::claim_election(operations client, claim_election_options options)
     : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {
-  if (options_.epoch_path.empty()) options_.epoch_path = options_.path + "_epoch";
+  if (options_.epoch_path.empty()) options_.epoch_path = recipes::default_epoch_path(options_.path);
 }
 
 result<leadership> claim_election::campaign(call_options wait) {

@@ -60,8 +60,8 @@ std::string_view field_of(std::string_view data, std::string_view key) {
 }
 
 std::string to_text(const group_config& config) {
-  return "partition_group=1\ncount=" + std::to_string(config.count) + "\nstandbys=" + std::to_string(config.standbys) +
-         "\npaused=" + (config.paused ? "1\n" : "0\n");
+  return std::string(config_prefix) + "1\ncount=" + std::to_string(config.count) +
+         "\nstandbys=" + std::to_string(config.standbys) + "\npaused=" + (config.paused ? "1\n" : "0\n");
 }
 
 std::string to_text(const member_terms& terms) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -11,6 +12,12 @@
 
 // The paths and the data of a group's znodes. PROTOCOL.md has the table.
 namespace zkr::recipes::partitions {
+
+/// The children of a group's znode.
+inline constexpr std::array<std::string_view, 9> group_children{"config", "members", "drained",     "planner", "plan",
+                                                                "owners", "epochs",  "checkpoints", "routes"};
+/// The data of `config` starts with this and the format's version.
+inline constexpr std::string_view config_prefix = "partition_group=";
 
 inline constexpr std::string_view group_recipe = "partition_group";
 

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "recipes/common/name_reports.hpp"
+#include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/common/queue/queue_machine.hpp"
 #include "zkrecipes/recipes/semaphore.hpp"
 
@@ -17,7 +18,7 @@ class semaphore_machine final : public queue_machine {
  public:
   /// What stands before the number in the names of both directories (Curator's InterProcessSemaphoreV2).
   static constexpr std::string_view lock_marker = "lock-";
-  static constexpr std::string_view lease_marker = "lease-";
+  static constexpr std::string_view lease_marker = recipes::lease_marker;
 
   /// @param count  1 to options.permits.
   semaphore_machine(const semaphore_options& options, std::int32_t count, queue_patience patience,

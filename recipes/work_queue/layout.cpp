@@ -52,6 +52,15 @@ std::optional<std::int64_t> parse_number(std::string_view text) {
 
 std::string tail::text() const { return "next=" + std::to_string(next) + " capacity=" + std::to_string(capacity); }
 
+transaction layout::creation(std::size_t capacity, const acl_list& acl) const {
+  const create_options persistent{.acl = acl};
+  transaction writes;
+  writes.create(tasks, tail{1, static_cast<std::int64_t>(capacity)}.text(), persistent);
+  writes.create(taken, head{}.text(), persistent);
+  for (const auto* directory : {&later, &dead, &workers, &idle, &producers}) writes.create(*directory, {}, persistent);
+  return writes;
+}
+
 std::optional<tail> tail::parse(std::string_view text) {
   const auto numbers = numbers_in(text);
   return numbers.size() == 2 ? if_written_as(text, tail{numbers[0], numbers[1]}) : std::nullopt;

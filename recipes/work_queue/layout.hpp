@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "zkrecipes/recipes/work_queue.hpp"
+#include "zkrecipes/transaction.hpp"
 
 // The names and the data of a work queue's znodes. PROTOCOL.md describes them.
 namespace zkr::recipes::tasks {
@@ -21,6 +22,12 @@ struct layout {
 
   [[nodiscard]] std::string task(std::int64_t id) const { return tasks + '/' + std::to_string(id); }
   [[nodiscard]] std::string dead_letter(std::int64_t id) const { return dead + '/' + std::to_string(id); }
+  /// The first four store the tasks and their states.
+  [[nodiscard]] std::vector<std::string> directories() const {
+    return {taken, tasks, later, dead, workers, idle, producers};
+  }
+  /// Returns the transaction that creates them.
+  [[nodiscard]] transaction creation(std::size_t capacity, const acl_list& acl) const;
 
   std::string tasks, taken, later, dead, workers, idle, producers;
 };

@@ -9,14 +9,7 @@ namespace zkr::recipes::tasks {
 void task_machine::create_layout(const std::function<void(std::optional<error>)>& then) {
   make_directory(parent_path(path()), {.acl = options().parent_acl});
   make_directory(path(), {.acl = options().acl});
-  const auto persistent = mode(create_mode::persistent);
-  transaction writes;
-  writes.create(at().tasks, tail{1, static_cast<std::int64_t>(options().capacity)}.text(), persistent);
-  writes.create(at().taken, head{}.text(), persistent);
-  for (const auto* directory : {&at().later, &at().dead, &at().workers, &at().idle, &at().producers}) {
-    writes.create(*directory, {}, persistent);
-  }
-  ask(commit{std::move(writes)}, [this, then](settled<committed> made) {
+  ask(commit{at().creation(options().capacity, options().acl)}, [this, then](settled<committed> made) {
     if (made || made.is(errc::node_exists)) return then(std::nullopt);
     if (!made.is(errc::no_node)) return then(made.error());
     if (auto why = why_missing(path())) return then(std::move(why));

@@ -62,6 +62,7 @@ target_sources(
     serve/server_request.cpp
     status/job_status.cpp
     status/lock_status.cpp
+    status/recognition.cpp
     status/znode_reads.cpp)
 zkr_unity_group(zkr_cli base)
 
@@ -78,9 +79,9 @@ else()
       breaking/break_command.cpp
       breaking/break_runner.cpp
       breaking/takeover.cpp
-      breaking/tree_deletion.cpp
       breaking/tree_removal.cpp
-      breaking/tree_scan.cpp
+      bulk/tree_walk.cpp
+      bulk/znode_deleter.cpp
       common/progress.cpp
       common/text_table.cpp
       inspect/certificate_expiry.cpp
@@ -173,7 +174,6 @@ else()
       transfer/mirror.cpp
       transfer/mirror_pass.cpp
       transfer/move.cpp
-      transfer/node_removal.cpp
       transfer/node_source.cpp
       transfer/queue_merges.cpp
       transfer/sequence_counters.cpp
@@ -183,7 +183,6 @@ else()
       trees/find.cpp
       trees/grep.cpp
       trees/node_line.cpp
-      trees/read_ahead.cpp
       trees/tree_changes.cpp
       trees/tree_commands.cpp
       trees/tree_listing.cpp

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <string>
 #include <string_view>
 
@@ -11,6 +12,11 @@ inline constexpr std::string_view mutex_marker = "lock-";
 inline constexpr std::string_view writer_marker = "__WRIT__";
 inline constexpr std::string_view reader_marker = "__READ__";
 inline constexpr std::string_view latch_marker = "latch-";
+inline constexpr std::string_view lease_marker = "lease-";
+inline constexpr std::string_view kazoos_lock_marker = "__lock__";
+inline constexpr std::string_view kazoos_reader_marker = "__rlock__";
+inline constexpr std::array all_markers{mutex_marker,  latch_marker,       lease_marker,        reader_marker,
+                                        writer_marker, kazoos_lock_marker, kazoos_reader_marker};
 
 /// The fourth group of the UUID of a writer that writes to its znode before it downgrades, and of a ranked candidate that
 /// writes to its znode when it leads. In a random UUID, that group starts with 8, 9, a or b.

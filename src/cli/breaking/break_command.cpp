@@ -142,14 +142,14 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
                         path, printable(node_name(holder->path)));
   }
 
-  const auto uses_kazoo = [](const contender_status& one) { return is_kazoos(node_name(one.path)); };
+  const auto uses_kazoo = [](const contender_status& one) { return is_kazoos(one.path); };
   const bool kazoo_contends = std::any_of(found->contenders.begin(), found->contenders.end(), uses_kazoo);
   detail::break_request request{.path = holder->path,
                                 .lease = given.lease,
                                 .may_block = given.lease ? !uses_kazoo(*holder) : !kazoo_contends,
                                 .czxid = holder->node.stat.czxid};
   if (holder->path == given.path) {
-    request.epoch_path = given.epoch_path.empty() ? given.path + "_epoch" : given.epoch_path;
+    request.epoch_path = given.epoch_path.empty() ? recipes::default_epoch_path(given.path) : given.epoch_path;
     const auto epoch = with->exists(request.epoch_path);
     if (!epoch && (epoch.error().code() != errc::no_node || !given.epoch_path.empty())) return complain(epoch.error());
     // A claim_election writes its znode once in the transaction that creates it. Kafka's controller does not.
@@ -162,7 +162,8 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
     }
     // The leader wrote its epoch in the same transaction. An earlier break may have written it since.
     const auto elected = holder->node.stat.czxid;
-    if (epoch->mzxid < elected || (epoch->mzxid != elected && request.epoch_path != given.path + "_epoch")) {
+    if (epoch->mzxid < elected ||
+        (epoch->mzxid != elected && request.epoch_path != recipes::default_epoch_path(given.path))) {
       return refuse_break("{} is not the epoch znode of {}: the leader was not the last to write it",
                           printable(request.epoch_path), path);
     }

@@ -6,8 +6,7 @@
 #include <deque>
 #include <optional>
 
-#include "cli/common/contender_names.hpp"
-#include "cli/common/future_handler.hpp"
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/text.hpp"
 #include "client/session/host_list.hpp"
 #include "zkrecipes/path.hpp"
@@ -16,9 +15,6 @@
 
 namespace zkr::cli {
 namespace {
-
-/// Each break has one request in flight, and together they must stay below client_options::max_in_flight.
-constexpr std::size_t most_breaks_at_once = 1000;
 
 /// Returns a client of each server. Each negotiates the longest session timeout that its server allows.
 std::vector<client> connect_to_each_server(connection_settings settings) {
@@ -54,11 +50,6 @@ std::string holder_name(std::string_view path, const node& holder) {
   return printable(id.empty() ? node_name(path) : id);
 }
 
-bool is_kazoos(std::string_view name) {
-  return recipes::parse_sequence(name, contender_names::kazoos_lock) ||
-         recipes::parse_sequence(name, contender_names::kazoos_reader);
-}
-
 bool is_interrupted(signal_source& signals, duration limit) {
   pollfd polled{signals.fd(), POLLIN, 0};
   poll(&polled, 1,
@@ -66,24 +57,29 @@ bool is_interrupted(signal_source& signals, duration limit) {
   return signals.read().has_value();
 }
 
+std::jthread stop_on_signal(signal_source& signals, std::stop_source& stop) {
+  return std::jthread([&signals, &stop](const std::stop_token& over) {
+    while (!over.stop_requested()) {
+      if (is_interrupted(signals, std::chrono::milliseconds(5))) stop.request_stop();
+    }
+  });
+}
+
 std::vector<result<detail::break_result>> run_breaks(const connection_settings& settings, const client& with,
                                                      std::vector<detail::break_request> requests,
                                                      signal_source& signals, std::stop_source stop) {
   std::optional<session_limit> limit;
   std::vector<result<detail::break_result>> outcomes;
-  std::deque<std::future<result<detail::break_result>>> running;
-  const auto await_oldest = [&] {
-    outcomes.push_back(await_or_stop(running.front(), signals, stop));
-    running.pop_front();
-  };
+  const auto take = [&outcomes](result<detail::break_result> end) { outcomes.push_back(std::move(end)); };
+  const auto listener = stop_on_signal(signals, stop);
+  request_window window;  // Each break has one request in flight.
   for (auto& request : requests) {
-    if (running.size() == most_breaks_at_once) await_oldest();
     if (!request.lease && !limit) limit.emplace(settings, with);
     request.longest_session = [&limit] { return limit->known(); };
     request.stop = stop.get_token();
-    detail::async_break(with, std::move(request), future_handler(running.emplace_back()));
+    if (window.admit()) detail::async_break(with, std::move(request), window.then<detail::break_result>(take));
   }
-  while (!running.empty()) await_oldest();
+  (void)window.finish();
   return outcomes;
 }
 

@@ -1,9 +1,9 @@
 #pragma once
 
-#include <future>
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 #include "cli/common/connection.hpp"
@@ -18,9 +18,6 @@ inline constexpr duration longest_session_request = std::chrono::hours(24);
 
 /// Returns a holder's ID for messages, or the name of its znode if it has no ID.
 [[nodiscard]] std::string holder_name(std::string_view path, const node& holder);
-/// Whether a contender has a name of kazoo's. An unreadable znode does not stop a holder of kazoo, and a waiter of kazoo would
-/// never learn of its deletion.
-[[nodiscard]] bool is_kazoos(std::string_view name);
 
 /// Finds out the longest session timeout that any of the servers allows, with a session on each.
 class session_limit {
@@ -37,14 +34,8 @@ class session_limit {
 /// Waits for a signal, but no longer than `limit`.
 [[nodiscard]] bool is_interrupted(signal_source& signals, duration limit);
 
-/// Waits for the result of an operation, and asks `stop` to end the operation if a signal arrives.
-template <typename T>
-[[nodiscard]] T await_or_stop(std::future<T>& outcome, signal_source& signals, std::stop_source& stop) {
-  while (outcome.wait_for(std::chrono::milliseconds(20)) != std::future_status::ready) {
-    if (signals.read()) stop.request_stop();
-  }
-  return outcome.get();
-}
+/// While the returned thread lives, a signal requests `stop`.
+[[nodiscard]] std::jthread stop_on_signal(signal_source& signals, std::stop_source& stop);
 
 /// Runs the breaks at the same time, and returns their results in order. It fills in `longest_session` and `stop`. After a
 /// signal, it requests `stop`, and the remaining breaks fail with `cancelled`.

@@ -7,10 +7,9 @@
 #include <cstdlib>
 #include <map>
 
-#include "cli/common/contender_names.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
-#include "cli/status/partition_status.hpp"
+#include "cli/status/recognition.hpp"
 #include "core/duration_text.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
@@ -27,23 +26,14 @@ constexpr std::ptrdiff_t blockers_per_queue = 2;
 /// After this many leaders of a claim election have been followed by another candidate, the next one is replaced.
 constexpr int most_leaders_asked = 2;
 
-bool has_marker(std::string_view path, std::string_view marker) {
-  return recipes::parse_sequence(node_name(path), marker).has_value();
-}
-
-bool is_reader(std::string_view path) {
-  return has_marker(path, contender_names::reader) || has_marker(path, contender_names::kazoos_reader);
-}
-
 /// zkrecipes and Curator give every contender such a name.
 bool has_protected_name(std::string_view path) { return node_name(path).starts_with("_c_"); }
 
 /// Returns the marker of a contender that all contenders of the same kind as `other` wait for.
 std::string_view exclusive_marker_beside(std::string_view other) {
-  if (has_marker(other, contender_names::latch)) return contender_names::latch;
-  if (is_kazoos(node_name(other))) return contender_names::kazoos_lock;
-  return is_reader(other) || has_marker(other, contender_names::writer) ? contender_names::writer
-                                                                        : contender_names::mutex;
+  if (has_marker(other, recipes::latch_marker)) return recipes::latch_marker;
+  if (is_kazoos(other)) return recipes::kazoos_lock_marker;
+  return is_reader(other) || has_marker(other, recipes::writer_marker) ? recipes::writer_marker : recipes::mutex_marker;
 }
 
 /// Returns how many contenders at the front of a queue must not be deleted. The next waiter takes the lock without listing
@@ -75,19 +65,19 @@ bool takeover::advance(const scanned_tree& tree) {
   // An election and a lock can share a directory. Each has its own queue there, with its own holders.
   std::map<std::string, std::set<std::string_view>> queues;
   for (const auto& [path, stat] : tree.ephemerals) {
-    if (stat.ephemeral_owner == session_ || !has_contender_name(path)) continue;
+    if (stat.ephemeral_owner == session_ || !may_be_contender(path)) continue;
     const std::string directory(parent_path(path));
-    if (!has_marker(path, contender_names::lease)) {
+    if (!has_marker(path, recipes::lease_marker)) {
       queues[directory].insert(exclusive_marker_beside(path));
     } else if (can_ask(directory, path)) {
       ask(directory, {.path = path});
       if (node_name(directory) == "leases" && path != root)
-        queues[join_path(parent_path(directory), "locks")].insert(contender_names::mutex);
+        queues[join_path(parent_path(directory), "locks")].insert(recipes::mutex_marker);
     }
   }
   for (auto& [directory, kinds] : queues) {
-    if (kinds.size() > 1) kinds.erase(contender_names::kazoos_lock);  // its contenders count in the other queues
-    if (kinds.contains(contender_names::writer)) kinds.erase(contender_names::mutex);  // they wait for each other
+    if (kinds.size() > 1) kinds.erase(recipes::kazoos_lock_marker);  // its contenders count in the other queues
+    if (kinds.contains(recipes::writer_marker)) kinds.erase(recipes::mutex_marker);  // they wait for each other
     for (const auto kind : kinds) {
       if (!stop_.stop_requested() && !given_up_.contains(directory)) take_queue(directory, kind, root);
     }
@@ -116,12 +106,12 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
   has_acted_ = has_acted_ || (!children && children.error().code() != errc::no_node);
   if (!children) return;
   std::vector<std::string> queue;
-  const std::vector<std::string> markers(contender_names::all.begin(), contender_names::all.end());
+  const std::vector<std::string> markers(recipes::all_markers.begin(), recipes::all_markers.end());
   for (const auto& one : recipes::sort_contenders(children->names, markers).ordered) {
     auto path = join_path(directory, one.name);
-    const bool is_of_kind = has_marker(path, contender_names::latch) == (kind == contender_names::latch) &&
-                            !has_marker(path, contender_names::lease);
-    if (is_of_kind || is_kazoos(one.name)) queue.push_back(std::move(path));
+    const bool is_of_kind = has_marker(path, recipes::latch_marker) == (kind == recipes::latch_marker) &&
+                            !has_marker(path, recipes::lease_marker);
+    if (is_of_kind || is_kazoos(path)) queue.push_back(std::move(path));
   }
   const auto own = [this](const std::string& path) { return is_blocker(path); };
   const bool is_blocked = std::count_if(queue.begin(), queue.end(), own) >= blockers_per_queue;
@@ -131,8 +121,7 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
   const auto readers = std::find_if_not(ahead.begin(), ahead.end(), is_reader) - ahead.begin();
   const auto holders = std::min(ahead.size(), std::max<std::size_t>(1, static_cast<std::size_t>(readers)));
 
-  const bool may_block =
-      std::none_of(queue.begin(), queue.end(), [](const auto& one) { return is_kazoos(node_name(one)); });
+  const bool may_block = std::none_of(queue.begin(), queue.end(), [](const auto& one) { return is_kazoos(one); });
   if (parent_path(root) == directory) {
     take_contender(directory, {.path = root, .may_block = may_block}, std::move(ahead), holders);
     return;
@@ -206,17 +195,20 @@ void takeover::take_claims(const scanned_tree& tree) {
   // A claim writes its znode once, and the epoch znode, in the transaction that creates it.
   std::map<std::int64_t, std::string> by_czxid;
   for (const auto& [path, stat] : tree.ephemerals) {
-    if (stat.ephemeral_owner != session_ && stat.version != 0 && !has_contender_name(path)) by_czxid[stat.czxid] = path;
+    if (stat.ephemeral_owner != session_ && stat.version != 0 && !may_be_contender(path)) by_czxid[stat.czxid] = path;
   }
   if (by_czxid.empty()) return;
-  constexpr std::string_view suffix = "_epoch";
+  constexpr std::string_view suffix = recipes::claim_epoch_suffix;
   std::map<std::string, std::string> epochs;  // by the path of the claim
   const auto consider = [&](const std::string& path, std::int64_t mzxid) {
     if (tree.ephemerals.contains(path)) return;
-    if (const auto claim = by_czxid.find(mzxid); claim != by_czxid.end()) epochs[claim->second] = path;
-    if (!path.ends_with(suffix)) return;
-    const auto claim = tree.ephemerals.find(std::string_view(path).substr(0, path.size() - suffix.size()));
-    if (claim != tree.ephemerals.end() && by_czxid.contains(claim->second.czxid)) epochs.emplace(claim->first, path);
+    const auto same_zxid = by_czxid.find(mzxid);
+    const auto claim =
+        tree.ephemerals.find(same_zxid != by_czxid.end() ? same_zxid->second : path.substr(0, path.rfind(suffix)));
+    if (claim == tree.ephemerals.end() || !by_czxid.contains(claim->second.czxid)) return;
+    const auto verdict = recognise_claim(claim->first, &claim->second, path, {.data = {}, .stat = {.mzxid = mzxid}});
+    if (verdict == certainty::certain) epochs[claim->first] = path;
+    if (verdict == certainty::possible) epochs.emplace(claim->first, path);
   };
   for (const auto& one : tree.znodes) consider(one.path, one.mzxid);
   if (tree.znodes.size() == 1) {
@@ -372,10 +364,9 @@ void takeover::await_answers() {
   for (std::size_t i = 0; i < requests_.size(); ++i) {
     if (given_up_.contains(locks_[i])) continue;
     asked.emplace_back(locks_[i], requests_[i].path);
-    fmt::print(
-        stderr, "zkr: asking {} to give up {}; waiting until it does or its session expires\n",
-        name_of(requests_[i].path),
-        printable(has_marker(requests_[i].path, contender_names::lease) ? without_leases(locks_[i]) : locks_[i]));
+    fmt::print(stderr, "zkr: asking {} to give up {}; waiting until it does or its session expires\n",
+               name_of(requests_[i].path),
+               printable(has_marker(requests_[i].path, recipes::lease_marker) ? without_leases(locks_[i]) : locks_[i]));
     requests.push_back(std::move(requests_[i]));
   }
   requests_.clear();
@@ -417,7 +408,7 @@ void takeover::warn_of_others(const scanned_tree& tree) {
   for (const auto& [path, stat] : tree.ephemerals) {
     const bool is_dealt_with = is_own(stat) || given_up_.contains(path) || given_up_.contains(parent_path(path)) ||
                                groups_.contains(parent_path(parent_path(path))) ||
-                               (has_contender_name(path) && has_protected_name(path)) ||
+                               (may_be_contender(path) && has_protected_name(path)) ||
                                recipes::tree_guard::is_guard_name(node_name(path));
     if (!is_dealt_with) others.emplace_back(path);
   }

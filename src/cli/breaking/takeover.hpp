@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -8,9 +9,21 @@
 #include <vector>
 
 #include "cli/breaking/break_runner.hpp"
-#include "cli/breaking/tree_scan.hpp"
 
 namespace zkr::cli {
+
+/// What `zkr rm -r` has to know of a tree. Unlike the result of list_tree(), it is cheap enough to precede every deletion.
+struct scanned_tree {
+  struct znode {
+    std::string path;
+    std::int64_t mzxid = 0;
+  };
+  std::deque<znode> znodes;  ///< Parents come before their children. A znode that has vanished may be among them.
+  /// The ephemeral znodes by path. A znode whose metadata the server hides counts as one if it has the name of a contender, and
+  /// its stat is all zero.
+  std::map<std::string, stat_t, std::less<>> ephemerals;
+  std::optional<error> denied;  ///< The failed read of a znode that may have children which the scan could not list.
+};
 
 /// Makes this client the holder of the locks, semaphores, elections and partitions in a tree, so that it can delete them without allowing
 /// two holders. It reports on standard error. docs/design/break.md describes the procedure.

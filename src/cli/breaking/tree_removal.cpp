@@ -5,13 +5,63 @@
 #include <cstdio>
 
 #include "cli/breaking/takeover.hpp"
-#include "cli/breaking/tree_deletion.hpp"
-#include "cli/common/future_handler.hpp"
+#include "cli/bulk/tree_walk.hpp"
+#include "cli/bulk/znode_deleter.hpp"
 #include "cli/common/text.hpp"
+#include "cli/status/recognition.hpp"
 #include "client/session/host_list.hpp"
-#include "zkrecipes/tree.hpp"
+#include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
+namespace {
+
+result<scanned_tree> scan_tree(const operations& on, const std::string& root) {
+  scanned_tree tree;
+  const auto visit = [&tree](tree_node& one, const error* unread) {
+    const bool is_hidden = unread != nullptr && one.stat.mzxid == 0;
+    if (one.stat.ephemeral_owner != 0 || (is_hidden && may_be_contender(one.path))) {
+      tree.ephemerals.emplace(one.path, one.stat);
+    } else if (unread != nullptr && (is_hidden || one.stat.num_children > 0)) {
+      tree.denied = *unread;
+    }
+    tree.znodes.push_back({std::move(one.path), one.stat.mzxid});
+  };
+  if (auto walked = walk_trees(on, {root}, {.visit = visit}); !walked) return walked.error();
+  if (tree.znodes.empty()) return error(errc::no_node, "remove_tree", root);
+  return tree;
+}
+
+/// The ephemeral znodes and their ancestors go last and together, so that their owners have no time to create them again.
+/// @return False if the tree has changed, so that a part of it may be left.
+result<bool> delete_scanned(znode_deleter& deleter, const scanned_tree& tree, std::int64_t own_session) {
+  std::set<std::string_view> in_use;
+  for (const auto& [path, stat] : tree.ephemerals) {
+    std::string_view at = path;
+    while (at.size() > 1 && in_use.insert(at).second) at = parent_path(at);
+  }
+  std::vector<std::string_view> bulk;
+  std::vector<std::string_view> last;
+  bulk.reserve(tree.znodes.size());
+  for (auto one = tree.znodes.rbegin(); one != tree.znodes.rend(); ++one) {
+    (in_use.contains(one->path) ? last : bulk).emplace_back(one->path);
+  }
+  // If these need several transactions, no waiter may outlast the znodes that hold it back.
+  std::stable_partition(last.begin(), last.end(), [&](std::string_view path) {
+    const auto found = tree.ephemerals.find(path);
+    return found != tree.ephemerals.end() && found->second.ephemeral_owner != own_session;
+  });
+
+  deleter.send(bulk);
+  deleter.send(last, znode_deleter::grouping::together);
+  const auto deleted = deleter.finish();
+  if (deleted) return deleter.first_left.empty();
+  const auto code = code_of(deleted);
+  const bool may_pass = code == errc::no_node || code == errc::not_empty || code == errc::connection_loss ||
+                        code == errc::session_moved || code == errc::throttled || code == errc::too_large;
+  return may_pass ? result<bool>(false) : deleted.error();
+}
+
+}  // namespace
 
 result<void> tree_removal::remove(const std::string& root) {
   if (root == "/zookeeper") {
@@ -42,7 +92,9 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
       if (locks->advance(*tree)) continue;
       locks->warn_of_others(*tree);
     }
-    const auto deleted = delete_scanned(on, *tree, with_.session().id, [this] { return was_interrupted(); });
+    const auto goes_on = [this](std::size_t /*znodes*/) { return !was_interrupted(); };
+    znode_deleter deleter(on, goes_on, {.timeout = duration::max()});
+    const auto deleted = delete_scanned(deleter, *tree, with_.session().id);
     if (!deleted.has_value()) return deleted.error();
     if (*deleted) return {};
     // An unreadable znode that outlasts several deletions has children, which no round will find.
@@ -55,13 +107,8 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
                printable(root));
   }
   locks.reset();
-  return remove_regardless(root);
-}
-
-result<void> tree_removal::remove_regardless(const std::string& root) {
-  std::future<result<void>> outcome;
-  async_remove_tree(with_, root, {}, future_handler(outcome), {.timeout = duration::max(), .stop = stop_.get_token()});
-  auto removed = await_or_stop(outcome, signals(), stop_);
+  const auto listener = stop_on_signal(signals(), stop_);
+  auto removed = remove_tree(with_, root, {}, {.timeout = duration::max(), .stop = stop_.get_token()});
   return !removed && removed.error().code() == errc::no_node ? result<void>() : removed;
 }
 

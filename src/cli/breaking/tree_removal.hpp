@@ -20,7 +20,6 @@ class tree_removal {
 
  private:
   [[nodiscard]] result<void> remove_in_rounds(const std::string& root);
-  [[nodiscard]] result<void> remove_regardless(const std::string& root);
   /// From the first call on, a signal no longer kills the process, so that it can undo what it has done to a lock.
   signal_source& signals();
 

@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <string_view>
 
+#include "cli/common/exit_status.hpp"
 #include "cli/common/text_table.hpp"
 
 namespace zkr::cli {
@@ -121,6 +122,26 @@ bool terminal_screen::show(const std::string& text) const {
   }
   if (row < rows) frame += "\r\n\x1b[J";
   return write_all(frame);
+}
+
+std::optional<int> live_display::wait(std::vector<pollfd> awaited, time_point until,
+                                      const std::function<std::string()>& report) {
+  awaited.insert(awaited.begin(),
+                 {{signals.fd(), POLLIN, 0}, when_nobody_reads, {screen && has_keys ? STDIN_FILENO : -1, POLLIN, 0}});
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - boot_clock::now()).count();
+  ::poll(awaited.data(), awaited.size(), static_cast<int>(std::clamp<decltype(left)>(left, 0, 60'000)));
+  if (awaited[1].revents != 0) return exit_status::failure;
+  while (const auto signal = signals.read()) {
+    if (*signal != SIGTSTP && *signal != SIGWINCH) return exit_status::ok;
+    if (*signal == SIGTSTP && screen) screen->stop_here();
+    if (*signal == SIGTSTP && !screen) ::raise(SIGSTOP);
+    if (screen && !screen->show(report())) return exit_status::failure;
+  }
+  if (char key = 0; awaited[2].revents != 0) {
+    has_keys = ::read(STDIN_FILENO, &key, 1) == 1;
+    if (key == 'q' || key == 'Q') return exit_status::ok;
+  }
+  return std::nullopt;
 }
 
 }  // namespace zkr::cli

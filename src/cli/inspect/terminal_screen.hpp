@@ -4,9 +4,13 @@
 #include <termios.h>
 
 #include <cstddef>
+#include <functional>
 #include <string>
 
 #include "cli/common/descriptor.hpp"
+#include "cli/common/output_end.hpp"
+#include "cli/common/signals.hpp"
+#include "zkrecipes/clock.hpp"
 
 namespace zkr::cli {
 
@@ -42,6 +46,17 @@ class terminal_screen {
   termios before_{};
   descriptor keeper_end_;  ///< Of a pipe: the keeper reads its end.
   pid_t keeper_ = -1;
+};
+
+/// The output, the keys and the signals of a command that refreshes a report until the user ends it.
+struct live_display {
+  /// Waits until `until`, or for an event of `awaited`. @return the exit status, if the command has to end.
+  /// @param report  Returns the text for a screen that has to be drawn again.
+  std::optional<int> wait(std::vector<pollfd> awaited, time_point until, const std::function<std::string()>& report);
+
+  signal_source signals{SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGTSTP, SIGWINCH};
+  std::optional<terminal_screen> screen;
+  bool has_keys = ::isatty(STDIN_FILENO) != 0;
 };
 
 }  // namespace zkr::cli

@@ -1,8 +1,6 @@
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <ctime>
 #include <future>
@@ -11,8 +9,6 @@
 #include <utility>
 
 #include "cli/common/exit_status.hpp"
-#include "cli/common/output_end.hpp"
-#include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/inspect/operator_commands.hpp"
 #include "cli/inspect/server_activity.hpp"
@@ -52,7 +48,7 @@ class top {
   top(const connection_settings& with, const top_request& asked, ensemble_survey survey)
       : with_(with), asked_(asked), timeout_(with.timeout.value_or(default_query_timeout)) {
     follow(std::move(survey));
-    if (asked.count == 0 && terminal_screen::available()) screen_.emplace();
+    if (asked.count == 0 && terminal_screen::available()) display_.screen.emplace();
   }
 
   int run() {
@@ -114,47 +110,24 @@ class top {
 
   /// Until something happens. @return the exit status, if that was the end.
   std::optional<int> wait() {
-    std::vector<pollfd> awaited{{signals_.fd(), POLLIN, 0}, when_nobody_reads, {keys_fd(), POLLIN, 0}};
+    std::vector<pollfd> awaited;
     auto until = next_;
     for (auto& one : followers_) {
       if (one.asking() == nullptr) continue;
       awaited.push_back(one.asking()->awaited());
       until = std::min(until, one.asking()->deadline());
     }
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - boot_clock::now()).count();
-    ::poll(awaited.data(), awaited.size(), static_cast<int>(std::clamp<decltype(left)>(left, 0, 60'000)));
-    if (awaited[1].revents != 0) return exit_status::failure;
-    while (const auto signal = signals_.read()) {
-      if (*signal == SIGTSTP && screen_) {
-        screen_->stop_here();
-      } else if (*signal == SIGTSTP) {
-        ::raise(SIGSTOP);
-      }
-      if (*signal != SIGTSTP && *signal != SIGWINCH) return exit_status::ok;
-      if (screen_ && !draw()) return exit_status::failure;
-    }
-    if (awaited[2].revents != 0) {
-      std::array<char, 64> keys{};
-      const auto got = ::read(STDIN_FILENO, keys.data(), keys.size());
-      if (got <= 0) keys_ = false;
-      if (std::any_of(keys.begin(), keys.end(), [](char one) { return one == 'q' || one == 'Q'; }))
-        return exit_status::ok;
-    }
-    return std::nullopt;
+    return display_.wait(std::move(awaited), until, [this] { return text(terminal_screen::size().rows); });
   }
-
-  [[nodiscard]] int keys_fd() const { return screen_ && keys_ ? STDIN_FILENO : -1; }
 
   bool show() {
     if (rounds_ == 0) return true;
     shown_ = true;
-    if (screen_) return draw();
+    if (display_.screen) return display_.screen->show(text(terminal_screen::size().rows));
     if (rounds_ == 1) return true;  // what is a second takes two answers
     ++blocks_;
     return print_raw((blocks_ == 1 ? "" : "\n") + text(block_lines)) == exit_status::ok;
   }
-
-  [[nodiscard]] bool draw() const { return screen_->show(text(terminal_screen::size().rows)); }
 
   [[nodiscard]] std::string text(std::size_t lines) const {
     std::vector<server_activity> all;
@@ -166,17 +139,15 @@ class top {
   const connection_settings& with_;
   const top_request& asked_;
   const duration timeout_;
-  signal_source signals_{SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGTSTP, SIGWINCH};
+  live_display display_;
   ensemble_survey survey_;
   std::future<ensemble_survey> surveying_;
   time_point next_survey_{};
   std::vector<activity_follower> followers_;  ///< One for each server of `survey_`.
-  std::optional<terminal_screen> screen_;
-  bool keys_ = ::isatty(STDIN_FILENO) != 0;
-  time_point next_{};       ///< When they are asked again.
-  std::size_t rounds_ = 0;  ///< Of questions.
-  std::size_t blocks_ = 0;  ///< That were printed.
-  bool shown_ = true;       ///< What this round has brought.
+  time_point next_{};                         ///< When they are asked again.
+  std::size_t rounds_ = 0;                    ///< Of questions.
+  std::size_t blocks_ = 0;                    ///< That were printed.
+  bool shown_ = true;                         ///< What this round has brought.
 };
 
 int run_top(const connection_settings& with, const top_request& asked) {

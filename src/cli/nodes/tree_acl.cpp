@@ -13,8 +13,9 @@
 #include <utility>
 #include <vector>
 
+#include "cli/bulk/request_window.hpp"
+#include "cli/bulk/tree_walk.hpp"
 #include "cli/common/exit_status.hpp"
-#include "cli/common/future_handler.hpp"
 #include "cli/common/progress.hpp"
 #include "cli/common/text.hpp"
 #include "cli/trees/tree_listing.hpp"
@@ -37,10 +38,10 @@ class tree_acl_setter {
     if (const auto synced = client_.sync(path); !synced) return shown_.fail(synced.error());
     auto listed = list_tree(lister, path);
     if (!listed) return shown_.fail(listed.error());
-    remember(*std::move(listed));
+    for (auto& one : std::exchange(*listed, {})) remember(one);
 
     shown_.begin("set the ACLs of");
-    while (!unreadable_.empty() && !fatal_) list_again(set_all(std::exchange(unreadable_, {})));
+    while (!unreadable_.empty() && window_.ok()) list_again(set_all(std::exchange(unreadable_, {})));
     std::reverse(readable_.begin(), readable_.end());
     shown_.begin("set the ACLs of", readable_.size());
     set_all(std::move(readable_));
@@ -56,8 +57,6 @@ class tree_acl_setter {
     bool hides_children = false;  ///< The znode is unreadable, and it has children or may have some.
   };
 
-  static constexpr std::size_t max_writes_in_flight = 500;
-  static constexpr std::size_t max_listings_in_flight = 64;
   static constexpr std::size_t max_problems_printed = 20;
   static constexpr int max_retries = 5;
 
@@ -66,40 +65,36 @@ class tree_acl_setter {
            why.code() == errc::session_expired || why.code() == errc::throttled;
   }
 
-  void remember(std::vector<tree_node> nodes) {
-    for (tree_node& one : nodes) {
-      if (skips_server_znodes_ && (one.path == "/zookeeper" || one.path.starts_with("/zookeeper/"))) continue;
-      ++found_;
-      if (one.is_readable) {
-        readable_.push_back({std::move(one.path), one.stat.aversion});
-      } else if (one.stat.mzxid != 0) {
-        unreadable_.push_back({std::move(one.path), one.stat.aversion, one.stat.num_children != 0});
-      } else {
-        unreadable_.push_back({std::move(one.path), std::nullopt, true});
-      }
+  void remember(tree_node& one) {
+    if (skips_server_znodes_ && (one.path == "/zookeeper" || one.path.starts_with("/zookeeper/"))) return;
+    ++found_;
+    if (one.is_readable) {
+      readable_.push_back({std::move(one.path), one.stat.aversion});
+    } else if (one.stat.mzxid != 0) {
+      unreadable_.push_back({std::move(one.path), one.stat.aversion, one.stat.num_children != 0});
+    } else {
+      unreadable_.push_back({std::move(one.path), std::nullopt, true});
     }
   }
 
   /// Returns the paths of the znodes that still exist and whose children have not been listed.
   std::vector<std::string> set_all(std::vector<znode> nodes) {
     std::vector<std::string> unlisted;
-    std::deque<std::future<result<void>>> replies;
-    for (std::size_t next = 0, first = 0; first < next || (first < nodes.size() && !fatal_); ++first) {
-      for (; !fatal_ && next < nodes.size() && replies.size() < max_writes_in_flight; ++next) {
-        client_.async_set_acl(nodes[next].path, acl_, any_version, future_handler(replies.emplace_back()));
-      }
-      const bool exists = resolve(nodes[first], replies.front().get());
-      replies.pop_front();
-      shown_.add();
-      if (exists && nodes[first].hides_children) unlisted.push_back(std::move(nodes[first].path));
+    for (auto& one : nodes) {
+      const auto take = [&](result<void> reply) {
+        if (resolve(one, std::move(reply)) && one.hides_children) unlisted.push_back(std::move(one.path));
+        shown_.add();
+      };
+      if (window_.admit()) client_.async_set_acl(one.path, acl_, any_version, window_.then<void>(take));
     }
+    (void)window_.finish();
     return unlisted;
   }
 
   /// Counts the reply to a write, and retries the write if its reply was lost. Returns false if the znode is gone.
   bool resolve(const znode& one, result<void> reply) {
     int retries = 0;
-    for (; !reply && !fatal_ && is_transient(reply.error()) && retries < max_retries; ++retries) {
+    for (; !reply && window_.ok() && is_transient(reply.error()) && retries < max_retries; ++retries) {
       reply = client_.set_acl(one.path, acl_);
     }
     if (reply) {
@@ -108,8 +103,8 @@ class tree_acl_setter {
       --found_;
       return false;
     } else if (reply.error().code() != errc::no_auth) {
-      if (!fatal_) fatal_ = reply.error();
-    } else if (!fatal_) {
+      window_.fail(reply.error());
+    } else if (window_.ok()) {
       resolve_denial(one, retries > 0);
     }
     return true;
@@ -129,48 +124,35 @@ class tree_acl_setter {
 
   [[nodiscard]] bool is_new_acl(const result<acl_list>& acl) const { return acl && *acl == acl_; }
 
-  void list_again(const std::vector<std::string>& paths) {
-    const read_tree_options how{.max_nodes = std::numeric_limits<std::size_t>::max(), .keep_going = true};
-    std::deque<std::future<result<std::vector<tree_node>>>> replies;
-    for (std::size_t next = 0, first = 0; first < paths.size() && !fatal_; ++first) {
-      for (; next < paths.size() && replies.size() < max_listings_in_flight; ++next) {
-        async_read_tree(client_, paths[next], how, future_handler(replies.emplace_back()),
-                        {.timeout = duration::max()});
-      }
-      auto listed = replies.front().get();
-      replies.pop_front();
-      if (!listed) {
-        if (listed.error().code() != errc::no_node) fatal_ = listed.error();
-      } else if (!listed->front().is_readable) {
-        ++unlisted_;
-        add_problem(paths[first], "cannot list the children without the READ permission, so they were not changed");
-      } else {
-        listed->erase(listed->begin());
-        remember(*std::move(listed));
-      }
-    }
+  void list_again(std::vector<std::string> paths) {
+    std::sort(paths.begin(), paths.end());
+    const auto visit = [&](tree_node& one, const error* /*unread*/) {
+      if (!std::binary_search(paths.begin(), paths.end(), one.path)) return remember(one);
+      if (one.is_readable) return;
+      ++unlisted_;
+      add_problem(one.path, "cannot list the children without the READ permission, so they were not changed");
+    };
+    if (!window_.ok()) return;
+    if (const auto walked = walk_trees(client_, paths, {.visit = visit}); !walked) window_.fail(walked.error());
   }
 
   /// A denied write is no failure if the znode has the ACL already, for example from an interrupted run.
-  void check_denied() {
-    std::deque<std::future<result<acl_list>>> replies;
-    for (std::size_t next = 0, first = 0; first < denied_.size(); ++first) {
-      for (; next < denied_.size() && replies.size() < max_writes_in_flight; ++next) {
-        client_.async_get_acl(denied_[next], future_handler(replies.emplace_back()));
-      }
-      const auto acl = replies.front().get();
-      replies.pop_front();
-      if (is_new_acl(acl)) {
-        ++set_;
-      } else if (!acl && acl.error().code() == errc::no_node) {
-        --found_;
-      } else if (!acl && acl.error().code() != errc::no_auth) {
-        fatal_ = acl.error();
-        return;
-      } else {
-        add_problem(denied_[first], "cannot set the ACL without the ADMIN permission (no_auth)");
-      }
+  result<void> check_denied() {
+    for (const auto& path : denied_) {
+      const auto take = [&](const result<acl_list>& acl) {
+        if (is_new_acl(acl)) {
+          ++set_;
+        } else if (code_of(acl) == errc::no_node) {
+          --found_;
+        } else if (!acl && code_of(acl) != errc::no_auth) {
+          window_.fail(acl.error());
+        } else {
+          add_problem(path, "cannot set the ACL without the ADMIN permission (no_auth)");
+        }
+      };
+      if (window_.admit()) client_.async_get_acl(path, window_.then<acl_list>(take));
     }
+    return window_.finish();
   }
 
   void add_problem(const std::string& path, std::string_view problem) {
@@ -179,17 +161,18 @@ class tree_acl_setter {
   }
 
   int report() {
-    if (!fatal_) check_denied();
+    const auto checked = check_denied();
     fmt::print(stderr, "{}", problem_lines_);
     if (problems_ > max_problems_printed) {
       fmt::print(stderr, "zkr: acl: {} more problems are not shown\n", problems_ - max_problems_printed);
     }
-    if (fatal_ && fatal_->code() == errc::invalid_acl && set_ == 0) {
-      return complain(*fatal_, "check each scheme and ID, and note that the scheme auth needs credentials");
+    if (code_of(checked) == errc::invalid_acl && set_ == 0) {
+      return complain(checked.error(), "check each scheme and ID, and note that the scheme auth needs credentials");
     }
-    if (fatal_) {
-      return complain(*fatal_, fmt::format("stopped after setting the ACL of {} of {} znodes; run the command again",
-                                           set_, found_));
+    if (!checked) {
+      return complain(
+          checked.error(),
+          fmt::format("stopped after setting the ACL of {} of {} znodes; run the command again", set_, found_));
     }
     if (problems_ == 0) return exit_status::ok;
     fmt::print(
@@ -212,7 +195,7 @@ class tree_acl_setter {
   std::size_t unlisted_ = 0;
   std::size_t problems_ = 0;
   std::string problem_lines_;
-  std::optional<error> fatal_;  ///< An error that is not specific to one znode, and stops the command.
+  request_window window_{500};  ///< It fails with an error that is not specific to one znode.
 };
 
 bool names_a_chroot(std::string_view servers) {

@@ -7,10 +7,10 @@
 #include <memory>
 
 #include "cli/breaking/tree_removal.hpp"
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/acl_check.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
-#include "cli/common/future_handler.hpp"
 #include "cli/common/read_file.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
@@ -182,25 +182,22 @@ std::string check(const removal_arguments& given) {
 int remove(const connection_settings& settings, client& with, removal_arguments given) {
   std::sort(given.paths.begin(), given.paths.end(), [](const auto& a, const auto& b) { return comes_before(b, a); });
   int status = exit_status::ok;
-  std::deque<std::future<result<void>>> asked;
-  const auto take = [&] {
-    if (const auto removed = asked.front().get(); !removed) {
-      const bool has_children = removed.error().code() == errc::not_empty;
+  request_window window;
+  const auto take = [&](const result<void>& removed) {
+    const bool has_children = code_of(removed) == errc::not_empty;
+    if (!removed)
       status = complain(removed.error(), has_children ? "use --recursive to delete its descendants too" : "");
-    }
-    asked.pop_front();
   };
   tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
     if (given.recursive) {
       if (const auto removed = trees.remove(path); !removed) status = complain(removed.error());
       if (status != exit_status::ok && trees.was_interrupted()) break;
-      continue;
+    } else if (window.admit()) {
+      with.async_remove(path, given.version, window.then<void>(take));
     }
-    if (asked.size() == 1000) take();
-    with.async_remove(path, given.version, future_handler(asked.emplace_back()));
   }
-  while (!asked.empty()) take();
+  (void)window.finish();
   return status;
 }
 

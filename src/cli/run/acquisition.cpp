@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "recipes/claim_election/epoch_path.hpp"
 #include "recipes/scheduled_job/job_history.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -38,7 +39,7 @@ acl_use queue_access(const std::vector<std::string>& directories) {
 /// The parent's ACL decides who may delete the leader's znode and the epoch znode.
 acl_use claim_access(const std::string& path) {
   const std::string parent(parent_path(path));
-  return {.directory = parent, .relied_on = {parent, path + "_epoch"}};
+  return {.directory = parent, .relied_on = {parent, recipes::default_epoch_path(path)}};
 }
 
 }  // namespace
@@ -67,7 +68,7 @@ acquisition lock_acquisition(lock_kind kind, const contender_options& contender,
                       .id = contender.id,
                       .acl = contender.acl,
                       .parent_acl = contender.acl,
-                      .extra_lock_patterns = others_than(contender_names::mutex)});
+                      .extra_lock_patterns = others_than(recipes::mutex_marker)});
       if (mode == wait_mode::try_once)
         return lock.async_try_acquire(as_grant_if_free<held_lock>(std::move(done)), std::move(wait));
       lock.async_acquire(as_grant<held_lock>(std::move(done)), std::move(wait));
@@ -78,8 +79,8 @@ acquisition lock_acquisition(lock_kind kind, const contender_options& contender,
                .id = contender.id,
                .acl = contender.acl,
                .parent_acl = contender.acl,
-               .extra_lock_patterns = {std::string(contender_names::mutex), std::string(contender_names::kazoos_lock),
-                                       std::string(contender_names::latch)}});
+               .extra_lock_patterns = {std::string(recipes::mutex_marker), std::string(recipes::kazoos_lock_marker),
+                                       std::string(recipes::latch_marker)}});
       if (mode == wait_mode::try_once) {
         return lock.async_try_acquire_shared(as_grant_if_free<held_lock>(std::move(done)), std::move(wait));
       }
@@ -125,7 +126,7 @@ acquisition job_acquisition(const scheduled_job_options& options, recipes::job_w
       grant& lock = *run;
       done(grant(std::move(lock)));
     };
-    recipes::start_job(on, options, how, std::move(started), wait, others_than(contender_names::mutex));
+    recipes::start_job(on, options, how, std::move(started), wait, others_than(recipes::mutex_marker));
   };
   // The history is a sibling of the lock, and is updated in place.
   job.access.needed |= perms::write;

@@ -5,7 +5,7 @@
 #include <variant>
 #include <vector>
 
-#include "cli/common/contender_names.hpp"
+#include "recipes/common/queue/lock_markers.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 
@@ -22,8 +22,8 @@ struct contender_options {
 /// leases of a semaphore are left out, because they are in a directory of their own.
 inline std::vector<std::string> others_than(std::string_view own) {
   std::vector<std::string> others;
-  for (const auto name : contender_names::all) {
-    if (name != own && name != contender_names::lease) others.emplace_back(name);
+  for (const auto name : recipes::all_markers) {
+    if (name != own && name != recipes::lease_marker) others.emplace_back(name);
   }
   return others;
 }
@@ -68,7 +68,7 @@ class any_election {
                                     .id = id,
                                     .acl = acl,
                                     .parent_acl = acl,
-                                    .extra_lock_patterns = others_than(contender_names::latch),
+                                    .extra_lock_patterns = others_than(recipes::latch_marker),
                                     .priority = candidate.priority,
                                     .failback_after = candidate.failback_after,
                                     .handoff_grace = candidate.handoff_grace,

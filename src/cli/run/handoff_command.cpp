@@ -77,7 +77,7 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
     return exit_status::failure;
   }
   signal_source signals({SIGTERM, SIGINT, SIGHUP});
-  leader_election election(*client, {.path = given.path, .extra_lock_patterns = others_than(contender_names::latch)});
+  leader_election election(*client, {.path = given.path, .extra_lock_patterns = others_than(recipes::latch_marker)});
   const auto session = client->session().id;
   const auto leader = await_handoff(election, given, with.timeout, signals);
   await_request_removal(*client, session, given.path);

@@ -7,7 +7,6 @@
 #include <limits>
 #include <map>
 
-#include "cli/common/contender_names.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "recipes/leader_election/ranks.hpp"
@@ -21,19 +20,12 @@ namespace {
 using mode = contender_status::mode;
 using state = contender_status::state;
 
-using contender_names::latch;
-using contender_names::lease;
-using contender_names::writer;
-constexpr std::array readers{contender_names::reader, contender_names::kazoos_reader};
-constexpr std::array mutexes{contender_names::mutex, contender_names::kazoos_lock};
+constexpr std::array readers{recipes::reader_marker, recipes::kazoos_reader_marker};
+constexpr std::array mutexes{recipes::mutex_marker, recipes::kazoos_lock_marker};
 
 contender_status contender_of(read_node& one, state now, mode wants) {
   return {
       .now = now, .wants = wants, .path = std::move(one.path), .node = std::move(one.node), .readable = one.readable};
-}
-
-bool has(const read_node& one, std::string_view marker) {
-  return recipes::parse_sequence(node_name(one.path), marker).has_value();
 }
 
 /// Those who stand in `directory` under one of `markers`, in the order of their turn. Adds the others to `unknown`.
@@ -79,7 +71,8 @@ result<lock_status> of_semaphore(client& with, const std::string& path, const ca
                                  if_being_broken unreadable) {
   lock_status found;
   found.recipe = "semaphore";
-  auto leases = read_queue(with, join_path(path, "leases"), {std::string(lease)}, found.unknown, wait, unreadable);
+  auto leases = read_queue(with, join_path(path, "leases"), {std::string(recipes::lease_marker)}, found.unknown, wait,
+                           unreadable);
   if (!leases) return std::move(leases).error();
   auto locks =
       read_queue(with, join_path(path, "locks"), {std::string(mutexes.front())}, found.unknown, wait, unreadable);
@@ -124,18 +117,19 @@ result<lock_status> of_queue(client& with, const std::string& path, const call_o
   lock_status found;
   std::vector<std::string> markers(mutexes.begin(), mutexes.end());
   markers.insert(markers.end(), readers.begin(), readers.end());
-  for (const auto marker : {writer, latch}) markers.emplace_back(marker);
+  for (const auto marker : {recipes::writer_marker, recipes::latch_marker}) markers.emplace_back(marker);
   auto turns = read_queue(with, path, markers, found.unknown, wait, unreadable);
   if (!turns) return std::move(turns).error();
   if (turns->empty()) return found;
   const auto anybody = [&turns](std::string_view marker) {
-    return std::any_of(turns->begin(), turns->end(), [marker](const read_node& one) { return has(one, marker); });
+    return std::any_of(turns->begin(), turns->end(),
+                       [marker](const read_node& one) { return has_marker(one.path, marker); });
   };
-  const bool shared = std::any_of(readers.begin(), readers.end(), anybody) || anybody(writer);
-  found.recipe = shared ? "shared_mutex" : anybody(latch) ? "leader_election" : "mutex";
+  const bool shared = std::any_of(readers.begin(), readers.end(), anybody) || anybody(recipes::writer_marker);
+  found.recipe = shared ? "shared_mutex" : anybody(recipes::latch_marker) ? "leader_election" : "mutex";
   bool all_share = true;
   for (auto& one : *turns) {
-    const bool shares = std::any_of(readers.begin(), readers.end(), [&one](auto marker) { return has(one, marker); });
+    const bool shares = is_reader(one.path);
     all_share = all_share && shares;
     const bool holds = found.contenders.empty() || all_share;
     found.contenders.push_back(
@@ -145,18 +139,16 @@ result<lock_status> of_queue(client& with, const std::string& path, const call_o
 }
 
 /// Groups the names of contenders by the locks of Curator and kazoo that wait for them.
-std::string_view naming_scheme(std::string_view name) {
-  const auto has_marker = [name](std::string_view marker) { return recipes::parse_sequence(name, marker).has_value(); };
-  if (has_marker(contender_names::reader) || has_marker(writer)) return "read-write lock";
-  if (has_marker(contender_names::kazoos_lock) || has_marker(contender_names::kazoos_reader)) return "kazoo";
-  return "mutex";
+std::string_view naming_scheme(std::string_view path) {
+  if (is_kazoos(path)) return "kazoo";
+  return is_reader(path) || has_marker(path, recipes::writer_marker) ? "read-write lock" : "mutex";
 }
 
 /// Warns of a queue whose contenders may not wait for each other. The names do not show which client created them.
 void judge_names(const std::string& path, const lock_status& lock, recipe_findings& found) {
   std::map<std::string_view, std::string_view> examples;  // one name of each scheme
   for (const auto& one : lock.contenders) {
-    if (is_in_a_queue(one.path)) examples.emplace(naming_scheme(node_name(one.path)), node_name(one.path));
+    if (is_in_a_queue(one.path)) examples.emplace(naming_scheme(one.path), node_name(one.path));
   }
   if (examples.size() < 2) return;
   found.push_back({recipe_level::warning, "mixed_locks", path,
@@ -181,7 +173,7 @@ void judge_turnover(const std::string& path, const lock_status& lock, std::int64
 
 /// Adds what the epoch znode of a claim election tells.
 result<void> read_claim_epoch(client& with, const std::string& path, lock_status& lock) {
-  const auto epoch = with.exists(path + std::string(claim_epoch_suffix));
+  const auto epoch = with.exists(recipes::default_epoch_path(path));
   if (!epoch && epoch.error().code() != errc::no_node && epoch.error().code() != errc::no_auth) return epoch.error();
   if (!epoch) return {};
   lock.created_ms = epoch->ctime;
@@ -220,44 +212,12 @@ bool lock_status::is_being_broken(const contender_status& one) const {
   return !std::binary_search(unreadable.begin(), unreadable.end(), one.path);
 }
 
-std::optional<std::int32_t> contender_number(std::string_view name) {
-  for (const auto marker : contender_names::all) {
-    const auto number = recipes::parse_sequence(name, marker);
-    if (!number) continue;
-    const auto before = name.substr(0, name.rfind(marker));
-    const bool is_hex = before.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-    if (before.starts_with("_c_") || (is_hex && (before.empty() || before.size() == 32))) return number;
-  }
-  return std::nullopt;
-}
-
-bool is_in_a_queue(std::string_view path) {
-  const auto name = node_name(path);
-  if (!contender_number(name)) return false;
-  return !recipes::parse_sequence(name, contender_names::lease) || node_name(parent_path(path)) == "leases";
-}
-
-std::string lock_of(std::string_view contender) {
-  constexpr std::string_view kazoos_suffix = "-__lock__";
-  auto path = parent_path(contender);
-  if (recipes::parse_sequence(node_name(contender), lease)) {
-    path = parent_path(path);
-  } else if (path.ends_with(kazoos_suffix) && node_name(path) != kazoos_suffix) {
-    path.remove_suffix(kazoos_suffix.size());
-  }
-  return std::string(path);
-}
-
-bool is_handoff_request(std::string_view name) {
-  return name.ends_with("_handoff") || name.find("_handoff-") != std::string_view::npos;
-}
-
 result<lock_status> read_lock_status(client& with, const std::string& path, const call_options& wait,
                                      if_being_broken unreadable) {
   const auto own = with.get(path, {}, wait);
   if (!own) {
     // A claim election counts its leaders in a sibling znode, which exists even while there is no leader.
-    if (own.error().code() != errc::no_node || !with.exists(path + std::string(claim_epoch_suffix), {}, wait))
+    if (own.error().code() != errc::no_node || !with.exists(recipes::default_epoch_path(path), {}, wait))
       return own.error();
     return lock_status{"claim_election", {}, {}};
   }
@@ -325,7 +285,7 @@ recipe_findings judge_lock(const std::string& path, const lock_status& lock, std
         {recipe_level::problem, "no_leader", path, "the election has no leader",
          fmt::format("start a candidate; if the election is retired, run zkr rm {}, which deletes its count "
                      "of leaders",
-                     shell_word(path + std::string(claim_epoch_suffix)))});
+                     shell_word(recipes::default_epoch_path(path)))});
   }
   return found;
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/status/finding.hpp"
+#include "cli/status/recognition.hpp"
 #include "cli/status/znode_reads.hpp"
 
 // The reader of locks, semaphores and elections.
@@ -58,18 +59,6 @@ struct lock_status {
   [[nodiscard]] bool is_election() const { return recipe.ends_with("_election"); }
   [[nodiscard]] bool lacks_leader() const { return is_election() && contenders.empty(); }
 };
-
-inline constexpr std::string_view claim_epoch_suffix = "_epoch";
-
-/// The sequence number in the name of a contender of zkrecipes, Curator, kazoo or the Go client. Unset for all other names,
-/// including similar ones such as "clock-0000000001".
-[[nodiscard]] std::optional<std::int32_t> contender_number(std::string_view name);
-/// Whether a znode is a contender. A name with "lease-" counts only in a semaphore's directory of permits.
-[[nodiscard]] bool is_in_a_queue(std::string_view path);
-/// The path of the lock, semaphore or election of a contender. The waiters of a semaphore count as a lock of their own.
-[[nodiscard]] std::string lock_of(std::string_view contender);
-/// Whether an ephemeral znode with this name belongs to the election beside it.
-[[nodiscard]] bool is_handoff_request(std::string_view name);
 
 /// Reads the znodes of the lock, semaphore or election at `path`, which may be one of zkrecipes, Curator or kazoo. It
 /// changes nothing, and the result is not an atomic snapshot.

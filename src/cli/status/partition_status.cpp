@@ -122,17 +122,6 @@ std::size_t group_status::moving() const {
   }));
 }
 
-bool is_group_directory(std::string_view name) {
-  constexpr std::array<std::string_view, 9> all{"config", "members", "drained",     "planner", "plan",
-                                                "owners", "epochs",  "checkpoints", "routes"};
-  return std::find(all.begin(), all.end(), name) != all.end();
-}
-
-bool is_partition_group(client& with, const std::string& path, const call_options& wait) {
-  const auto config = with.get(join_path(path, "config"), {}, wait);
-  return config && config->data.starts_with("partition_group=");
-}
-
 std::string number_ranges(const std::vector<int>& numbers, std::size_t most_ranges) {
   std::vector<std::string> ranges;
   for (std::size_t first = 0, last = 0; first < numbers.size(); first = ++last) {

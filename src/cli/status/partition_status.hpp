@@ -22,11 +22,6 @@ struct group_status {
   [[nodiscard]] std::size_t moving() const;
 };
 
-/// Whether `path` is a partition group, and this client may read its configuration.
-[[nodiscard]] bool is_partition_group(client& with, const std::string& path, const call_options& wait = {});
-/// Whether the child `name` of a partition group belongs to it.
-[[nodiscard]] bool is_group_directory(std::string_view name);
-
 /// Formats ascending numbers as in "0-3,7". If there are more than `most_ranges` ranges, the text ends in "...".
 [[nodiscard]] std::string number_ranges(const std::vector<int>& numbers, std::size_t most_ranges = 8);
 

@@ -15,13 +15,6 @@
 namespace zkr::cli {
 namespace {
 
-constexpr std::size_t queue_directory_count = 7;
-
-std::vector<std::string> queue_part_paths(const std::string& path) {
-  const recipes::tasks::layout at(path);
-  return {at.taken, at.tasks, at.later, at.dead, at.workers, at.idle, at.producers};
-}
-
 /// Reads the children of a directory, the oldest first.
 result<std::vector<read_node>> read_queue_directory(client& with, const std::string& directory) {
   auto children = with.children(directory);
@@ -53,7 +46,7 @@ result<void> check_queue_parts(client& with, const std::string& path, const std:
   const bool is_behind = next_task->has_value() || std::cmp_greater(counts.stored, counts.total_put);
   const auto placed = counts.ready + counts.running + counts.delayed + counts.dead;
   if (!is_behind && placed == counts.stored) return {};
-  const auto after = read_small_nodes(with, queue_part_paths(path));
+  const auto after = read_small_nodes(with, recipes::tasks::layout(path).directories());
   if (!after) return after.error();
   constexpr std::ptrdiff_t with_tasks = 4;  // the workers' directories may change
   const auto is_same = [](const read_node& a, const read_node& b) { return a.node.stat == b.node.stat; };
@@ -92,33 +85,11 @@ void judge_queue_damage(const std::string& path, const queue_status& queue, reci
 
 }  // namespace
 
-bool is_work_queue(client& with, const std::string& path, const std::vector<std::string>& names) {
-  const auto has_child = [&names](const std::string& directory) {
-    return std::find(names.begin(), names.end(), node_name(directory)) != names.end();
-  };
-  const recipes::tasks::layout at(path);
-  if (!has_child(at.tasks) && !has_child(at.taken)) return false;
-  auto present = queue_part_paths(path);
-  std::erase_if(present, [&](const std::string& one) { return !has_child(one); });
-  if (present.size() + 1 >= queue_directory_count) return true;
-  // Other applications use these names too, so the data decides.
-  const auto ends = read_small_nodes(with, {at.tasks, at.taken});
-  return ends && std::any_of(ends->begin(), ends->end(), [&at](const read_node& one) {
-           return one.path == at.tasks ? recipes::tasks::tail::parse(one.node.data).has_value()
-                                       : recipes::tasks::head::parse(one.node.data).has_value();
-         });
-}
-
 const std::vector<std::string_view>& queue_task_directories() {
   static const recipes::tasks::layout at("");
   static const std::vector<std::string_view> names{node_name(at.tasks), node_name(at.taken), node_name(at.later),
                                                    node_name(at.dead)};
   return names;
-}
-
-bool is_queue_directory(const std::string& path, std::string_view name) {
-  const auto all = queue_part_paths(path);
-  return std::find(all.begin(), all.end(), join_path(path, name)) != all.end();
 }
 
 bool queue_status::is_damaged() const {
@@ -131,7 +102,7 @@ std::int64_t queue_status::stalled_ms(std::int64_t now_ms) const {
 }
 
 result<queue_status> read_queue_status(client& with, const std::string& path) {
-  const auto all = queue_part_paths(path);
+  const auto all = recipes::tasks::layout(path).directories();
   auto directories = read_nodes(with, all, {}, if_being_broken::include_private);
   if (!directories) return std::move(directories).error();
   queue_status queue{.counts = work_queue(with, {.path = path}).status(operation_wait(with))};

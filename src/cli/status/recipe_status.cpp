@@ -62,7 +62,7 @@ result<bool> take_contenders(recipe_status& into, result<lock_status> found) {
 
 result<bool> take_claim(client& with, recipe_status& into) {
   into.recipe = "claim_election";
-  const auto epoch = with.get(into.path + std::string(claim_epoch_suffix));
+  const auto epoch = with.get(recipes::default_epoch_path(into.path));
   if (!epoch) return epoch.error();
   if (!recipes::tasks::parse_number(epoch->data)) return false;
   auto found = read_contenders(with, into.path);

@@ -6,36 +6,35 @@
 #include <atomic>
 #include <deque>
 #include <future>
-#include <iterator>
 #include <map>
 #include <mutex>
 #include <set>
 #include <thread>
 #include <utility>
 
-#include "cli/common/future_handler.hpp"
+#include "cli/bulk/tree_walk.hpp"
 #include "cli/status/member_status.hpp"
-#include "kit/read_budget.hpp"
+#include "recipes/partition_group/group_records.hpp"
+#include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::cli {
 namespace {
 
-/// Visits each znode once, and collects clues from the names and the stats. A request costs a server far more than a small
-/// znode's data does, and only reads of data can share one. So it reads small znodes in batches, and lists the others.
+/// Collects clues from the names and the stats of a subtree.
 class recipe_search {
  public:
   recipe_search(client& with, const znode_visitor& visit) : with_(with), visit_(visit) {}
 
   /// @par Errors  Those of the connection.
   result<void> run(const std::string& root) {
-    todo_.push_back(root);
-    while (!todo_.empty() || !parents_.empty()) {
-      if (auto round = run_round(); !round) return round;
-      if (samples_.size() < most_listings) continue;
-      if (auto read = read_samples(); !read) return read;
-    }
+    const tree_visitor visitor{.visit = [this](const tree_node& one, const error* why) { take(one, why); },
+                               .descend = [this](const std::string& path, auto& names) { descend(path, names); },
+                               .small_bytes = 4096,
+                               .skips_oversized = true,
+                               .wait = {}};
+    if (auto walked = walk_trees(with_, {root}, visitor); !walked) return walked;
     if (root != "/") {  // these parts of a recipe are its siblings
       clues[root].job = true;
       clues[root].claim = true;
@@ -48,7 +47,8 @@ class recipe_search {
         return own != clues.end() && own->second.claim;
       });
     }
-    return read_samples();
+    read_samples();
+    return sampled_;
   }
 
   std::map<std::string, recipe_clues> clues;
@@ -56,110 +56,17 @@ class recipe_search {
   std::size_t znodes = 0;
 
  private:
-  static constexpr std::size_t most_listings = 512;
-  static constexpr std::size_t most_reads = 2048;
-  static constexpr std::size_t most_request_bytes = 32'768;
-  /// Above this average size, reading the data of znodes costs more than a request for each.
-  static constexpr std::size_t small_znode_bytes = 4096;
-
-  struct listing {
-    std::string path;
-    bool is_noted = false;  ///< Its stat has been read before.
-    std::future<result<child_list>> reply = {};
-  };
-  struct shared_read {
-    std::vector<std::string> paths = {};
-    std::future<result<std::vector<result<node>>>> reply = {};
-  };
-
-  /// Takes as many znodes from `todo_` as are unlikely to make the server build a large reply.
-  std::deque<shared_read> next_batches() {
-    std::deque<shared_read> batches;
-    std::vector<std::string> deferred;
-    std::size_t request_bytes = most_request_bytes;
-    for (std::size_t count = 0; count < most_reads && !todo_.empty(); ++count, todo_.pop_back()) {
-      if (!budget_.admit(todo_.back())) {
-        deferred.push_back(std::move(todo_.back()));
-        continue;
-      }
-      if (request_bytes >= most_request_bytes) {
-        batches.push_back({{}, {}});
-        request_bytes = 0;
-      }
-      request_bytes += todo_.back().size() + 16;
-      batches.back().paths.push_back(std::move(todo_.back()));
-    }
-    std::move(deferred.rbegin(), deferred.rend(), std::back_inserter(todo_));
-    return batches;
-  }
-
-  /// Sends many requests, and then takes their replies.
-  result<void> run_round() {
-    std::deque<listing> listings;
-    for (; !parents_.empty() && listings.size() < most_listings; parents_.pop_back())
-      listings.push_back({std::move(parents_.back()), true});
-    for (; !todo_.empty() && !shares_reads_ && listings.size() < most_listings; todo_.pop_back())
-      listings.push_back({std::move(todo_.back()), false});
-    for (auto& one : listings) with_.async_children(one.path, future_handler(one.reply));
-    auto batches = shares_reads_ ? next_batches() : std::deque<shared_read>();
-    for (auto& one : batches) with_.async_get_all(one.paths, future_handler(one.reply));
-
-    const auto znodes_before = znodes;
-    round_bytes_ = 0;
-    for (auto& one : listings) {
-      if (auto taken = take_listing(one); !taken) return taken;
-    }
-    for (auto& one : batches) {
-      if (auto taken = take_batch(one); !taken) return taken;
-    }
-    if (znodes > znodes_before) shares_reads_ = round_bytes_ <= (znodes - znodes_before) * small_znode_bytes;
-    return {};
-  }
-
-  result<void> take_listing(listing& sent) {
-    const auto found = sent.reply.get();
-    if (!found) return take_error(sent.path, found.error());
-    if (!sent.is_noted) take_stat(sent.path, found->stat, nullptr);
-    if (!found->names.empty()) descend(sent.path, found->names);
-    return {};
-  }
-
-  result<void> take_batch(shared_read& sent) {
-    const auto replies = sent.reply.get();
-    if (!replies) return replies.error();
-    for (std::size_t i = 0; i < sent.paths.size(); ++i) {
-      auto& path = sent.paths[i];
-      const auto& found = (*replies)[i];
-      budget_.settle(path, found ? std::optional(found->data.size()) : std::nullopt);
-      if (!found) {
-        if (auto taken = take_error(path, found.error()); !taken) return taken;
-        continue;
-      }
-      take_stat(path, found->stat, &found->data);
-      if (found->stat.num_children > 0) parents_.push_back(std::move(path));
-    }
-    return {};
-  }
-
-  result<void> take_error(const std::string& path, const error& why) {
-    if (is_connection_trouble(why)) return why;
-    if (why.code() == errc::no_node) return {};
-    ++znodes;
-    unread.emplace(path, why);
-    if (is_in_a_queue(path)) note_contender(path);
-    return {};
-  }
-
-  /// @param data  Null if it has not been read.
-  void take_stat(const std::string& path, const stat_t& stat, const std::string* data) {
-    round_bytes_ += static_cast<std::size_t>(stat.data_length);
+  void take(const tree_node& one, const error* why) {
+    constexpr std::size_t most_samples = 512;
     const bool is_root = znodes++ == 0;
-    if (is_in_a_queue(path)) {
-      note_contender(path);
-    } else if (!is_root) {
-      note_znode(path, stat, data == nullptr || data->starts_with('{'));
+    if (is_in_a_queue(one.path)) {
+      note_contender(one.path);
+    } else if (!is_root && one.is_readable) {
+      note_znode(one.path, one.stat, one.data.empty() || one.data.starts_with('{'));
     }
-    if (visit_) visit_(path, stat);
+    if (why != nullptr) unread.emplace(one.path, *why);
+    if (why == nullptr && visit_) visit_(one.path, one.stat);
+    if (samples_.size() == most_samples) read_samples();
   }
 
   void note_contender(const std::string& path) {
@@ -181,8 +88,8 @@ class recipe_search {
         clues[std::string(parent)].members.emplace_back(name);
     } else if (is_sibling(recipes::job_history_suffix) && stat.data_length > 0) {
       clues[without(recipes::job_history_suffix)].job = true;
-    } else if (is_sibling(claim_epoch_suffix) && stat.version != 0) {
-      clues[without(claim_epoch_suffix)].claim = true;
+    } else if (is_sibling(recipes::claim_epoch_suffix) && stat.version != 0) {
+      clues[without(recipes::claim_epoch_suffix)].claim = true;
     } else if (is_config_piece(name)) {
       clues[std::string(parent)].config = true;
     } else if (may_be_json && may_be_service_instance(stat) &&
@@ -191,7 +98,7 @@ class recipe_search {
     }
   }
 
-  void descend(const std::string& path, const std::vector<std::string>& names) {
+  void descend(const std::string& path, std::vector<std::string>& names) {
     const auto has_child = [&names](std::string_view name) {
       return std::find(names.begin(), names.end(), name) != names.end();
     };
@@ -201,31 +108,28 @@ class recipe_search {
     if (is_group) clues[path].group = true;
     if (is_queue) clues[path].queue = true;
     if (has_child("leases") && has_child("locks")) semaphore_queues_.insert(join_path(path, "locks"));
-    for (const auto& name : names) {
+    if (is_queue) {
+      for (const auto& part : recipes::tasks::layout(path).directories()) std::erase(names, node_name(part));
+    }
+    for (const auto part : recipes::partitions::group_children) {
       // `zkr doctor` checks the sessions and the counter of a planner's election.
-      const bool is_part =
-          is_group ? is_group_directory(name) && name != "planner" : is_queue && is_queue_directory(path, name);
-      if (!is_part) todo_.push_back(join_path(path, name));
+      if (is_group && part != "planner") std::erase(names, part);
     }
   }
 
   /// Only their data reveals the instances of a service that are not ephemeral.
-  result<void> read_samples() {
-    const auto nodes = read_nodes(with_, std::exchange(samples_, {}), {}, if_being_broken::include_private);
-    if (!nodes) return nodes.error();
-    for (const auto& one : *nodes) {
+  void read_samples() {
+    if (!sampled_) return;
+    auto nodes = read_nodes(with_, std::exchange(samples_, {}), {}, if_being_broken::include_private);
+    if (!nodes) sampled_ = nodes.error();
+    for (const auto& one : std::move(nodes).value_or(std::vector<read_node>())) {
       if (is_service_instance(one)) clues[std::string(parent_path(one.path))].members.emplace_back(node_name(one.path));
     }
-    return {};
   }
 
   client& with_;
   const znode_visitor& visit_;
-  std::vector<std::string> todo_;     ///< Znodes whose stat is not known yet.
-  std::vector<std::string> parents_;  ///< Znodes whose stat is known, and whose children are not.
-  recipes::read_budget budget_;
-  bool shares_reads_ = false;
-  std::size_t round_bytes_ = 0;
+  result<void> sampled_;
   std::vector<std::string> samples_;
   std::set<std::string> semaphore_queues_;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <future>
 
+#include "cli/bulk/request_window.hpp"
 #include "client/core/access.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -40,29 +41,18 @@ std::vector<std::string> paths_below(const std::string& path, const std::vector<
 
 result<std::vector<read_node>> read_nodes(client& with, const std::vector<std::string>& paths, const call_options& wait,
                                           if_being_broken unreadable) {
-  constexpr std::size_t at_once = 256;
   std::vector<read_node> found;
-  for (std::size_t first = 0; first < paths.size(); first += at_once) {
-    std::vector<std::future<result<node>>> replies;
-    for (std::size_t i = first; i < std::min(paths.size(), first + at_once); ++i) {
-      std::promise<result<node>> answer;
-      replies.push_back(answer.get_future());
-      with.async_get(
-          paths[i], [answer = std::move(answer)](result<node> read) mutable { answer.set_value(std::move(read)); }, {},
-          wait);
-    }
-    for (std::size_t i = 0; i < replies.size(); ++i) {
-      auto read = replies[i].get();
-      const auto& path = paths[first + i];
+  request_window window(256);
+  for (const auto& path : paths) {
+    const auto take = [&](result<node> read) {
       auto one = read ? result<read_node>(read_node{path, *std::move(read)})
                       : read_hidden(with, path, read.error(), wait, unreadable);
-      if (one) {
-        found.push_back(*std::move(one));
-      } else if (one.error().code() != errc::no_node) {
-        return std::move(one).error();
-      }
-    }
+      if (one) return found.push_back(*std::move(one));
+      if (code_of(one) != errc::no_node) window.fail(one.error());
+    };
+    if (window.admit()) with.async_get(path, window.then<node>(take), {}, wait);
   }
+  if (auto read = window.finish(); !read) return read.error();
   return found;
 }
 

@@ -13,7 +13,7 @@
 #include <unordered_set>
 #include <utility>
 
-#include "cli/common/future_handler.hpp"
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/signals.hpp"
 #include "cli/trees/node_line.hpp"
 #include "client/null_data.hpp"
@@ -269,15 +269,15 @@ class guarded_remover {
   void finish(attempt& one) {
     if (!one.of.guards_inside) ++own_creations_[guarded_by(one.of)];
     for (const std::size_t which : one.of.members) own_creations_.erase(nodes_[which].path);
-    std::vector<std::future<result<created>>> replies(one.afterwards.size());
-    for (std::size_t i = 0; i < replies.size(); ++i) {
-      creation& next = one.afterwards[i];
+    request_window window;
+    const auto take = [this](const result<created>& made) {
+      if (!made) fail(made.error());
+    };
+    for (creation& next : one.afterwards) {
       detail::async_create_nullable(on_, nodes_[next.which].path, std::move(next.data), {.acl = std::move(next.acl)},
-                                    future_handler(replies[i]));
+                                    window.then<created>(take));
     }
-    for (auto& reply : replies) {
-      if (const auto made = reply.get(); !made) fail(made.error());
-    }
+    (void)window.finish();
     report_.done += one.of.members.size();
     shown_.add(one.of.members.size());
   }

@@ -7,12 +7,11 @@
 #include <numeric>
 #include <utility>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/acl_text.hpp"
-#include "cli/common/future_handler.hpp"
 #include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/transfer/live_tree.hpp"
-#include "cli/transfer/stat_pipeline.hpp"
 #include "client/core/access.hpp"
 #include "client/null_data.hpp"
 #include "zkrecipes/path.hpp"
@@ -21,9 +20,6 @@
 namespace zkr::cli {
 namespace {
 
-// What is sent before the first answer is waited for.
-constexpr std::size_t most_requests = 2000;
-constexpr std::size_t most_request_bytes = std::size_t{16} << 20U;
 // What is longer goes alone: where a server does not take it, the end of the connection takes nothing else along.
 constexpr std::size_t usual_bytes = 1'000'000;
 
@@ -85,23 +81,22 @@ result<void> importer::look() {
   shown_.begin("checked", entries.size());
   if (auto prepared = prepare(); !prepared) return prepared;
   if (auto synced = with_.sync(); !synced) return synced;
-  stat_pipeline stats(with_, most_requests, [&](std::size_t which, const result<stat_t>& found) -> result<void> {
-    // no_auth: from 3.9.2 on exists needs READ; there is a node
-    if (!found && found.error().code() != errc::no_node && found.error().code() != errc::no_auth) return found.error();
-    if (found) return note_existing(which, *found);
-    states_[which] = found.error().code() == errc::no_auth ? state::exists : state::missing;
-    return {};
-  });
-  for (std::size_t i = 0; i < entries.size(); ++i) {
+  for (std::size_t i = 0; i < entries.size() && window_.admit(); ++i) {
+    const auto take = [this, i](const result<stat_t>& found) {
+      states_[i] = code_of(found) == errc::no_node ? state::missing : state::exists;
+      // no_auth: from 3.9.2 on exists needs READ; there is a node
+      if (code_of(found) == errc::no_node || code_of(found) == errc::no_auth) return;
+      if (auto noted = found ? note_existing(i, *found) : found.error(); !noted) window_.fail(noted.error());
+    };
     shown_.add();
     const std::size_t parent = entries[i].parent;
     if (parent != node_source::no_parent && states_[parent] == state::missing) {
       states_[i] = state::missing;
       continue;
     }
-    if (auto asked = stats.ask(i, entries[i].path); !asked) return asked;
+    with_.async_exists(entries[i].path, window_.then<stat_t>(take));
   }
-  return stats.finish();
+  return window_.finish();
 }
 
 result<void> importer::look_at(const std::vector<tree_node>& there) {
@@ -265,17 +260,15 @@ result<void> importer::write() {
   }
   shown_.begin("wrote", wanted.size());
   from_.expect(std::move(wanted));
-  for (std::size_t i = 0; i < states_.size() && !failure_; ++i) {
-    if (signals.read()) fail(error(errc::cancelled, verb_, {}, "interrupted by a signal"));
-    if (!failure_) write_entry(i);
+  for (std::size_t i = 0; i < states_.size() && window_.ok(); ++i) {
+    if (signals.read()) window_.fail(error(errc::cancelled, verb_, {}, "interrupted by a signal"));
+    if (window_.ok()) write_entry(i);
   }
-  take_all();
-  if (!failure_ && carries_counters_) {
-    if (auto raised = raise_counters(with_, counter_goals(), shown_); !raised) fail(std::move(raised).error());
+  if (window_.finish() && carries_counters_) {
+    if (auto raised = raise_counters(with_, counter_goals(), shown_); !raised) window_.fail(std::move(raised).error());
   }
-  if (!failure_) apply_deferred_acls();
-  if (failure_) return *failure_;
-  return {};
+  if (window_.ok()) apply_deferred_acls();
+  return window_.finish();
 }
 
 void importer::recreate_leaves(const std::vector<existing_leaf>& leaves) {
@@ -290,10 +283,10 @@ void importer::recreate_leaves(const std::vector<existing_leaf>& leaves) {
   };
   auto report = recreate_unchanged(with_, nodes, allow_counter, shown_);
   unknown_ += report.unknown;
-  if (report.failure) fail(*std::move(report.failure));
+  if (report.failure) window_.fail(*std::move(report.failure));
   for (const node_tally* other : {&report.changed, &report.vanished}) {
     if (other->count > 0)
-      fail(error(errc::bad_version, verb_, other->first, "the target znode changed during the move"));
+      window_.fail(error(errc::bad_version, verb_, other->first, "the target znode changed during the move"));
   }
 }
 
@@ -306,23 +299,19 @@ void importer::write_entry(std::size_t which) {
     counters_[which] = entry(which).next_sequence;  // It has no counter to carry over either.
     return;
   }
-  if (!node) return fail(node.error());
+  if (!node) return window_.fail(node.error());
   const std::size_t bytes = data_bytes(*node);
-  while (!under_way_.empty() &&
-         (under_way_.size() >= most_requests || bytes_under_way_ + bytes > most_request_bytes || bytes > usual_bytes)) {
-    take_first();
-  }
-  if (failure_) return;
+  if (bytes > usual_bytes ? !window_.finish() : !window_.admit()) return;
   if (states_[which] == state::exists) {
     replace(which, *std::move(node));
   } else if (states_[which] == state::empty_root) {
     detail::async_set_nullable(with_, "/", std::move(node->data), root_version_,
-                               sending<stat_t>(which, effect::data_set, bytes));
+                               sending<stat_t>({which, effect::data_set, bytes}));
   } else {
     create(which, *std::move(node));
   }
   shown_.add();
-  if (bytes > usual_bytes) take_all();
+  if (bytes > usual_bytes) (void)window_.finish();
 }
 
 bool importer::needs_temporary_acl(std::size_t which, const acl_list& list) const {
@@ -336,7 +325,7 @@ bool importer::needs_temporary_acl(std::size_t which, const acl_list& list) cons
 void importer::create(std::size_t which, exported_node node) {
   const std::string parent(parent_path(node.path));
   if (entry(which).parent == node_source::no_parent && parent.size() > 1 && parent != last_parent_) {
-    if (const auto made = ensure_path(with_, parent); !made) return fail(made.error());
+    if (const auto made = ensure_path(with_, parent); !made) return window_.fail(made.error());
     last_parent_ = parent;
   }
   if (needs_temporary_acl(which, node.acl)) {
@@ -347,20 +336,20 @@ void importer::create(std::size_t which, exported_node node) {
   detail::async_create_nullable(
       with_, entry(which).path, std::move(node.data),
       {.mode = node.kind, .acl = std::move(node.acl), .ttl = std::chrono::milliseconds(node.ttl_ms)},
-      sending<created>(which, effect::created, bytes));
+      sending<created>({which, effect::created, bytes}));
 }
 
 void importer::replace(std::size_t which, exported_node node) {
   if (!recreated_ && !entry(which).has_descendants && data_bytes(node) > 0 && node.path != "/") {
     (counters_[which] > 0 ? used_leaves_ : unused_leaves_).add(node.path);
   }
-  auto on_reply = sending<stat_t>(which, effect::data_set, data_bytes(node));
-  if ((entry(which).public_perms & perms::write) == 0) under_way_.back().fallback = node;
+  auto fallback = (entry(which).public_perms & perms::write) == 0 ? std::optional(node) : std::nullopt;
+  auto on_reply = sending<stat_t>({which, effect::data_set, data_bytes(node), std::move(fallback)});
   detail::async_set_nullable(with_, entry(which).path, std::move(node.data), any_version, std::move(on_reply));
   if (needs_temporary_acl(which, node.acl)) {
     deferred_acls_.push_back(which);
   } else {
-    with_.async_set_acl(entry(which).path, std::move(node.acl), any_version, sending<void>(which, effect::acl_set));
+    with_.async_set_acl(entry(which).path, std::move(node.acl), any_version, sending<void>({which, effect::acl_set}));
   }
 }
 
@@ -369,28 +358,27 @@ void importer::keep(std::size_t which) {
   if (!entry(which).is_restricted()) return;
   const auto list = with_.get_acl(entry(which).path);
   if (!list && list.error().code() == errc::no_auth) return;
-  if (!list) return fail(list.error());
+  if (!list) return window_.fail(list.error());
   const auto wanted = from_.acl(which);
-  if (!wanted) return fail(wanted.error());
+  if (!wanted) return window_.fail(wanted.error());
   if (has_temporary_acl(*list, *wanted)) {
     deferred_acls_.push_back(which);
   } else if (!list->empty() && *list != *wanted && login_.is_temporary(list->back()) && hides_its_hash(list->back())) {
-    fail(error(errc::no_auth, verb_, entry(which).path,
-               "an interrupted run left a temporary entry in this ACL; continue as the same user on the same host, or "
-               "remove the entry with zkr acl set and --auth"));
+    window_.fail(
+        error(errc::no_auth, verb_, entry(which).path,
+              "an interrupted run left a temporary entry in this ACL; continue as the same user on the same host, or "
+              "remove the entry with zkr acl set and --auth"));
   }
 }
 
 void importer::apply_deferred_acls() {
   for (const std::size_t which : deferred_acls_) {
     auto list = from_.acl(which);
-    if (!list) fail(list.error());
-    if (under_way_.size() >= most_requests) take_first();
-    if (failure_) break;
-    with_.async_set_acl(entry(which).path, *std::move(list), any_version, sending<void>(which, effect::acl_set));
+    if (!list) window_.fail(list.error());
+    if (!window_.admit()) break;
+    with_.async_set_acl(entry(which).path, *std::move(list), any_version, sending<void>({which, effect::acl_set}));
   }
-  take_all();
-  if (!failure_) deferred_acls_.clear();
+  if (window_.finish()) deferred_acls_.clear();
 }
 
 std::string importer::type_warning() const {
@@ -405,14 +393,12 @@ std::string importer::type_warning() const {
 }
 
 template <typename T>
-handler<T> importer::sending(std::size_t which, effect then, std::size_t bytes) {
-  request& one = under_way_.emplace_back(request{which, then, bytes, {}});
-  bytes_under_way_ += bytes;
-  std::promise<result<void>> promise;
-  one.answer = promise.get_future();
-  return [promise = std::move(promise)](const result<T>& given) mutable {
-    promise.set_value(given ? result<void>() : result<void>(given.error()));
+handler<T> importer::sending(request sent) {
+  const auto bytes = sent.bytes;
+  auto take = [this, sent = std::move(sent)](const result<T>& reply) {
+    take_reply(sent, reply ? result<void>() : reply.error());
   };
+  return window_.then<T>(std::move(take), bytes);
 }
 
 bool importer::was_unnecessary(const request& denied) {
@@ -427,34 +413,23 @@ bool importer::was_unnecessary(const request& denied) {
   return found && nullable_data(*std::move(found)) == denied.fallback->data;
 }
 
-void importer::take_first() {
-  request& one = under_way_.front();
-  const auto answer = one.answer.get();
-  const errc code = answer ? errc::ok : answer.error().code();
+void importer::take_reply(const request& one, const result<void>& answer) {
+  const errc code = code_of(answer);
   const bool is_kept = (code == errc::node_exists && there_ == existing_nodes::kept) ||
-                       (code == errc::no_auth && !failure_ && was_unnecessary(one));
+                       (code == errc::no_auth && window_.ok() && was_unnecessary(one));
   if (answer && one.then == effect::created) ++created_;
   if (answer && one.then == effect::data_set) ++set_;
   if (is_kept && one.then != effect::acl_set) ++kept_;
   if (!answer && !is_kept) {
     if (answer.error().outcome() == outcome::unknown) ++unknown_;
     const bool too_long = one.bytes > usual_bytes && code == errc::connection_loss;
-    fail(too_long ? error(errc::too_large, verb_, entry(one.which).path,
-                          fmt::format("the server closed the connection on a write of {} bytes; check the server's "
-                                      "jute.maxbuffer limit",
-                                      one.bytes))
-                  : answer.error());
+    window_.fail(too_long
+                     ? error(errc::too_large, verb_, entry(one.which).path,
+                             fmt::format("the server closed the connection on a write of {} bytes; check the server's "
+                                         "jute.maxbuffer limit",
+                                         one.bytes))
+                     : answer.error());
   }
-  bytes_under_way_ -= one.bytes;
-  under_way_.pop_front();
-}
-
-void importer::take_all() {
-  while (!under_way_.empty()) take_first();
-}
-
-void importer::fail(error why) {
-  if (!failure_) failure_ = std::move(why);
 }
 
 std::string importer::done() const {

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/progress.hpp"
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/helper_login.hpp"
@@ -94,8 +95,7 @@ class importer {
   struct request {
     std::size_t which;
     effect then;
-    std::size_t bytes;
-    std::future<result<void>> answer;
+    std::size_t bytes = 0;
     /// The data of an overwrite that the ACL may forbid. That is no failure if the znode already has this data.
     std::optional<exported_node> fallback = {};
   };
@@ -112,11 +112,9 @@ class importer {
   void keep(std::size_t which);
   void apply_deferred_acls();
   template <typename T>
-  handler<T> sending(std::size_t which, effect then, std::size_t bytes = 0);
+  handler<T> sending(request sent);
   [[nodiscard]] bool was_unnecessary(const request& denied);
-  void take_first();
-  void take_all();
-  void fail(error why);
+  void take_reply(const request& one, const result<void>& answer);
 
   const tree_end& to_;
   operations with_;
@@ -136,15 +134,13 @@ class importer {
   node_tally used_leaves_;
   node_tally unused_leaves_;
   std::int32_t root_version_ = any_version;
-  std::deque<request> under_way_;
-  std::size_t bytes_under_way_ = 0;
+  request_window window_{2000};
   std::string last_parent_;  ///< The parent that was last created because the source lacks it.
   std::vector<std::size_t> deferred_acls_;
   std::size_t created_ = 0;
   std::size_t set_ = 0;
   std::size_t kept_ = 0;
   std::size_t unknown_ = 0;
-  std::optional<error> failure_;
 };
 
 }  // namespace zkr::cli

@@ -7,15 +7,13 @@
 #include <unordered_map>
 #include <utility>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/acl_text.hpp"
-#include "cli/common/future_handler.hpp"
 #include "cli/common/stat_text.hpp"
-#include "cli/transfer/stat_pipeline.hpp"
+#include "cli/trees/tree_listing.hpp"
 
 namespace zkr::cli {
 namespace {
-
-constexpr std::size_t most_nodes_asked = 1000;
 
 /// Lists, each once.
 class list_index {
@@ -58,9 +56,7 @@ result<std::vector<tree_node>> list_whole_tree(const tree_end& of, progress& sho
   shown.begin("reading the tree");
   // The server may lag behind what its users have been told of.
   if (auto synced = operations(of.session).sync(of.path); !synced) return std::move(synced).error();
-  auto nodes = read_tree(of.session, of.path,
-                         {.max_in_flight = most_nodes_asked, .max_nodes = std::numeric_limits<std::size_t>::max()},
-                         {.timeout = duration::max()});
+  auto nodes = list_tree(of.session, of.path, if_unreadable::fail);
   if (nodes && of.chroot.empty()) std::erase_if(*nodes, [](const tree_node& one) { return is_of_server(one.path); });
   return nodes;
 }
@@ -103,33 +99,35 @@ result<void> live_tree::read_lists(progress& shown) {
   shown.begin("read the ACLs of", entries_.size());
   list_index lists(lists_);
   lists.find_or_add(open_acl());  // of those that are gone
-  std::deque<std::future<result<acl_list>>> asked;
-  for (std::size_t next = 0, first = 0; first < entries_.size(); ++first) {
-    for (; next < entries_.size() && asked.size() < most_nodes_asked; ++next) {
-      from_.async_get_acl(source_path(next), future_handler(asked.emplace_back()));
-    }
-    auto list = whole(asked.front().get(), source_path(first));
-    asked.pop_front();
-    shown.add();
-    if (!list && list.error().code() == errc::no_node) continue;  // nor will it be there to be read
-    if (!list) return std::move(list).error();
-    entries_[first].public_perms = public_permissions(*list);
-    known_[first].list = lists.find_or_add(*std::move(list));
+  request_window window;
+  for (std::size_t i = 0; i < entries_.size() && window.admit(); ++i) {
+    const auto take = [&, i](result<acl_list> reply) {
+      auto list = whole(std::move(reply), source_path(i));
+      shown.add();
+      if (code_of(list) == errc::no_node) return;  // nor will it be there to be read
+      if (!list) return window.fail(list.error());
+      entries_[i].public_perms = public_permissions(*list);
+      known_[i].list = lists.find_or_add(*std::move(list));
+    };
+    from_.async_get_acl(source_path(i), window.then<acl_list>(take));
   }
-  return {};
+  return window.finish();
 }
 
 void live_tree::expect(std::vector<std::size_t> which) {
   expected_ = std::move(which);
-  ahead_.emplace(from_, [this, next = std::size_t{0}]() mutable -> std::optional<read_ahead::request> {
-    if (next == expected_.size()) return std::nullopt;
-    const std::size_t index = expected_[next++];
-    return read_ahead::request{source_path(index), known_[index].bytes};
-  });
+  std::reverse(expected_.begin(), expected_.end());
+  ahead_ = request_window();
 }
 
 result<exported_node> live_tree::read(std::size_t which) {
-  auto found = ahead_->take();
+  const auto take = [this](result<detail::nullable_node> reply) { taken_ = std::move(reply); };
+  for (; !expected_.empty() && !ahead_.is_full(); expected_.pop_back()) {
+    const auto bytes = static_cast<std::size_t>(known_[expected_.back()].bytes);
+    detail::async_get_nullable(from_, source_path(expected_.back()), ahead_.then<detail::nullable_node>(take, bytes));
+  }
+  ahead_.take_oldest();
+  auto& found = taken_;
   if (!found && found.error().code() == errc::no_node) note_change({which, true, {}});
   if (!found) return std::move(found).error();
   known& as_read = known_[which];
@@ -167,17 +165,17 @@ void live_tree::note_change(change found) {
 result<void> live_tree::find_changes(progress& shown) {
   shown.begin("verified", entries_.size());
   if (auto synced = from_.sync(); !synced) return synced;
-  stat_pipeline stats(from_, most_nodes_asked, [&](std::size_t which, const result<stat_t>& found) -> result<void> {
-    const bool is_gone = !found && found.error().code() == errc::no_node;
-    if (!found && !is_gone && found.error().code() != errc::no_auth) return found.error();
-    if (!found || !node_state(*found).is_same(known_[which].listed)) note_change({which, is_gone, {}});
-    shown.add();
-    return {};
-  });
-  for (std::size_t i = 0; i < entries_.size(); ++i) {
-    if (auto asked = stats.ask(i, source_path(i)); !asked) return asked;
+  request_window window;
+  for (std::size_t i = 0; i < entries_.size() && window.admit(); ++i) {
+    const auto take = [&, i](const result<stat_t>& found) {
+      const bool is_gone = code_of(found) == errc::no_node;
+      if (!found && !is_gone && code_of(found) != errc::no_auth) return window.fail(found.error());
+      if (!found || !node_state(*found).is_same(known_[i].listed)) note_change({i, is_gone, {}});
+      shown.add();
+    };
+    from_.async_exists(source_path(i), window.then<stat_t>(take));
   }
-  return stats.finish();
+  return window.finish();
 }
 
 result<void> live_tree::check_top_remains(std::string_view verb) {

@@ -5,11 +5,12 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/progress.hpp"
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/location.hpp"
 #include "cli/transfer/node_source.hpp"
-#include "cli/trees/read_ahead.hpp"
+#include "client/null_data.hpp"
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -82,8 +83,9 @@ class live_tree final : public node_source {
   std::vector<known> known_;               ///< Of each entry.
   std::vector<change> changes_;
   std::vector<acl_list> lists_;
-  std::vector<std::size_t> expected_;
-  std::optional<read_ahead> ahead_;
+  std::vector<std::size_t> expected_;  ///< Those that have not been requested yet, the last first.
+  request_window ahead_;
+  result<detail::nullable_node> taken_ = error(errc::no_node);
 };
 
 }  // namespace zkr::cli

@@ -4,6 +4,7 @@
 
 #include <unordered_set>
 
+#include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "zkrecipes/path.hpp"
@@ -110,12 +111,19 @@ result<void> mirror_pass::write() {
   if (auto raised = raise_parent_counters(); !raised) return raised;
   if (auto remains = tree_->check_top_remains("mirror"); !remains) return remains;
   shown_.begin("removed", surplus_.size());
-  auto report = remove_nodes(to_.session, surplus_, shown_);
-  removed_ = report.removed;
-  unknown_removals_ = report.unknown;
-  if (report.failure) return *std::move(report.failure);
-  if (!report.first_left.empty())
-    return error(errc::not_empty, "mirror", report.first_left,
+  signal_source signals({SIGTERM, SIGINT, SIGHUP});
+  znode_deleter deleter(to_.session, [&](std::size_t count) {
+    shown_.add(count);
+    return !signals.read();
+  });
+  const std::vector<std::string_view> paths(surplus_.rbegin(), surplus_.rend());
+  deleter.send(paths);
+  auto deleted = deleter.finish();
+  removed_ = deleter.removed;
+  unknown_removals_ = deleter.unknown;
+  if (!deleted) return deleted;
+  if (!deleter.first_left.empty())
+    return error(errc::not_empty, "mirror", deleter.first_left,
                  "cannot delete the znode, because another client has created children under it");
   return {};
 }

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "cli/bulk/znode_deleter.hpp"
 #include "cli/transfer/copying.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/location.hpp"
-#include "cli/transfer/node_removal.hpp"
 
 namespace zkr::cli {
 

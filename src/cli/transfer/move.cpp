@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
@@ -12,7 +13,6 @@
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/source_checks.hpp"
-#include "cli/transfer/stat_pipeline.hpp"
 
 // `zkr mv`: a copy, a check that neither end has changed, and then the deletion of the source.
 namespace zkr::cli {
@@ -106,16 +106,15 @@ int report_partial_removal(const guarded_report& report, const std::vector<seen_
 /// need a request.
 result<void> check_copies_remain(tree_ends& ends, const std::vector<seen_node>& sources) {
   constexpr std::size_t most_check_bytes = std::size_t{64} << 10U;
-  constexpr std::size_t most_checks_in_flight = 1000;
   operations& target = ends.to.session;
   const auto copy_of = [&](std::size_t which) { return moved_path(sources[which].path, ends.from.path, ends.to.path); };
-  stat_pipeline stats(target, most_checks_in_flight,
-                      [&](std::size_t which, const result<stat_t>& found) -> result<void> {
-                        if (found || found.error().code() == errc::no_auth) return {};  // no_auth: the znode exists
-                        if (found.error().code() != errc::no_node) return found.error();
-                        return error(errc::no_node, to_move.verb, copy_of(which),
-                                     "another client, such as zkr mirror --follow, deleted this copy from TARGET");
-                      });
+  request_window window;
+  const auto take = [&](const result<stat_t>& found) {
+    if (found || code_of(found) == errc::no_auth) return;  // no_auth: the znode exists
+    if (code_of(found) != errc::no_node) return window.fail(found.error());
+    window.fail(error(errc::no_node, to_move.verb, found.error().path(),
+                      "another client, such as zkr mirror --follow, deleted this copy from TARGET"));
+  };
   for (std::size_t first = 0, end = 0; first < sources.size(); first = end) {
     transaction checks;
     for (std::size_t bytes = 0; end < sources.size() && bytes < most_check_bytes; ++end) {
@@ -125,11 +124,9 @@ result<void> check_copies_remain(tree_ends& ends, const std::vector<seen_node>& 
     }
     if (target.commit(std::move(checks))) continue;
     if (auto synced = target.sync(); !synced) return synced;
-    for (std::size_t i = first; i < end; ++i) {
-      if (auto asked = stats.ask(i, copy_of(i)); !asked) return asked;
-    }
+    for (auto i = first; i < end && window.admit(); ++i) target.async_exists(copy_of(i), window.then<stat_t>(take));
   }
-  return stats.finish();
+  return window.finish();
 }
 
 /// Returns the exit status if the command ends with the copy.

@@ -12,6 +12,7 @@
 #include "cli/status/queue_status.hpp"
 #include "cli/transfer/copying.hpp"
 #include "cli/trees/tree_changes.hpp"
+#include "cli/trees/tree_listing.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -82,9 +83,7 @@ std::optional<std::string> job_history_beside(const tree_end& from) {
 
 void warn_about_quotas(const tree_end& from, std::string_view verb) {
   const std::string quotas = "/zookeeper/quota";
-  const auto list = [&](const operations& on) {
-    return read_tree(on, quotas + from.whole_path(), {.keep_going = true});
-  };
+  const auto list = [&](const operations& on) { return list_tree(on, quotas + from.whole_path()); };
   const auto nodes = [&]() -> result<std::vector<tree_node>> {
     if (from.chroot.empty()) return list(from.session);
     const auto whole = connect_without_chroot(from);

@@ -11,6 +11,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/trees/node_line.hpp"
+#include "cli/trees/tree_listing.hpp"
 #include "zkrecipes/tree.hpp"
 
 namespace zkr::cli {
@@ -38,16 +39,10 @@ descendants classify_descendants(const std::vector<tree_node>& nodes, const std:
   return best;
 }
 
-result<std::vector<tree_node>> list_readable(const operations& on, const std::string& path) {
-  return read_tree(on, path,
-                   {.max_in_flight = 1000, .max_nodes = std::numeric_limits<std::size_t>::max(), .keep_going = true},
-                   {.timeout = duration::max()});
-}
-
 }  // namespace
 
 result<void> check_lock_parent(const operations& on, const std::string& path) {
-  const auto nodes = list_readable(on, path);
+  const auto nodes = list_tree(on, path);
   if (!nodes) return nodes.error();
   if (classify_descendants(*nodes, path) != descendants::ephemeral) return {};
   return error(errc::invalid_state, {}, {},
@@ -71,7 +66,7 @@ result<std::vector<existing_leaf>> select_for_recreation(const tree_end& to, std
   if (std::none_of(leaves.begin(), leaves.end(), [](const auto& one) { return one.stat.num_children > 0; })) {
     return leaves;
   }
-  auto nodes = list_readable(to.session, to.path);
+  auto nodes = list_tree(to.session, to.path);
   if (!nodes) return std::move(nodes).error();
   if (auto removed = may_write ? remove_guards(to.session, *nodes) : result<void>(); !removed) return removed.error();
   std::erase_if(*nodes, is_removal_guard);

@@ -7,8 +7,8 @@
 #include <future>
 #include <vector>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/exit_status.hpp"
-#include "cli/common/future_handler.hpp"
 #include "cli/common/server_clock.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
@@ -51,23 +51,17 @@ bool lets_anyone_write(const acl_entry& entry) {
 
 /// Keeps the znodes that any client may change. Marks those whose ACL this client may not read as unreadable.
 result<std::vector<tree_node*>> keep_world_writable(operations client, const std::vector<tree_node*>& nodes) {
-  constexpr std::size_t max_in_flight = 1000;
   std::vector<tree_node*> kept;
-  std::deque<std::future<result<acl_list>>> replies;
-  for (std::size_t next = 0, first = 0; first < nodes.size(); ++first) {
-    for (; next < nodes.size() && replies.size() < max_in_flight; ++next) {
-      client.async_get_acl(nodes[next]->path, future_handler(replies.emplace_back()));
-    }
-    auto acl = replies.front().get();
-    replies.pop_front();
-    if (acl) {
-      if (std::any_of(acl->begin(), acl->end(), lets_anyone_write)) kept.push_back(nodes[first]);
-    } else if (acl.error().code() == errc::no_auth) {
-      nodes[first]->is_readable = false;
-    } else if (acl.error().code() != errc::no_node) {
-      return std::move(acl).error();
-    }
+  request_window window;
+  for (auto* const one : nodes) {
+    const auto take = [&, one](const result<acl_list>& acl) {
+      if (acl && std::any_of(acl->begin(), acl->end(), lets_anyone_write)) kept.push_back(one);
+      if (code_of(acl) == errc::no_auth) one->is_readable = false;
+      if (!acl && code_of(acl) != errc::no_auth && code_of(acl) != errc::no_node) window.fail(acl.error());
+    };
+    if (window.admit()) client.async_get_acl(one->path, window.then<acl_list>(take));
   }
+  if (auto read = window.finish(); !read) return read.error();
   return kept;
 }
 

@@ -9,10 +9,10 @@
 #include <sstream>
 #include <utility>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/trees/read_ahead.hpp"
 #include "cli/trees/tree_commands.hpp"
 #include "cli/trees/tree_listing.hpp"
 
@@ -93,36 +93,29 @@ int grep_nodes(const connection_settings& settings, const grep_request& wanted) 
     fmt::print(stderr, "zkr: grep: invalid pattern '{}': {}\n", printable(text), what.back().problem());
     return exit_status::usage;
   }
-  const auto with = connect_or_complain(settings);
+  auto with = connect_or_complain(settings);
   if (!with) return exit_status::failure;
   const auto nodes = list_tree(*with, wanted.path);
   if (!nodes) return complain(nodes.error());
 
-  const auto has_data = [](const tree_node& one) { return one.is_readable && one.stat.data_length > 0; };
-  auto next = nodes->begin();
-  read_ahead ahead(*with, [&]() -> std::optional<read_ahead::request> {
-    next = std::find_if(next, nodes->end(), has_data);
-    if (next == nodes->end()) return std::nullopt;
-    const tree_node& one = *next++;
-    return read_ahead::request{one.path, one.stat.data_length};
-  });
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
   int status = exit_status::failure;  // until something is found
+  int printed = exit_status::ok;
   std::string lines;
-  const auto print_lines = [&lines] { return print_raw(std::exchange(lines, {})); };
+  request_window window;
   for (const tree_node& one : *nodes) {
-    if (!has_data(one)) continue;
-    const auto node = ahead.take();
-    if (!node && node.error().code() == errc::no_node) continue;
-    if (!node) return complain(node.error());
-    lines += search(one.path, node->data, what, wanted.names_only);
-    if (lines.empty()) continue;
-    status = exit_status::ok;
-    if (is_terminal || lines.size() > most_unprinted) {
-      if (const int printed = print_lines(); printed != exit_status::ok) return printed;
-    }
+    const auto take = [&](const result<node>& found) {
+      if (!found && code_of(found) != errc::no_node) window.fail(found.error());
+      if (!found || printed != exit_status::ok) return;
+      lines += search(one.path, found->data, what, wanted.names_only);
+      if (!lines.empty()) status = exit_status::ok;
+      if (lines.size() > (is_terminal ? 0 : most_unprinted)) printed = print_raw(std::exchange(lines, {}));
+    };
+    if (one.is_readable && one.stat.data_length > 0 && printed == exit_status::ok && window.admit())
+      with->async_get(one.path, window.then<node>(take, static_cast<std::size_t>(one.stat.data_length)));
   }
-  if (const int printed = print_lines(); printed != exit_status::ok) return printed;
+  if (const auto read = window.finish(); !read) return complain(read.error());
+  if (printed != exit_status::ok || print_raw(lines) != exit_status::ok) return exit_status::failure;
   return complain_of_unreadable(*nodes, status);
 }
 

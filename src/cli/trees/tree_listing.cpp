@@ -1,19 +1,28 @@
 #include "cli/trees/tree_listing.hpp"
 
+#include <algorithm>
 #include <clocale>
-#include <limits>
 
+#include "cli/bulk/tree_walk.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
+#include "cli/trees/node_line.hpp"
 
 namespace zkr::cli {
 
-result<std::vector<tree_node>> list_tree(const client& with, const std::string& path) {
-  // However long it takes: the session's end ends it.
-  return read_tree(with, path,
-                   {.max_in_flight = 1000, .max_nodes = std::numeric_limits<std::size_t>::max(), .keep_going = true},
-                   {.timeout = duration::max()});
+result<std::vector<tree_node>> list_tree(const operations& on, const std::string& path, if_unreadable then) {
+  std::vector<tree_node> nodes;
+  const auto visit = [&nodes](tree_node& one, const error* /*unread*/) {
+    nodes.push_back({std::move(one.path), {}, one.stat, one.is_readable});
+  };
+  if (auto walked = walk_trees(on, {path}, {.visit = visit}); !walked) return walked.error();
+  if (nodes.empty()) return error(errc::no_node, "read_tree", path);
+  std::sort(nodes.begin(), nodes.end(), [](const auto& a, const auto& b) { return comes_before(a.path, b.path); });
+  for (const auto& one : nodes) {
+    if (!one.is_readable && then == if_unreadable::fail) return error(errc::no_auth, "read_tree", one.path);
+  }
+  return nodes;
 }
 
 int complain_of_unreadable(const std::vector<tree_node>& nodes, int status) {

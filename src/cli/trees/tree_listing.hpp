@@ -10,8 +10,10 @@
 // What commands that read whole trees share.
 namespace zkr::cli {
 
-/// A node and all below it, however many: also those that may not be read, where others may.
-[[nodiscard]] result<std::vector<tree_node>> list_tree(const client& with, const std::string& path);
+enum class if_unreadable { include, fail };
+/// Returns the stats of a znode and its descendants, in the order of comes_before(). It waits as long as the session lasts.
+[[nodiscard]] result<std::vector<tree_node>> list_tree(const operations& on, const std::string& path,
+                                                       if_unreadable then = if_unreadable::include);
 /// A line on standard error for each node that may not be read. @return the exit status: `status`, unless there is one.
 int complain_of_unreadable(const std::vector<tree_node>& nodes, int status);
 

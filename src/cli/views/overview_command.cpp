@@ -1,14 +1,11 @@
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <future>
 #include <memory>
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
-#include "cli/common/output_end.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/diagnosis.hpp"
@@ -79,12 +76,12 @@ int print_overview_metrics(const connection_settings& settings, const std::strin
 class overview_watch {
  public:
   overview_watch(client& with, const overview_request& asked) : with_(with), asked_(asked) {
-    if (!asked.json && terminal_screen::available()) screen_.emplace();
+    if (!asked.json && terminal_screen::available()) display_.screen.emplace();
   }
   overview_watch(const overview_watch&) = delete;
   overview_watch& operator=(const overview_watch&) = delete;
   ~overview_watch() {
-    screen_.reset();
+    display_.screen.reset();
     with_.close();  // ends a survey that is in progress
   }
 
@@ -94,7 +91,8 @@ class overview_watch {
         started_ = now;
         survey_ = std::async(std::launch::async, [this] { return survey_recipes(with_, asked_.path); });
       }
-      if (const auto end = wait()) return *end;
+      const auto until = boot_clock::now() + std::chrono::milliseconds(survey_.valid() ? 20 : 200);
+      if (const auto end = display_.wait({}, until, [this] { return report_; })) return *end;
       if (!survey_.valid() || survey_.wait_for(duration::zero()) != std::future_status::ready) continue;
       const bool is_first = report_.empty();
       const auto survey = survey_.get();
@@ -103,37 +101,17 @@ class overview_watch {
       next_ = now + std::clamp<duration>(2 * (now - started_), std::chrono::seconds(2), std::chrono::seconds(30));
       report_ = overview_report(asked_, survey);
       if (!asked_.json) report_ = fmt::format("{}Z\n{}", utc(wall_clock_ms()).substr(0, 19), report_);
-      const bool is_shown = screen_ ? screen_->show(report_)
-                                    : print_raw((is_first || asked_.json ? "" : "\n") + report_) == exit_status::ok;
+      const bool is_shown = display_.screen
+                                ? display_.screen->show(report_)
+                                : print_raw((is_first || asked_.json ? "" : "\n") + report_) == exit_status::ok;
       if (!is_shown) return exit_status::failure;
     }
   }
 
  private:
-  /// Waits for a moment. @return the exit status, if the command has to end.
-  std::optional<int> wait() {
-    std::array awaited{pollfd{signals_.fd(), POLLIN, 0}, when_nobody_reads,
-                       pollfd{screen_ && has_keys_ ? STDIN_FILENO : -1, POLLIN, 0}};
-    ::poll(awaited.data(), awaited.size(), survey_.valid() ? 20 : 200);
-    if (awaited[1].revents != 0) return exit_status::failure;
-    while (const auto signal = signals_.read()) {
-      if (*signal != SIGTSTP && *signal != SIGWINCH) return exit_status::ok;
-      if (*signal == SIGTSTP && screen_) screen_->stop_here();
-      if (*signal == SIGTSTP && !screen_) ::raise(SIGSTOP);
-      if (screen_ && !screen_->show(report_)) return exit_status::failure;
-    }
-    if (char key = 0; awaited[2].revents != 0) {
-      has_keys_ = ::read(STDIN_FILENO, &key, 1) == 1;
-      if (key == 'q' || key == 'Q') return exit_status::ok;
-    }
-    return std::nullopt;
-  }
-
   client& with_;
   const overview_request& asked_;
-  signal_source signals_{SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGTSTP, SIGWINCH};
-  std::optional<terminal_screen> screen_;
-  bool has_keys_ = ::isatty(STDIN_FILENO) != 0;
+  live_display display_;
   std::future<recipe_survey> survey_;
   time_point started_{};
   time_point next_{};

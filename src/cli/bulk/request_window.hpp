@@ -1,0 +1,72 @@
+#pragma once
+
+#include <deque>
+#include <future>
+#include <utility>
+
+#include "zkrecipes/operations.hpp"
+
+namespace zkr::cli {
+
+/// Returns a handler that delivers its result to `answer`.
+template <typename T>
+handler<T> future_handler(std::future<result<T>>& answer) {
+  std::promise<result<T>> promise;
+  answer = promise.get_future();
+  return [promise = std::move(promise)](result<T> given) mutable { promise.set_value(std::move(given)); };
+}
+
+/// Keeps a bounded number of requests in flight, and takes their replies in order, on the calling thread.
+class request_window {
+ public:
+  explicit request_window(std::size_t most_requests = 1000, std::size_t most_bytes = std::size_t{16} << 20U)
+      : most_requests_(most_requests), most_bytes_(most_bytes) {}
+  request_window(request_window&&) = default;
+  request_window& operator=(request_window&&) = default;
+
+  /// Takes replies until another request fits. @return false after fail(): the caller should send no more.
+  [[nodiscard]] bool admit() {
+    while (is_full()) take_oldest();
+    return ok();
+  }
+  /// Returns the handler for a request that carries or reads about `bytes`. The window passes the reply to `take`.
+  template <typename T, typename Take>
+  [[nodiscard]] handler<T> then(Take take, std::size_t bytes = 0) {
+    std::future<result<T>> reply;
+    auto deliver = future_handler(reply);
+    sent_.emplace_back([reply = std::move(reply), take = std::move(take)]() mutable { take(reply.get()); }, bytes);
+    bytes_ += bytes;
+    return deliver;
+  }
+  void take_oldest() {
+    auto [take, bytes] = std::move(sent_.front());
+    sent_.pop_front();
+    bytes_ -= bytes;
+    take();
+  }
+  /// Takes all replies. @return the first failure.
+  result<void> finish() {
+    while (!sent_.empty()) take_oldest();
+    return status_;
+  }
+  void fail(error why) {
+    if (ok()) status_ = std::move(why);
+  }
+  [[nodiscard]] bool ok() const { return status_.has_value(); }
+  [[nodiscard]] bool is_full() const { return sent_.size() >= most_requests_ || bytes_ >= most_bytes_; }
+
+ private:
+  std::size_t most_requests_;
+  std::size_t most_bytes_;
+  std::deque<std::pair<unique_function<void()>, std::size_t>> sent_;
+  std::size_t bytes_ = 0;
+  result<void> status_;
+};
+
+/// Returns `ok` for a success.
+template <typename T>
+[[nodiscard]] errc code_of(const result<T>& reply) {
+  return reply.has_value() ? errc::ok : reply.error().code();
+}
+
+}  // namespace zkr::cli

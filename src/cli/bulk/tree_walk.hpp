@@ -1,0 +1,27 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "zkrecipes/tree.hpp"
+
+namespace zkr::cli {
+
+struct tree_visitor {
+  /// Takes each znode, parents before their children. It has its data only if the walk happened to read that. `unread` is
+  /// null, or the reason why its children could not be listed. Its stat is then all zero if the server hides it.
+  std::function<void(tree_node& one, const error* unread)> visit;
+  /// May remove the names of children that are not to be visited.
+  std::function<void(const std::string& path, std::vector<std::string>& names)> descend = {};
+  /// A request costs a server far more than a little data does, and only reads of data can share one. So the walk reads
+  /// znodes in batches while their average size is at most this, and otherwise lists each.
+  std::size_t small_bytes = 128;
+  bool skips_oversized = false;  ///< A reply that is too large counts as unread, as a denied one does.
+  call_options wait = {.timeout = duration::max()};  ///< For each request.
+};
+
+/// Visits the znodes at and below `roots`, on the calling thread. It skips those that do not exist.
+[[nodiscard]] result<void> walk_trees(operations on, std::vector<std::string> roots, const tree_visitor& visitor);
+
+}  // namespace zkr::cli

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string_view>
+
+#include "cli/bulk/request_window.hpp"
+
+namespace zkr::cli {
+
+/// Deletes znodes whatever their data is, many in one transaction. It is not an error if one is already gone.
+class znode_deleter {
+ public:
+  enum class grouping {
+    any,       ///< If a transaction fails, its znodes are deleted one by one.
+    together,  ///< The transactions are as large as possible. If one fails, its znodes stay.
+  };
+
+  /// @param goes_on  Is called before each transaction, with its number of znodes. If it returns false, the work is cancelled.
+  znode_deleter(operations on, std::function<bool(std::size_t)> goes_on, call_options wait = {})
+      : on_(std::move(on)), goes_on_(std::move(goes_on)), wait_(std::move(wait)) {}
+
+  /// @param paths  Children come before their parents. They must live until finish() has returned.
+  void send(std::span<const std::string_view> paths, grouping how = grouping::any);
+  [[nodiscard]] result<void> finish() { return window_.finish(); }
+
+  std::size_t removed = 0;
+  std::size_t unknown = 0;  ///< The number of znodes whose deletion has an unknown outcome.
+  std::string first_left;   ///< A znode that has children that stay, or "".
+
+ private:
+  void delete_singly(std::span<const std::string_view> paths, bool may_be_deleted);
+
+  operations on_;
+  std::function<bool(std::size_t)> goes_on_;
+  call_options wait_;
+  request_window window_{4};
+};
+
+}  // namespace zkr::cli

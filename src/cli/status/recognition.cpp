@@ -1,0 +1,91 @@
+#include "cli/status/recognition.hpp"
+
+#include <algorithm>
+
+#include "cli/common/stat_text.hpp"
+#include "cli/status/znode_reads.hpp"
+#include "recipes/partition_group/group_records.hpp"
+#include "recipes/work_queue/layout.hpp"
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/sequence.hpp"
+
+namespace zkr::cli {
+
+bool has_marker(std::string_view path, std::string_view marker) {
+  return recipes::parse_sequence(node_name(path), marker).has_value();
+}
+
+bool is_reader(std::string_view path) {
+  return has_marker(path, recipes::reader_marker) || has_marker(path, recipes::kazoos_reader_marker);
+}
+
+bool is_kazoos(std::string_view path) {
+  return has_marker(path, recipes::kazoos_lock_marker) || has_marker(path, recipes::kazoos_reader_marker);
+}
+
+std::optional<std::int32_t> contender_number(std::string_view name) {
+  for (const auto marker : recipes::all_markers) {
+    const auto number = recipes::parse_sequence(name, marker);
+    if (!number) continue;
+    const auto before = name.substr(0, name.rfind(marker));
+    const bool is_hex = before.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+    if (before.starts_with("_c_") || (is_hex && (before.empty() || before.size() == 32))) return number;
+  }
+  return std::nullopt;
+}
+
+certainty recognise_contender(std::string_view path) {
+  const auto has = [path](std::string_view marker) { return has_marker(path, marker); };
+  if (std::none_of(recipes::all_markers.begin(), recipes::all_markers.end(), has)) return certainty::no;
+  const bool is_misplaced = has(recipes::lease_marker) && node_name(parent_path(path)) != "leases";
+  return contender_number(node_name(path)) && !is_misplaced ? certainty::certain : certainty::possible;
+}
+
+std::string lock_of(std::string_view contender) {
+  constexpr std::string_view kazoos_suffix = "-__lock__";
+  auto path = parent_path(contender);
+  if (recipes::parse_sequence(node_name(contender), recipes::lease_marker)) {
+    path = parent_path(path);
+  } else if (path.ends_with(kazoos_suffix) && node_name(path) != kazoos_suffix) {
+    path.remove_suffix(kazoos_suffix.size());
+  }
+  return std::string(path);
+}
+
+bool is_handoff_request(std::string_view name) {
+  return name.ends_with("_handoff") || name.find("_handoff-") != std::string_view::npos;
+}
+
+/// A claim writes the epoch in the transaction that creates the leader's znode. zkrecipes also creates a guard below the epoch.
+certainty recognise_claim(const std::string& path, const stat_t* leader, const std::string& epoch_path,
+                          const node& epoch) {
+  if (leader != nullptr && leader->czxid == epoch.stat.mzxid) return certainty::certain;
+  if (epoch_path != recipes::default_epoch_path(path)) return certainty::no;
+  const auto guards = next_sequence_number(epoch.stat);
+  const bool counts_claims = epoch.data == std::to_string(guards) || epoch.data == std::to_string(epoch.stat.version);
+  return guards > 0 && counts_claims ? certainty::certain : certainty::possible;
+}
+
+bool is_work_queue(client& with, const std::string& path, const std::vector<std::string>& names) {
+  const auto has_child = [&names](const std::string& directory) {
+    return std::find(names.begin(), names.end(), node_name(directory)) != names.end();
+  };
+  const recipes::tasks::layout at(path);
+  if (!has_child(at.tasks) && !has_child(at.taken)) return false;
+  auto present = at.directories();
+  std::erase_if(present, [&](const std::string& one) { return !has_child(one); });
+  if (present.size() + 1 >= at.directories().size()) return true;
+  // Other applications use these names too, so the data decides.
+  const auto ends = read_small_nodes(with, {at.tasks, at.taken});
+  return ends && std::any_of(ends->begin(), ends->end(), [&at](const read_node& one) {
+           return one.path == at.tasks ? recipes::tasks::tail::parse(one.node.data).has_value()
+                                       : recipes::tasks::head::parse(one.node.data).has_value();
+         });
+}
+
+bool is_partition_group(client& with, const std::string& path, const call_options& wait) {
+  const auto config = with.get(join_path(path, "config"), {}, wait);
+  return config && config->data.starts_with(recipes::partitions::config_prefix);
+}
+
+}  // namespace zkr::cli

@@ -8,8 +8,8 @@ set_target_properties(zkr_cli PROPERTIES CXX_EXTENSIONS OFF)
 zkr_private_includes(zkr_cli)
 target_link_libraries(
   zkr_cli
-  PUBLIC zkrecipes
-  PRIVATE zkrecipes_server CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt-header-only ${CMAKE_DL_LIBS})
+  PUBLIC zkrecipes fmt::fmt-header-only
+  PRIVATE zkrecipes_server CLI11::CLI11 nlohmann_json::nlohmann_json ${CMAKE_DL_LIBS})
 # From the tool's folder to that of its module, as installed.
 cmake_path(RELATIVE_PATH CMAKE_INSTALL_FULL_LIBDIR BASE_DIRECTORY "${CMAKE_INSTALL_FULL_BINDIR}" OUTPUT_VARIABLE to_libraries)
 set_source_files_properties(common/module.cpp PROPERTIES COMPILE_DEFINITIONS "ZKRECIPES_MODULE_FOLDER=\"${to_libraries}/zkrecipes\"")

@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -27,8 +26,7 @@ int write_pages(const CLI::App& app, const std::string& folder) {
     std::ofstream to(file);
     to << manual_page(app, name, version) << std::flush;
     if (to) continue;
-    fmt::print(stderr, "zkr: man: cannot write {}\n", printable(file.string()));
-    return exit_status::failure;
+    return exit_with(exit_status::failure, "man: cannot write {}", printable(file.string()));
   }
   return exit_status::ok;
 }
@@ -43,9 +41,7 @@ void add_manual_commands(CLI::App& app, command_line& line) {
       ->check(CLI::IsMember({"bash", "zsh", "fish"}).description(""))
       ->type_name("");
   completion->footer("To enable completion in the current bash session: source <(zkr completion bash)");
-  completion->callback([&app, &line, shell] {
-    line.run = [&app, shell] { return print_raw(completion_for(*shell, all_commands(app))); };
-  });
+  line.on(completion, [&app, shell] { return print_raw(completion_for(*shell, all_commands(app))); });
 
   struct arguments {
     std::string command;
@@ -61,14 +57,12 @@ void add_manual_commands(CLI::App& app, command_line& line) {
       ->excludes(command)
       ->type_name("DIR");
   man->footer("To read a page: zkr man lock | man -l -");
-  man->callback([&app, &line, given] {
-    line.run = [&app, given] {
-      if (!given->folder.empty()) return write_pages(app, given->folder);
-      const auto page = manual_page(app, given->command, version);
-      if (!page.empty()) return print_raw(page);
-      fmt::print(stderr, "zkr: man: unknown command '{}'; zkr --help lists the commands\n", printable(given->command));
-      return exit_status::usage;
-    };
+  line.on(man, [&app, given] {
+    if (!given->folder.empty()) return write_pages(app, given->folder);
+    const auto page = manual_page(app, given->command, version);
+    if (!page.empty()) return print_raw(page);
+    return exit_with(exit_status::usage, "man: unknown command '{}'; zkr --help lists the commands",
+                     printable(given->command));
   });
 }
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,14 +40,12 @@ void add_common_options(CLI::App& app, connection_settings& with) {
                  "Servers to connect to: HOST[:PORT],...[/CHROOT] or a zk:// URI (default: 127.0.0.1:2181)")
       ->envname("ZKR_SERVERS")
       ->type_name("HOSTS");
-  add_duration(
-      app, "--session-timeout", [&with](zkr::duration span) { with.session_timeout = span; },
-      "Session timeout to request from the server (default: 20s)");
-  add_duration(
-      app, "--timeout", [&with](zkr::duration span) { with.timeout = span; },
-      "Maximum time to wait for a connection and for each response (default: 15s).\n"
-      "For elect, lock and register: maximum time to wait for the leadership, the lock\n"
-      "or the znode (default: no limit)");
+  add_duration(app, "--session-timeout", &with.session_timeout,
+               "Session timeout to request from the server (default: 20s)");
+  add_duration(app, "--timeout", &with.timeout,
+               "Maximum time to wait for a connection and for each response (default: 15s).\n"
+               "For elect, lock and register: maximum time to wait for the leadership, the lock\n"
+               "or the znode (default: no limit)");
   app.add_flag("-v,--verbose", with.verbose, "Log client activity to standard error");
   add_identity_options(app, with);
 }
@@ -58,8 +55,7 @@ int usage_error(const CLI::App& app, std::string_view problem) {
   for (auto chosen = app.get_subcommands(); !chosen.empty(); chosen = chosen.front()->get_subcommands()) {
     names += chosen.front()->get_name() + " ";
   }
-  fmt::print(stderr, "zkr: {}; see zkr {}--help\n", printable(problem), names);
-  return exit_status::usage;
+  return exit_with(exit_status::usage, "{}; see zkr {}--help", printable(problem), names);
 }
 
 /// Explains a word that may begin a COMMAND without `--` before it. The options after it, such as -h, may be COMMAND's.
@@ -99,8 +95,7 @@ int run_tool(int argc, char** argv) {
   }
   if (has_command &&
       find_command(app, arguments[index]) == nullptr) {  // the parser would say that a command is missing
-    fmt::print(stderr, "zkr: unknown command '{}'; see zkr --help\n", printable(arguments[index]));
-    return exit_status::usage;
+    return exit_with(exit_status::usage, "unknown command '{}'; see zkr --help", printable(arguments[index]));
   }
   app.footer(footer);  // now: commands inherit it
   for (auto* command : app.get_subcommands({})) {
@@ -109,10 +104,8 @@ int run_tool(int argc, char** argv) {
   }
 
   if (has_command) line.command = take_wrapped_command(app, arguments, index);
-  if (!line.command.empty() && line.command.front().empty()) {
-    fmt::print(stderr, "zkr: COMMAND must not be empty; see zkr {} --help\n", arguments[index]);
-    return exit_status::usage;
-  }
+  if (!line.command.empty() && line.command.front().empty())
+    return exit_with(exit_status::usage, "COMMAND must not be empty; see zkr {} --help", arguments[index]);
   separate_empty_values(app, arguments);
   reject_empty_values(app);
   keep_values_literal(app, arguments, index);

@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <cstdlib>
 #include <memory>
 #include <vector>
@@ -48,12 +47,6 @@ struct break_arguments {
   std::optional<duration> lease;
 };
 
-template <typename... Values>
-int refuse_break(fmt::format_string<Values...> why, Values&&... values) {
-  fmt::print(stderr, "zkr: break: {}\n", fmt::format(why, std::forward<Values>(values)...));
-  return exit_status::failure;
-}
-
 /// The holder that the operator means. If there is no such holder, it prints the reason and returns nothing.
 std::optional<contender_status> find_holder(const lock_status& found, const break_arguments& given) {
   std::vector<contender_status> holders;
@@ -64,11 +57,12 @@ std::optional<contender_status> find_holder(const lock_status& found, const brea
   if (holders.size() == 1) return holders.front();
   const auto path = printable(given.path);
   if (!holders.empty()) {
-    refuse_break("{} has {} holders; name the znode of one, as `zkr who` shows it", path, holders.size());
+    exit_with(exit_status::failure, "break: {} has {} holders; name the znode of one, as `zkr who` shows it", path,
+              holders.size());
   } else if (given.node.empty()) {
-    refuse_break("{} has no holder", path);
+    exit_with(exit_status::failure, "break: {} has no holder", path);
   } else {
-    refuse_break("{} is not a holder of {}; see `zkr who`", printable(given.node), path);
+    exit_with(exit_status::failure, "break: {} is not a holder of {}; see `zkr who`", printable(given.node), path);
   }
   return std::nullopt;
 }
@@ -90,8 +84,9 @@ std::optional<std::string> newer_permit(const lock_status& found, const contende
 int occupy(client& with, const contender_status& holder, duration lease, signal_source& signals) {
   const auto path = printable(holder.path);
   if (with.session().timeout < lease) {
-    return refuse_break("the server allows sessions of at most {}, too short to keep {} occupied for --lease",
-                        format_duration(with.session().timeout), path);
+    return exit_with(exit_status::failure,
+                     "break: the server allows sessions of at most {}, too short to keep {} occupied for --lease",
+                     format_duration(with.session().timeout), path);
   }
   transaction instead;
   recipes::remove_at(instead, holder.path, holder.node.stat.version);
@@ -101,8 +96,8 @@ int occupy(client& with, const contender_status& holder, duration lease, signal_
     std::_Exit(exit_status::failure);  // the write may have been applied, and then our session has to outlast the lease
   }
   const auto until = deadline_after(boot_clock::now(), lease);
-  fmt::print(stderr, "zkr: {} is taken from {}; it becomes free in {}\n", path, holder_name(holder.path, holder.node),
-             format_duration(lease));
+  print_message("{} is taken from {}; it becomes free in {}", path, holder_name(holder.path, holder.node),
+                format_duration(lease));
   while (boot_clock::now() < until) {
     if (is_interrupted(signals, until - boot_clock::now())) std::_Exit(exit_status::failure);  // likewise
   }
@@ -119,16 +114,18 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   const auto parent = parent_path(given.path);
   const std::string group(node_name(parent) == "owners" ? parent_path(parent) : given.path);
   if (is_partition_group(*with, group)) {
-    return refuse_break(
-        "{} is a partition group, whose partitions cannot be broken; run zkr partitions with --drain, or stop the "
-        "owner's process",
-        printable(group));
+    return exit_with(exit_status::failure,
+                     "break: {} is a partition group, whose partitions cannot be broken; run zkr partitions with "
+                     "--drain, or stop the "
+                     "owner's process",
+                     printable(group));
   }
   const auto found = read_lock_status(*with, given.path, {}, if_being_broken::include);
   if (!found) return complain(found.error());
   if (found->contenders.empty() && is_work_queue(*with, given.path, found->unknown_names())) {
-    return refuse_break(
-        "{} is a work queue, whose running tasks cannot be broken; stop the worker's process, which "
+    return exit_with(
+        exit_status::failure,
+        "break: {} is a work queue, whose running tasks cannot be broken; stop the worker's process, which "
         "`zkr who` shows",
         printable(given.path));
   }
@@ -138,8 +135,10 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   const auto name = holder_name(holder->path, holder->node);
 
   if (holder->readable && holder->node.stat.ephemeral_owner == 0 && given.node.empty()) {
-    return refuse_break("the first znode in {} is persistent, so it may be ordinary data; to delete it, name it: {}",
-                        path, printable(node_name(holder->path)));
+    return exit_with(
+        exit_status::failure,
+        "break: the first znode in {} is persistent, so it may be ordinary data; to delete it, name it: {}", path,
+        printable(node_name(holder->path)));
   }
 
   const auto uses_kazoo = [](const contender_status& one) { return is_kazoos(one.path); };
@@ -155,8 +154,9 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
     // A claim_election writes its znode once in the transaction that creates it. Kafka's controller does not.
     if (!epoch || holder->node.stat.version == 0) {
       if (given.lease) return occupy(*with, *holder, *given.lease, signals);
-      return refuse_break(
-          "{} is not a claim_election with the epoch znode {}, so its owner cannot be asked to give it up; "
+      return exit_with(
+          exit_status::failure,
+          "break: {} is not a claim_election with the epoch znode {}, so its owner cannot be asked to give it up; "
           "name the epoch znode with --epoch-path, or stop the owner's process",
           path, printable(request.epoch_path));
     }
@@ -164,46 +164,54 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
     const auto elected = holder->node.stat.czxid;
     if (epoch->mzxid < elected ||
         (epoch->mzxid != elected && request.epoch_path != recipes::default_epoch_path(given.path))) {
-      return refuse_break("{} is not the epoch znode of {}: the leader was not the last to write it",
-                          printable(request.epoch_path), path);
+      return exit_with(exit_status::failure,
+                       "break: {} is not the epoch znode of {}: the leader was not the last to write it",
+                       printable(request.epoch_path), path);
     }
   }
   const auto newer = newer_permit(*found, *holder);
   if (newer && given.lease) {
-    return refuse_break(
-        "the same session holds a newer permit, which may belong to the same acquisition; break {} first", *newer);
+    return exit_with(
+        exit_status::failure,
+        "break: the same session holds a newer permit, which may belong to the same acquisition; break {} first",
+        *newer);
   }
 
   bool blocked = false;
   request.on_stage = [&](detail::break_stage stage) {
     if (stage == detail::break_stage::asked) {
-      fmt::print(stderr, "zkr: asking {} to give up {}; waiting until it does or its session expires\n", name, path);
+      print_message("asking {} to give up {}; waiting until it does or its session expires", name, path);
     } else {
       blocked = true;
-      fmt::print(stderr, "zkr: blocking the lease renewals of {} by making its znode unreadable\n", name);
+      print_message("blocking the lease renewals of {} by making its znode unreadable", name);
     }
   };
   const auto outcome = run_breaks(settings, *with, {std::move(request)}, signals).front();
   if (!outcome && outcome.error().code() == errc::cancelled) {
-    return refuse_break("interrupted; {} may still hold {}, or may give it up later", name, path);
+    return exit_with(exit_status::failure, "break: interrupted; {} may still hold {}, or may give it up later", name,
+                     path);
   }
   if (!outcome && outcome.error().code() == errc::no_auth) {
-    return refuse_break(
-        "{} still holds {}: permission denied on {}. The command needs WRITE permission on the holder's znode (on the "
+    return exit_with(
+        exit_status::failure,
+        "break: {} still holds {}: permission denied on {}. The command needs WRITE permission on the holder's znode "
+        "(on the "
         "epoch znode of a claim election), ADMIN permission if the holder ignores the mark, and DELETE permission on "
         "the parent for --lease. Authenticate with --auth",
         name, path, printable(outcome.error().path()));
   }
   if (!outcome) return complain(outcome.error());
   if (*outcome == detail::break_result::overwritten) {
-    return refuse_break(
-        "{} may still hold {}: another client has written its znode, so the holder may have missed the mark. Run the "
-        "command again, or stop the holder's process",
-        name, path);
+    return exit_with(exit_status::failure,
+                     "break: {} may still hold {}: another client has written its znode, so the holder may have missed "
+                     "the mark. Run the "
+                     "command again, or stop the holder's process",
+                     name, path);
   }
   if (*outcome == detail::break_result::unanswered) {
-    return refuse_break(
-        "{} still holds {}: its session {} is alive and has not responded. It may be a client without leases, "
+    return exit_with(
+        exit_status::failure,
+        "break: {} still holds {}: its session {} is alive and has not responded. It may be a client without leases, "
         "such as Curator or kazoo, {}or have a longer session timeout than the servers that answered allow. {}",
         name, path, fmt::format("{:#x}", static_cast<std::uint64_t>(holder->node.stat.ephemeral_owner)),
         kazoo_contends ? "or an earlier release of zkrecipes, " : "",
@@ -211,12 +219,11 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
               : "Stop its process; the lock becomes free when its session expires");
   }
   if (blocked && *outcome == detail::break_result::gone && found->contenders.size() > 1) {
-    fmt::print(stderr,
-               "zkr: warning: the znode was deleted while it was unreadable, and servers may not report that. If the "
-               "next waiter uses Curator or kazoo, restart it; `zkr who` shows it as the holder\n");
+    print_message(
+        "warning: the znode was deleted while it was unreadable, and servers may not report that. If the next waiter "
+        "uses Curator or kazoo, restart it; `zkr who` shows it as the holder");
   }
-  fmt::print(stderr, "zkr: {} is taken from {}\n", path, name);
-  return exit_status::ok;
+  return exit_with(exit_status::ok, "{} is taken from {}", path, name);
 }
 
 }  // namespace
@@ -226,13 +233,12 @@ void add_break_command(CLI::App& app, command_line& line) {
   const auto given = std::make_shared<break_arguments>();
   add_path(*command, given->path)->description("Path of the lock, semaphore or election");
   command->add_option("NODE", given->node, "Name of the holder's znode")->type_name("");
-  add_duration(
-      *command, "--lease", [given](duration span) { given->lease = span; },
-      "Session timeout of the holder; delete its znode if it does not respond");
+  add_duration(*command, "--lease", &given->lease,
+               "Session timeout of the holder; delete its znode if it does not respond");
   command->add_option("--epoch-path", given->epoch_path, "Epoch znode of a claim election (default: PATH_epoch)")
       ->type_name("PATH");
   command->footer(break_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return break_lock(line.with, *given); }; });
+  line.on(command, [&line, given] { return break_lock(line.with, *given); });
 }
 
 }  // namespace zkr::cli

@@ -3,7 +3,6 @@
 #include <poll.h>
 
 #include <algorithm>
-#include <deque>
 #include <optional>
 
 #include "cli/bulk/request_window.hpp"

@@ -147,10 +147,9 @@ void takeover::take_contender(const std::string& directory, detail::break_reques
     delete_waiters(queue, holders, queue.size() - 1);
   } else {
     given_up_.insert(directory);
-    fmt::print(
-        stderr,
-        "zkr: warning: deleting the znode of {}, which is next in the queue of {}. When the holder releases it, that "
-        "waiter may hold it beside another process until it notices the deletion; stop the waiter's process\n",
+    print_message(
+        "warning: deleting the znode of {}, which is next in the queue of {}. When the holder releases it, that waiter "
+        "may hold it beside another process until it notices the deletion; stop the waiter's process",
         name_of(contender.path), printable(directory));
   }
 }
@@ -261,8 +260,8 @@ bool takeover::replace_claim(const std::string& claim, const std::string& epoch_
   writes.remove(claim).create(claim, remover_id, create_options{.mode = create_mode::ephemeral});
   const auto replaced = occupant_->commit(std::move(writes));
   if (!replaced && replaced.error().outcome() != outcome::unknown) return fail(replaced.error());
-  fmt::print(stderr, "zkr: taking the place of {} in {}; waiting about {} until its lease has ended\n", name,
-             printable(claim), format_duration(occupant_->session().timeout));
+  print_message("taking the place of {} in {}; waiting about {} until its lease has ended", name, printable(claim),
+                format_duration(occupant_->session().timeout));
   return true;
 }
 
@@ -271,8 +270,8 @@ void takeover::outlast_leases() {
   const auto began = boot_clock::now();
   while (boot_clock::now() - began < limit.known() * 11 / 10) {
     if (!is_interrupted(signals_, std::chrono::milliseconds(100))) continue;
-    fmt::print(stderr, "zkr: interrupted by a signal; the next leader is elected in about {}\n",
-               format_duration(occupant_->session().timeout));
+    print_message("interrupted by a signal; the next leader is elected in about {}",
+                  format_duration(occupant_->session().timeout));
     with_.close();
     std::fflush(stdout);
     std::_Exit(exit_status::failure);  // closing the occupant's session would let a follower lead during the lease
@@ -319,10 +318,8 @@ void takeover::empty_group(const std::string& group) {
   if (given_up_.contains(join_path(group, "planner")))
     return give_up(group, "a member", "the planner could not be stopped, so it assigns the partitions again");
   has_acted_ = true;
-  fmt::print(
-      stderr,
-      "zkr: asking the members of {} to release their partitions; waiting until they do or their sessions expire\n",
-      printable(group));
+  print_message("asking the members of {} to release their partitions; waiting until they do or their sessions expire",
+                printable(group));
   session_limit limit(settings_, with_);
   const auto began = boot_clock::now();
   while (const auto owner = find_owner()) {
@@ -364,9 +361,9 @@ void takeover::await_answers() {
   for (std::size_t i = 0; i < requests_.size(); ++i) {
     if (given_up_.contains(locks_[i])) continue;
     asked.emplace_back(locks_[i], requests_[i].path);
-    fmt::print(stderr, "zkr: asking {} to give up {}; waiting until it does or its session expires\n",
-               name_of(requests_[i].path),
-               printable(has_marker(requests_[i].path, recipes::lease_marker) ? without_leases(locks_[i]) : locks_[i]));
+    print_message(
+        "asking {} to give up {}; waiting until it does or its session expires", name_of(requests_[i].path),
+        printable(has_marker(requests_[i].path, recipes::lease_marker) ? without_leases(locks_[i]) : locks_[i]));
     requests.push_back(std::move(requests_[i]));
   }
   requests_.clear();
@@ -397,10 +394,10 @@ std::string takeover::name_of(const std::string& holder) {
 
 void takeover::give_up(const std::string& lock, const std::string& name, std::string_view reason) {
   given_up_.insert(lock);
-  fmt::print(stderr,
-             "zkr: warning: deleting {} although {} holds it: {}. Another process can hold it at the same time, until "
-             "that holder notices or is stopped\n",
-             printable(without_leases(lock)), name, reason);
+  print_message(
+      "warning: deleting {} although {} holds it: {}. Another process can hold it at the same time, until that holder "
+      "notices or is stopped",
+      printable(without_leases(lock)), name, reason);
 }
 
 void takeover::warn_of_others(const scanned_tree& tree) {
@@ -413,11 +410,10 @@ void takeover::warn_of_others(const scanned_tree& tree) {
     if (!is_dealt_with) others.emplace_back(path);
   }
   if (others.empty() || std::exchange(has_warned_of_others_, true)) return;
-  fmt::print(stderr,
-             "zkr: warning: deleting the ephemeral znode {}{}, whose owners cannot be asked. If they hold "
-             "tasks or locks of another kind, they go on working until they notice; stop them before you use the path "
-             "again\n",
-             printable(others.front()), others.size() == 1 ? "" : fmt::format(" and {} more", others.size() - 1));
+  print_message(
+      "warning: deleting the ephemeral znode {}{}, whose owners cannot be asked. If they hold tasks or locks of "
+      "another kind, they go on working until they notice; stop them before you use the path again",
+      printable(others.front()), others.size() == 1 ? "" : fmt::format(" and {} more", others.size() - 1));
 }
 
 }  // namespace zkr::cli

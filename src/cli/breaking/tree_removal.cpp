@@ -1,9 +1,5 @@
 #include "cli/breaking/tree_removal.hpp"
 
-#include <fmt/format.h>
-
-#include <cstdio>
-
 #include "cli/breaking/takeover.hpp"
 #include "cli/bulk/tree_walk.hpp"
 #include "cli/bulk/znode_deleter.hpp"
@@ -101,10 +97,10 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
     if (tree->denied && ++denials == most_denials) return *tree->denied;
   }
   if (locks) {
-    fmt::print(stderr,
-               "zkr: warning: clients keep changing {}, so it is deleted without asking the holders of its locks. Two "
-               "processes can hold a lock at the same time until the first one notices\n",
-               printable(root));
+    print_message(
+        "warning: clients keep changing {}, so it is deleted without asking the holders of its locks. Two processes "
+        "can hold a lock at the same time until the first one notices",
+        printable(root));
   }
   locks.reset();
   const auto listener = stop_on_signal(signals(), stop_);

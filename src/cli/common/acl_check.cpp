@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 
 #include "cli/common/acl_text.hpp"
 #include "cli/common/connection.hpp"
@@ -47,18 +46,16 @@ int check_own_access(operations& client, const acl_list& acl, const acl_use& use
   }
   if (failure.code() == errc::invalid_acl) {
     const bool has_auth = std::any_of(acl.begin(), acl.end(), [](const auto& entry) { return entry.scheme == "auth"; });
-    fmt::print(
-        stderr, "zkr: --acl: the server rejects this ACL; {}check each scheme and ID, and give one entry per --acl\n",
+    return exit_with(
+        exit_status::failure,
+        "--acl: the server rejects this ACL; {}check each scheme and ID, and give one entry per --acl",
         has_auth ? "the scheme auth needs credentials (--auth, ZKR_AUTH, --login, --kerberos or --cert); also " : "");
-    return exit_status::failure;
   }
   if (failure.code() == errc::no_auth && failure.failed_operation().value_or(0) > 0) {
-    fmt::print(
-        stderr,
-        "zkr: --acl: this ACL would lock this client out of its own znodes; give the permissions {} to one of the "
-        "identities that zkr whoami prints\n",
-        permission_letters(use.needed));
-    return exit_status::failure;
+    return exit_with(exit_status::failure,
+                     "--acl: this ACL would lock this client out of its own znodes; give the permissions {} to one of "
+                     "the identities that zkr whoami prints",
+                     permission_letters(use.needed));
   }
   // If the server did not answer, the ACL is unchecked. Any other error is not about the ACL, and the command reports it.
   return failure.code() == errc::connection_loss || failure.code() == errc::timed_out ? complain(failure)
@@ -94,9 +91,8 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
       if (entry.perms != 0) wider.push_back(printable(acl_text(entry)));
     }
     if (wider.empty()) continue;
-    fmt::print(
-        stderr,
-        "zkr: warning: {} already exists, and its ACL allows more than --acl does ({}); restrict it with zkr acl set\n",
+    print_message(
+        "warning: {} already exists, and its ACL allows more than --acl does ({}); restrict it with zkr acl set",
         printable(path), fmt::join(wider, " "));
   }
 }
@@ -107,10 +103,10 @@ result<acl_list> inherited_acl(operations client, const std::string& path, const
   auto acl = client.get_acl(path, wait);
   if (!acl && (acl.error().code() == errc::no_node || acl.error().code() == errc::no_auth)) return acl_list();
   if (!acl || std::none_of(acl->begin(), acl->end(), hides_its_hash)) return acl;
-  fmt::print(stderr,
-             "zkr: warning: copying the ACL of {} requires ADMIN permission, so new znodes get the open ACL and every "
-             "client can change them; pass --acl\n",
-             printable(path));
+  print_message(
+      "warning: copying the ACL of {} requires ADMIN permission, so new znodes get the open ACL and every client can "
+      "change them; pass --acl",
+      printable(path));
   return acl_list();
 }
 

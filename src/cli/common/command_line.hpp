@@ -17,6 +17,11 @@ struct command_line {
   inherited_signals signals;
   std::vector<std::string> command;  ///< What stands behind `--` of a command that runs another.
   std::function<int()> run;          ///< The chosen command; returns the tool's exit status.
+
+  /// Makes `action` the one to run if the user chooses `subcommand`.
+  void on(CLI::App* subcommand, std::function<int()> action) {
+    subcommand->callback([this, action = std::move(action)] { run = action; });
+  }
 };
 
 /// Accepts a valid path of a znode.
@@ -43,5 +48,12 @@ enum class zero { allowed, refused };
 /// An option that takes a duration with its unit.
 CLI::Option* add_duration(CLI::App& app, const std::string& name, std::function<void(duration)> take,
                           const std::string& meaning, zero what_of_zero = zero::refused);
+/// The same for an option that only stores its value.
+template <typename Duration>
+CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration* into, const std::string& meaning,
+                          zero what_of_zero = zero::refused) {
+  return add_duration(
+      app, name, [into](duration span) { *into = span; }, meaning, what_of_zero);
+}
 
 }  // namespace zkr::cli

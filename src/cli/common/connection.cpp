@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <cstdio>
-
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 
@@ -22,7 +20,7 @@ class verbose_observer final : public observer {
   void on_background_error(const error& problem) override { print(problem.message()); }
 
  private:
-  static void print(std::string_view line) { fmt::print(stderr, "zkr: {}\n", printable(line)); }
+  static void print(std::string_view line) { print_message("{}", printable(line)); }
 };
 
 }  // namespace
@@ -31,8 +29,8 @@ int take_uri(connection_settings& with) {
   if (!with.servers.starts_with("zk://")) return exit_status::ok;
   auto all = client_options::from_uri(with.servers);
   if (!all) {
-    fmt::print(stderr, "zkr: invalid URI in --servers or ZKR_SERVERS: {}\n", printable(all.error().detail()));
-    return exit_status::usage;
+    return exit_with(exit_status::usage, "invalid URI in --servers or ZKR_SERVERS: {}",
+                     printable(all.error().detail()));
   }
   with.uri = std::exchange(with.servers, all->hosts);
   if (!with.tls) with.tls = std::move(all->tls);
@@ -89,8 +87,7 @@ int complain(const error& why, std::string_view advice) {
   if (why.code() == errc::no_auth && line.find("--auth") == std::string::npos) {
     line += "; use --auth or ZKR_AUTH to authenticate as a user who has the permission";
   }
-  fmt::print(stderr, "zkr: {}{}{}\n", line, advice.empty() ? "" : "; ", advice);
-  return exit_status::failure;
+  return exit_with(exit_status::failure, "{}{}{}", line, advice.empty() ? "" : "; ", advice);
 }
 
 int complain_about_connecting(const error& why, const connection_settings& with) {
@@ -99,18 +96,16 @@ int complain_about_connecting(const error& why, const connection_settings& with)
       constexpr std::string_view mark = "; the last attempt: ";
       const auto at = why.detail().find(mark);
       const auto last = at == std::string::npos ? "" : " (" + why.detail().substr(at + mark.size()) + ")";
-      fmt::print(stderr,
-                 "zkr: no server answered at {} within {}{}; check that a server is running there, or set --servers or "
-                 "ZKR_SERVERS\n",
-                 printable(with.servers), format_duration(with.timeout.value_or(default_timeout)), printable(last));
-      return exit_status::failure;
+      return exit_with(
+          exit_status::failure,
+          "no server answered at {} within {}{}; check that a server is running there, or set --servers or ZKR_SERVERS",
+          printable(with.servers), format_duration(with.timeout.value_or(default_timeout)), printable(last));
     }
     case errc::no_chroot:
     case errc::resolve_failed:
     case errc::invalid_argument:
-      fmt::print(stderr, "zkr: cannot use {}: {}; check --servers or ZKR_SERVERS\n", printable(with.servers),
-                 printable(why.message()));
-      return exit_status::failure;
+      return exit_with(exit_status::failure, "cannot use {}: {}; check --servers or ZKR_SERVERS",
+                       printable(with.servers), printable(why.message()));
     default: return complain(why);
   }
 }

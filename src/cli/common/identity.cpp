@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 
@@ -29,10 +28,7 @@ kerberos_options& kerberos_of(connection_settings& with) {
   return *with.kerberos;
 }
 
-int refuse(const std::string& why) {
-  fmt::print(stderr, "zkr: {}\n", why);
-  return exit_status::failure;
-}
+int refuse(const std::string& why) { return exit_with(exit_status::failure, "{}", why); }
 
 /// From the file, the environment or the terminal; never from the command line, which everybody on the machine can read.
 std::optional<std::string> read_password(const connection_settings& with, const std::string& prefix) {
@@ -153,10 +149,9 @@ int prepare_identity(connection_settings& with, const std::string& prefix) {
     if (const auto colon = one.find(':'); colon == 0 || colon == std::string::npos) {
       std::string end = detail::ascii_lower(prefix.substr(prefix.find('_') + 1));  // "source_", "target_" or nothing
       if (!end.empty()) end.back() = '-';
-      fmt::print(stderr,
-                 "zkr: --{}auth and {}AUTH must have the form SCHEME:CREDENTIALS, such as digest:USER:PASSWORD\n", end,
-                 prefix);
-      return exit_status::usage;
+      return exit_with(exit_status::usage,
+                       "--{}auth and {}AUTH must have the form SCHEME:CREDENTIALS, such as digest:USER:PASSWORD", end,
+                       prefix);
     }
   }
   if (with.login) {

@@ -1,8 +1,5 @@
 #include "cli/common/read_file.hpp"
 
-#include <fmt/format.h>
-
-#include <cstdio>
 #include <utility>
 
 #include "cli/common/text.hpp"
@@ -13,7 +10,7 @@ namespace {
 
 std::optional<std::string> content_or_complaint(result<std::string> content) {
   if (content) return *std::move(content);
-  fmt::print(stderr, "zkr: {}\n", printable(content.error().detail()));
+  print_message("{}", printable(content.error().detail()));
   return std::nullopt;
 }
 

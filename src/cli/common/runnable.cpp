@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
@@ -62,7 +61,7 @@ int check_runnable(const std::string& program) {
       rest.remove_prefix(colon + 1);
     }
   }
-  fmt::print(stderr, "zkr: cannot run the command: {}: {}\n", printable(culprit), strerrordesc_np(problem));
+  print_message("cannot run the command: {}: {}", printable(culprit), strerrordesc_np(problem));
   return problem == ENOENT ? exit_status::no_such_command : exit_status::cannot_run;
 }
 

@@ -102,7 +102,7 @@ int print_raw(std::string_view bytes) {
   if (std::fwrite(bytes.data(), 1, bytes.size(), stdout) == bytes.size() && std::fflush(stdout) == 0) {
     return exit_status::ok;
   }
-  if (errno != EPIPE) fmt::print(stderr, "zkr: cannot write to standard output: {}\n", std::strerror(errno));
+  if (errno != EPIPE) print_message("cannot write to standard output: {}", std::strerror(errno));
   return exit_status::failure;
 }
 
@@ -111,8 +111,7 @@ int print_after_change(std::string_view bytes, std::string_view change) {
 }
 
 int report_unprinted_change(int status, std::string_view change) {
-  if (status != exit_status::ok)
-    fmt::print(stderr, "zkr: {}, but the result could not be printed\n", printable(change));
+  if (status != exit_status::ok) print_message("{}, but the result could not be printed", printable(change));
   return status;
 }
 

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -19,6 +21,18 @@ using detail::parse_duration;
 [[nodiscard]] std::string printable_lines(std::string_view text);
 
 using detail::shell_word;
+
+/// Prints a line on standard error, after the tool's name.
+template <typename... Values>
+void print_message(fmt::format_string<Values...> text, Values&&... values) {
+  fmt::print(stderr, "zkr: {}\n", fmt::format(text, std::forward<Values>(values)...));
+}
+/// Prints such a line, and returns `status`.
+template <typename... Values>
+[[nodiscard]] int exit_with(int status, fmt::format_string<Values...> text, Values&&... values) {
+  print_message(text, std::forward<Values>(values)...);
+  return status;
+}
 
 /// As in "1 task" and "2 tasks".
 [[nodiscard]] std::string counted(std::size_t count, std::string_view noun);

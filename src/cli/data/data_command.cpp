@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <memory>
 #include <optional>
 
@@ -143,8 +142,8 @@ int log(const folder_request& asked) {
       [&](const backend::transaction& what) {
         const std::int64_t zxid = what.header.zxid;
         if (previous && leaves_gap(*previous, zxid) && zxid > asked.from && *previous < asked.to) {
-          fmt::print(stderr, "zkr: data: warning: no readable log has the transactions {} to {}\n", hex(*previous + 1),
-                     hex(zxid - 1));
+          print_message("data: warning: no readable log has the transactions {} to {}", hex(*previous + 1),
+                        hex(zxid - 1));
         }
         previous = zxid;
         if (zxid < asked.from || zxid > asked.to) return;
@@ -155,7 +154,7 @@ int log(const folder_request& asked) {
   if (!logs) return complain(logs.error());
   for (const file_report& one : *logs) {
     if (one.state == file_report::condition::sound || one.state == file_report::condition::unfinished) continue;
-    fmt::print(stderr, "zkr: data: {}: {}\n", printable(one.file.path), printable(condition_of(one)));
+    print_message("data: {}: {}", printable(one.file.path), printable(condition_of(one)));
     if (one.state == file_report::condition::damaged) status = exit_status::failure;
   }
   return status;
@@ -187,7 +186,7 @@ CLI::App* add(CLI::App& to, command_line& line, const char* name, const char* me
       ->add_option("--data-log", asked->log_dir,
                    "Directory of the transaction logs (dataLogDir; default: the data directory)")
       ->type_name("DIR");
-  command->callback([&line, asked, what] { line.run = [asked, what] { return what(*asked); }; });
+  line.on(command, [asked, what] { return what(*asked); });
   return command;
 }
 

@@ -8,7 +8,6 @@
 #include <array>
 #include <charconv>
 #include <chrono>
-#include <cstdio>
 #include <ctime>
 #include <thread>
 #include <vector>
@@ -37,23 +36,22 @@ looked_at::looked_at(const folder_request& asked)
       folder_(backend::data_folder::at(*files_, asked.data_dir, asked.log_dir)),
       first_times_(read_times()) {
   if (asked.log_dir.empty() && lacks_logs()) {
-    fmt::print(stderr,
-               "zkr: data: warning: {} has no transaction log, so all changes after its newest snapshot are missing; "
-               "if the server has a dataLogDir, pass it with --data-log\n",
-               printable(asked.data_dir));
+    print_message(
+        "data: warning: {} has no transaction log, so all changes after its newest snapshot are missing; if the server "
+        "has a dataLogDir, pass it with --data-log",
+        printable(asked.data_dir));
   }
   if (!is_locked() && !is_open_for_writing()) return;
   is_in_use_ = true;
-  fmt::print(stderr, "zkr: data: a server is using {}; the output may not include its latest changes\n",
-             printable(asked.data_dir));
+  print_message("data: a server is using {}; the output may not include its latest changes", printable(asked.data_dir));
 }
 
 void looked_at::print_notes(const backend::recovered& loaded) {
   for (const std::string& note : loaded.notes) {
-    fmt::print(stderr, "zkr: data: a server would report: {}\n", printable(note));
+    print_message("data: a server would report: {}", printable(note));
   }
   if (const std::string warning = loaded.fuzzy_warning(); !warning.empty()) {
-    fmt::print(stderr, "zkr: data: warning: {}\n", warning);
+    print_message("data: warning: {}", warning);
   }
 }
 

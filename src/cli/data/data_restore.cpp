@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <optional>
@@ -21,10 +20,7 @@
 namespace zkr::cli {
 namespace {
 
-int refuse_restore(const std::string& why) {
-  fmt::print(stderr, "zkr: data: {}\n", why);
-  return exit_status::failure;
-}
+int refuse_restore(const std::string& why) { return exit_with(exit_status::failure, "data: {}", why); }
 
 struct past_moment {
   std::int64_t zxid = 0;
@@ -125,9 +121,9 @@ int restore_folder(const folder_request& asked) {
   auto zxid = parse_zxid(asked.moment);
   const auto time_ms = parse_utc(asked.moment);
   if (!zxid && !time_ms) {
-    fmt::print(stderr, "zkr: data: --to: '{}' must be a zxid such as 0x1f, or a time such as 2026-03-01T09:30:00Z\n",
-               printable(asked.moment));
-    return exit_status::usage;
+    return exit_with(exit_status::usage,
+                     "data: --to: '{}' must be a zxid such as 0x1f, or a time such as 2026-03-01T09:30:00Z",
+                     printable(asked.moment));
   }
   std::error_code unreadable;
   if (std::filesystem::exists(asked.output, unreadable) && !std::filesystem::is_empty(asked.output, unreadable)) {

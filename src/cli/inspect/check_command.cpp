@@ -341,14 +341,12 @@ void add_check_command(CLI::App& app, command_line& line) {
           ->check(path_validator())
           ->type_name("PATH");
   for (auto* other : for_servers) job->excludes(other);
-  add_duration(
-      *command, "--grace", [asked](duration span) { asked->grace = span; },
-      "With --job: how late a run may start before the job is overdue (default: 10m)", zero::allowed)
+  add_duration(*command, "--grace", &asked->grace,
+               "With --job: how late a run may start before the job is overdue (default: 10m)", zero::allowed)
       ->needs(job);
   command->footer(check_footer);
-  command->callback([&line, asked] {
-    line.run = [&line, asked] { return asked->job.empty() ? check(line.with, *asked) : check_job(line.with, *asked); };
-  });
+  line.on(command,
+          [&line, asked] { return asked->job.empty() ? check(line.with, *asked) : check_job(line.with, *asked); });
 }
 
 }  // namespace zkr::cli

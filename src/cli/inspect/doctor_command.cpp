@@ -88,9 +88,7 @@ void add_doctor_command(CLI::App& app, command_line& line) {
   add_certificate_days(*command, given->certificate_days);
   command->add_flag("--json", given->json, "Print JSON");
   command->footer(doctor_footer);
-  command->callback([&line, given] {
-    line.run = [&line, given] { return examine(line.with, given->path, given->certificate_days, given->json); };
-  });
+  line.on(command, [&line, given] { return examine(line.with, given->path, given->certificate_days, given->json); });
 }
 
 }  // namespace zkr::cli

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <cstdio>
-
 #include "cli/common/text.hpp"
 
 namespace zkr::cli {
@@ -30,7 +28,7 @@ std::optional<std::vector<transport::server_name>> named_servers(const connectio
                                                                  const std::string& hosts, const char* command) {
   auto named = servers_in(hosts.empty() ? with.servers : hosts);
   if (named) return *std::move(named);
-  fmt::print(stderr, "zkr: {}; see zkr {} --help\n", printable(named.error().detail()), command);
+  print_message("{}; see zkr {} --help", printable(named.error().detail()), command);
   return std::nullopt;
 }
 

@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <memory>
 #include <utility>
 
@@ -92,13 +91,12 @@ int sessions(const connection_settings& with, const std::string& hosts, bool as_
       listed.size() == 1 ? ensemble_survey{std::move(listed)} : survey_ensemble(with, std::move(listed));
   if (survey.quorum() == quorum_state::lost && !survey.serving().empty() &&
       stray_standalone(survey.members()) == nullptr) {
-    fmt::print(stderr, "zkr: {}\n", printable(survey.verdict()));
-    return exit_status::failure;
+    return exit_with(exit_status::failure, "{}", printable(survey.verdict()));
   }
   auto all = survey_sessions(survey.reachable(), answers_until(with));
   for (auto& gap : survey.gaps()) all.problems.push_back(std::move(gap));
   if (!as_json || !all.told) {
-    for (const auto& one : all.problems) fmt::print(stderr, "zkr: {}\n", printable(one));
+    for (const auto& one : all.problems) print_message("{}", printable(one));
   }
   if (!all.told) return exit_status::failure;
   const int printed = as_json ? print_json(json_of(all)) : print_raw(table_of(all));
@@ -117,8 +115,7 @@ void add_sessions_command(CLI::App& app, command_line& line) {
   add_hosts(*command, given->hosts);
   command->add_flag("--json", given->json, "Print JSON");
   command->footer(sessions_footer);
-  command->callback(
-      [&line, given] { line.run = [&line, given] { return sessions(line.with, given->hosts, given->json); }; });
+  line.on(command, [&line, given] { return sessions(line.with, given->hosts, given->json); });
 }
 
 }  // namespace zkr::cli

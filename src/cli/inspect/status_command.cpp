@@ -76,8 +76,7 @@ void add_status_command(CLI::App& app, command_line& line) {
   add_hosts(*command, given->hosts);
   command->add_flag("--json", given->json, "Print JSON");
   command->footer(status_footer);
-  command->callback(
-      [&line, given] { line.run = [&line, given] { return show_status(line.with, given->hosts, given->json); }; });
+  line.on(command, [&line, given] { return show_status(line.with, given->hosts, given->json); });
 }
 
 }  // namespace zkr::cli

@@ -162,13 +162,11 @@ void add_top_command(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("top", "Show the activity of servers and clients, refreshed continuously");
   const auto asked = std::make_shared<top_request>();
   add_hosts(*command, asked->hosts);
-  add_duration(
-      *command, "--interval", [asked](duration span) { asked->interval = span; },
-      "Time between refreshes (default: 1s)");
+  add_duration(*command, "--interval", &asked->interval, "Time between refreshes (default: 1s)");
   add_integer(*command, "--count", asked->count, "Print N reports and exit")
       ->check(CLI::Range(1, 1'000'000'000).description(""));
   command->footer(top_footer);
-  command->callback([&line, asked] { line.run = [&line, asked] { return run_top(line.with, *asked); }; });
+  line.on(command, [&line, asked] { return run_top(line.with, *asked); });
 }
 
 }  // namespace zkr::cli

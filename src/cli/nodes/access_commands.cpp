@@ -1,5 +1,3 @@
-#include <fmt/format.h>
-
 #include <memory>
 
 #include "cli/common/acl_text.hpp"
@@ -49,10 +47,8 @@ struct acl_arguments {
 int change_acl(const connection_settings& settings, const acl_arguments& given) {
   acl_list list;
   for (const std::string& text : given.entries) {
-    if (const auto problem = acl_argument_error(text); !problem.empty()) {
-      fmt::print(stderr, "zkr: acl: {}\n", problem);
-      return exit_status::usage;
-    }
+    if (const auto problem = acl_argument_error(text); !problem.empty())
+      return exit_with(exit_status::usage, "acl: {}", problem);
     list.push_back(parse_acl(text).value_or(acl_entry()));
   }
   if (given.recursive) return set_tree_acl(settings, given.path, list);
@@ -81,7 +77,7 @@ void add_access_commands(CLI::App& app, command_line& line) {
   const auto given = std::make_shared<acl_arguments>();
   auto* get = acl->add_subcommand("get", "Print the ACL of a znode, one entry per line");
   add_path(*get, given->path);
-  get->callback([&line, given] { line.run = [&line, given] { return print_acl(line.with, given->path); }; });
+  line.on(get, [&line, given] { return print_acl(line.with, given->path); });
   auto* set = acl->add_subcommand("set", "Replace the ACL of a znode");
   add_path(*set, given->path);
   set->add_option("ENTRY", given->entries, "Entries of the new ACL, each as SCHEME:ID:PERMISSIONS")
@@ -92,10 +88,10 @@ void add_access_commands(CLI::App& app, command_line& line) {
       ->check(CLI::Range(0, 0x7FFFFFFF).description(""))
       ->excludes(recursive);
   set->footer(acl_set_footer);
-  set->callback([&line, given] { line.run = [&line, given] { return change_acl(line.with, *given); }; });
+  line.on(set, [&line, given] { return change_acl(line.with, *given); });
 
   auto* whoami = app.add_subcommand("whoami", "Print the identities that the server has authenticated for this client");
-  whoami->callback([&line] { line.run = [&line] { return print_identities(line.with); }; });
+  line.on(whoami, [&line] { return print_identities(line.with); });
 }
 
 }  // namespace zkr::cli

@@ -57,10 +57,7 @@ using given_arguments = std::shared_ptr<arguments>;
 
 call_options wait_of(const connection_settings& with) { return {.timeout = with.timeout.value_or(default_timeout)}; }
 
-int say_usage(std::string_view what) {
-  fmt::print(stderr, "zkr: config: {}\n", what);
-  return exit_status::usage;
-}
+int say_usage(std::string_view what) { return exit_with(exit_status::usage, "config: {}", what); }
 
 /// Reads `generation`, or the current one if it is 0, in which case it stores the number there.
 result<config_content> read_generation(config_store& store, const std::string& path, std::uint64_t& generation,
@@ -102,8 +99,7 @@ int get(config_store& store, const arguments& given, const call_options& wait) {
 int history(config_store& store, const arguments& given, const call_options& wait) {
   const auto all = store.history(wait);
   if (!all) return complain(all.error());
-  if (all->empty())
-    fmt::print(stderr, "zkr: config: no configuration has been published at {}\n", printable(given.path));
+  if (all->empty()) print_message("config: no configuration has been published at {}", printable(given.path));
   if (given.json) {
     json list = json::array();
     for (const auto& one : *all) {
@@ -175,18 +171,17 @@ int with_store(const connection_settings& with, const arguments& given, Action w
                                   .parent_acl = given.acl});
   const int status = what(store, given, wait_of(with));
   if (is_hidden && status == exit_status::ok) {
-    fmt::print(stderr,
-               "zkr: warning: copying the ACL of {} requires ADMIN permission, so new generations get the open ACL and "
-               "any client can overwrite them; give their ACL with --acl\n",
-               printable(given.path));
+    print_message(
+        "warning: copying the ACL of {} requires ADMIN permission, so new generations get the open ACL and any client "
+        "can overwrite them; give their ACL with --acl",
+        printable(given.path));
   }
   return status;
 }
 
 template <typename Action>
 void runs(CLI::App& command, command_line& line, const given_arguments& given, Action what) {
-  command.callback(
-      [&line, given, what] { line.run = [&line, given, what] { return with_store(line.with, *given, what); }; });
+  line.on(&command, [&line, given, what] { return with_store(line.with, *given, what); });
 }
 
 CLI::App* add_action(CLI::App& config, const char* name, const char* meaning, const given_arguments& given) {
@@ -234,34 +229,32 @@ void add_set(CLI::App& config, command_line& line) {
       ->type_name("KEY")
       ->expected(1)
       ->take_all();
-  action->callback([&line, given] {
-    line.run = [&line, given] {
-      config_changes changes;
-      for (const auto& pair : given->pairs) {
-        const auto equals = pair.find('=');
-        if (equals == 0 || equals == std::string::npos) {
-          return say_usage(fmt::format("set: '{}' must have the form KEY=VALUE", printable(pair)));
-        }
-        changes.insert_or_assign(pair.substr(0, equals), pair.substr(equals + 1));
+  line.on(action, [&line, given] {
+    config_changes changes;
+    for (const auto& pair : given->pairs) {
+      const auto equals = pair.find('=');
+      if (equals == 0 || equals == std::string::npos) {
+        return say_usage(fmt::format("set: '{}' must have the form KEY=VALUE", printable(pair)));
       }
-      for (const auto& key : given->removed) {
-        if (key.find('=') != std::string::npos) {
-          return say_usage(fmt::format("set: --remove takes keys; put '{}' before it to set a key", printable(key)));
-        }
-        changes.insert_or_assign(key, std::nullopt);
+      changes.insert_or_assign(pair.substr(0, equals), pair.substr(equals + 1));
+    }
+    for (const auto& key : given->removed) {
+      if (key.find('=') != std::string::npos) {
+        return say_usage(fmt::format("set: --remove takes keys; put '{}' before it to set a key", printable(key)));
       }
-      if (changes.empty()) return say_usage("set: nothing to change; give KEY=VALUE or --remove KEY");
-      return with_store(line.with, *given, [&](config_store& store, const arguments& asked, const call_options& wait) {
-        const auto has_it = [&changes](const config_content& held) {
-          return std::all_of(changes.begin(), changes.end(), [&held](const auto& change) {
-            const auto found = held.find(change.first);
-            return found == held.end() ? !change.second : change.second == found->second;
-          });
-        };
-        return publish_if_changed(store, asked, wait, has_it,
-                                  [&] { return store.publish(std::move(changes), asked.expected, wait); });
-      });
-    };
+      changes.insert_or_assign(key, std::nullopt);
+    }
+    if (changes.empty()) return say_usage("set: nothing to change; give KEY=VALUE or --remove KEY");
+    return with_store(line.with, *given, [&](config_store& store, const arguments& asked, const call_options& wait) {
+      const auto has_it = [&changes](const config_content& held) {
+        return std::all_of(changes.begin(), changes.end(), [&held](const auto& change) {
+          const auto found = held.find(change.first);
+          return found == held.end() ? !change.second : change.second == found->second;
+        });
+      };
+      return publish_if_changed(store, asked, wait, has_it,
+                                [&] { return store.publish(std::move(changes), asked.expected, wait); });
+    });
   });
 }
 
@@ -270,7 +263,7 @@ std::optional<config_content> read_config_file(const arguments& given) {
   const auto text = read_text_file(given.file, max_data_bytes);
   if (!text) return std::nullopt;
   const auto report_on_file = [&given](const std::string& what) {
-    fmt::print(stderr, "zkr: {}: {}\n", printable(input_name(given.file)), printable(what));
+    print_message("{}: {}", printable(input_name(given.file)), printable(what));
   };
   auto file = given.format == config_format::detect ? parse_named_config_file(*text, given.file)
                                                     : parse_config_file(*text, given.format);
@@ -302,16 +295,14 @@ void add_publish(CLI::App& config, command_line& line) {
           },
           ""))
       ->type_name("FORMAT");
-  action->callback([&line, given] {
-    line.run = [&line, given] {
-      auto content = read_config_file(*given);
-      if (!content) return exit_status::failure;
-      return with_store(line.with, *given, [&](config_store& store, const arguments& asked, const call_options& wait) {
-        return publish_if_changed(
-            store, asked, wait, [&](const config_content& held) { return held == *content; },
-            [&] { return store.replace(*std::move(content), asked.expected, wait); });
-      });
-    };
+  line.on(action, [&line, given] {
+    auto content = read_config_file(*given);
+    if (!content) return exit_status::failure;
+    return with_store(line.with, *given, [&](config_store& store, const arguments& asked, const call_options& wait) {
+      return publish_if_changed(
+          store, asked, wait, [&](const config_content& held) { return held == *content; },
+          [&] { return store.replace(*std::move(content), asked.expected, wait); });
+    });
   });
 }
 

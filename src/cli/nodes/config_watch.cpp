@@ -29,15 +29,13 @@ class config_printer {
     const bool is_new = problem != std::exchange(problem_, problem);
     if (is_new && problem == errc::closed) return complain(*now.problem);
     if (is_new && problem == errc::no_node) {
-      fmt::print(stderr, "zkr: config: there is no configuration at {}; waiting for one\n",
-                 printable(now.problem->path()));
+      print_message("config: there is no configuration at {}; waiting for one", printable(now.problem->path()));
     }
     if (problem == errc::no_auth || problem == errc::data_inconsistency) return complain(*now.problem);
     const bool old = now.state != freshness::fresh && now.from == config_view::source::servers;
     if (old != std::exchange(old_, old)) {
-      fmt::print(
-          stderr, "zkr: {}\n",
-          old ? "disconnected from the servers; changes will be shown after reconnecting" : "reconnected to a server");
+      print_message("{}", old ? "disconnected from the servers; changes will be shown after reconnecting"
+                              : "reconnected to a server");
     }
     if (now.generation == shown_ && *now.content == content_) return exit_status::ok;
     const auto changes = diff(content_, *now.content);

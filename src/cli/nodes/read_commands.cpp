@@ -79,12 +79,10 @@ void add(CLI::App& app, command_line& line, const char* name, const char* meanin
   const auto given = std::make_shared<arguments>();
   add_path(*command, given->path);
   command->add_flag("--json", given->json, "Print JSON");
-  command->callback([&line, given, what] {
-    line.run = [&line, given, what] {
-      auto with = connect_or_complain(line.with);
-      if (!with) return exit_status::failure;
-      return what(*with, given->path, given->json ? form::json_text : form::plain);
-    };
+  line.on(command, [&line, given, what] {
+    auto with = connect_or_complain(line.with);
+    if (!with) return exit_status::failure;
+    return what(*with, given->path, given->json ? form::json_text : form::plain);
   });
 }
 

@@ -5,9 +5,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
-#include <deque>
-#include <future>
-#include <limits>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -164,7 +161,7 @@ class tree_acl_setter {
     const auto checked = check_denied();
     fmt::print(stderr, "{}", problem_lines_);
     if (problems_ > max_problems_printed) {
-      fmt::print(stderr, "zkr: acl: {} more problems are not shown\n", problems_ - max_problems_printed);
+      print_message("acl: {} more problems are not shown", problems_ - max_problems_printed);
     }
     if (code_of(checked) == errc::invalid_acl && set_ == 0) {
       return complain(checked.error(), "check each scheme and ID, and note that the scheme auth needs credentials");
@@ -175,12 +172,11 @@ class tree_acl_setter {
           fmt::format("stopped after setting the ACL of {} of {} znodes; run the command again", set_, found_));
     }
     if (problems_ == 0) return exit_status::ok;
-    fmt::print(
-        stderr,
-        "zkr: acl: set the ACL of {} of {} znodes{}; use --auth or ZKR_AUTH to authenticate as a user who has the "
-        "permissions\n",
-        set_, found_, unlisted_ == 0 ? "" : fmt::format(", and could not list the children of {}", unlisted_));
-    return exit_status::failure;
+    return exit_with(exit_status::failure,
+                     "acl: set the ACL of {} of {} znodes{}; use --auth or ZKR_AUTH to authenticate as a user who has "
+                     "the permissions",
+                     set_, found_,
+                     unlisted_ == 0 ? "" : fmt::format(", and could not list the children of {}", unlisted_));
   }
 
   operations client_;
@@ -210,7 +206,7 @@ int set_tree_acl(const connection_settings& settings, const std::string& path, c
   if (!with) return exit_status::failure;
   // The ACL of /zookeeper/config decides who may reconfigure the ensemble, so it must not change as a side effect.
   const bool skips_server_znodes = path == "/" && !names_a_chroot(settings.servers);
-  if (skips_server_znodes) fmt::print(stderr, "zkr: acl: skipping /zookeeper, which belongs to the servers\n");
+  if (skips_server_znodes) print_message("acl: skipping /zookeeper, which belongs to the servers");
   return tree_acl_setter(*with, acl, skips_server_znodes).run(*with, path);
 }
 

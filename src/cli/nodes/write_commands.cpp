@@ -1,9 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
-#include <deque>
-#include <future>
 #include <memory>
 
 #include "cli/breaking/tree_removal.hpp"
@@ -107,23 +104,17 @@ void add_create(CLI::App& app, command_line& line) {
   add_data(*command, given->data);
   command->add_option("--mode", given->mode, "Type of the znode: persistent (default), sequential, container or ttl")
       ->type_name("MODE");
-  add_duration(
-      *command, "--ttl", [given](duration ttl) { given->ttl = ttl; },
-      "Time to live for --mode ttl. The server deletes the znode if it has no children\n"
-      "and has not been modified for DURATION");
+  add_duration(*command, "--ttl", &given->ttl,
+               "Time to live for --mode ttl. The server deletes the znode if it has no children\n"
+               "and has not been modified for DURATION");
   command->add_flag("-p,--parents", given->parents, "Also create missing parent znodes");
   add_acl(*command, given->acl);
-  command->callback([&line, given] {
-    line.run = [&line, given] {
-      if (const auto problem = check(*given); !problem.empty()) {
-        fmt::print(stderr, "zkr: {}\n", problem);
-        return exit_status::usage;
-      }
-      auto data = read_data(given->data);
-      if (!data) return exit_status::failure;
-      auto with = connect_or_complain(line.with);
-      return with ? create(*with, *given, std::move(*data)) : exit_status::failure;
-    };
+  line.on(command, [&line, given] {
+    if (const auto problem = check(*given); !problem.empty()) return exit_with(exit_status::usage, "{}", problem);
+    auto data = read_data(given->data);
+    if (!data) return exit_status::failure;
+    auto with = connect_or_complain(line.with);
+    return with ? create(*with, *given, std::move(*data)) : exit_status::failure;
   });
 }
 
@@ -144,8 +135,7 @@ void add_set_data(CLI::App& app, command_line& line) {
     given->has_data = command->count("DATA") + command->count("--file") > 0;
     line.run = [&line, given] {
       if (!given->has_data) {  // a forgotten argument must not empty the node
-        fmt::print(stderr, "zkr: set: missing data; give DATA (\"\" for empty data) or --file FILE\n");
-        return exit_status::usage;
+        return exit_with(exit_status::usage, "set: missing data; give DATA (\"\" for empty data) or --file FILE");
       }
       auto data = read_data(given->data);
       if (!data) return exit_status::failure;
@@ -209,15 +199,10 @@ void add_rm(CLI::App& app, command_line& line) {
                       ->check(CLI::Range(0, 0x7FFFFFFF).description(""));
   command->add_flag("-r,--recursive", given->recursive, "Also delete all descendants")->excludes(version);
   command->footer(rm_footer);
-  command->callback([&line, given] {
-    line.run = [&line, given] {
-      if (const auto problem = check(*given); !problem.empty()) {
-        fmt::print(stderr, "zkr: {}\n", problem);
-        return exit_status::usage;
-      }
-      auto with = connect_or_complain(line.with);
-      return with ? remove(line.with, *with, *given) : exit_status::failure;
-    };
+  line.on(command, [&line, given] {
+    if (const auto problem = check(*given); !problem.empty()) return exit_with(exit_status::usage, "{}", problem);
+    auto with = connect_or_complain(line.with);
+    return with ? remove(line.with, *with, *given) : exit_status::failure;
   });
 }
 

@@ -90,7 +90,7 @@ std::optional<std::vector<std::string>> tasks_to_put(const queue_arguments& give
   if (!given.lines) return std::vector{*std::move(bytes)};
   const auto text = lines_in(*bytes);
   if (!text) {
-    fmt::print(stderr, "zkr: {}: {}\n", printable(input_name(given.file)), printable(text.error().detail()));
+    print_message("{}: {}", printable(input_name(given.file)), printable(text.error().detail()));
     return std::nullopt;
   }
   std::vector<std::string> all;
@@ -103,10 +103,8 @@ std::optional<std::vector<std::string>> tasks_to_put(const queue_arguments& give
 }
 
 int put_tasks(const connection_settings& with, const queue_arguments& given) {
-  if (given.data.empty() == given.file.empty()) {
-    fmt::print(stderr, "zkr: queue put: give either DATA or --file\n");
-    return exit_status::usage;
-  }
+  if (given.data.empty() == given.file.empty())
+    return exit_with(exit_status::usage, "queue put: give either DATA or --file");
   auto data = tasks_to_put(given);
   if (!data) return exit_status::failure;
   if (data->empty()) return exit_status::ok;
@@ -136,7 +134,7 @@ int show_queue(const connection_settings& with, const queue_arguments& given) {
   if (!now) return complain(now.error());
   for (const auto& one : judge_queue(given.work.queue.path, *status, wall_clock_ms())) {
     if (one.level == recipe_level::problem)
-      fmt::print(stderr, "zkr: warning: {}: {}; see zkr doctor\n", printable(one.about), printable(one.what));
+      print_message("warning: {}: {}; see zkr doctor", printable(one.about), printable(one.what));
   }
   const auto dead = given.dead ? queue.dead_letters(SIZE_MAX, queue_wait(with)) : std::vector<dead_letter>();
   if (!dead) return complain(dead.error());
@@ -161,8 +159,8 @@ int show_queue(const connection_settings& with, const queue_arguments& given) {
 
 int remove_dead_letters(const connection_settings& with, const queue_arguments& given, bool retries) {
   if (given.ids.empty() != given.all) {
-    fmt::print(stderr, "zkr: queue {}: give either the IDs of dead letters or --all\n", retries ? "retry" : "discard");
-    return exit_status::usage;
+    return exit_with(exit_status::usage, "queue {}: give either the IDs of dead letters or --all",
+                     retries ? "retry" : "discard");
   }
   const auto client = connect_or_complain(with);
   if (!client) return exit_status::failure;
@@ -190,10 +188,8 @@ int remove_dead_letters(const connection_settings& with, const queue_arguments& 
 }
 
 int work_on_queue(const command_line& line, work_settings settings, bool has_max_retry_delay) {
-  if (line.command.empty()) {
-    fmt::print(stderr, "zkr: queue work: no COMMAND was given; use zkr queue work PATH -- COMMAND\n");
-    return exit_status::usage;
-  }
+  if (line.command.empty())
+    return exit_with(exit_status::usage, "queue work: no COMMAND was given; use zkr queue work PATH -- COMMAND");
   settings.command = line.command;
   auto& queue = settings.queue;
   set_default_id(queue.id);
@@ -224,15 +220,13 @@ void add_queue_work_options(CLI::App& work, work_settings& given) {
   add_integer(work, "--attempts", given.queue.max_attempts,
               "Make a task a dead letter after N failed attempts (default: 5)")
       ->check(positive);
-  add_duration(
-      work, "--retry-delay", [&given](duration span) { given.queue.retry_delay = span; },
-      "Delay after a task's first failed attempt; it doubles with each\nfurther one (default: 1s)", zero::allowed);
-  add_duration(
-      work, "--max-retry-delay", [&given](duration span) { given.queue.max_retry_delay = span; },
-      "Longest delay after a failed attempt (default: 10m)");
-  add_duration(
-      work, "--time-limit", [&given](duration span) { given.queue.task_time_limit = span; },
-      "Terminate COMMAND after this time, and count the attempt as failed\n(default: no limit)");
+  add_duration(work, "--retry-delay", &given.queue.retry_delay,
+               "Delay after a task's first failed attempt; it doubles with each\nfurther one (default: 1s)",
+               zero::allowed);
+  add_duration(work, "--max-retry-delay", &given.queue.max_retry_delay,
+               "Longest delay after a failed attempt (default: 10m)");
+  add_duration(work, "--time-limit", &given.queue.task_time_limit,
+               "Terminate COMMAND after this time, and count the attempt as failed\n(default: no limit)");
   add_integer(work, "--dead-letter-status", given.reject_status,
               "Make a task a dead letter at once if COMMAND exits with status N")
       ->check(CLI::Range(1, 255).description(""));

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 
 #include "cli/common/acl_check.hpp"
 #include "cli/common/exit_status.hpp"
@@ -140,8 +139,8 @@ class work_loop final : public command_loop {
 
   void on_finished(const result<void>& stored) {
     if (!stored) {
-      fmt::print(stderr, "zkr: task {} succeeded, but may run again: {}\n", attempt_->task.id(),
-                 printable(stored.error().message()));
+      print_message("task {} succeeded, but may run again: {}", attempt_->task.id(),
+                    printable(stored.error().message()));
     }
     // The next task would run in vain too.
     if (!stored && stored.error().code() == errc::no_auth) fail(exit_status::failure);
@@ -158,13 +157,13 @@ class work_loop final : public command_loop {
     const auto& task = attempt_->task;
     const bool is_last = next == after_failure::dead_letter || task.attempt() >= settings_.queue.max_attempts;
     const bool is_denied = !stored && storing_->stop_requested();
-    fmt::print(stderr, "zkr: task {}, attempt {}: {}; {}\n", task.id(), task.attempt(), reason,
-               is_denied
-                   ? "this worker lacks the permission to store that result, so it exits and leaves the task to others"
-               : !stored ? "the server has not confirmed that result, so the attempt may count as failed"
-               : next == after_failure::put_back ? "the attempt does not count"
-               : is_last                         ? "it becomes a dead letter, see zkr queue status"
-                                                 : "it will be retried");
+    print_message(
+        "task {}, attempt {}: {}; {}", task.id(), task.attempt(), reason,
+        is_denied ? "this worker lacks the permission to store that result, so it exits and leaves the task to others"
+        : !stored ? "the server has not confirmed that result, so the attempt may count as failed"
+        : next == after_failure::put_back ? "the attempt does not count"
+        : is_last                         ? "it becomes a dead letter, see zkr queue status"
+                                          : "it will be retried");
     if (is_denied) fail(exit_status::failure);
     end_attempt();
   }
@@ -192,9 +191,8 @@ class work_loop final : public command_loop {
   [[nodiscard]] int report_not_acquired(const error& why) const {
     if (why.code() == errc::cancelled) return exit_status::ok;
     if (why.code() != errc::timed_out) return complain(why);
-    fmt::print(stderr, "zkr: timed out after {} waiting for a task of {}\n",
-               format_duration(connection_.timeout.value_or(0s)), printable(settings_.queue.path));
-    return exit_status::not_elected;
+    return exit_with(exit_status::not_elected, "timed out after {} waiting for a task of {}",
+                     format_duration(connection_.timeout.value_or(0s)), printable(settings_.queue.path));
   }
 
   const work_settings& settings_;
@@ -218,13 +216,12 @@ bool is_inside_queue(operations on, const std::string& path, const call_options&
 
 int prepare_queue(const client& with, work_queue_options& queue, const call_options& wait) {
   if (belongs_to_job(with, queue.path, wait)) {
-    fmt::print(stderr, "zkr: {} belongs to a scheduled job; give the queue another path\n", printable(queue.path));
-    return exit_status::failure;
+    return exit_with(exit_status::failure, "{} belongs to a scheduled job; give the queue another path",
+                     printable(queue.path));
   }
   if (is_inside_queue(with, queue.path, wait)) {
-    fmt::print(stderr, "zkr: {} is part of the work queue {}; give the queue another path\n", printable(queue.path),
-               printable(parent_path(queue.path)));
-    return exit_status::failure;
+    return exit_with(exit_status::failure, "{} is part of the work queue {}; give the queue another path",
+                     printable(queue.path), printable(parent_path(queue.path)));
   }
   if (!queue.acl.empty()) return check_acl(with, queue.acl, {.directory = queue.path, .relied_on = {queue.path}}, wait);
   const auto acl = inherited_acl(with, recipes::tasks::layout(queue.path).tasks, wait);

@@ -19,8 +19,8 @@ using namespace std::chrono_literals;
 
 /// Skips all destructors. They would close the session, which would hand the resource to the next process at once.
 [[noreturn]] void exit_without_release(std::string_view reason, const std::string& resource) {
-  fmt::print(
-      stderr, "zkr: {}{}\n", reason,
+  print_message(
+      "{}{}", reason,
       resource.empty() ? "" : "; not releasing " + resource + ", which ends with the session timeout at the latest");
   std::_Exit(exit_status::failure);
 }
@@ -82,8 +82,8 @@ int command_loop::run() {
     continued_ = false;
     if (!output_works_ && !failure_) {
       if (!stopping_ && options_.holds)
-        fmt::print(stderr, "zkr: stopping because {}\n",
-                   surroundings_.fault().value_or("standard output has failed, or its reader has stalled"));
+        print_message("stopping because {}",
+                      surroundings_.fault().value_or("standard output has failed, or its reader has stalled"));
       fail(exit_status::failure);
       until = boot_clock::now();
     }
@@ -127,20 +127,19 @@ void command_loop::take_connection() {
 void command_loop::on_session(const session_info& session) {
   if (connecting_) return;  // take_connection() reports a failure of the first attempt
   if (session.cause == errc::auth_failed && !std::exchange(is_rejected_, true)) {
-    fmt::print(stderr, "zkr: authentication failed at {}; still trying; check the credentials\n",
-               printable(connection_.servers));
+    print_message("authentication failed at {}; still trying; check the credentials", printable(connection_.servers));
   } else if (session.state == session_state::connected && std::exchange(is_rejected_, false)) {
     has_reported_outage_ = false;
-    fmt::print(stderr, "zkr: a server has accepted the credentials\n");
+    print_message("a server has accepted the credentials");
   }
 }
 
 void command_loop::on_background_error(const error& problem) {
-  const auto text = problem.operation() == "scheduled_job" ? fmt::format("{}: {}", problem.path(), problem.detail())
-                                                           : problem.message();
+  const auto text = problem.code() == errc::data_inconsistency ? fmt::format("{}: {}", problem.path(), problem.detail())
+                                                               : problem.message();
   const bool is_new = std::exchange(last_warning_, text) != text;
   const auto now = boot_clock::now();
-  if (now - std::exchange(warned_at_, now) > 1min || is_new) fmt::print(stderr, "zkr: warning: {}\n", printable(text));
+  if (now - std::exchange(warned_at_, now) > 1min || is_new) print_message("warning: {}", printable(text));
 }
 
 time_point command_loop::explain_wait() {
@@ -150,18 +149,18 @@ time_point command_loop::explain_wait() {
   const auto now = boot_clock::now();
   const bool is_connected = state == session_state::connected;
   if (std::exchange(was_connected_, is_connected) != is_connected) explain_at_ = now + (on_terminal ? 1s : 4s);
-  if (is_connected && std::exchange(has_reported_outage_, false)) fmt::print(stderr, "zkr: a server has answered\n");
+  if (is_connected && std::exchange(has_reported_outage_, false)) print_message("a server has answered");
   if (now < explain_at_) return explain_at_;
   explain_at_ = no_deadline;
   if (is_rejected_) return no_deadline;
   if (!is_connected) {
     has_reported_outage_ = true;
-    fmt::print(stderr, "zkr: {} at {}; still waiting\n",
-               connecting_ ? "no server has answered yet" : "the connection was lost, and no server answers",
-               printable(connection_.servers));
+    print_message("{} at {}; still waiting",
+                  connecting_ ? "no server has answered yet" : "the connection was lost, and no server answers",
+                  printable(connection_.servers));
   } else if (on_terminal && !options_.awaited.empty() && !std::exchange(has_waited_, true)) {
     // Waiting for another holder is normal, and cron would mail this line.
-    fmt::print(stderr, "zkr: waiting for {}\n", options_.awaited);
+    print_message("waiting for {}", options_.awaited);
   }
   return no_deadline;
 }

@@ -1,11 +1,9 @@
 #include "cli/run/crash_options.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/file.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <thread>
 
@@ -27,26 +25,22 @@ int lock_for_descendants(const std::string& path) {
     if (::flock(file, LOCK_EX | LOCK_NB) == 0) return exit_status::ok;
     if (errno != EWOULDBLOCK) break;
     if (boot_clock::now() >= deadline) {
-      fmt::print(
-          stderr,
-          "zkr: --session-file: another zkr or a process of its command is still running and has locked {}; stop "
-          "that process, or give each zkr its own file\n",
-          printable(path));
-      return exit_status::failure;
+      return exit_with(exit_status::failure,
+                       "--session-file: another zkr or a process of its command is still running and has locked {}; "
+                       "stop that process, or give each zkr its own file",
+                       printable(path));
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
   const char* const reason = std::strerror(errno);
-  fmt::print(stderr, "zkr: --session-file: cannot lock {}: {}\n", printable(path), reason);
-  return exit_status::failure;
+  return exit_with(exit_status::failure, "--session-file: cannot lock {}: {}", printable(path), reason);
 }
 
 }  // namespace
 
 void add_crash_options(CLI::App& command, connection_settings& connection) {
-  add_duration(
-      command, "--close-on-crash-delay", [&connection](duration delay) { connection.crash_delay = delay; },
-      "If zkr is killed, keep its session open for this long (default: 0s)", zero::allowed)
+  add_duration(command, "--close-on-crash-delay", &connection.crash_delay,
+               "If zkr is killed, keep its session open for this long (default: 0s)", zero::allowed)
       ->envname("ZKR_CLOSE_ON_CRASH_DELAY");
   command
       .add_option("--session-file", connection.session_file,
@@ -58,9 +52,9 @@ int prepare_crash_options(const connection_settings& connection) {
   const auto session_timeout = make_client_options(connection).session_timeout;
   if (const auto delay = connection.crash_delay.value_or(duration::zero());
       delay > duration::zero() && delay >= session_timeout) {
-    fmt::print(stderr, "zkr: --close-on-crash-delay is {}, but it must be less than the session timeout of {}\n",
-               format_duration(delay), format_duration(session_timeout));
-    return exit_status::usage;
+    return exit_with(exit_status::usage,
+                     "--close-on-crash-delay is {}, but it must be less than the session timeout of {}",
+                     format_duration(delay), format_duration(session_timeout));
   }
   if (connection.session_file.empty()) return exit_status::ok;
   return lock_for_descendants(connection.session_file + ".lock");
@@ -72,8 +66,8 @@ result<client> connect_as_holder(const connection_settings& connection, client_o
   options.session_file = connection.session_file;
   auto companion = detail::companion::start(options, all_clear);
   if (!companion) {
-    fmt::print(stderr, "zkr: warning: if zkr is killed, its session stays open until it expires: {}\n",
-               printable(companion.error().detail()));
+    print_message("warning: if zkr is killed, its session stays open until it expires: {}",
+                  printable(companion.error().detail()));
   }
   return client_access::connect_with_companion(std::move(options), wait, companion ? *std::move(companion) : nullptr);
 }

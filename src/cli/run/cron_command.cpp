@@ -1,5 +1,3 @@
-#include <fmt/format.h>
-
 #include <memory>
 
 #include "cli/common/command_line.hpp"
@@ -45,23 +43,20 @@ void add_cron_command(CLI::App& app, command_line& line) {
   add_holder_options(*command, given->settings);
   add_crash_options(*command, line.with);
   command->footer(cron_footer);
-  command->callback([&line, given] {
-    line.run = [&line, given] {
-      const auto reject = [](std::string_view problem) {
-        fmt::print(stderr, "zkr: cron: {}\n", printable(problem));
-        return exit_status::usage;
-      };
-      auto& settings = given->settings;
-      settings.command = line.command;
-      if (settings.path == "/") return reject("PATH: the root cannot be a job; name a znode below it");
-      if (settings.command.empty()) return reject("no COMMAND was given; use zkr cron PATH SCHEDULE -- COMMAND");
-      set_default_id(settings.id);
-      settings.not_acquired_status = exit_status::ok;
-      if (const auto set = set_job(settings, given->job, recipes::job_wait::for_firing); !set) {
-        return reject(set.error().detail());
-      }
-      return run_holder(line.with, settings, line.signals);
+  line.on(command, [&line, given] {
+    const auto reject = [](std::string_view problem) {
+      return exit_with(exit_status::usage, "cron: {}", printable(problem));
     };
+    auto& settings = given->settings;
+    settings.command = line.command;
+    if (settings.path == "/") return reject("PATH: the root cannot be a job; name a znode below it");
+    if (settings.command.empty()) return reject("no COMMAND was given; use zkr cron PATH SCHEDULE -- COMMAND");
+    set_default_id(settings.id);
+    settings.not_acquired_status = exit_status::ok;
+    if (const auto set = set_job(settings, given->job, recipes::job_wait::for_firing); !set) {
+      return reject(set.error().detail());
+    }
+    return run_holder(line.with, settings, line.signals);
   });
 }
 

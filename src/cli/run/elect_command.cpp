@@ -7,6 +7,7 @@
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/follow.hpp"
+#include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
 #include "cli/run/event_printer.hpp"
 #include "cli/run/holder.hpp"
@@ -77,12 +78,10 @@ void add_ranking_options(CLI::App& command, candidate_options& candidate) {
       add_integer(command, "--priority", candidate.priority,
                   "When the leadership is free, the highest priority gets it (0 to 1000000; default: 0)")
           ->check(CLI::Range(0, leader_election_options::max_priority).description("")),
-      add_duration(
-          command, "--failback", [&candidate](duration span) { candidate.failback_after = span; },
-          "Take over from a leader with a lower priority after waiting this long behind it"),
-      add_duration(
-          command, "--handoff-grace", [&candidate](duration span) { candidate.handoff_grace = span; },
-          "Time that COMMAND has between SIGTERM and SIGKILL in a handoff (default: 10s)")};
+      add_duration(command, "--failback", &candidate.failback_after,
+                   "Take over from a leader with a lower priority after waiting this long behind it"),
+      add_duration(command, "--handoff-grace", &candidate.handoff_grace,
+                   "Time that COMMAND has between SIGTERM and SIGKILL in a handoff (default: 10s)")};
   for (auto* one : options) one->excludes("--claim")->excludes("--observe");
 }
 
@@ -92,13 +91,10 @@ void add_check_options(CLI::App& command, health_check_settings& check) {
           .add_option("--check", check.command, "Be a candidate or the leader only while this shell command succeeds")
           ->type_name("LINE")
           ->excludes("--observe");
-  add_duration(
-      command, "--check-interval", [&check](duration span) { check.interval = span; },
-      "Pause between two runs of --check (default: 1s)")
+  add_duration(command, "--check-interval", &check.interval, "Pause between two runs of --check (default: 1s)")
       ->needs(main);
-  add_duration(
-      command, "--check-timeout", [&check](duration span) { check.timeout = span; },
-      "Kill a run of --check after this time, and count it as failed (default: 5s)")
+  add_duration(command, "--check-timeout", &check.timeout,
+               "Kill a run of --check after this time, and count it as failed (default: 5s)")
       ->needs(main);
   add_integer(command, "--check-failures", check.failures,
               "Give up the leadership after N failed checks in a row (default: 3)")
@@ -126,10 +122,9 @@ int run_observe(const connection_settings& connection, const holder_settings& se
         if (next.change.problem) return complain(*next.change.problem);
         const auto before = std::exchange(last, next.change);
         if (before && before->state != next.change.state) {
-          fmt::print(stderr, "zkr: {}\n",
-                     next.change.state == freshness::fresh
-                         ? "following the election again"
-                         : "cannot follow the election at the moment, so the leader may have changed");
+          print_message("{}", next.change.state == freshness::fresh
+                                  ? "following the election again"
+                                  : "cannot follow the election at the moment, so the leader may have changed");
         }
         if (before && before->leader == next.change.leader) return exit_status::ok;
         printer.leads(next.change.leader, next.at);
@@ -154,7 +149,7 @@ void add_holder_options(CLI::App& command, holder_settings& settings) {
   command.add_flag("--events", settings.events,
                    "Print events (granted, renewed, ended) as JSON lines, with times on CLOCK_BOOTTIME");
   add_duration(
-      command, "--warn-before", [&settings](duration span) { settings.warn_before = span; },
+      command, "--warn-before", &settings.warn_before,
       "Send SIGTERM to COMMAND this long before the lease runs out\n(default: a tenth of the session timeout; limited "
       "to about a third of it)");
 }
@@ -181,20 +176,16 @@ void add_elect_command(CLI::App& app, command_line& line) {
   add_check_options(*command, given->settings.check);
   add_crash_options(*command, line.with);
   command->footer(elect_footer);
-  command->callback([&line, given] {
-    line.run = [&line, given] {
-      auto& settings = given->settings;
-      settings.command = line.command;
-      if (const char* problem = find_elect_usage_error(*given)) {
-        fmt::print(stderr, "zkr: elect: {}\n", problem);
-        return exit_status::usage;
-      }
-      const auto kind = given->claim ? election_kind::claim : election_kind::queue;
-      if (!given->observe) set_default_id(settings.id);
-      settings.acquisition = leadership_acquisition(kind, settings, given->candidate);
-      if (given->once || (!settings.command.empty() && !given->restart)) settings.when_lost = after_loss_action::exit;
-      return given->observe ? run_observe(line.with, settings, kind) : run_holder(line.with, settings, line.signals);
-    };
+  line.on(command, [&line, given] {
+    auto& settings = given->settings;
+    settings.command = line.command;
+    if (const char* problem = find_elect_usage_error(*given))
+      return exit_with(exit_status::usage, "elect: {}", problem);
+    const auto kind = given->claim ? election_kind::claim : election_kind::queue;
+    if (!given->observe) set_default_id(settings.id);
+    settings.acquisition = leadership_acquisition(kind, settings, given->candidate);
+    if (given->once || (!settings.command.empty() && !given->restart)) settings.when_lost = after_loss_action::exit;
+    return given->observe ? run_observe(line.with, settings, kind) : run_holder(line.with, settings, line.signals);
   });
 }
 

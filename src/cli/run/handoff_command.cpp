@@ -61,8 +61,8 @@ void await_request_removal(client& with, std::int64_t session, const std::string
     if (found ? found->ephemeral_owner != session : found.error().code() != errc::timed_out) return;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
-  fmt::print(stderr, "zkr: warning: the request {} may block other handoffs until this command's session expires\n",
-             printable(request));
+  print_message("warning: the request {} may block other handoffs until this command's session expires",
+                printable(request));
 }
 
 int hand_off(const connection_settings& with, const handoff_arguments& given) {
@@ -72,9 +72,9 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
   if (!client) return complain_about_connecting(client.error(), with);
   const auto claimed = client->exists(given.path);
   if (claimed && claimed->ephemeral_owner != 0) {
-    fmt::print(stderr, "zkr: {} is the znode of a claim election, which has no queue to choose a successor from\n",
-               printable(given.path));
-    return exit_status::failure;
+    return exit_with(exit_status::failure,
+                     "{} is the znode of a claim election, which has no queue to choose a successor from",
+                     printable(given.path));
   }
   signal_source signals({SIGTERM, SIGINT, SIGHUP});
   leader_election election(*client, {.path = given.path, .extra_lock_patterns = others_than(recipes::latch_marker)});
@@ -101,7 +101,7 @@ void add_handoff_command(CLI::App& app, command_line& line) {
                    "ID of the successor (default: the waiting candidate with the highest priority)")
       ->type_name("ID");
   command->footer(handoff_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return hand_off(line.with, *given); }; });
+  line.on(command, [&line, given] { return hand_off(line.with, *given); });
 }
 
 }  // namespace zkr::cli

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 
 #include "cli/common/text.hpp"
 
@@ -18,8 +17,8 @@ time_point health_check::poll(std::optional<std::int64_t> token) {
   }
   healthy_ = !problem_ || (healthy_ && token && failures_ < settings_.failures);
   if (problem_ != "" && std::exchange(has_complained_, !healthy_) == healthy_) {
-    fmt::print(stderr, "zkr: the health check {}\n",
-               problem_ ? *problem_ + ", so this process does not take part in the election" : "passes now");
+    print_message("the health check {}",
+                  problem_ ? *problem_ + ", so this process does not take part in the election" : "passes now");
   }
   if (now < next_run_) return next_run_;
   if (probe_.running()) return no_deadline;

@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 #include "cli/common/exit_status.hpp"
@@ -165,7 +164,7 @@ bool holder_loop::release() {
 void holder_loop::on_background_error(const error& problem) {
   // Other children, such as nested locks or kazoo's readers, are harmless, and cron would mail a line for each of them.
   const bool is_other_child =
-      problem.code() == errc::data_inconsistency && problem.detail().find("znode is ignored") != std::string::npos;
+      problem.code() == errc::data_inconsistency && problem.path().starts_with(settings_.path + '/');
   if (!is_other_child || connection_.verbose) command_loop::on_background_error(problem);
 }
 
@@ -228,7 +227,7 @@ void holder_loop::close_term() {
 
 void holder_loop::acquire_again_or_exit(std::string_view why) {
   if (settings_.when_lost == after_loss_action::exit || stopping_) {
-    fmt::print(stderr, "zkr: {} {}\n", resource_, why);
+    print_message("{} {}", resource_, why);
     status_ = exit_status::leadership_lost;
     return;
   }
@@ -248,14 +247,14 @@ void holder_loop::report_not_due() {
   // A host with other options may have given the firing up.
   const bool was_missed = !runs->empty() && runs->front().outcome == job_outcome::missed;
   if (const auto failure = last_failure(*runs); failure && (settings_.may_give_up || was_missed)) {
-    fmt::print(stderr, "zkr: the job is not done: {}; --attempts, --retry-delay or --missed{} allows no run now\n",
-               printable(*failure), settings_.may_give_up ? "" : " of another host");
+    print_message("the job is not done: {}; --attempts, --retry-delay or --missed{} allows no run now",
+                  printable(*failure), settings_.may_give_up ? "" : " of another host");
     status_ = exit_status::failure;
     return;
   }
   if (!connection_.verbose) return;
   const auto job = read_job(client_, settings_.path);
-  fmt::print(stderr, "zkr: the job is not due{}\n", job ? ": " + printable(job->health.text) : "");
+  print_message("the job is not due{}", job ? ": " + printable(job->health.text) : "");
 }
 
 int holder_loop::status_of(const command_end& end) const {
@@ -271,21 +270,21 @@ std::optional<job_outcome> holder_loop::record_run(int status, bool cut_off, boo
   const auto recorded = settings_.job->finish(status, {.timeout = runs_timeout});
   if (!recorded.has_value()) {
     complain(recorded.error());
-    fmt::print(stderr, "zkr: this run could not be recorded, so another host may repeat it\n");
+    print_message("this run could not be recorded, so another host may repeat it");
     return std::nullopt;
   }
   if (*recorded == job_outcome::succeeded && cut_off) {
-    fmt::print(stderr,
-               "zkr: warning: this run is recorded as done because the command exited with status 0, but the "
-               "terminated processes may not have finished their work; no host will repeat it\n");
+    print_message(
+        "warning: this run is recorded as done because the command exited with status 0, but the terminated processes "
+        "may not have finished their work; no host will repeat it");
   } else if (*recorded == job_outcome::failed && settings_.repeats) {
-    fmt::print(stderr, "zkr: attempt {} at the firing of {} failed with status {}{}\n", settings_.job->attempt(),
-               recipes::job_time_text(settings_.job->scheduled()), status, counts ? "" : ", and does not count");
+    print_message("attempt {} at the firing of {} failed with status {}{}", settings_.job->attempt(),
+                  recipes::job_time_text(settings_.job->scheduled()), status, counts ? "" : ", and does not count");
   } else if (*recorded == job_outcome::failed && stopping_) {
-    fmt::print(stderr, "zkr: the run was stopped by a signal, and is recorded as failed with status {}\n", status);
+    print_message("the run was stopped by a signal, and is recorded as failed with status {}", status);
   } else if (*recorded == job_outcome::timed_out) {
-    fmt::print(stderr, "zkr: the run exceeded its time limit of {}, and is recorded as failed\n",
-               format_duration(settings_.run_limit.value_or(0s)));
+    print_message("the run exceeded its time limit of {}, and is recorded as failed",
+                  format_duration(settings_.run_limit.value_or(0s)));
   }
   return *recorded;
 }
@@ -302,9 +301,9 @@ void holder_loop::on_command_end(const command_end& end) {
                                                               : "was lost or was about to be lost";
   close_term();
   if (settings_.repeats) {
-    if (end.terminated && !timed_out) fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource_, why);
+    if (end.terminated && !timed_out) print_message("{} {}, so the command was terminated", resource_, why);
     if (!fault && !stopping_) return acquire();
-    if (fault) fmt::print(stderr, "zkr: {}; exiting, so that another host runs the job\n", fault->reason);
+    if (fault) print_message("{}; exiting, so that another host runs the job", fault->reason);
     status_ = fault ? fault->status : exit_status::ok;
   } else if (timed_out) {
     status_ = recipes::job_status::timed_out;
@@ -318,10 +317,10 @@ void holder_loop::on_command_end(const command_end& end) {
   } else if (!end.terminated) {
     status_ = status;
   } else if (settings_.when_lost == after_loss_action::exit || stopping_) {
-    fmt::print(stderr, "zkr: {} {}, so the command was terminated\n", resource_, why);
+    print_message("{} {}, so the command was terminated", resource_, why);
     status_ = exit_status::leadership_lost;
   } else {
-    fmt::print(stderr, "zkr: {} {}, so the command was terminated; waiting to restart it\n", resource_, why);
+    print_message("{} {}, so the command was terminated; waiting to restart it", resource_, why);
     new_deadline();
     acquire();
   }
@@ -334,8 +333,8 @@ int holder_loop::report_not_acquired(const error& why) const {
     case errc::cancelled: return settings_.not_acquired_status;
     case errc::timed_out:
       if (settings_.lock_wait == 0s) return complain_about_connecting(why, connection_);
-      fmt::print(stderr, "zkr: timed out after {} waiting for {}\n",
-                 format_duration(settings_.lock_wait.value_or(connection_.timeout.value_or(0s))), resource_);
+      print_message("timed out after {} waiting for {}",
+                    format_duration(settings_.lock_wait.value_or(connection_.timeout.value_or(0s))), resource_);
       return settings_.not_acquired_status;
     case errc::invalid_argument:  // once there is a connection, the recipe has rejected something
       if (client_.session().id != 0) return complain(why);

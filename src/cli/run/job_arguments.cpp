@@ -29,24 +29,21 @@ void add_job_options(CLI::App& command, job_arguments& into) {
           "Which of the firings that no host ran on time are run late:\nskip (none), latest or all (default: latest)"))
       ->check(CLI::IsMember({"skip", "latest", "all"}).description(""))
       ->type_name("POLICY");
-  noted(add_duration(
-      command, "--start-within", [&options](duration span) { options.start_within = span; },
-      "A firing is on time if it starts within DURATION (default: 1m)"));
+  noted(add_duration(command, "--start-within", &options.start_within,
+                     "A firing is on time if it starts within DURATION (default: 1m)"));
   noted(add_integer(command, "--attempts", options.max_attempts,
                     fmt::format("Start at most N runs of a firing on all hosts together; 0 means no limit\n"
                                 "(default: {})",
                                 options.max_attempts)))
       ->check(CLI::Range(0, 50).description(""));
+  noted(add_duration(command, "--retry-delay", &options.retry_delay,
+                     fmt::format("Do not repeat a failed run until DURATION has passed (default: {})",
+                                 format_duration(options.retry_delay)),
+                     zero::allowed));
+  noted(add_duration(command, "--time-limit", &options.run_limit,
+                     "Terminate a run that takes longer than DURATION, and record it as failed"));
   noted(add_duration(
-      command, "--retry-delay", [&options](duration span) { options.retry_delay = span; },
-      fmt::format("Do not repeat a failed run until DURATION has passed (default: {})",
-                  format_duration(options.retry_delay)),
-      zero::allowed));
-  noted(add_duration(
-      command, "--time-limit", [&options](duration span) { options.run_limit = span; },
-      "Terminate a run that takes longer than DURATION, and record it as failed"));
-  noted(add_duration(
-      command, "--max-clock-skew", [&options](duration span) { options.max_clock_skew = span; },
+      command, "--max-clock-skew", &options.max_clock_skew,
       fmt::format("If this host's clock and the server's differ by more than DURATION, follow the server's\n"
                   "unless that is known to be wrong (default: {})",
                   options.max_clock_skew ? format_duration(*options.max_clock_skew) : "never")));

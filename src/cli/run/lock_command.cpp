@@ -1,5 +1,3 @@
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 
@@ -147,7 +145,7 @@ void add_lock_command(CLI::App& app, command_line& line) {
                                     "the firing:\nstart it from a crontab line with the same EXPR, or use zkr cron")
                        ->type_name("EXPR");
   add_duration(
-      *command, "--once-per", [given](duration span) { given->job.once_per = span; },
+      *command, "--once-per", &given->job.once_per,
       "Run COMMAND once per PERIOD, on the first host that gets the lock.\nIf it fails, the next host runs it again. "
       "zkr does not schedule the\n"
       "job: start zkr at least once per PERIOD, for example from cron")
@@ -157,24 +155,19 @@ void add_lock_command(CLI::App& app, command_line& line) {
   add_contender_options(*command, given->settings, given->restart);
   add_crash_options(*command, line.with);
   command->footer(lock_footer);
-  command->callback([&line, given] {
-    line.run = [&line, given] {
-      auto& settings = given->settings;
-      settings.command = line.command;
-      if (const auto problem = find_lock_usage_error(*given); !problem.empty()) {
-        fmt::print(stderr, "zkr: lock: {}\n", problem);
-        return exit_status::usage;
-      }
-      if (!given->script.empty()) settings.command = {"/bin/sh", "-c", given->script};
-      set_default_id(settings.id);
-      if (const auto set = set_waiting(*given, line.with); !set) {
-        fmt::print(stderr, "zkr: lock: {}: {}\n", given->job.once_per ? "--once-per" : "--schedule",
-                   printable(set.error().detail()));
-        return exit_status::usage;
-      }
-      if (!given->restart) settings.when_lost = after_loss_action::exit;
-      return run_holder(line.with, settings, line.signals);
-    };
+  line.on(command, [&line, given] {
+    auto& settings = given->settings;
+    settings.command = line.command;
+    if (const auto problem = find_lock_usage_error(*given); !problem.empty())
+      return exit_with(exit_status::usage, "lock: {}", problem);
+    if (!given->script.empty()) settings.command = {"/bin/sh", "-c", given->script};
+    set_default_id(settings.id);
+    if (const auto set = set_waiting(*given, line.with); !set) {
+      return exit_with(exit_status::usage, "lock: {}: {}", given->job.once_per ? "--once-per" : "--schedule",
+                       printable(set.error().detail()));
+    }
+    if (!given->restart) settings.when_lost = after_loss_action::exit;
+    return run_holder(line.with, settings, line.signals);
   });
 }
 

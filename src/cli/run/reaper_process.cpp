@@ -1,15 +1,14 @@
 #include "cli/run/reaper_process.hpp"
 
-#include <fmt/format.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 
+#include "cli/common/text.hpp"
 #include "cli/run/descendants.hpp"
 #include "cli/run/lent_terminal.hpp"
 #include "cli/run/supervisor_messages.hpp"
@@ -63,7 +62,7 @@ void run_reaper(descriptor socket, int all_clear, const command_spec& command) {
   const pid_t self = getpid();
   const pid_t supervisor = fork();
   if (supervisor == 0) run_supervisor(std::move(socket), all_clear, self, terminal, command);
-  if (supervisor < 0) fmt::print(stderr, "zkr: cannot start the supervisor process: {}\n", std::strerror(errno));
+  if (supervisor < 0) print_message("cannot start the supervisor process: {}", std::strerror(errno));
   if (supervisor < 0 || !wait_for_supervisor(supervisor)) {
     kill_orphans(socket.get());
     report_all_clear(all_clear);

@@ -1,4 +1,3 @@
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <array>
@@ -104,10 +103,8 @@ void add_register_command(CLI::App& app, command_line& line) {
     line.run = [&line, given] {
       auto& settings = given->settings;
       settings.command = line.command;
-      if (const auto problem = check(settings); !problem.empty()) {
-        fmt::print(stderr, "zkr: register: {}\n", problem);
-        return exit_status::usage;
-      }
+      if (const auto problem = check(settings); !problem.empty())
+        return exit_with(exit_status::usage, "register: {}", problem);
       return run_register(line.with, settings, line.signals);
     };
   });

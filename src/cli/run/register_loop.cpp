@@ -123,7 +123,7 @@ void register_loop::on_status(const registration_status& now) {
                           true);
     case presence::ended: break;
   }
-  fmt::print(stderr, "zkr: {} was lost: {}\n", resource(), printable(now.problem ? now.problem->message() : "ended"));
+  print_message("{} was lost: {}", resource(), printable(now.problem ? now.problem->message() : "ended"));
   if (command_runs()) return command_->terminate(grace);
   status_ = exit_status::leadership_lost;
 }
@@ -152,9 +152,8 @@ int register_loop::report_not_acquired(const error& why) const {
     case errc::cancelled: return exit_status::not_elected;
     case errc::node_exists: complain(why); return exit_status::not_elected;
     case errc::timed_out:
-      fmt::print(stderr, "zkr: timed out after {} waiting to register at {}\n",
-                 format_duration(connection_.timeout.value_or(0s)), printable(settings_.path));
-      return exit_status::not_elected;
+      return exit_with(exit_status::not_elected, "timed out after {} waiting to register at {}",
+                       format_duration(connection_.timeout.value_or(0s)), printable(settings_.path));
     default: return complain_about_connecting(why, connection_);
   }
 }

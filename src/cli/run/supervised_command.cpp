@@ -4,10 +4,10 @@
 #include <signal.h>
 
 #include <algorithm>
-#include <cstdio>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/runnable.hpp"
+#include "cli/common/text.hpp"
 
 namespace zkr::cli {
 
@@ -78,7 +78,7 @@ supervised_command::event supervised_command::read_reports(command_end& end) {
                .cut_off = report->cut_off,
                .interrupt = report->signal};
         if (std::exchange(survivors_, survivors::none) != survivors::none) {
-          fmt::print(stderr, "zkr: the remaining processes of the command have exited\n");
+          print_message("the remaining processes of the command have exited");
           if (!holds_resource()) end.terminated = true;  // they may have overlapped with the next holder
         }
         running_ = false;
@@ -87,8 +87,8 @@ supervised_command::event supervised_command::read_reports(command_end& end) {
         if (running_) return event::unsupervised;
         [[fallthrough]];
       case kind::vanished:
-        fmt::print(stderr, "zkr: a supervising process was killed, so the command {}\n",
-                   std::exchange(running_, false) ? "was terminated" : "cannot be run");
+        print_message("a supervising process was killed, so the command {}",
+                      std::exchange(running_, false) ? "was terminated" : "cannot be run");
         survivors_ = survivors::none;
         vanished_ = true;
         return event::vanished;
@@ -105,7 +105,7 @@ void supervised_command::warn_of_survivors() {
                       : now == survivors::resource_held ? "keeping {} until these processes exit"
                                                         : "{} was lost, so these processes may run at the same time as "
                                                           "the next holder; waiting until they exit";
-  fmt::print(stderr, "zkr: {}; send SIGTERM to stop waiting\n", fmt::format(fmt::runtime(format), resource()));
+  print_message("{}; send SIGTERM to stop waiting", fmt::format(fmt::runtime(format), resource()));
 }
 
 }  // namespace zkr::cli

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -52,8 +51,7 @@ int print_status(const std::vector<member_status>& members, bool json) {
 }
 
 int usage(const std::string& problem, const char* command) {
-  fmt::print(stderr, "zkr: {}; see zkr {} --help\n", printable(problem), command);
-  return exit_status::usage;
+  return exit_with(exit_status::usage, "{}; see zkr {} --help", printable(problem), command);
 }
 
 /// What the command line says of an ensemble.
@@ -184,8 +182,8 @@ std::optional<std::vector<ensemble_member>> current_members_of(const ensemble_re
   if (!members) return members;
   for (const auto& one : *members) {
     if (!one.removed()) continue;
-    fmt::print(stderr, "zkr: ensemble: skipping member {}, which is not in the ensemble's current configuration{}\n",
-               one.number(), one.process() ? " but is still running" : "");
+    print_message("ensemble: skipping member {}, which is not in the ensemble's current configuration{}", one.number(),
+                  one.process() ? " but is still running" : "");
   }
   std::erase_if(*members, [](const auto& one) { return one.removed(); });
   return members->empty() ? std::nullopt : members;
@@ -256,11 +254,11 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
        "First quorum port, on which followers connect to the leader (default: 2888)");
   port("--election-port", asked->election_port, "First port for leader election (default: 3888)");
   add_duration(
-      *making, "--tick-time", [asked](duration span) { asked->tick_time = span; },
+      *making, "--tick-time", &asked->tick_time,
       "The servers' tickTime; session timeouts are then 2 to 20 ticks (default: 1s, with timeouts of up to 40s)");
   making->add_flag("--tls", asked->tls,
                    "Create a CA and certificates in DIR/tls, and require TLS from clients and between the servers");
-  making->callback([&line, asked] { line.run = [asked] { return init(*asked); }; });
+  line.on(making, [asked] { return init(*asked); });
 
   const auto one_member = [&](CLI::App* action) {
     add_integer(*action, "--member", asked->member, "Act only on server K (default: all servers)")
@@ -278,13 +276,13 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
                      "else the variable ZKRECIPES_ZOOKEEPER, or else system)")
         ->type_name("WHERE");
   }
-  starting->callback([&line, asked] { line.run = [&line, asked] { return start(line.with, *asked); }; });
+  line.on(starting, [&line, asked] { return start(line.with, *asked); });
   auto* stopping = add_action(*ensemble, "stop", "Stop the servers, keeping their data", asked);
   one_member(stopping);
-  stopping->callback([&line, asked] { line.run = [asked] { return stop(*asked); }; });
+  line.on(stopping, [asked] { return stop(*asked); });
   auto* showing = add_action(*ensemble, "status", "Show the role and the lag of each of the ensemble's servers", asked);
   showing->add_flag("--json", asked->json, "Print JSON");
-  showing->callback([&line, asked] { line.run = [&line, asked] { return show(line.with, *asked); }; });
+  line.on(showing, [&line, asked] { return show(line.with, *asked); });
 }
 
 }  // namespace zkr::cli

@@ -1,9 +1,6 @@
 #include "cli/serve/ensemble_start.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <cstdio>
 #include <filesystem>
 #include <set>
 #include <thread>
@@ -55,8 +52,7 @@ class starter {
     for (const auto* one : meant_) {
       const std::string problem = member_runs(*one) ? "" : problem_with_files_of(*one);
       if (problem.empty()) continue;
-      fmt::print(stderr, "zkr: ensemble: {}\n", printable(problem));
-      return exit_status::failure;
+      return exit_with(exit_status::failure, "ensemble: {}", printable(problem));
     }
     for (const auto* one : meant_) {
       if (!member_runs(*one)) continue;
@@ -92,9 +88,8 @@ class starter {
     if (one.lost()) {
       const bool had_data = one.has_data();
       if (const auto written = one.restore(); !written) return complain(written.error());
-      fmt::print(stderr, "zkr: ensemble: recreated the {} of member {}{}\n",
-                 had_data ? "configuration" : "missing directory", one.number(),
-                 had_data ? "" : "; it will copy the data from the other servers");
+      print_message("ensemble: recreated the {} of member {}{}", had_data ? "configuration" : "missing directory",
+                    one.number(), had_data ? "" : "; it will copy the data from the other servers");
     }
     const turn when = turn_of(one, answers);
     if (when == turn::never) return exit_status::failure;
@@ -124,10 +119,9 @@ class starter {
   [[nodiscard]] turn refuse() const {
     const auto holder = std::find_if(members_.begin(), members_.end(),
                                      [](const auto& one) { return votes_with_data(one) && !member_runs(one); });
-    fmt::print(stderr,
-               "zkr: ensemble: start member {} first; otherwise servers without data could form a quorum and discard "
-               "its data\n",
-               holder->number());
+    print_message(
+        "ensemble: start member {} first; otherwise servers without data could form a quorum and discard its data",
+        holder->number());
     return turn::never;
   }
 
@@ -154,8 +148,7 @@ class starter {
 
   int give_up(const char* why, const std::vector<member_status>& answers) const {
     print_raw(member_table(answers));
-    fmt::print(stderr, "zkr: ensemble: {}; see {}/member-*/log\n", why, printable(folder_));
-    return exit_status::failure;
+    return exit_with(exit_status::failure, "ensemble: {}; see {}/member-*/log", why, printable(folder_));
   }
 
   const members_list& members_;

@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <cstdio>
 #include <memory>
 #include <string>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/identity.hpp"
+#include "cli/common/text.hpp"
 #include "core/ascii.hpp"
 #include "ensemble/member_answer.hpp"
 
@@ -53,10 +53,10 @@ std::optional<member_query> member_query::prepare(const std::vector<testing::ens
     if (one.tls_only()) {
       const auto options = tls_for_member(one.config(), with);
       if (!options) {
-        fmt::print(stderr,
-                   "zkr: ensemble: member {} accepts only TLS, and its zoo.cfg names no PEM files; give --cacert, and "
-                   "--cert if it requires a client certificate\n",
-                   one.number());
+        print_message(
+            "ensemble: member {} accepts only TLS, and its zoo.cfg names no PEM files; give --cacert, and --cert if it "
+            "requires a client certificate",
+            one.number());
         return std::nullopt;
       }
       if (load_tls() != exit_status::ok) return std::nullopt;

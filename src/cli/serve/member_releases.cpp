@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <cstdio>
-
 #include "cli/common/text.hpp"
 #include "core/ascii.hpp"
 #include "core/atomic_file.hpp"
@@ -83,15 +81,14 @@ result<void> member_releases::start(const ensemble_member& one, const std::vecto
   release& chosen = **found;
   const auto last = read_member_file(one, version_file).value_or(std::string());
   if (testing::parse_release(chosen.version) < testing::parse_release(last)) {
-    fmt::print(stderr, "zkr: ensemble: warning: member {} last ran Apache ZooKeeper {}, and now starts the older {}\n",
-               one.number(), printable(last), chosen.version);
+    print_message("ensemble: warning: member {} last ran Apache ZooKeeper {}, and now starts the older {}",
+                  one.number(), printable(last), chosen.version);
   }
   if (one.voters() > 1 && testing::can_lose_committed_writes(chosen.version) &&
       !std::exchange(chosen.has_warned, true)) {
-    fmt::print(stderr,
-               "zkr: ensemble: warning: Apache ZooKeeper {} can lose committed writes; use --zookeeper to run 3.9.4 or "
-               "later\n",
-               chosen.version);
+    print_message(
+        "ensemble: warning: Apache ZooKeeper {} can lose committed writes; use --zookeeper to run 3.9.4 or later",
+        chosen.version);
   }
   auto done = remember(one, chosen.installation);
   if (done) done = write_member_file(one, version_file, chosen.version);

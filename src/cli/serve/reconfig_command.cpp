@@ -110,8 +110,7 @@ class host_matcher {
 };
 
 int reject_reconfig(const std::string& why, int status = exit_status::failure) {
-  fmt::print(stderr, "zkr: reconfig: {}\n", printable(why));
-  return status;
+  return exit_with(status, "reconfig: {}", printable(why));
 }
 
 result<std::string> read_ensemble_config(operations& client) {
@@ -350,7 +349,7 @@ void add_reconfig_command(CLI::App& app, command_line& line) {
   command->add_flag("-n,--dry-run", given->dry_run,
                     "Check the quorum and print the new configuration without applying it");
   command->footer(reconfig_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return reconfigure(line.with, *given); }; });
+  line.on(command, [&line, given] { return reconfigure(line.with, *given); });
 }
 
 }  // namespace zkr::cli

@@ -3,7 +3,6 @@
 #include <signal.h>
 
 #include <chrono>
-#include <cstdio>
 #include <functional>
 #include <map>
 #include <memory>
@@ -40,8 +39,7 @@ Examples:
   zkr server zoo.cfg --print-config       Show the effective settings and where each comes from)";
 
 int usage(std::string_view problem) {
-  fmt::print(stderr, "zkr: {}; see zkr server --help\n", printable(problem));
-  return exit_status::usage;
+  return exit_with(exit_status::usage, "{}; see zkr server --help", printable(problem));
 }
 
 /// Where no folder may be made, a missing one is a disk that is not mounted: without it an empty tree would be served.
@@ -49,7 +47,7 @@ bool has_its_folders(const backend::server_settings& asked) {
   if (asked.make_folders || asked.server.data_dir.empty()) return true;
   const auto files = backend::make_posix_file_system();
   const auto found = backend::data_folder::open_existing(*files, asked.server.data_dir, asked.server.data_log_dir);
-  if (!found) fmt::print(stderr, "zkr: server: {}\n", printable(found.error().message()));
+  if (!found) print_message("server: {}", printable(found.error().message()));
   return found.has_value();
 }
 
@@ -101,20 +99,16 @@ int serve(const backend::configuration& from, const server_request& asked) {
   options.on_failure = [](const error&) { ::kill(::getpid(), SIGTERM); };
   auto started = server::start(options);
   if (!started) {
-    const bool listening = started.error().operation() == "listen";
-    fmt::print(stderr, "zkr: server: {}{}\n", printable(started.error().message()),
-               listening ? "; see --port and --address" : "");
-    return exit_status::failure;
+    const bool listening = started.error().path().find(options.address) != std::string::npos;
+    return exit_with(exit_status::failure, "server: {}{}", printable(started.error().message()),
+                     listening ? "; see --port and --address" : "");
   }
   std::string says = fmt::format("listening on {}{}\n", started->connect_string(), options.only_tls ? ", by TLS" : "");
   if (options.tls && !options.only_tls) says += fmt::format("listening by TLS on port {}\n", started->secure_port());
   std::optional<fault_port> faults;
   if (asked.faults) {
     auto opened = fault_port::open(*started);
-    if (!opened) {
-      fmt::print(stderr, "zkr: server: {}\n", printable(opened.error().message()));
-      return exit_status::failure;
-    }
+    if (!opened) return exit_with(exit_status::failure, "server: {}", printable(opened.error().message()));
     faults = *std::move(opened);
     says += fmt::format("faults on http://127.0.0.1:{} token {}\n", faults->port(), faults->token());
   }
@@ -122,8 +116,8 @@ int serve(const backend::configuration& from, const server_request& asked) {
   if (from.settings().admin.on()) {
     auto opened = admin_port::open(*started, from.settings().admin, from.print());
     if (!opened) {
-      fmt::print(stderr, "zkr: server: {}; see --admin and admin.serverPort\n", printable(opened.error().message()));
-      return exit_status::failure;
+      return exit_with(exit_status::failure, "server: {}; see --admin and admin.serverPort",
+                       printable(opened.error().message()));
     }
     admin = *std::move(opened);
     says += fmt::format("administration on {}\n", admin->url());
@@ -292,7 +286,7 @@ void add_server_command(CLI::App& app, command_line& line) {
       "Server to behave like: 3.5, 3.8, 3.8.4, 3.9, optimized-watches, keeper-25, keeper-26.1 or keeper (default: 3.8)",
       "PROFILE");
   command->footer(server_footer);
-  command->callback([&line, asked] { line.run = [asked] { return run(*asked); }; });
+  line.on(command, [asked] { return run(*asked); });
 }
 
 }  // namespace zkr::cli

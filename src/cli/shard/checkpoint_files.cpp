@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <utility>
 
+#include "cli/common/text.hpp"
 #include "cli/files/temporary_directory.hpp"
 
 namespace zkr::cli {
@@ -85,7 +85,7 @@ checkpoint_files::fate checkpoint_files::collect(partition& owned, int status) c
   const int problem = errno;
   ::unlink(path.c_str());
   const auto warn = [&owned](std::string_view why) {
-    fmt::print(stderr, "zkr: warning: partition {} keeps its previous checkpoint: {}\n", owned.number(), why);
+    print_message("warning: partition {} keeps its previous checkpoint: {}", owned.number(), why);
     return fate::dropped;
   };
   if (size < 0) return warn(fmt::format("cannot read ZKR_CHECKPOINT_FILE: {}", std::strerror(problem)));

@@ -1,9 +1,8 @@
-#include <fmt/format.h>
-
 #include <memory>
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
+#include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
 #include "cli/run/holder.hpp"
 #include "cli/shard/shard_loop.hpp"
@@ -44,20 +43,16 @@ const char* find_shard_usage_error(const shard_settings& given) {
 }
 
 void add_shard_times(CLI::App& command, shard_settings& given) {
+  add_duration(command, "--drain-timeout", &given.group.drain_timeout,
+               "Time that COMMAND has between SIGTERM and SIGKILL when its partition moves (default: 10s)");
+  add_duration(command, "--restart-grace", &given.restart_grace,
+               "After SIGTERM or SIGINT, keep the partitions reserved for this ID for this long");
+  add_duration(command, "--crash-grace", &given.group.crash_grace,
+               "After a crash, keep the partitions reserved for this ID for this long (default: 0s)", zero::allowed);
+  add_duration(command, "--id-wait", &given.group.id_wait,
+               "Time to wait for an earlier process with the same ID to disappear (default: 2s)", zero::allowed);
   add_duration(
-      command, "--drain-timeout", [&given](duration span) { given.group.drain_timeout = span; },
-      "Time that COMMAND has between SIGTERM and SIGKILL when its partition moves (default: 10s)");
-  add_duration(
-      command, "--restart-grace", [&given](duration span) { given.restart_grace = span; },
-      "After SIGTERM or SIGINT, keep the partitions reserved for this ID for this long");
-  add_duration(
-      command, "--crash-grace", [&given](duration span) { given.group.crash_grace = span; },
-      "After a crash, keep the partitions reserved for this ID for this long (default: 0s)", zero::allowed);
-  add_duration(
-      command, "--id-wait", [&given](duration span) { given.group.id_wait = span; },
-      "Time to wait for an earlier process with the same ID to disappear (default: 2s)", zero::allowed);
-  add_duration(
-      command, "--warn-before", [&given](duration span) { given.warn_before = span; },
+      command, "--warn-before", &given.warn_before,
       "Send SIGTERM to COMMAND this long before the lease runs out\n(default: a tenth of the session timeout; limited "
       "to about a third of it)");
 }
@@ -87,16 +82,12 @@ void add_shard_command(CLI::App& app, command_line& line) {
   add_acl(*command, group.acl);
   add_crash_options(*command, line.with);
   command->footer(shard_footer);
-  command->callback([&line, given] {
-    line.run = [&line, given] {
-      given->command = line.command;
-      if (const char* problem = find_shard_usage_error(*given)) {
-        fmt::print(stderr, "zkr: shard: {}\n", problem);
-        return exit_status::usage;
-      }
-      set_default_id(given->group.id);
-      return run_shard(line.with, *given, line.signals);
-    };
+  line.on(command, [&line, given] {
+    given->command = line.command;
+    if (const char* problem = find_shard_usage_error(*given))
+      return exit_with(exit_status::usage, "shard: {}", problem);
+    set_default_id(given->group.id);
+    return run_shard(line.with, *given, line.signals);
   });
 }
 

@@ -4,7 +4,6 @@
 #include <signal.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <list>
 #include <map>
 
@@ -94,7 +93,8 @@ class shard_loop final : public command_loop {
       if (!leaving_) leave(complain(problem));
       return;
     }
-    if (problem.operation() != "checkpoint") command_loop::on_background_error(problem);  // see on_unconfirmed()
+    // on_unconfirmed() reports a lost checkpoint.
+    if (!problem.path().starts_with(settings_.group.path + "/checkpoints/")) command_loop::on_background_error(problem);
   }
 
   void on_joined(const result<void>& end) {
@@ -172,7 +172,7 @@ class shard_loop final : public command_loop {
 
   void on_unconfirmed(int number, checkpoint_files::fate fate, std::string_view why) {
     if (fate != checkpoint_files::fate::sent) return;
-    fmt::print(stderr, "zkr: warning: partition {} may keep its previous checkpoint: {}\n", number, printable(why));
+    print_message("warning: partition {} may keep its previous checkpoint: {}", number, printable(why));
     fail_departure();
   }
 
@@ -186,18 +186,16 @@ class shard_loop final : public command_loop {
     job.status = end.status;
     if (end.terminated || leaving_) {  // the tool's own signals are not failures
       if (end.has_run && end.status != 0 && end.status != 128 + SIGTERM && end.status != 128 + SIGKILL) {
-        fmt::print(stderr,
-                   "zkr: warning: the command of partition {} exited with status {} while it was being terminated\n",
-                   number, end.status);
+        print_message("warning: the command of partition {} exited with status {} while it was being terminated",
+                      number, end.status);
       }
       if (leaving_ || job.owned.revoked()) return;
-      return fmt::print(stderr, "zkr: partition {} was lost or was about to be lost, so its command was terminated\n",
-                        number);
+      return print_message("partition {} was lost or was about to be lost, so its command was terminated", number);
     }
     const auto fault = settings_.restart ? find_host_fault(end) : std::nullopt;
     const bool restarts = settings_.restart && !fault;
-    fmt::print(stderr, "zkr: the command of partition {} exited with status {}; {}{}\n", number, end.status,
-               restarts ? "running it again in 1s" : "leaving the group", fault ? ", because " + fault->reason : "");
+    print_message("the command of partition {} exited with status {}; {}{}", number, end.status,
+                  restarts ? "running it again in 1s" : "leaving the group", fault ? ", because " + fault->reason : "");
     if (!restarts) return leave(fault ? fault->status : end.status);
     job.keep_until = boot_clock::now() + shard_restart_delay;
   }
@@ -223,16 +221,15 @@ class shard_loop final : public command_loop {
     const bool was_ignored =
         std::any_of(jobs_.begin(), jobs_.end(), [](const auto& job) { return !job.owned.revoked(); });
     if (end || end.error().code() != errc::timed_out || !was_ignored) return;
-    fmt::print(stderr,
-               "zkr: warning: the planner has not answered within --timeout, so the commands are terminated without "
-               "waiting for their next owners; run zkr doctor {}\n",
-               printable(settings_.group.path));
+    print_message(
+        "warning: the planner has not answered within --timeout, so the commands are terminated without waiting for "
+        "their next owners; run zkr doctor {}",
+        printable(settings_.group.path));
   }
 
   template <typename... Arguments>
   void log(fmt::format_string<Arguments...> format, Arguments&&... arguments) const {
-    if (connection_.verbose)
-      fmt::print(stderr, "zkr: {}\n", fmt::format(format, std::forward<Arguments>(arguments)...));
+    if (connection_.verbose) print_message("{}", fmt::format(format, std::forward<Arguments>(arguments)...));
   }
 
   const shard_settings& settings_;

@@ -1,7 +1,6 @@
 #include "cli/shard/supervisor_factory.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -12,9 +11,9 @@
 
 #include <array>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 
+#include "cli/common/text.hpp"
 #include "cli/run/reaper_process.hpp"
 #include "cli/run/supervisor_messages.hpp"
 
@@ -135,8 +134,7 @@ class factory_loop {
       run_reaper(std::move(socket), writer.get(), command_);
     }
     if (pid > 0) return reapers_.push_back({.pid = pid, .all_clear = std::move(reader)});
-    fmt::print(stderr, "zkr: cannot start a supervisor process: {}\n",
-               std::strerror(socket.get() < 0 ? EMFILE : errno));
+    print_message("cannot start a supervisor process: {}", std::strerror(socket.get() < 0 ? EMFILE : errno));
     if (socket.get() >= 0) notify_tool(socket.get(), {.what = from_supervisor::kind::vanished});
   }
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <atomic>
 #include <deque>
-#include <future>
 #include <map>
 #include <mutex>
 #include <set>

@@ -1,7 +1,6 @@
 #include "cli/status/znode_reads.hpp"
 
 #include <algorithm>
-#include <future>
 
 #include "cli/bulk/request_window.hpp"
 #include "client/core/access.hpp"

@@ -118,9 +118,7 @@ CLI::App& add_two_ended(CLI::App& app, command_line& line, const std::string& ve
   given->source_options.add_to(*command);
   given->target_options.add_to(*command);
   command->footer(std::string(ends_footer) + footer);
-  command->callback([&line, verb, given, run] {
-    line.run = [&line, verb, given, run] { return connect_and_run(verb, line.with, *given, run); };
-  });
+  line.on(command, [&line, verb, given, run] { return connect_and_run(verb, line.with, *given, run); });
   return *command;
 }
 

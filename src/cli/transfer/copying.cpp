@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 
 #include "cli/common/connection.hpp"
 #include "cli/common/stat_text.hpp"
@@ -39,8 +38,7 @@ void warn_about_tokens(const importer& work) {
 }  // namespace
 
 int refuse_copy(std::string_view verb, std::string_view why, int status) {
-  fmt::print(stderr, "zkr: {}: nothing was done: {}\n", verb, printable(why));
-  return status;
+  return exit_with(status, "{}: nothing was done: {}", verb, printable(why));
 }
 
 int stop_before_writing(std::string_view verb, const error& why, progress& shown) {
@@ -50,7 +48,7 @@ int stop_before_writing(std::string_view verb, const error& why, progress& shown
 }
 
 void warn_about_copy(std::string_view verb, std::string_view what) {
-  fmt::print(stderr, "zkr: {}: warning: {}\n", verb, printable(what));
+  print_message("{}: warning: {}", verb, printable(what));
 }
 
 void warn_about_types(const importer& work) {

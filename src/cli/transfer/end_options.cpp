@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <cstdio>
 #include <utility>
 #include <vector>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/identity.hpp"
+#include "cli/common/text.hpp"
 #include "core/ascii.hpp"
 
 namespace zkr::cli {
@@ -57,10 +57,8 @@ int end_options::apply(connection_settings& settings) {
                                : no_auth_ && has_credentials ? "-no-auth cannot be combined with credentials"
                                : !given_.password_file.empty() && !given_.login ? "-password-file needs a user name"
                                                                                 : nullptr;
-  if (conflict != nullptr) {
-    fmt::print(stderr, "zkr: --{}{} for {}\n", end_, conflict, detail::ascii_upper(end_));
-    return exit_status::usage;
-  }
+  if (conflict != nullptr)
+    return exit_with(exit_status::usage, "--{}{} for {}", end_, conflict, detail::ascii_upper(end_));
   if (no_tls_ || given_.tls) settings.tls = given_.tls;
   if (no_auth_ || has_credentials) {
     settings.other.auth.clear();  // from a zk:// URI

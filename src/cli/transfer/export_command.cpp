@@ -68,8 +68,7 @@ void add_export_command(CLI::App& app, command_line& line) {
   add_path(*command, given->path)->required(false)->description("Root of the subtree to export (default: /)");
   command->add_option("-o,--output", given->output, "Write to FILE (default or -: standard output)")->type_name("FILE");
   command->footer(export_footer);
-  command->callback(
-      [&line, given] { line.run = [&line, given] { return export_nodes(line.with, given->path, given->output); }; });
+  line.on(command, [&line, given] { return export_nodes(line.with, given->path, given->output); });
 }
 
 }  // namespace zkr::cli

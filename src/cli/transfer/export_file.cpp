@@ -1,7 +1,6 @@
 #include "cli/transfer/export_file.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -100,8 +99,7 @@ int export_file::finish() {
 
 int export_file::fail(int code) const {
   if (code != EPIPE) {
-    fmt::print(stderr, "zkr: cannot write {}: {}\n", name_.empty() ? "to standard output" : printable(name_),
-               std::strerror(code));
+    print_message("cannot write {}: {}", name_.empty() ? "to standard output" : printable(name_), std::strerror(code));
   }
   return exit_status::failure;
 }

@@ -1,6 +1,3 @@
-#include <fmt/format.h>
-
-#include <cstdio>
 #include <memory>
 
 #include "cli/common/command_line.hpp"
@@ -36,15 +33,10 @@ struct import_arguments {
 };
 
 int import_nodes(const connection_settings& settings, const import_arguments& given) {
-  if (const auto good = check_path(given.under); !good) {
-    fmt::print(stderr, "zkr: --under: {}\n", printable(good.error().message()));
-    return exit_status::usage;
-  }
+  if (const auto good = check_path(given.under); !good)
+    return exit_with(exit_status::usage, "--under: {}", printable(good.error().message()));
   auto from = import_file::open(given.file, given.under, given.allow_incomplete);
-  if (!from) {
-    fmt::print(stderr, "zkr: {}\n", printable(from.error().detail()));
-    return exit_status::failure;
-  }
+  if (!from) return exit_with(exit_status::failure, "{}", printable(from.error().detail()));
   if (const std::string edited = from->edit_warning(); !edited.empty()) warn_about_copy("import", edited);
   auto to = connect_end({{}, given.under}, settings);
   if (!to) return exit_status::failure;
@@ -70,7 +62,7 @@ void add_import_command(CLI::App& app, command_line& line) {
   add_copy_wishes(*command, given->how);
   command->add_flag("--allow-incomplete", given->allow_incomplete, "Import an export even if its last line is missing");
   command->footer(import_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return import_nodes(line.with, *given); }; });
+  line.on(command, [&line, given] { return import_nodes(line.with, *given); });
 }
 
 }  // namespace zkr::cli

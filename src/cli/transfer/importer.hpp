@@ -1,8 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
-#include <future>
 #include <optional>
 #include <string>
 #include <string_view>

@@ -1,9 +1,6 @@
 #include "cli/transfer/live_tree.hpp"
 
 #include <algorithm>
-#include <deque>
-#include <future>
-#include <limits>
 #include <unordered_map>
 #include <utility>
 

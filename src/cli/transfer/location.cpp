@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <random>
 
 #include "cli/common/text.hpp"
@@ -80,9 +79,8 @@ std::optional<tree_end> connect_end(const location& which, connection_settings s
   if (!connected && which.servers.empty()) {
     complain_about_connecting(connected.error(), settings);
   } else if (!connected) {
-    fmt::print(stderr,
-               "zkr: cannot connect to the servers of {}{}: {}; if you meant a path on --servers, start it with '/'\n",
-               printable(which.servers), printable(which.path), printable(connected.error().message()));
+    print_message("cannot connect to the servers of {}{}: {}; if you meant a path on --servers, start it with '/'",
+                  printable(which.servers), printable(which.path), printable(connected.error().message()));
   }
   if (!connected) return std::nullopt;
   operations session = connected->pinned();

@@ -1,9 +1,7 @@
-#include <fmt/format.h>
 #include <poll.h>
 
 #include <algorithm>
 #include <atomic>
-#include <cstdio>
 #include <limits>
 #include <set>
 #include <utility>
@@ -244,8 +242,8 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
     if (signals.has_come() || (!lines && lines.error().code() == errc::cancelled)) break;
     if (!lines && !follow.has_begun()) return complain(lines.error(), follow.to_go_on());
     if (is_away != std::exchange(was_away, is_away)) {
-      fmt::print(stderr, "zkr: mirror: {}\n",
-                 is_away ? "disconnected from SOURCE; TARGET is not updated meanwhile" : "reconnected to SOURCE");
+      print_message("mirror: {}",
+                    is_away ? "disconnected from SOURCE; TARGET is not updated meanwhile" : "reconnected to SOURCE");
     }
     if (!lines) follow.note_failure();
     if (lines) {
@@ -254,7 +252,7 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
       if (const int printed = print_raw(*lines); printed != exit_status::ok) return printed;
     } else if (lines.error().message() != complaint) {
       complaint = lines.error().message();
-      fmt::print(stderr, "zkr: {}{}\n", printable(complaint), follow.is_to_be_repeated() ? "; retrying" : "");
+      print_message("{}{}", printable(complaint), follow.is_to_be_repeated() ? "; retrying" : "");
     }
     const bool repeat = follow.is_to_be_repeated();
     pollfd polled[] = {{signals.fd(), POLLIN, 0}, {repeat ? -1 : follow.news().fd(), POLLIN, 0}, when_nobody_reads};

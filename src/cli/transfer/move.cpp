@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <optional>
 #include <vector>
 
@@ -72,12 +71,11 @@ int report_changed_source(const live_tree& tree, bool is_new_target) {
   } else if (!is_new_target) {
     then = "and run the command again, which says whether you need --replace";
   }
-  fmt::print(stderr,
-             "zkr: mv: no source znode was deleted, because {} of them changed during the copy (the first is {}); stop "
-             "the clients that write to SOURCE, {}{}\n",
-             tree.changes().size(), printable(tree.source_path(tree.changes().front().which)), then,
-             stale_copies(vanished));
-  return exit_status::failure;
+  return exit_with(exit_status::failure,
+                   "mv: no source znode was deleted, because {} of them changed during the copy (the first is {}); "
+                   "stop the clients that write to SOURCE, {}{}",
+                   tree.changes().size(), printable(tree.source_path(tree.changes().front().which)), then,
+                   stale_copies(vanished));
 }
 
 int report_partial_removal(const guarded_report& report, const std::vector<seen_node>& sources) {
@@ -98,8 +96,7 @@ int report_partial_removal(const guarded_report& report, const std::vector<seen_
   } else if (report.failure) {
     text += "; to continue, run the command again";
   }
-  fmt::print(stderr, "zkr: {}{}\n", text, stale_copies(report.vanished));
-  return exit_status::failure;
+  return exit_with(exit_status::failure, "{}{}", text, stale_copies(report.vanished));
 }
 
 /// Fails if the target lacks the copy of a znode. One transaction checks many znodes, and only if it fails does each of them

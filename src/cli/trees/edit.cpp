@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 
@@ -98,10 +97,8 @@ class editor_loop final : public command_loop {
     if (!found) return complain(found.error());
     before = *std::move(found);
     client_.close();
-    if (!file.write(path_, before.data)) {
-      fmt::print(stderr, "zkr: cannot write {}: {}\n", printable(file.name()), std::strerror(errno));
-      return exit_status::failure;
-    }
+    if (!file.write(path_, before.data))
+      return exit_with(exit_status::failure, "cannot write {}: {}", printable(file.name()), std::strerror(errno));
     editor_status = exit_status::signalled + SIGKILL;  // if its supervisor is killed
     start(*command_, {.environment = {{"ZKR_FILE", file.name()}}, .on_end = [this](const command_end& end) {
                         editor_status = end.terminated ? exit_status::signalled + stop_signal_ : end.status;
@@ -139,9 +136,8 @@ result<stat_t> write_back(client& with, const std::string& path, std::string dat
 }
 
 int complain_of_text(const edited_file& file, const std::string& why) {
-  fmt::print(stderr, "zkr: {}; nothing was written; the edited text is in {}\n", printable(why),
-             printable(file.name()));
-  return exit_status::failure;
+  return exit_with(exit_status::failure, "{}; nothing was written; the edited text is in {}", printable(why),
+                   printable(file.name()));
 }
 
 }  // namespace
@@ -167,8 +163,7 @@ int edit_node(const connection_settings& settings, const std::string& path, cons
   if (ended != exit_status::ok) {
     const auto why = fmt::format("edit: the editor exited with status {}", ended);
     if (is_changed) return complain_of_text(file, why);
-    fmt::print(stderr, "zkr: {}; nothing was written\n", why);
-    return exit_status::failure;
+    return exit_with(exit_status::failure, "{}; nothing was written", why);
   }
   if (!is_changed) return exit_status::ok;
 
@@ -176,9 +171,9 @@ int edit_node(const connection_settings& settings, const std::string& path, cons
   if (!with) return complain_of_text(file, "edit: cannot connect to a server");
   const auto written = write_back(*with, path, *std::move(after), before.stat);
   if (!written && written.error().outcome() == outcome::unknown) {
-    fmt::print(stderr, "zkr: {}; check with zkr get whether the znode was written; the edited text is in {}\n",
-               printable(written.error().message()), printable(file.name()));
-    return exit_status::failure;
+    return exit_with(exit_status::failure,
+                     "{}; check with zkr get whether the znode was written; the edited text is in {}",
+                     printable(written.error().message()), printable(file.name()));
   }
   if (!written) return complain_of_text(file, written.error().message());
   file.keep(false);

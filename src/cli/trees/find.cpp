@@ -1,10 +1,6 @@
-#include <fmt/format.h>
 #include <fnmatch.h>
 
 #include <algorithm>
-#include <cstdio>
-#include <deque>
-#include <future>
 #include <vector>
 
 #include "cli/bulk/request_window.hpp"
@@ -68,8 +64,8 @@ result<std::vector<tree_node*>> keep_world_writable(operations client, const std
 std::int64_t clock_of_servers(const connection_settings& settings) {
   const auto told = read_server_clock(settings);
   if (told) return *told;
-  fmt::print(stderr, "zkr: find: cannot read the servers' clock, so --older and --newer use the local clock: {}\n",
-             printable(told.error().message()));
+  print_message("find: cannot read the servers' clock, so --older and --newer use the local clock: {}",
+                printable(told.error().message()));
   return wall_clock_ms();
 }
 

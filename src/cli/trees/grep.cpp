@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <cstdlib>
 #include <deque>
 #include <sstream>
@@ -90,8 +89,7 @@ int grep_nodes(const connection_settings& settings, const grep_request& wanted) 
   std::istringstream patterns(wanted.pattern + '\n');
   for (std::string text; std::getline(patterns, text);) {
     if (what.emplace_back(text, wanted).problem().empty()) continue;
-    fmt::print(stderr, "zkr: grep: invalid pattern '{}': {}\n", printable(text), what.back().problem());
-    return exit_status::usage;
+    return exit_with(exit_status::usage, "grep: invalid pattern '{}': {}", printable(text), what.back().problem());
   }
   auto with = connect_or_complain(settings);
   if (!with) return exit_status::failure;

@@ -111,18 +111,14 @@ void add_find(CLI::App& app, command_line& line) {
       "a size such as 1000, 100k or 1m",
       "Match znodes with more than SIZE bytes of data (suffixes: k for KiB, m for MiB)")
       ->type_name("SIZE");
-  add_duration(
-      *command, "--older", [given](duration age) { given->older = age; },
-      "Match znodes whose data was last modified more than DURATION ago");
-  add_duration(
-      *command, "--newer", [given](duration age) { given->newer = age; },
-      "Match znodes whose data was last modified less than DURATION ago");
+  add_duration(*command, "--older", &given->older, "Match znodes whose data was last modified more than DURATION ago");
+  add_duration(*command, "--newer", &given->newer, "Match znodes whose data was last modified less than DURATION ago");
   auto* json_text = command->add_flag("--json", given->json_text, "Print JSON, including the metadata of each znode");
   command
       ->add_flag("-0,--null", given->ends_with_nul, "End each path with a null byte instead of a newline, for xargs -0")
       ->excludes(json_text);
   command->footer(find_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return find_nodes(line.with, *given); }; });
+  line.on(command, [&line, given] { return find_nodes(line.with, *given); });
 }
 
 void add_grep(CLI::App& app, command_line& line) {
@@ -136,7 +132,7 @@ void add_grep(CLI::App& app, command_line& line) {
   command->add_flag("-i,--ignore-case", given->ignores_case, "Ignore case");
   command->add_flag("-l,--files-with-matches", given->names_only, "Print only the paths of matching znodes");
   command->footer(grep_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return grep_nodes(line.with, *given); }; });
+  line.on(command, [&line, given] { return grep_nodes(line.with, *given); });
 }
 
 void add_watch(CLI::App& app, command_line& line) {
@@ -150,8 +146,7 @@ void add_watch(CLI::App& app, command_line& line) {
       ->type_name("COMMAND");
   command->add_flag("--json", given->json_text, "Print one JSON object per line");
   command->footer(watch_footer);
-  command->callback(
-      [&line, given] { line.run = [&line, given] { return watch_nodes(line.with, *given, line.signals); }; });
+  line.on(command, [&line, given] { return watch_nodes(line.with, *given, line.signals); });
 }
 
 void add_edit(CLI::App& app, command_line& line) {
@@ -159,7 +154,7 @@ void add_edit(CLI::App& app, command_line& line) {
   const auto path = std::make_shared<std::string>();
   add_path(*command, *path);
   command->footer(edit_footer);
-  command->callback([&line, path] { line.run = [&line, path] { return edit_node(line.with, *path, line.signals); }; });
+  line.on(command, [&line, path] { return edit_node(line.with, *path, line.signals); });
 }
 
 }  // namespace

@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include <cstdio>
 #include <cstdlib>
 #include <limits>
 #include <memory>
@@ -89,7 +88,7 @@ void watch_loop::run_next() {
     return fail(complain(input.error()));
   auto on_end = [this](const command_end& end) {
     if (stopping_) return on_stop(0);
-    if (end.status != 0) fmt::print(stderr, "zkr: watch: the command exited with status {}\n", end.status);
+    if (end.status != 0) print_message("watch: the command exited with status {}", end.status);
     run_next();
   };
   const char* const defaults = std::getenv("ZKR_CONFIG");

@@ -1,5 +1,3 @@
-#include <fmt/format.h>
-
 #include <memory>
 
 #include "cli/common/command_line.hpp"
@@ -17,7 +15,7 @@ int show_history(const connection_settings& settings, const std::string& path, b
   const auto job = read_job(*with, path);
   if (!job) return complain(job.error());
   if (as_json) return print_json(runs_json(job->runs));
-  if (job->runs.empty()) fmt::print(stderr, "zkr: warning: {} has no job history; check the path\n", printable(path));
+  if (job->runs.empty()) print_message("warning: {} has no job history; check the path", printable(path));
   return print_raw(runs_table(job->runs));
 }
 
@@ -33,8 +31,7 @@ void add_history_command(CLI::App& app, command_line& line) {
   const auto given = std::make_shared<arguments>();
   add_path(*command, given->path)->description("Path of the job's lock, as given to zkr lock or zkr cron");
   command->add_flag("--json", given->json, "Print JSON");
-  command->callback(
-      [&line, given] { line.run = [&line, given] { return show_history(line.with, given->path, given->json); }; });
+  line.on(command, [&line, given] { return show_history(line.with, given->path, given->json); });
 }
 
 }  // namespace zkr::cli

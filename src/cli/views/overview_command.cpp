@@ -63,11 +63,11 @@ int print_overview_metrics(const connection_settings& settings, const std::strin
                              .is_cut_short = true};
   const auto survey = with ? survey_recipes(*with, path) : unread;
   const auto found = with ? diagnosis_of(survey) : diagnosis();
-  for (const auto& one : found.skipped()) fmt::print(stderr, "zkr: warning: not checked: {}\n", printable(one));
+  for (const auto& one : found.skipped()) print_message("warning: not checked: {}", printable(one));
   const auto metrics = overview_metrics(survey, wall_clock_ms());
   if (metrics.omitted > 0) {
-    fmt::print(stderr, "zkr: warning: the limit of {} series leaves out {}; give a PATH with fewer recipes\n",
-               most_recipe_series, counted(metrics.omitted, "recipe"));
+    print_message("warning: the limit of {} series leaves out {}; give a PATH with fewer recipes", most_recipe_series,
+                  counted(metrics.omitted, "recipe"));
   }
   return print_raw(metrics.text);
 }
@@ -139,7 +139,7 @@ void add_overview_command(CLI::App& app, command_line& line) {
       ->excludes(as_json)
       ->excludes(watch);
   command->footer(overview_footer);
-  command->callback([&line, asked] { line.run = [&line, asked] { return show_overview(line.with, *asked); }; });
+  line.on(command, [&line, asked] { return show_overview(line.with, *asked); });
 }
 
 }  // namespace zkr::cli

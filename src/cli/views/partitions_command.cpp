@@ -97,9 +97,8 @@ int print_partitions(client& with, partition_admin& admin, const partitions_argu
     const int printed =
         given.json ? print_json(partition_json(given.path, *group)) : print_raw(partition_table(*group, given.each));
     if (at_rest) return printed;
-    fmt::print(stderr, "zkr: timed out after {} waiting for the partitions of {}; {}\n", format_duration(timeout),
-               printable(given.path), advice_after_timeout(*map, given.path));
-    return exit_status::failure;
+    return exit_with(exit_status::failure, "timed out after {} waiting for the partitions of {}; {}",
+                     format_duration(timeout), printable(given.path), advice_after_timeout(*map, given.path));
   }
 }
 
@@ -112,8 +111,7 @@ int show_partitions(const connection_settings& connection, const partitions_argu
   if (changed && !given.wait && !given.json) return exit_status::ok;
 
   const int status = print_partitions(*with, admin, given, connection.timeout.value_or(default_timeout));
-  if (changed && status != exit_status::ok)
-    fmt::print(stderr, "zkr: the requested change is stored, and stays in effect\n");
+  if (changed && status != exit_status::ok) print_message("the requested change is stored, and stays in effect");
   return status;
 }
 
@@ -141,7 +139,7 @@ void add_partitions_command(CLI::App& app, command_line& line) {
   command->add_flag("--each", given->each, "Print a line for each partition, with its fencing token and standbys");
   command->add_flag("--json", given->json, "Print JSON");
   command->footer(partitions_footer);
-  command->callback([&line, given] { line.run = [&line, given] { return show_partitions(line.with, *given); }; });
+  line.on(command, [&line, given] { return show_partitions(line.with, *given); });
 }
 
 }  // namespace zkr::cli

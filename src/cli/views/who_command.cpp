@@ -197,7 +197,7 @@ int who(const connection_settings& settings, const std::string& path, bool watch
   }
   if (!read && read.error().code() == errc::no_auth) missing.push_back(read.error().message());
   for (const auto& why : details.silent) missing.push_back("the list of watchers is incomplete: " + why);
-  for (const auto& one : missing) fmt::print(stderr, "zkr: {}\n", printable(one));
+  for (const auto& one : missing) print_message("{}", printable(one));
   const auto status = [&missing](int printed) { return missing.empty() ? printed : exit_status::failure; };
   if (as_json) {
     auto object = lock_status_json(path, *found);
@@ -233,9 +233,7 @@ void add_who_command(CLI::App& app, command_line& line) {
                     "Also list the sessions that watch the znode, such as the waiters at a barrier");
   command->add_flag("--json", given->json, "Print JSON");
   command->footer(who_footer);
-  command->callback([&line, given] {
-    line.run = [&line, given] { return who(line.with, given->path, given->watchers, given->json); };
-  });
+  line.on(command, [&line, given] { return who(line.with, given->path, given->watchers, given->json); });
 }
 
 }  // namespace zkr::cli

@@ -16,8 +16,27 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The election {{ $labels.path }} has no leader, or can no longer be read."
+      - alert: ZooKeeperRegistryEmpty
+        expr: >-
+          zkr_registry_members == 0
+          or (last_over_time(zkr_registry_members[1d]) unless zkr_registry_members)
+          and count_over_time(zkr_registry_members[1d]) >= 10
+          and ignoring (path) zkr_overview_up == 1
+          and ignoring (path) zkr_overview_omitted_recipes == 0
+          unless ignoring (finding, level) zkr_recipe_finding{finding="not_read"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "All members, instances or brokers of {{ $labels.path }} have left."
+      - alert: ZooKeeperExpectedRecipeMissing
+        expr: zkr_recipe_finding{finding="expected"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.path }} is missing, or has fewer members than --expect asks for."
       - alert: ZooKeeperLeaderFlapping
-        expr: changes(zkr_election_fencing_token[30m]) >= 6
+        # In a rolling restart, each candidate may lead once, and the first may then lead again.
+        expr: changes(zkr_election_fencing_token[30m]) >= clamp_min(max_over_time(zkr_election_waiters[30m]) + 3, 6)
         labels: {severity: warning}
         annotations:
           summary: "The leader of {{ $labels.path }} has changed at least six times in 30 minutes."
@@ -66,13 +85,13 @@ groups:
         annotations:
           summary: "Partitions of {{ $labels.path }} keep being restarted."
       - alert: ZooKeeperPauseForgotten
-        expr: zkr_group_paused_seconds > 6 * 3600
+        expr: zkr_group_paused_seconds > 6 * 3600 or zkr_job_paused_seconds > 6 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "The rebalancing of {{ $labels.path }} has been paused for more than six hours."
+          summary: "The job or the partition group {{ $labels.path }} has been paused for more than six hours."
       - alert: ZooKeeperRecipeProblem
         # The problems that have no alert of their own.
-        expr: zkr_recipe_finding{level="problem", finding!~"no_leader|job_overdue|job_hanging|partitions_unowned|crash_looping"}
+        expr: zkr_recipe_finding{level="problem", finding!~"expected|no_brokers|no_leader|job_overdue|job_hanging|partitions_unowned|crash_looping"}
         for: 10m
         labels: {severity: warning}
         annotations:

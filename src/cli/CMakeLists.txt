@@ -123,6 +123,7 @@ else()
       run/cron_command.cpp
       run/handoff_command.cpp
       run/job_arguments.cpp
+      run/job_command.cpp
       run/lock_command.cpp
       run/register_command.cpp
       run/register_loop.cpp

@@ -120,7 +120,7 @@ class listing(fleet_test):
     def test_ordinary_znodes_with_suggestive_names_are_no_recipes(self):
         names = ["tasks", "taken", "owners", "config", "locks", "leases", "ready", "data-1-0", "clock-0000000001", "test-runs", "unix_epoch"]
         self.create_all(create("/a", "text"), *(create(f"/a/{name}", "text " * 30) for name in names))
-        self.succeeds("set", "/a/unix_epoch", "long ago")
+        self.succeeds("set", "/a/unix_epoch", "1")
         self.assertEqual(self.succeeds("overview"), "0 recipes, no problem\n")
         self.create_all(create("/a/tasks/1"), create("/a/tasks/1/" + contender("lock-"), flags=EPHEMERAL_SEQUENTIAL))
         self.assertEqual(list(self.recipes()), ["/a/tasks/1"])
@@ -237,6 +237,43 @@ class verdicts(fleet_test):
         self.succeeds("rm", f"/c/{piece}")
         self.assertEqual(self.recipes()["/c"]["findings"], ["config_damaged"])
         self.assert_doctor_agrees("/c")
+
+    def test_the_advice_repairs_an_overwritten_configuration(self):
+        self.succeeds("config", "set", "/c", "colour=blue")
+        self.succeeds("set", "/c", "colour=red")
+        self.assertRegex(self.zkr("overview").stdout.decode(), "was overwritten.*zkr export /c; then run zkr set /c '', and zkr config publish /c")
+        self.assertIn("blue", self.succeeds("export", "/c"))
+        self.succeeds("set", "/c", "")
+        self.succeeds("config", "publish", "/c", data=b"colour=red\n")
+        self.assertIn("1 recipe, no problem", self.succeeds("overview"))
+
+    def test_every_kind_can_be_expected(self):
+        self.start_healthy_fleet("/f")
+        for path in self.recipes():
+            with self.subTest(path):
+                self.succeeds("overview", "--expect", path, "/f")
+                problems = self.overview("--expect", path + "=99", "--expect", path + "-gone")["problems"]
+                self.assertRegex(" ".join(one["problem"] for one in problems), "no recipe was found there has . of at least 99")
+        self.assertEqual(self.zkr("overview", "--expect", "/gone").returncode, 1)
+        self.fails(2, "not at or below PATH", "overview", "/f", "--expect", "/fx")
+        for wrong in ("f", "/f=0", "3"):
+            self.fails(2, "PATH=N", "overview", "--expect", wrong)
+
+    def test_a_job_is_paused_resumed_and_retried(self):
+        job = ("lock", "/j", "--schedule", "@yearly", "--attempts", "1", "--")
+        self.fails(1, "no history", "job", "pause", "/j")
+        self.assertEqual([self.zkr(*job, command).returncode for command in ("false", "true")], [1, 1])
+        self.assertIn("zkr job retry /j", self.zkr("overview").stdout.decode())
+        self.succeeds("job", "pause", "/j")
+        self.succeeds("job", "retry", "/j")
+        self.assertEqual(self.recipes()["/j"]["findings"], ["job_paused"])
+        skipped = self.zkr(*job, "false")
+        self.assertEqual((skipped.returncode, skipped.stderr), (0, b"zkr: the job is paused, so COMMAND does not run\n"))
+        self.succeeds("job", "resume", "/j")
+        self.assertEqual([self.succeeds(*job, "echo", "ran") for _ in range(2)], ["ran\n", ""])
+        self.assertRegex(self.succeeds("history", "/j"), "(?s)resume.*retry.*pause")
+        self.assertEqual(self.recipes()["/j"]["findings"], [])
+        self.fails(1, "nothing to retry", "job", "retry", "/j")
 
     def test_a_history_that_cannot_be_read_is_named(self):
         self.succeeds("lock", "/j", "--once-per", "24h", "--", "true")

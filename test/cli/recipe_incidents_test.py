@@ -24,6 +24,8 @@ DAY_MS = 86_400_000
 INCIDENTS = {
     "/elections/abandoned": ("ElectionWithoutLeader", r"/elections/abandoned: does not exist -> .*election without candidates"),
     "/elections/flapping": ("LeaderFlapping", "candidates keep leaving"),
+    "/now/brokers/ids": ("RegistryEmpty", "all brokers have left"),
+    "/now/wanted": ("ExpectedRecipeMissing", "does not exist"),
     "/now/claim": ("ElectionWithoutLeader", "the election has no leader"),
     "/now/unattended": ("QueueStuck", "1 unfinished task and no worker"),
     "/now/poisoned": ("QueueDeadLetters", "has 1 dead letter"),
@@ -69,6 +71,8 @@ class incidents(fleet_test):
         self.start_group("/now/deserted", "a", "sleep", "600").process.kill()
         self.zkr("elect", "/now/claim", "--claim", "--", "true")
         self.succeeds("queue", "put", "/now/unattended", "a")
+        self.succeeds("create", "-p", "/now/brokers/ids")
+        self.succeeds("register", "/now/brokers/ids/1", "data", "--", "true")
         self.make_dead_letter("/now/poisoned")
         self.succeeds("queue", "put", "/now/damaged", "a")
         self.succeeds("rm", "/now/damaged/later")
@@ -97,7 +101,7 @@ class incidents(fleet_test):
         healthy = self.textfile("/healthy")
         old = self.zkr("overview", "/healthy/primary", "--prometheus", env=earlier).stdout.decode()
         server = prometheus(self, {
-            "healthy": healthy, "elections": self.textfile("/elections"), "now": self.textfile("/now"),
+            "healthy": healthy, "elections": self.textfile("/elections"), "now": self.textfile("/now", "--expect", "/now/wanted"),
             "later": self.textfile("/later", env=later), "stale": lambda: old,
             "outage": self.textfile("--servers", "127.0.0.1:1", "--timeout", "100ms"),
             # overview_test.py shows when the tool sets this gauge.
@@ -132,9 +136,10 @@ class incidents(fleet_test):
 class unsteady_incidents(unittest.TestCase):
     """Incidents whose findings come and go. Each series has one value per minute."""
 
-    def assert_fires(self, alert, series, count=1):
+    def assert_fires(self, alert, series, count=1, ever=False):
         inputs = [{"series": name, "values": values} for name, values in series.items()]
-        firing = {"expr": f'count(ALERTS{{alertname="ZooKeeper{alert}",alertstate="firing"}}) or vector(0)', "eval_time": "35m",
+        alerts = f'ALERTS{{alertname="ZooKeeper{alert}",alertstate="firing"}}'
+        firing = {"expr": f"count({f'count_over_time({alerts}[1h])' if ever else alerts}) or vector(0)", "eval_time": "35m",
                   "exp_samples": [{"labels": "{}", "value": count}]}
         case = {"rule_files": [str(RULES / "zkr-recipes.rules.yml")],
                 "tests": [{"interval": "1m", "input_series": inputs, "promql_expr_test": [firing]}]}
@@ -143,6 +148,35 @@ class unsteady_incidents(unittest.TestCase):
             file.flush()
             done = subprocess.run([program("promtool"), "test", "rules", file.name], capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_each_alert_tells_an_incident_from_routine_work(self):
+        def finding(code, level="problem"):
+            return f'zkr_recipe_finding{{path="/p",level="{level}",finding="{code}"}}'
+        gauge = 'zkr_{}{{path="/p"}}'.format
+        lasting, passing = "_x10 1x30", "_x10 1 1 stale"
+        cases = {  # the series, its values in the incident, and its values during the routine work
+            "ElectionWithoutLeader": (gauge("election_leaders"), "1x15 stale", "1x15 stale 1x20"),  # the only candidate restarts
+            "RegistryEmpty": (gauge("registry_members"), "3x15 stale", "3x15 stale _x4 3x20"),  # all members are redeployed
+            "ExpectedRecipeMissing": (finding("expected"), lasting, passing),  # a member restarts
+            "LeaderFlapping": (gauge("election_fencing_token"), "1+1x40", "1x10 2+1x7 9x20"),  # eight candidates restart in turn
+            "JobOverdue": (finding("job_overdue"), lasting, passing),  # a missed firing is caught up
+            "JobHanging": (finding("job_hanging"), lasting, passing),  # a late run finishes
+            "QueueStuck": (finding("no_worker", "warning"), lasting, "_x10 1x5 stale"),  # the workers are redeployed
+            "QueueDeadLetters": ('zkr_queue_tasks{path="/p",state="dead"}', lasting, "0x10 1 1 0x25"),  # a dead letter is retried
+            "PartitionUnowned": (finding("partitions_unowned"), lasting, passing),  # a member is replaced
+            "PartitionCrashLooping": (gauge("group_crash_looping_partitions"), lasting, "0x10 1 1 0x25"),  # a release is rolled back
+            "PauseForgotten": (gauge("job_paused_seconds"), "21000+60x40", "0+60x30 stale"),  # half an hour of maintenance
+            "RecipeProblem": (finding("queue_damaged"), lasting, passing),  # a queue is being moved
+            "OverviewTruncated": ("zkr_overview_omitted_recipes", lasting, "0x10 1 1 0x25"),  # a burst of recipes
+            "OverviewIncomplete": ("zkr_overview_complete", "1x10 0x30", "1x10 0 0 1x25"),  # the servers restart
+            "OverviewStale": ("zkr_overview_timestamp_seconds", "0x40", "0+60x10 600 600 780+60x25"),  # the monitoring host reboots
+        }
+        self.assertEqual(set(cases), set(re.findall(r"alert: ZooKeeper(\w+)", (RULES / "zkr-recipes.rules.yml").read_text())))
+        steady = {"zkr_overview_up": "1x40", "zkr_overview_omitted_recipes": "0x40", gauge("election_waiters"): "7x40"}
+        for alert, (series, incident, routine) in cases.items():
+            with self.subTest(alert):
+                self.assert_fires(alert, steady | {series: incident})
+                self.assert_fires(alert, steady | {series: routine}, 0, ever=True)
 
     def test_a_retried_job(self):
         name = 'zkr_recipe_finding{{path="/j",level="problem",finding="{}"}}'.format

@@ -16,6 +16,11 @@ class words_test(tool_test):
     def test_an_observer_with_once_prints_the_leader_and_exits(self):
         self.assertEqual(self.succeeds("elect", "/p", "--observe", "--once"), "nobody leads\n")
 
+    def test_an_empty_put_creates_the_queue(self):
+        for _ in range(2):
+            self.assertEqual(self.succeeds("queue", "put", "/a/q", "--lines", "--file", "-", data=b""), "")
+        self.succeeds("queue", "work", "/a/q", "--until-empty", "--", "false")
+
     def test_a_service_is_removed_while_its_command_drains(self):
         go_on = self.folder / "go_on"
         tool = self.start(TOOL, "register", "/s", "--service", "shop", "--id", "a", "--port", "1", "--", "sh", "-c",

@@ -57,12 +57,11 @@ std::optional<contender_status> find_holder(const lock_status& found, const brea
   if (holders.size() == 1) return holders.front();
   const auto path = printable(given.path);
   if (!holders.empty()) {
-    exit_with(exit_status::failure, "break: {} has {} holders; name the znode of one, as `zkr who` shows it", path,
-              holders.size());
+    print_message("break: {} has {} holders; name the znode of one, as `zkr who` shows it", path, holders.size());
   } else if (given.node.empty()) {
-    exit_with(exit_status::failure, "break: {} has no holder", path);
+    print_message("break: {} has no holder", path);
   } else {
-    exit_with(exit_status::failure, "break: {} is not a holder of {}; see `zkr who`", printable(given.node), path);
+    print_message("break: {} is not a holder of {}; see `zkr who`", printable(given.node), path);
   }
   return std::nullopt;
 }

@@ -39,6 +39,12 @@ template <typename Integer>
 CLI::Option* add_integer(CLI::App& app, const std::string& name, Integer& into, const std::string& meaning) {
   return read_as_decimal(app.add_option(name, into, meaning))->type_name("N");
 }
+/// The same for an integer from `least` to `most`.
+template <typename Integer>
+CLI::Option* add_integer(CLI::App& app, const std::string& name, Integer& into, std::int64_t least, std::int64_t most,
+                         const std::string& meaning) {
+  return add_integer(app, name, into, meaning)->check(CLI::Range(least, most).description(""));
+}
 
 /// Declares that an empty value has a meaning for this option. For all others it is a usage error.
 CLI::Option* allow_empty(CLI::Option* option);

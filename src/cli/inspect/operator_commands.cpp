@@ -19,9 +19,8 @@ void add_hosts(CLI::App& app, std::string& hosts) {
 
 void add_certificate_days(CLI::App& app, unsigned& days) {
   add_integer(
-      app, "--cert-days", days,
-      fmt::format("Warn if a TLS certificate expires within N days; 0 turns the warning off (default: {})", days))
-      ->check(CLI::Range(0, 36'500).description(""));
+      app, "--cert-days", days, 0, 36'500,
+      fmt::format("Warn if a TLS certificate expires within N days; 0 turns the warning off (default: {})", days));
 }
 
 std::optional<std::vector<transport::server_name>> named_servers(const connection_settings& with,

@@ -163,8 +163,7 @@ void add_top_command(CLI::App& app, command_line& line) {
   const auto asked = std::make_shared<top_request>();
   add_hosts(*command, asked->hosts);
   add_duration(*command, "--interval", &asked->interval, "Time between refreshes (default: 1s)");
-  add_integer(*command, "--count", asked->count, "Print N reports and exit")
-      ->check(CLI::Range(1, 1'000'000'000).description(""));
+  add_integer(*command, "--count", asked->count, 1, 1'000'000'000, "Print N reports and exit");
   command->footer(top_footer);
   line.on(command, [&line, asked] { return run_top(line.with, *asked); });
 }

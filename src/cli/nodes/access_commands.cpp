@@ -84,8 +84,8 @@ void add_access_commands(CLI::App& app, command_line& line) {
       ->required()
       ->type_name("");
   auto* recursive = set->add_flag("-r,-R,--recursive", given->recursive, "Also set the ACL of all descendants");
-  add_integer(*set, "--version", given->version, "Set the ACL only if its version is N (aversion in `zkr stat`)")
-      ->check(CLI::Range(0, 0x7FFFFFFF).description(""))
+  add_integer(*set, "--version", given->version, 0, INT32_MAX,
+              "Set the ACL only if its version is N (aversion in `zkr stat`)")
       ->excludes(recursive);
   set->footer(acl_set_footer);
   line.on(set, [&line, given] { return change_acl(line.with, *given); });

@@ -195,9 +195,9 @@ CLI::App* add_publication(CLI::App& config, const char* name, const char* meanin
   auto* action = add_action(config, name, meaning, given);
   add_integer(*action, "--expect", given->expected,
               "Publish only if the current generation is N (use 0 to require that none exists)");
-  add_integer(*action, "--history", given->history,
-              "Number of generations to keep, from 1 to 1000\n(default: as many as the store has now, and at least 10)")
-      ->check(CLI::Range(1, 1000).description(""));
+  add_integer(
+      *action, "--history", given->history, 1, 1000,
+      "Number of generations to keep, from 1 to 1000\n(default: as many as the store has now, and at least 10)");
   add_acl(*action, given->acl)
       ->description(
           "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
@@ -212,9 +212,8 @@ void add_get(CLI::App& config, command_line& line) {
   auto* action =
       add_action(config, "get", "Print the configuration as KEY=VALUE lines, or the raw value of one key", given);
   action->add_option("KEY", given->key, "Print only the raw value of this key, also with --json")->type_name("");
-  add_integer(*action, "--generation", given->generation,
-              "Read generation N from the history (default: the current generation)")
-      ->check(CLI::Range(std::int64_t{1}, std::int64_t{INT64_MAX}).description(""));
+  add_integer(*action, "--generation", given->generation, 1, INT64_MAX,
+              "Read generation N from the history (default: the current generation)");
   runs(*action, line, given, get);
 }
 
@@ -310,9 +309,9 @@ void add_rollback(CLI::App& config, command_line& line) {
   const auto given = std::make_shared<arguments>();
   auto* action =
       add_publication(config, "rollback", "Publish the content of an earlier generation as a new generation", given);
-  add_integer(*action, "GENERATION", given->generation, "Generation to restore (`zkr config history` lists them)")
+  add_integer(*action, "GENERATION", given->generation, 1, INT64_MAX,
+              "Generation to restore (`zkr config history` lists them)")
       ->required()
-      ->check(CLI::Range(std::int64_t{1}, std::int64_t{INT64_MAX}).description(""))
       ->type_name("");
   runs(*action, line, given, [](config_store& store, const arguments& asked, const call_options& wait) {
     const auto has_it = [&](const config_content& held) {

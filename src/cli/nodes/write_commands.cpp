@@ -129,8 +129,8 @@ void add_set_data(CLI::App& app, command_line& line) {
   const auto given = std::make_shared<arguments>();
   add_path(*command, given->path);
   add_data(*command, given->data);
-  add_integer(*command, "--version", given->version, "Set the data only if the version of the znode is N")
-      ->check(CLI::Range(0, 0x7FFFFFFF).description(""));
+  add_integer(*command, "--version", given->version, 0, INT32_MAX,
+              "Set the data only if the version of the znode is N");
   command->callback([&line, given, command] {
     given->has_data = command->count("DATA") + command->count("--file") > 0;
     line.run = [&line, given] {
@@ -195,8 +195,8 @@ void add_rm(CLI::App& app, command_line& line) {
   auto* command = app.add_subcommand("rm", "Delete znodes");
   const auto given = std::make_shared<removal_arguments>();
   command->add_option("PATH", given->paths, "Paths of the znodes to delete")->required()->type_name("");
-  auto* version = add_integer(*command, "--version", given->version, "Delete the znode only if its version is N")
-                      ->check(CLI::Range(0, 0x7FFFFFFF).description(""));
+  auto* version =
+      add_integer(*command, "--version", given->version, 0, INT32_MAX, "Delete the znode only if its version is N");
   command->add_flag("-r,--recursive", given->recursive, "Also delete all descendants")->excludes(version);
   command->footer(rm_footer);
   line.on(command, [&line, given] {

@@ -14,6 +14,8 @@
 #include "cli/run/holder.hpp"
 #include "cli/status/queue_status.hpp"
 #include "core/saved_text.hpp"
+#include "recipes/work_queue/layout.hpp"
+#include "zkrecipes/tree.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -102,16 +104,24 @@ std::optional<std::vector<std::string>> tasks_to_put(const queue_arguments& give
   return all;
 }
 
+int create_queue(client& with, const work_queue_options& queue) {
+  const recipes::tasks::layout at(queue.path);
+  if (with.exists(at.tasks)) return exit_status::ok;
+  if (const auto made = ensure_path(with, queue.path, {.acl = queue.acl}); !made) return complain(made.error());
+  const auto made = with.commit(at.creation(queue.capacity, queue.acl));
+  return made || made.error().code() == errc::node_exists ? exit_status::ok : complain(made.error());
+}
+
 int put_tasks(const connection_settings& with, const queue_arguments& given) {
   if (given.data.empty() == given.file.empty())
     return exit_with(exit_status::usage, "queue put: give either DATA or --file");
   auto data = tasks_to_put(given);
   if (!data) return exit_status::failure;
-  if (data->empty()) return exit_status::ok;
-  const auto client = connect_or_complain(with);
+  auto client = connect_or_complain(with);
   if (!client) return exit_status::failure;
   auto options = given.work.queue;
   if (const int access = prepare_queue(*client, options, queue_wait(with)); access != exit_status::ok) return access;
+  if (data->empty()) return create_queue(*client, options);
   const auto count = static_cast<std::int64_t>(data->size());
   const auto first = work_queue(*client, options).put_many(*std::move(data), queue_wait(with));
   if (!first) {
@@ -204,12 +214,11 @@ void add_queue_put_options(CLI::App& put, queue_arguments& given) {
       put.add_option("-f,--file", given.file, "Read the task's data from FILE, or from standard input if it is -")
           ->type_name("FILE");
   put.add_flag("--lines", given.lines, "Add one task for each line of --file that is not empty")->needs(file);
-  add_integer(put, "--capacity", given.work.queue.capacity,
-              "Fail if the queue would have more than N tasks, including dead\nletters (default: 10000, at most 20000)")
-      ->check(CLI::Range(1, 20'000).description(""));
-  add_integer(put, "--max-task-bytes", given.work.queue.max_task_bytes,
-              "Reject a task of more than N bytes (default: 4096, at most 200000)")
-      ->check(CLI::Range(1, 200'000).description(""));
+  add_integer(
+      put, "--capacity", given.work.queue.capacity, 1, 20'000,
+      "Fail if the queue would have more than N tasks, including dead\nletters (default: 10000, at most 20000)");
+  add_integer(put, "--max-task-bytes", given.work.queue.max_task_bytes, 1, 200'000,
+              "Reject a task of more than N bytes (default: 4096, at most 200000)");
   put.footer(queue_put_footer);
 }
 
@@ -227,9 +236,8 @@ void add_queue_work_options(CLI::App& work, work_settings& given) {
                "Longest delay after a failed attempt (default: 10m)");
   add_duration(work, "--time-limit", &given.queue.task_time_limit,
                "Terminate COMMAND after this time, and count the attempt as failed\n(default: no limit)");
-  add_integer(work, "--dead-letter-status", given.reject_status,
-              "Make a task a dead letter at once if COMMAND exits with status N")
-      ->check(CLI::Range(1, 255).description(""));
+  add_integer(work, "--dead-letter-status", given.reject_status, 1, 255,
+              "Make a task a dead letter at once if COMMAND exits with status N");
   add_integer(work, "--max-tasks", given.most_tasks, "Exit after N runs of COMMAND")->check(positive);
   work.add_flag("--until-empty", given.until_empty,
                 "Exit when the queue has no tasks except dead letters;\nfail if the queue does not exist");

@@ -208,7 +208,7 @@ bool is_inside_queue(operations on, const std::string& path, const call_options&
   const std::string parent(parent_path(path));
   const recipes::tasks::layout outer(parent);
   const auto exists = [&](const std::string& one) { return on.exists(one, {}, wait).has_value(); };
-  return is_queue_directory(parent, node_name(path)) && exists(outer.taken) && exists(outer.tasks) &&
+  return std::ranges::count(outer.directories(), path) != 0 && exists(outer.taken) && exists(outer.tasks) &&
          !exists(recipes::tasks::layout(path).tasks);
 }
 

@@ -75,9 +75,8 @@ const char* find_elect_usage_error(const elect_arguments& given) {
 
 void add_ranking_options(CLI::App& command, candidate_options& candidate) {
   const std::array options = {
-      add_integer(command, "--priority", candidate.priority,
-                  "When the leadership is free, the highest priority gets it (0 to 1000000; default: 0)")
-          ->check(CLI::Range(0, leader_election_options::max_priority).description("")),
+      add_integer(command, "--priority", candidate.priority, 0, leader_election_options::max_priority,
+                  "When the leadership is free, the highest priority gets it (0 to 1000000; default: 0)"),
       add_duration(command, "--failback", &candidate.failback_after,
                    "Take over from a leader with a lower priority after waiting this long behind it"),
       add_duration(command, "--handoff-grace", &candidate.handoff_grace,
@@ -96,9 +95,8 @@ void add_check_options(CLI::App& command, health_check_settings& check) {
   add_duration(command, "--check-timeout", &check.timeout,
                "Kill a run of --check after this time, and count it as failed (default: 5s)")
       ->needs(main);
-  add_integer(command, "--check-failures", check.failures,
+  add_integer(command, "--check-failures", check.failures, 1, 1'000'000,
               "Give up the leadership after N failed checks in a row (default: 3)")
-      ->check(CLI::Range(1, 1'000'000).description(""))
       ->needs(main);
 }
 

@@ -30,7 +30,7 @@ struct holder_settings : contender_options {
   /// For a scheduled job, where `acquisition` puts each run (job_arguments.hpp). Otherwise null.
   std::shared_ptr<job_run> job;
   bool repeats = false;  ///< After a run of the job, wait for the next one.
-  /// For `lock --missed all`: whether a firing after the given one was already due when the tool started.
+  /// For `lock --schedule`: whether a firing after the given one was already due when the tool started.
   std::function<bool(job_time)> is_behind;
   bool may_give_up = false;  ///< The job's options can prevent a run although the firing has not succeeded.
   time_limit run_limit;      ///< The job's time limit, for messages.

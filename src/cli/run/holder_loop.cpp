@@ -244,6 +244,7 @@ void holder_loop::report_not_due() {
     status_ = complain(runs.error());
     return;
   }
+  if (recipes::current_pause(*runs) != nullptr) return print_message("the job is paused, so COMMAND does not run");
   // A host with other options may have given the firing up.
   const bool was_missed = !runs->empty() && runs->front().outcome == job_outcome::missed;
   if (const auto failure = last_failure(*runs); failure && (settings_.may_give_up || was_missed)) {

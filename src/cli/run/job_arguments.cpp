@@ -31,11 +31,10 @@ void add_job_options(CLI::App& command, job_arguments& into) {
       ->type_name("POLICY");
   noted(add_duration(command, "--start-within", &options.start_within,
                      "A firing is on time if it starts within DURATION (default: 1m)"));
-  noted(add_integer(command, "--attempts", options.max_attempts,
+  noted(add_integer(command, "--attempts", options.max_attempts, 0, 50,
                     fmt::format("Start at most N runs of a firing on all hosts together; 0 means no limit\n"
                                 "(default: {})",
-                                options.max_attempts)))
-      ->check(CLI::Range(0, 50).description(""));
+                                options.max_attempts)));
   noted(add_duration(command, "--retry-delay", &options.retry_delay,
                      fmt::format("Do not repeat a failed run until DURATION has passed (default: {})",
                                  format_duration(options.retry_delay)),
@@ -63,7 +62,7 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
   options.acl = options.parent_acl = settings.acl;
   if (!settings.job) settings.job = std::make_shared<job_run>();
   settings.repeats = how == recipes::job_wait::for_firing;
-  if (!settings.repeats && options.missed == missed_firings::run_all) {
+  if (!settings.repeats && !options.schedule.approximate_period()) {
     const job_time started{std::chrono::milliseconds(wall_clock_ms())};
     settings.is_behind = [firings = options.schedule, started](job_time done) {
       return firings.next_after(done).value_or(job_time::max()) <= started;

@@ -120,9 +120,8 @@ void add_lock_command(CLI::App& app, command_line& line) {
                                    "Acquire a shared (read) lock, which several processes can hold together");
   command->add_flag("-x,-e,--exclusive", given->exclusive, "Acquire an exclusive (write) lock; this is the default")
       ->excludes(shared);
-  add_integer(*command, "--permits", given->permits,
+  add_integer(*command, "--permits", given->permits, 1, INT32_MAX,
               "Use a semaphore with at most N holders; every process must give the same N")
-      ->check(CLI::Range(1, INT32_MAX).description(""))
       ->excludes(shared);
   command->add_flag("--try,-n,--nonblock,--nb", given->only_try,
                     "Do not wait; exit with status 110 if the lock is taken");
@@ -134,9 +133,8 @@ void add_lock_command(CLI::App& app, command_line& line) {
       ->check(CLI::Validator(
           [](const std::string& text) { return span_or_seconds(text) ? "" : "must be a duration, such as 10s"; }, ""))
       ->type_name("DURATION");
-  add_integer(*command, "-E,--conflict-exit-code", given->settings.not_acquired_status,
-              "Exit with status N instead of 110 if the lock is not acquired")
-      ->check(CLI::Range(0, 255).description(""));
+  add_integer(*command, "-E,--conflict-exit-code", given->settings.not_acquired_status, 0, 255,
+              "Exit with status N instead of 110 if the lock is not acquired");
   command->add_option("-c,--command", given->script, "Run LINE with /bin/sh as the COMMAND")->type_name("LINE");
   auto* schedule = command
                        ->add_option("--schedule", given->job.expression,

@@ -83,12 +83,9 @@ void add_register_command(CLI::App& app, command_line& line) {
   add_service_option("--id", instance.id, "ID of the service instance (default: a random UUID)", "ID");
   auto* address = add_service_option("--address", instance.address,
                                      "Address of the service instance (default: this host's name)", "HOST");
-  auto* port = add_integer(*command, "--port", given->port, "Port of the service instance")
-                   ->needs(service)
-                   ->check(CLI::Range(1, 65535).description(""));
-  auto* ssl_port = add_integer(*command, "--ssl-port", given->ssl_port, "TLS port of the service instance")
-                       ->needs(service)
-                       ->check(CLI::Range(1, 65535).description(""));
+  auto* port = add_integer(*command, "--port", given->port, 1, 65535, "Port of the service instance")->needs(service);
+  auto* ssl_port = add_integer(*command, "--ssl-port", given->ssl_port, 1, 65535, "TLS port of the service instance")
+                       ->needs(service);
   allow_empty(
       add_service_option("--payload", instance.payload, "Additional data of the service instance, as JSON", "JSON"));
   add_service_option("--uri-spec", instance.uri_spec,

@@ -242,11 +242,9 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
 
   auto* making = add_action(*ensemble, "init",
                             "Create the servers' directories and configuration; never overwrites existing ones", asked);
-  add_integer(*making, "N", asked->members, "Number of servers, from 1 to 9 (default: 3)")
-      ->check(CLI::Range(1, 9).description(""))
-      ->type_name("");
+  add_integer(*making, "N", asked->members, 1, 9, "Number of servers, from 1 to 9 (default: 3)")->type_name("");
   const auto port = [&](const char* name, int& into, const std::string& meaning) {
-    add_integer(*making, name, into, meaning)->check(CLI::Range(1, 65535).description(""))->type_name("PORT");
+    add_integer(*making, name, into, 1, 65535, meaning)->type_name("PORT");
   };
   port("--client-port", asked->client_port,
        "First client port; each further server uses the next port (default: 2181)");
@@ -261,8 +259,7 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
   line.on(making, [asked] { return init(*asked); });
 
   const auto one_member = [&](CLI::App* action) {
-    add_integer(*action, "--member", asked->member, "Act only on server K (default: all servers)")
-        ->check(CLI::Range(1, 255).description(""))
+    add_integer(*action, "--member", asked->member, 1, 255, "Act only on server K (default: all servers)")
         ->type_name("K");
   };
   auto* starting =

@@ -66,14 +66,12 @@ void add_shard_command(CLI::App& app, command_line& line) {
   auto& group = given->group;
   group.id_wait = std::chrono::seconds(2);
   add_path(*command, group.path)->description("Path of the partition group");
-  add_integer(*command, "--count", group.count,
-              "Number of partitions, the same for all members (default: that of the existing group)")
-      ->check(CLI::Range(1, partition_limits::partitions).description(""));
+  add_integer(*command, "--count", group.count, 1, partition_limits::partitions,
+              "Number of partitions, the same for all members (default: that of the existing group)");
   command->add_option("--id", group.id, "Name of this member, unique in the group (default: HOST-PID)")
       ->type_name("ID");
-  add_integer(*command, "--weight", group.weight,
-              "This member's share of the partitions, relative to others (default: 1)")
-      ->check(CLI::Range(1, partition_limits::weight).description(""));
+  add_integer(*command, "--weight", group.weight, 1, partition_limits::weight,
+              "This member's share of the partitions, relative to others (default: 1)");
   command->add_option("--zone", group.zone, "Rack or availability zone of this member")->type_name("NAME");
   command->add_option("--address", group.address, "Address of this member, for processes that route requests")
       ->type_name("TEXT");

@@ -13,13 +13,15 @@ result<std::optional<config_status>> read_config_status(client& with, const std:
   const auto own = with.get(path);
   if (!own) return own.error();
   const auto index = own->data.empty() ? std::nullopt : recipes::parse_index(own->data);
-  if (!index) return std::optional<config_status>();
-  config_status config{.generation = index->current(), .published_ms = own->stat.mtime};
-  if (!index->entries.empty()) config.bytes = index->entries.front().bytes;
-
   auto children = with.children(path);
   if (!children) return std::move(children).error();
+  // The first publication creates its pieces before it writes the index.
+  const bool has_pieces =
+      own->stat.version != 0 && std::any_of(children->names.begin(), children->names.end(), is_config_piece);
+  if (!index) return has_pieces ? std::optional(config_status{.is_overwritten = true}) : std::nullopt;
+  config_status config{.generation = index->current(), .published_ms = own->stat.mtime};
   if (!index->entries.empty()) {
+    config.bytes = index->entries.front().bytes;
     const auto paths = paths_below(path, children->names);
     const std::set<std::string_view> present(paths.begin(), paths.end());
     for (const auto& piece : recipes::part_paths(path, index->entries.front())) {

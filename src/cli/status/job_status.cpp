@@ -10,6 +10,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "recipes/scheduled_job/job_plan.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -42,7 +43,11 @@ std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, c
     return closed ? schedule.next_after(*closed) : std::nullopt;
   }
   const auto last = std::find_if(runs.begin(), runs.end(), recipes::closes_firing);
-  return last == runs.end() ? runs.back().started : last->started + *period + *period / 8;
+  auto due = last == runs.end() ? runs.back().started : last->started + *period + *period / 8;
+  for (const auto& one : registrations) {
+    if (one.action == job_action::resume && one.started > due - *period / 8) due = one.started + *period + *period / 8;
+  }
+  return due;
 }
 
 }  // namespace
@@ -117,7 +122,12 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
   }
 
   const auto schedule = job_schedule::parse(health.schedule);
-  if (!schedule) {
+  if (recipes::pending_retry(runs)) say(level::ok, "a retry has been requested");
+  if (const auto* const pause = recipes::current_pause(runs)) {
+    health.paused = pause->started;
+    health.state = level::ok;
+    say(level::ok, fmt::format("paused by {} since {}", pause->id, job_time_text(pause->started)));
+  } else if (!schedule) {
     say(level::unknown, health.schedule.empty() ? "the schedule is unknown until a newer zkr has run the job"
                                                 : schedule.error().detail());
   } else if (const auto due = next_due(valid, registrations, *schedule)) {
@@ -168,7 +178,11 @@ result<job_status> read_job(client& with, const std::string& path, duration grac
   return job;
 }
 
-recipe_findings findings_of_job(const std::string& path, const job_health& health) {
+recipe_findings findings_of_job(const std::string& path, const job_status& job) {
+  const auto& health = job.health;
+  const auto word = shell_word(path);
+  if (health.paused)
+    return {{recipe_level::warning, "job_paused", path, health.text, "to end the pause, run zkr job resume " + word}};
   recipe_findings found;
   if (const auto schedule = job_schedule::parse(health.schedule); !schedule) {
     found.push_back({recipe_level::unknown, "not_read", path,
@@ -183,13 +197,21 @@ recipe_findings findings_of_job(const std::string& path, const job_health& healt
                            : is_critical               ? "job_overdue"
                            : health.is_dated_in_future ? "job_misdated"
                                                        : "job_failed";
-  found.push_back(
-      {is_critical ? recipe_level::problem : recipe_level::warning, code, path, health.text,
-       hangs ? fmt::format("see zkr who {}; if the run hangs, stop its process, and give the job a --time-limit",
-                           shell_word(path))
-             : fmt::format("see zkr history {}, and the logs of the job's hosts; if the job is retired and stopped "
-                           "on all hosts, run zkr rm {}, which deletes the record of its finished firings",
-                           shell_word(path), shell_word(recipes::job_history_path(path)))});
+  auto& one = found.emplace_back(
+      recipe_finding{is_critical ? recipe_level::problem : recipe_level::warning, code, path, health.text});
+  if (hangs) {
+    one.advice =
+        fmt::format("see zkr who {}; if the run hangs, stop its process, and give the job a --time-limit", word);
+  } else if (health.is_overdue && !job.lock.contenders.empty()) {
+    one.what += fmt::format("; its lock is held by {}", detail::payload_of(job.lock.contenders.front().node));
+    one.advice = fmt::format("see zkr who {}, and stop the holder if it should not be there", word);
+  } else {
+    one.advice = fmt::format(
+        "see zkr history {}, and the logs of the job's hosts; {}if the job is retired and stopped on all hosts, run "
+        "zkr rm {}, which deletes the record of its finished firings",
+        word, last_failure(job.runs) ? "to repeat the firing, run zkr job retry " + word + "; " : "",
+        shell_word(recipes::job_history_path(path)));
+  }
   return found;
 }
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cli/status/lock_status.hpp"
-#include "recipes/scheduled_job/job_history.hpp"
+#include "recipes/scheduled_job/job_actions.hpp"
 #include "zkrecipes/client.hpp"
 
 // The reader of scheduled jobs.
@@ -33,6 +33,7 @@ struct job_health {
   std::optional<job_record> last = {};  ///< The entry that `text` describes.
   std::optional<job_time> last_success = {};
   std::optional<job_time> due = {};  ///< When the next run has to start.
+  std::optional<job_time> paused = {};
   bool is_dated_in_future = false;
   bool is_overdue = false;  ///< `due` and the grace period have passed.
 };
@@ -50,7 +51,7 @@ struct job_status {
 [[nodiscard]] job_health judge_job(const job_runs& runs, job_time now, duration grace);
 /// Reads the history and the lock, and judges them by this host's clock.
 [[nodiscard]] result<job_status> read_job(client& with, const std::string& path, duration grace = default_job_grace);
-[[nodiscard]] recipe_findings findings_of_job(const std::string& path, const job_health& health);
+[[nodiscard]] recipe_findings findings_of_job(const std::string& path, const job_status& job);
 
 /// Describes the job's last result, unless that is a success.
 [[nodiscard]] std::optional<std::string> last_failure(const job_runs& runs);

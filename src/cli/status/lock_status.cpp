@@ -163,6 +163,7 @@ void judge_names(const std::string& path, const lock_status& lock, recipe_findin
 void judge_turnover(const std::string& path, const lock_status& lock, std::int64_t now_ms, recipe_findings& found) {
   constexpr std::int64_t short_term_ms = 60'000;
   if (!lock.is_election() || lock.contenders.empty() || lock.departures < 10) return;
+  if (lock.departures <= std::ssize(lock.contenders) + 1) return;  // a rolling restart
   const auto age_ms = now_ms - lock.created_ms;
   if (now_ms - lock.contenders.front().node.stat.ctime >= short_term_ms || age_ms / lock.departures >= short_term_ms)
     return;
@@ -280,6 +281,8 @@ recipe_findings judge_lock(const std::string& path, const lock_status& lock, std
   }
   judge_names(path, lock, found);
   judge_turnover(path, lock, now_ms, found);
+  if (lock.lacks_brokers())
+    found.push_back({recipe_level::problem, "no_brokers", path, "all brokers have left", "start a broker"});
   if (lock.lacks_leader()) {
     found.push_back(
         {recipe_level::problem, "no_leader", path, "the election has no leader",

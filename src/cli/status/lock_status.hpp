@@ -58,6 +58,7 @@ struct lock_status {
   [[nodiscard]] bool is_being_broken(const contender_status& one) const;
   [[nodiscard]] bool is_election() const { return recipe.ends_with("_election"); }
   [[nodiscard]] bool lacks_leader() const { return is_election() && contenders.empty(); }
+  [[nodiscard]] bool lacks_brokers() const { return recipe == "broker_registry" && contenders.empty(); }
 };
 
 /// Reads the znodes of the lock, semaphore or election at `path`, which may be one of zkrecipes, Curator or kazoo. It

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cli/common/stat_text.hpp"
+#include "cli/common/text.hpp"
 #include "cli/status/member_status.hpp"
 #include "recipes/work_queue/layout.hpp"
 
@@ -44,8 +45,8 @@ result<bool> take_job(client& with, recipe_status& into) {
     if (history && history->data.find("\"fencing_token\"") != std::string::npos) return std::move(job).error();
   }
   if (!job || job->runs.empty()) return false;
+  into.findings = findings_of_job(into.path, *job);
   job->runs = job_runs();  // a thousand histories would take tens of megabytes
-  into.findings = findings_of_job(into.path, job->health);
   for (auto& one : judge_lock(into.path, job->lock, wall_clock_ms())) into.findings.push_back(std::move(one));
   into.state = *std::move(job);
   return true;
@@ -62,9 +63,11 @@ result<bool> take_contenders(recipe_status& into, result<lock_status> found) {
 
 result<bool> take_claim(client& with, recipe_status& into) {
   into.recipe = "claim_election";
-  const auto epoch = with.get(recipes::default_epoch_path(into.path));
+  const auto epoch_path = recipes::default_epoch_path(into.path);
+  const auto epoch = with.get(epoch_path);
   if (!epoch) return epoch.error();
-  if (!recipes::tasks::parse_number(epoch->data)) return false;
+  const auto leader = with.exists(into.path);
+  if (recognise_claim(into.path, leader ? &*leader : nullptr, epoch_path, *epoch) != certainty::certain) return false;
   auto found = read_contenders(with, into.path);
   if (found && found->recipe != into.recipe) return false;
   return take_contenders(into, std::move(found));
@@ -79,6 +82,12 @@ result<bool> take_config(client& with, recipe_status& into) {
     into.findings.push_back({recipe_level::problem, "config_damaged", piece,
                              "is missing, so no client can load the current configuration",
                              "run zkr config publish with the whole configuration, or zkr config rollback"});
+  } else if ((*config)->is_overwritten) {
+    into.findings.push_back({recipe_level::problem, "config_damaged", into.path,
+                             "was overwritten, for example by zkr set, so no client can load the configuration",
+                             fmt::format("its children still have the content, so save them with zkr export {0}; then "
+                                         "run zkr set {0} '', and zkr config publish {0} with the whole configuration",
+                                         shell_word(into.path))});
   }
   into.state = **std::move(config);
   return true;
@@ -105,6 +114,14 @@ recipe_level recipe_status::level() const {
   if (job != nullptr && job->health.state == job_health::level::unknown) worst = recipe_level::unknown;
   for (const auto& one : findings) worst = std::max(worst, one.level);
   return worst;
+}
+
+std::optional<std::size_t> recipe_status::members() const {
+  if (const auto* const lock = std::get_if<lock_status>(&state)) return lock->contenders.size();
+  if (const auto* const group = std::get_if<group_status>(&state)) return group->present_members();
+  if (const auto* const queue = std::get_if<queue_status>(&state))
+    return queue->counts ? std::optional(queue->counts->workers) : std::nullopt;
+  return std::holds_alternative<std::monostate>(state) ? std::nullopt : std::optional<std::size_t>(1);
 }
 
 std::vector<std::string_view> recipe_status::finding_codes() const {
@@ -147,6 +164,7 @@ result<std::optional<recipe_status>> read_recipe(client& with, const std::string
     if (members && members->contenders.empty()) members->recipe = {};
     taken = take_contenders(status, std::move(members));
   }
+  if (clues.deserted_brokers && is_open()) taken = take_contenders(status, lock_status{"broker_registry", {}, {}});
   if (is_open()) return std::optional<recipe_status>();
   if (!taken.has_value() && is_connection_trouble(taken.error())) return taken.error();
   if (!taken.has_value()) status.findings.push_back({recipe_level::unknown, "not_read", path, taken.error().message()});

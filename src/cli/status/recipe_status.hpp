@@ -29,6 +29,8 @@ struct recipe_status {
   /// One of `recipe_kinds`.
   [[nodiscard]] std::string_view kind() const;
   [[nodiscard]] recipe_level level() const;
+  /// Its contenders, members or workers. A job or a configuration counts as one. Unset if it could not be read.
+  [[nodiscard]] std::optional<std::size_t> members() const;
   /// The codes of the findings, each once.
   [[nodiscard]] std::vector<std::string_view> finding_codes() const;
   /// Whether the recipe is in a state that is normal for a moment, but a problem if it lasts.
@@ -43,6 +45,7 @@ struct recipe_clues {
   bool lock = false;
   bool claim = false;
   bool config = false;
+  bool deserted_brokers = false;
   std::vector<std::string> members = {};  ///< The names of children.
 };
 

@@ -63,6 +63,8 @@ class recipe_search {
     } else if (!is_root && one.is_readable) {
       note_znode(one.path, one.stat, one.data.empty() || one.data.starts_with('{'));
     }
+    if (one.path.ends_with("/brokers/ids") && one.stat.num_children == 0 && one.stat.cversion != 0)
+      clues[one.path].deserted_brokers = true;
     if (why != nullptr) unread.emplace(one.path, *why);
     if (why == nullptr && visit_) visit_(one.path, one.stat);
     if (samples_.size() == most_samples) read_samples();
@@ -202,6 +204,18 @@ void name_unread_znodes(std::map<std::string, error> unread, recipe_survey& surv
 }
 
 }  // namespace
+
+void recipe_survey::expect(const std::string& path, std::size_t least) {
+  const auto found = std::find_if(recipes.begin(), recipes.end(), [&](const auto& one) { return one.path == path; });
+  const auto members = found == recipes.end() ? 0 : found->members().value_or(least);
+  if (members >= least || is_cut_short) return;
+  auto& into = found == recipes.end() ? findings : found->findings;
+  into.push_back({recipe_level::problem, "expected", path,
+                  found == recipes.end() ? "is expected, but no recipe was found there"
+                                         : fmt::format("has {} of at least {} expected members", members, least),
+                  "start its processes, or correct --expect"});
+  if (found != recipes.end()) std::rotate(recipes.begin(), found, found + 1);
+}
 
 bool recipe_survey::is_complete() const {
   const auto has_gap = [](const recipe_findings& all) {

@@ -15,6 +15,8 @@ struct recipe_survey {
   std::size_t znodes = 0;                   ///< How many the search has visited.
   bool is_cut_short = false;                ///< The connection has failed, so any recipe may be missing.
 
+  /// Adds a problem unless there is a recipe at `path` with that many members.
+  void expect(const std::string& path, std::size_t least);
   /// Whether everything could be read.
   [[nodiscard]] bool is_complete() const;
 };

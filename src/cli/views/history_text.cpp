@@ -25,11 +25,13 @@ std::string runs_table(const job_runs& runs) {
     std::vector<std::string> cells{
         utc(epoch_ms(one.started)),
         has_duration ? fmt::format("{:.1f}s", static_cast<double>(one.took.count()) / 1000) : "-",
-        has_status ? std::to_string(one.status) : std::string(to_string(one.outcome)),
+        has_status ? std::to_string(one.status)
+                   : std::string(one.action == job_action::none ? to_string(one.outcome) : to_string(one.action)),
         fmt::format("{}{}{}", printable(one.id),
                     is_range ? "  (all since " + recipes::job_time_text(one.first_missed) + ")" : "",
                     one.misdated ? "  (dated in the future, ignored)" : "")};
-    if (has_firings) cells.insert(cells.begin(), recipes::job_time_text(one.scheduled));
+    if (has_firings)
+      cells.insert(cells.begin(), one.action == job_action::none ? recipes::job_time_text(one.scheduled) : "-");
     table.add(std::move(cells));
   }
   return table.text();
@@ -46,6 +48,7 @@ nlohmann::ordered_json run_json(const job_record& run) {
                                {"schedule", run.schedule},
                                {"misdated", run.misdated}};
   if (run.outcome == job_outcome::missed) entry["first_missed_ms"] = epoch_ms(run.first_missed);
+  if (run.action != job_action::none) entry["action"] = to_string(run.action);
   return entry;
 }
 

@@ -11,6 +11,8 @@
 #include "cli/inspect/diagnosis.hpp"
 #include "cli/inspect/terminal_screen.hpp"
 #include "cli/views/overview_text.hpp"
+#include "recipes/work_queue/layout.hpp"
+#include "zkrecipes/path.hpp"
 
 // `zkr overview`: what runs on an ensemble, and whether it is healthy.
 namespace zkr::cli {
@@ -21,7 +23,8 @@ constexpr const char* overview_footer =
 configuration at and below PATH. It prints one line for each, problems first, and then explains each
 problem and warning. It only reads, and it visits every znode below PATH.
 
-A lock, an election or a service that no process uses has no znodes, so it is not listed.
+A lock, an election or a service that no process uses has no znodes, so it is not listed. Name
+those that must be in use with --expect.
 
 The exit status is 1 if it found a problem or no server answered, 3 if it found no problem but could
 not read everything, and 0 otherwise. Warnings do not change the exit status. With --prometheus, it
@@ -30,6 +33,7 @@ is 0 if the metrics were printed. To end --watch, press q or Ctrl-C; the exit st
 Examples:
   zkr overview
   zkr overview /jobs --watch
+  zkr overview --expect /db/primary --expect /brokers/ids=3
   zkr overview --prometheus > recipes.prom)";
 
 struct overview_request {
@@ -37,6 +41,24 @@ struct overview_request {
   bool json = false;
   bool prometheus = false;
   bool watch = false;
+  std::map<std::string, std::size_t> expected;  ///< The least number of members, by path.
+
+  void expect(std::string text) {
+    const auto equals = text.rfind('=');
+    const auto least = recipes::tasks::parse_number(text.substr(equals + 1));
+    if (least) text = text.substr(0, equals);
+    if (!check_path(text) || least.value_or(1) < 1)
+      throw CLI::ValidationError("give PATH, or PATH=N with N of 1 or more");
+    expected[text] = static_cast<std::size_t>(least.value_or(1));
+  }
+  [[nodiscard]] recipe_survey survey(client& with) const {
+    auto found = survey_recipes(with, path);
+    for (const auto& [recipe, least] : expected) found.expect(recipe, least);
+    if (path != "/" && found.recipes.empty() && found.findings.empty())
+      found.findings.push_back(
+          {recipe_level::warning, "unused", path, "no recipe is in use here", "if one should be, start its processes"});
+    return found;
+  }
 };
 
 diagnosis diagnosis_of(const recipe_survey& survey) {
@@ -57,11 +79,11 @@ std::string overview_report(const overview_request& asked, const recipe_survey& 
   return table + (table.empty() ? "" : "\n") + found.text(counted(survey.recipes.size(), "recipe"));
 }
 
-int print_overview_metrics(const connection_settings& settings, const std::string& path) {
+int print_overview_metrics(const connection_settings& settings, const overview_request& asked) {
   auto with = connect_or_complain(settings);
-  const recipe_survey unread{.findings = {{recipe_level::unknown, "not_read", path, "no session"}},
+  const recipe_survey unread{.findings = {{recipe_level::unknown, "not_read", asked.path, "no session"}},
                              .is_cut_short = true};
-  const auto survey = with ? survey_recipes(*with, path) : unread;
+  const auto survey = with ? asked.survey(*with) : unread;
   const auto found = with ? diagnosis_of(survey) : diagnosis();
   for (const auto& one : found.skipped()) print_message("warning: not checked: {}", printable(one));
   const auto metrics = overview_metrics(survey, wall_clock_ms());
@@ -89,7 +111,7 @@ class overview_watch {
     for (;;) {
       if (const auto now = boot_clock::now(); !survey_.valid() && now >= next_) {
         started_ = now;
-        survey_ = std::async(std::launch::async, [this] { return survey_recipes(with_, asked_.path); });
+        survey_ = std::async(std::launch::async, [this] { return asked_.survey(with_); });
       }
       const auto until = boot_clock::now() + std::chrono::milliseconds(survey_.valid() ? 20 : 200);
       if (const auto end = display_.wait({}, until, [this] { return report_; })) return *end;
@@ -119,11 +141,15 @@ class overview_watch {
 };
 
 int show_overview(const connection_settings& settings, const overview_request& asked) {
-  if (asked.prometheus) return print_overview_metrics(settings, asked.path);
+  for (const auto& [recipe, least] : asked.expected) {
+    if (asked.path != "/" && !(recipe + '/').starts_with(asked.path + '/'))
+      return exit_with(exit_status::usage, "overview: --expect {} is not at or below PATH", printable(recipe));
+  }
+  if (asked.prometheus) return print_overview_metrics(settings, asked);
   auto with = connect_or_complain(settings);
   if (!with) return exit_status::failure;
   if (asked.watch) return overview_watch(*with, asked).run();
-  const auto survey = survey_recipes(*with, asked.path);
+  const auto survey = asked.survey(*with);
   return diagnosis_of(survey).status(print_raw(overview_report(asked, survey)));
 }
 
@@ -138,6 +164,13 @@ void add_overview_command(CLI::App& app, command_line& line) {
   command->add_flag("--prometheus", asked->prometheus, "Print metrics in the Prometheus text format")
       ->excludes(as_json)
       ->excludes(watch);
+  command->add_option("--expect")
+      ->description(
+          "Report a problem unless this recipe has at least N members, candidates\nor workers (default: 1). Repeat the "
+          "option for more recipes")
+      ->type_name("PATH[=N]")
+      ->take_all()
+      ->each([asked](const std::string& text) { asked->expect(text); });
   command->footer(overview_footer);
   line.on(command, [&line, asked] { return show_overview(line.with, *asked); });
 }

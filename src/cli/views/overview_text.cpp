@@ -33,7 +33,7 @@ struct recipe_summary {
   std::string operator()(std::monostate /*unread*/) const { return "could not be read"; }
 
   std::string operator()(const lock_status& lock) const {
-    if (lock.contenders.empty()) return lock.is_election() ? "no leader" : "free";
+    if (lock.contenders.empty()) return lock.is_election() ? "no leader" : lock.lacks_brokers() ? "0 brokers" : "free";
     const auto& first = lock.contenders.front();
     const auto holders = lock.holders();
     const auto waiting = unless_zero(lock.contenders.size() - holders, "waiting");
@@ -64,6 +64,7 @@ struct recipe_summary {
       text = fmt::format("{} {} ago", last->outcome == job_outcome::timed_out ? "timed out" : to_string(last->outcome),
                          age(epoch_ms(time)));
     }
+    if (job.health.paused) return text + ", paused for " + age(epoch_ms(*job.health.paused));
     if (!job.health.due) return text + ", next run unknown";
     const auto due_ms = epoch_ms(*job.health.due);
     return text + (due_ms < now_ms ? ", due for " + age(due_ms) : ", next in " + rough_duration(due_ms - now_ms));
@@ -86,6 +87,7 @@ struct recipe_summary {
   }
 
   std::string operator()(const config_status& config) const {
+    if (config.is_overwritten) return "overwritten";
     return fmt::format("generation {}, published {} ago{}", config.generation, age(config.published_ms),
                        unless_zero(config.publishers.contenders.size(), "publishing"));
   }
@@ -125,6 +127,7 @@ struct recipe_fields {
     into["schedule"] = job.health.schedule;
     into["last_run"] = job.health.last ? run_json(*job.health.last) : nullptr;
     put("last_success_ms", job.health.last_success);
+    put("paused_ms", job.health.paused);
     put("due_ms", job.health.due);
   }
 

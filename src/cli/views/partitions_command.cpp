@@ -127,8 +127,8 @@ void add_partitions_command(CLI::App& app, command_line& line) {
       command->add_option("--undrain", given->undrain, "Let a drained member own partitions again")->type_name("ID"),
       command->add_flag("--pause", given->pause, "Stop the moves that only improve the balance"),
       command->add_flag("--resume", given->resume, "Resume rebalancing after --pause"),
-      add_integer(*command, "--grow", given->grow, "Raise the number of partitions to N")
-          ->check(CLI::Range(1, partition_limits::partitions).description(""))};
+      add_integer(*command, "--grow", given->grow, 1, partition_limits::partitions,
+                  "Raise the number of partitions to N")};
   for (auto* one : changes) {
     for (auto* other : changes) {
       if (one != other) one->excludes(other);

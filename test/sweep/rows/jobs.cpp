@@ -98,14 +98,14 @@ operation request(job_action action, void (scheduled_job::*call)(handler<void>, 
                 prepare(p.world.who("x"));
                 p.number = requests(p, action);
               },
-          .start = [call](party& p) { (job_of(p).*call)(p.done<void>(), p.wait); },
+          .start = [call](party& p) { (job_of(p).*call)(p.done(), p.wait); },
           .applied = [action](party& p) { return requests(p, action) - static_cast<int>(p.number); }};
 }
 
 /// Leaves a job that is not paused, and whose last run has failed.
 void fail_a_run(party& x) {
   if (!x.world.data("/lock-runs").empty()) {
-    x.run({.name = "resume", .start = [](party& p) { job_of(p).async_resume(p.done<void>(), p.wait); }});
+    x.run({.name = "resume", .start = [](party& p) { job_of(p).async_resume(p.done(), p.wait); }});
   }
   x.run(start_next());
   x.run({.name = "fail", .start = [](party& p) { p.get<job_run>().async_finish(1, p.done<job_outcome>(), p.wait); }});

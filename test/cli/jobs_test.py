@@ -225,7 +225,7 @@ class waiting(tool_test):
         self.assertEqual(self.zkr("lock", "-e", "--nb", "-E", "010", "/taken", "true").returncode, 10)
         self.assertEqual(self.zkr("lock", "-n", "-E", "+010", "/taken", "true").returncode, 10)
         for wait in [".", "1.2.3", "-1", "99999999999"]:
-            self.fails(2, "must be a duration", "lock", f"--wait={wait}", "/free", "true")
+            self.fails(2, "is not a duration", "lock", f"--wait={wait}", "/free", "true")
 
     def test_try_ends_without_a_server(self):
         self.fails(1, "no server answered", "--servers", "127.0.0.1:1", "--timeout", "300ms", "lock", "/x", "--try", "true")

@@ -8,6 +8,7 @@
 #include "cli/common/commands.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/signals.hpp"
+#include "cli/common/text.hpp"
 
 namespace zkr::cli {
 
@@ -44,6 +45,16 @@ template <typename Integer>
 CLI::Option* add_integer(CLI::App& app, const std::string& name, Integer& into, std::int64_t least, std::int64_t most,
                          const std::string& meaning) {
   return add_integer(app, name, into, meaning)->check(CLI::Range(least, most).description(""));
+}
+
+/// An option whose value `parse` converts. If `parse` returns nothing, the error is "'VALUE' is not " and then `expected`.
+template <typename Value, typename Parse>
+CLI::Option* add_parsed(CLI::App& app, const std::string& name, Value& into, Parse parse, const std::string& expected,
+                        const std::string& meaning) {
+  const auto take = [&into, parse](const std::string& text) { into = *parse(text); };
+  return app.add_option_function<std::string>(name, take, meaning)->check([parse, expected](const std::string& text) {
+    return parse(text) ? std::string() : "'" + printable(text) + "' is not " + expected;
+  });
 }
 
 /// Declares that an empty value has a meaning for this option. For all others it is a usage error.

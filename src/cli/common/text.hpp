@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <charconv>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -32,6 +34,14 @@ template <typename... Values>
 [[nodiscard]] int exit_with(int status, fmt::format_string<Values...> text, Values&&... values) {
   print_message(text, std::forward<Values>(values)...);
   return status;
+}
+
+/// Parses all of `text`. An integer may have a base other than 10.
+template <typename Number, typename... Base>
+[[nodiscard]] std::optional<Number> parse_number(std::string_view text, Base... base) {
+  Number value{};
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value, base...);
+  return problem == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
 }
 
 /// As in "1 task" and "2 tasks".

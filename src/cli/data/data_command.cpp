@@ -163,17 +163,8 @@ int log(const folder_request& asked) {
 // ---- the command line -----------------------------------------------------------------------------------------------
 
 void add_zxid(CLI::App& command, const char* name, std::int64_t& into, const char* meaning) {
-  const CLI::Validator is_zxid(
-      [](const std::string& text) {
-        return parse_zxid(text) ? std::string()
-                                : fmt::format("'{}' is not a zxid; expected a number such as 0x1f or 31", text);
-      },
-      "");
-  command
-      .add_option_function<std::string>(
-          name, [&into](const std::string& text) { into = parse_zxid(text).value_or(0); }, meaning)
-      ->type_name("ZXID")
-      ->check(is_zxid);
+  add_parsed(command, name, into, parse_zxid, "a zxid; expected a number such as 0x1f or 31", meaning)
+      ->type_name("ZXID");
 }
 
 using folder_action = int (*)(const folder_request&);

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <ctime>
 #include <thread>
@@ -116,11 +115,9 @@ looked_at::file_times looked_at::read_times() const {
 }
 
 std::optional<std::int64_t> parse_zxid(std::string_view text) {
-  const bool is_hex = text.starts_with("0x");
-  const char* const end = text.data() + text.size();
-  std::int64_t zxid = 0;
-  const auto read = std::from_chars(text.data() + (is_hex ? 2 : 0), end, zxid, is_hex ? 16 : 10);
-  if (read.ec != std::errc() || read.ptr != end || zxid < 0) return std::nullopt;
+  const auto zxid =
+      text.starts_with("0x") ? parse_number<std::int64_t>(text.substr(2), 16) : parse_number<std::int64_t>(text);
+  if (zxid < 0) return std::nullopt;
   return zxid;
 }
 

@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -79,12 +78,7 @@ struct limits {
   [[nodiscard]] bool any() const { return warning || critical; }
 };
 
-std::optional<double> count_in(std::string_view text) {
-  std::uint32_t value = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (problem != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
+std::optional<double> count_in(std::string_view text) { return parse_number<std::uint32_t>(text); }
 
 std::optional<double> milliseconds_in(std::string_view text) {
   const auto span = parse_duration(text);
@@ -305,14 +299,10 @@ int check(const connection_settings& with, const check_request& asked) {
 
 void add_limits(CLI::App& app, const char* name, limits& into, const char* meaning,
                 std::optional<double> (*number)(std::string_view)) {
-  const auto valid = [number](const std::string& text) -> std::string {
-    if (limits_in(text, number)) return {};
-    return fmt::format("invalid thresholds '{}'; use WARN:CRIT, WARN or :CRIT, where WARN is at most CRIT{}",
-                       printable(text), number == milliseconds_in ? ", for example 50ms:1s" : ", for example 100:1000");
-  };
-  app.add_option_function<std::string>(
-         name, [&into, number](const std::string& text) { into = limits_in(text, number).value_or(limits()); }, meaning)
-      ->check(CLI::Validator(valid, ""))
+  const auto parse = [number](std::string_view text) { return limits_in(text, number); };
+  const std::string expected =
+      "a valid threshold; use WARN:CRIT, WARN or :CRIT, where WARN is at most CRIT, for example ";
+  add_parsed(app, name, into, parse, expected + (number == milliseconds_in ? "50ms:1s" : "100:1000"), meaning)
       ->type_name("WARN:CRIT");
 }
 

@@ -1,10 +1,10 @@
 #include "cli/inspect/four_letter_replies.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <ctime>
 
 #include "cli/common/stat_text.hpp"
+#include "cli/common/text.hpp"
 #include "core/ascii.hpp"
 #include "ensemble/member_answer.hpp"
 
@@ -12,14 +12,6 @@ namespace zkr::cli {
 namespace {
 
 using testing::member_role;
-
-template <typename Number>
-std::optional<Number> number_in(std::string_view text) {
-  Number value{};
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (problem != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 /// Takes what stands before `mark` off, and the mark.
 std::string_view take_up_to(std::string_view& text, char mark) {
@@ -44,19 +36,15 @@ std::string readable_date(std::string_view date) {
 /// "0/1.8095/17"
 void read_latencies(std::string_view text, server_state& into) {
   take_up_to(text, '/');
-  into.average_ms = number_in<double>(take_up_to(text, '/'));
-  into.longest_ms = number_in<std::int64_t>(text);
+  into.average_ms = parse_number<double>(take_up_to(text, '/'));
+  into.longest_ms = parse_number<std::int64_t>(text);
 }
 
 }  // namespace
 
 std::optional<std::int64_t> hex_in(std::string_view text) {
   if (!text.starts_with("0x")) return std::nullopt;
-  text.remove_prefix(2);
-  std::uint64_t value = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value, 16);
-  if (problem != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return static_cast<std::int64_t>(value);
+  return parse_number<std::uint64_t>(text.substr(2), 16);
 }
 
 bool server_state::serves() const noexcept {
@@ -76,7 +64,7 @@ server_state read_state(const known_server& server, const four_letter_reply& srv
   const auto values = read_values(srvr.text, ':');
   const auto whole = [&values](std::string_view name) -> std::optional<std::int64_t> {
     const auto found = values.find(name);
-    return found == values.end() ? std::nullopt : number_in<std::int64_t>(found->second);
+    return found == values.end() ? std::nullopt : parse_number<std::int64_t>(found->second);
   };
   if (const auto found = values.find("Latency min/avg/max"); found != values.end())
     read_latencies(found->second, state);
@@ -98,7 +86,7 @@ named_values read_values(std::string_view text, char between) {
 
 std::optional<double> value_of(const named_values& values, std::string_view name) {
   const auto found = values.find(name);
-  return found == values.end() ? std::nullopt : number_in<double>(found->second);
+  return found == values.end() ? std::nullopt : parse_number<double>(found->second);
 }
 
 std::vector<client_connection> read_connections(std::string_view cons) {
@@ -119,11 +107,11 @@ std::vector<client_connection> read_connections(std::string_view cons) {
       auto value = take_up_to(fields, ',');
       const auto name = take_up_to(value, '=');
       if (name == "sid") one.session = hex_in(value).value_or(0);
-      if (name == "to") one.timeout_ms = number_in<std::int64_t>(value);
-      if (name == "est") one.since_ms = number_in<std::int64_t>(value);
-      if (name == "lresp") one.last_seen_ms = number_in<std::int64_t>(value);
-      if (name == "recved") one.received = number_in<std::int64_t>(value).value_or(0);
-      if (name == "avglat") one.average_ms = number_in<double>(value).value_or(0);
+      if (name == "to") one.timeout_ms = parse_number<std::int64_t>(value);
+      if (name == "est") one.since_ms = parse_number<std::int64_t>(value);
+      if (name == "lresp") one.last_seen_ms = parse_number<std::int64_t>(value);
+      if (name == "recved") one.received = parse_number<std::int64_t>(value).value_or(0);
+      if (name == "avglat") one.average_ms = parse_number<double>(value).value_or(0);
       if (name == "lop") one.last_operation = value;
     }
     if (one.last_seen_ms.value_or(0) < year_2001_ms) one.last_seen_ms.reset();
@@ -174,7 +162,7 @@ known_sessions read_sessions(std::string_view dump) {
       auto& one = known.by_id[*id];
       known.understood = one.alive = true;
       one.expires = expires;
-      if (rest.ends_with("ms")) one.timeout_ms = number_in<std::int64_t>(rest.substr(0, rest.size() - 2));
+      if (rest.ends_with("ms")) one.timeout_ms = parse_number<std::int64_t>(rest.substr(0, rest.size() - 2));
     }
   }
   return known;

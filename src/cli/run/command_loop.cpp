@@ -120,6 +120,10 @@ void command_loop::take_connection() {
     status_ = complain_about_connecting(connected->error(), connection_);
   } else {
     client_ = std::move(**connected);
+    if (options_.warn_before > client_.session().timeout * (connection_.other.tick_time ? 0.58 : 0.35)) {
+      print_message("warning: --warn-before is limited to what a session timeout of {} allows; raise --session-timeout",
+                    format_duration(client_.session().timeout));
+    }
     if (const int status = begin(); status != exit_status::ok) status_ = status;
   }
 }

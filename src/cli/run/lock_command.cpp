@@ -125,13 +125,9 @@ void add_lock_command(CLI::App& app, command_line& line) {
       ->excludes(shared);
   command->add_flag("--try,-n,--nonblock,--nb", given->only_try,
                     "Do not wait; exit with status 110 if the lock is taken");
-  command
-      ->add_option_function<std::string>(
-          "-w,--wait", [given](const std::string& text) { given->settings.lock_wait = span_or_seconds(text); },
-          "Wait at most this long for the lock; 0 is the same as --try.\nA number without a unit means seconds, as in "
-          "0.5")
-      ->check(CLI::Validator(
-          [](const std::string& text) { return span_or_seconds(text) ? "" : "must be a duration, such as 10s"; }, ""))
+  add_parsed(*command, "-w,--wait", given->settings.lock_wait, span_or_seconds, "a duration, such as 10s",
+             "Wait at most this long for the lock; 0 is the same as --try.\n"
+             "A number without a unit means seconds, as in 0.5")
       ->type_name("DURATION");
   add_integer(*command, "-E,--conflict-exit-code", given->settings.not_acquired_status, 0, 255,
               "Exit with status N instead of 110 if the lock is not acquired");

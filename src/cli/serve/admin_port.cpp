@@ -1,15 +1,15 @@
-#include "cli/serve/admin_port.hpp"
-
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
 
 #include "cli/serve/http.hpp"
+#include "cli/serve/server_ports.hpp"
 
 namespace zkr::cli {
+namespace {
 
-struct admin_port::impl {
-  impl(server& of, backend::admin_settings options, std::string configured)
+struct admin_port {
+  admin_port(server& of, backend::admin_settings options, std::string configured)
       : zookeeper(of), where(std::move(options)), configuration(std::move(configured)) {}
 
   http_answer answer(const http_request& from) {
@@ -93,26 +93,18 @@ struct admin_port::impl {
   std::unique_ptr<http_server> http;
 };
 
-result<admin_port> admin_port::open(server& of, const backend::admin_settings& where, std::string configuration) {
-  auto state = std::make_unique<impl>(of, where, std::move(configuration));
+}  // namespace
+
+result<server_port> open_admin_port(server& of, const backend::admin_settings& where, std::string configuration) {
+  auto state = std::make_shared<admin_port>(of, where, std::move(configuration));
   auto http = open_http(
       where.address, where.port, [at = state.get()](const http_request& from) { return at->answer(from); },
       [at = state.get()](const http_request& from) { return at->refusal_of_large(from); });
   if (!http) return http.error();
   state->http = *std::move(http);
-  return admin_port(std::move(state));
-}
-
-admin_port::admin_port(std::unique_ptr<impl> state) noexcept : impl_(std::move(state)) {}
-admin_port::admin_port(admin_port&& other) noexcept = default;
-admin_port& admin_port::operator=(admin_port&& other) noexcept = default;
-admin_port::~admin_port() = default;
-
-std::string admin_port::url() const {
-  const backend::admin_settings& at = impl_->where;
-  const bool six = at.address.find(':') != std::string::npos;
-  return fmt::format("http://{}{}{}:{}{}", six ? "[" : "", at.address, six ? "]" : "", impl_->http->port(),
-                     at.command_url);
+  const auto host = where.address.find(':') == std::string::npos ? where.address : '[' + where.address + ']';
+  return server_port{state,
+                     fmt::format("administration on http://{}:{}{}\n", host, state->http->port(), where.command_url)};
 }
 
 }  // namespace zkr::cli

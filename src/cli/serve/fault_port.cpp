@@ -1,13 +1,13 @@
-#include "cli/serve/fault_port.hpp"
-
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <random>
 
+#include "cli/common/text.hpp"
 #include "cli/files/json_text.hpp"
 #include "cli/serve/fault_json.hpp"
 #include "cli/serve/http.hpp"
+#include "cli/serve/server_ports.hpp"
 
 namespace zkr::cli {
 
@@ -42,21 +42,13 @@ std::optional<std::int64_t> number_of(const http_request& from, const char* memb
   return body[member].get<std::int64_t>();
 }
 
-/// Decimal digits that fit; else nothing.
-std::optional<std::uint64_t> count_of(const std::string& text) {
-  if (text.empty() || text.size() > 18 || text.find_first_not_of("0123456789") != std::string::npos) return {};
-  return std::stoull(text);
-}
+struct fault_port {
+  using answerer = http_answer (fault_port::*)(const http_request&);
 
-}  // namespace
-
-struct fault_port::impl {
-  using answerer = http_answer (impl::*)(const http_request&);
-
-  explicit impl(server& of) : zookeeper(of), faults(of.faults()) {}
-  impl(const impl&) = delete;
-  impl& operator=(const impl&) = delete;
-  ~impl() {
+  explicit fault_port(server& of) : zookeeper(of), faults(of.faults()) {}
+  fault_port(const fault_port&) = delete;
+  fault_port& operator=(const fault_port&) = delete;
+  ~fault_port() {
     faults.clear();  // ends waits
   }
 
@@ -67,19 +59,19 @@ struct fault_port::impl {
                     "at startup");
     }
     static const std::map<std::string, answerer> fixed{
-        {"GET /faults", &impl::list_rules},
-        {"POST /faults", &impl::add_rule},
-        {"DELETE /faults", &impl::clear_rules},
-        {"POST /pause", &impl::plain<&server::pause>},
-        {"POST /resume", &impl::plain<&server::resume>},
-        {"POST /drop_connections", &impl::plain<&server::drop_connections>},
-        {"POST /begin_lag", &impl::plain<&server::begin_lag>},
-        {"POST /end_lag", &impl::plain<&server::end_lag>},
-        {"POST /expire_session", &impl::expire_session},
-        {"POST /set_next_sequence", &impl::set_next_sequence},
-        {"POST /step_clock", &impl::step_clock},
-        {"GET /sessions", &impl::sessions},
-        {"GET /statistics", &impl::statistics},
+        {"GET /faults", &fault_port::list_rules},
+        {"POST /faults", &fault_port::add_rule},
+        {"DELETE /faults", &fault_port::clear_rules},
+        {"POST /pause", &fault_port::plain<&server::pause>},
+        {"POST /resume", &fault_port::plain<&server::resume>},
+        {"POST /drop_connections", &fault_port::plain<&server::drop_connections>},
+        {"POST /begin_lag", &fault_port::plain<&server::begin_lag>},
+        {"POST /end_lag", &fault_port::plain<&server::end_lag>},
+        {"POST /expire_session", &fault_port::expire_session},
+        {"POST /set_next_sequence", &fault_port::set_next_sequence},
+        {"POST /step_clock", &fault_port::step_clock},
+        {"GET /sessions", &fault_port::sessions},
+        {"GET /statistics", &fault_port::statistics},
     };
     const auto found = fixed.find(from.method + " " + from.path);
     return found != fixed.end() ? (this->*found->second)(from) : answer_of_rule(from);
@@ -93,7 +85,7 @@ struct fault_port::impl {
       std::string id = from.path.substr(before.size());
       const bool wait = id.ends_with(behind);
       if (wait) id.resize(id.size() - behind.size());
-      const auto rule = count_of(id);
+      const auto rule = parse_number<std::uint64_t>(id);
       if (rule && wait && from.method == "GET") return wait_for(*rule, from);
       if (rule && !wait && from.method == "DELETE") {
         return faults.remove(*rule) ? say(nlohmann::json::object()) : refuse(404, "there is no such rule");
@@ -105,7 +97,7 @@ struct fault_port::impl {
   http_answer wait_for(fault_id rule, const http_request& from) const {
     const auto number = [&](const char* name, const char* otherwise) {
       const auto given = from.parameters.find(name);
-      return count_of(given == from.parameters.end() ? otherwise : given->second);
+      return parse_number<std::uint64_t>(given == from.parameters.end() ? otherwise : given->second);
     };
     const auto times = number("times", "1");
     const auto within = number("within_ms", "10000");
@@ -178,20 +170,14 @@ struct fault_port::impl {
   std::unique_ptr<http_server> http;
 };
 
-result<fault_port> fault_port::open(server& of) {
-  auto state = std::make_unique<impl>(of);
+}  // namespace
+
+result<server_port> open_fault_port(server& of) {
+  auto state = std::make_shared<fault_port>(of);
   auto http = open_http("127.0.0.1", 0, [at = state.get()](const http_request& from) { return at->answer(from); });
   if (!http) return http.error();
   state->http = *std::move(http);
-  return fault_port(std::move(state));
+  return server_port{state, fmt::format("faults on http://127.0.0.1:{} token {}\n", state->http->port(), state->token)};
 }
-
-fault_port::fault_port(std::unique_ptr<impl> state) noexcept : impl_(std::move(state)) {}
-fault_port::fault_port(fault_port&& other) noexcept = default;
-fault_port& fault_port::operator=(fault_port&& other) noexcept = default;
-fault_port::~fault_port() = default;
-
-int fault_port::port() const noexcept { return impl_->http->port(); }
-const std::string& fault_port::token() const noexcept { return impl_->token; }
 
 }  // namespace zkr::cli

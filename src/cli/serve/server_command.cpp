@@ -13,8 +13,7 @@
 #include "cli/common/module.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/serve/admin_port.hpp"
-#include "cli/serve/fault_port.hpp"
+#include "cli/serve/server_ports.hpp"
 #include "cli/serve/server_request.hpp"
 #include "core/log_line.hpp"
 #include "server/config/zoo_cfg.hpp"
@@ -105,33 +104,25 @@ int serve(const backend::configuration& from, const server_request& asked) {
   }
   std::string says = fmt::format("listening on {}{}\n", started->connect_string(), options.only_tls ? ", by TLS" : "");
   if (options.tls && !options.only_tls) says += fmt::format("listening by TLS on port {}\n", started->secure_port());
-  std::optional<fault_port> faults;
-  if (asked.faults) {
-    auto opened = fault_port::open(*started);
-    if (!opened) return exit_with(exit_status::failure, "server: {}", printable(opened.error().message()));
-    faults = *std::move(opened);
-    says += fmt::format("faults on http://127.0.0.1:{} token {}\n", faults->port(), faults->token());
+  auto faults = asked.faults ? open_fault_port(*started) : server_port();
+  if (!faults) return exit_with(exit_status::failure, "server: {}", printable(faults.error().message()));
+  auto admin =
+      from.settings().admin.on() ? open_admin_port(*started, from.settings().admin, from.print()) : server_port();
+  if (!admin) {
+    return exit_with(exit_status::failure, "server: {}; see --admin and admin.serverPort",
+                     printable(admin.error().message()));
   }
-  std::optional<admin_port> admin;
-  if (from.settings().admin.on()) {
-    auto opened = admin_port::open(*started, from.settings().admin, from.print());
-    if (!opened) {
-      return exit_with(exit_status::failure, "server: {}; see --admin and admin.serverPort",
-                       printable(opened.error().message()));
-    }
-    admin = *std::move(opened);
-    says += fmt::format("administration on {}\n", admin->url());
-  }
+  says += faults->announcement + admin->announcement;
   const auto printed = print_raw(says);
   if (printed != exit_status::ok) return printed;
   backend::event_log log(detail::write_log_line, asked.log_from);
   settings_in_force in_force(from);
   const int signal = wait_for_stop_signal(awaited, [&] { in_force.reload(asked, *started, log); });
   if (!started->failure()) log.write(log_level::info, "signal", {{"name", fmt::format("SIG{}", sigabbrev_np(signal))}});
-  faults.reset();
+  faults->state.reset();
   // The server stops first, because that interrupts a restore that is waiting for leases.
   started->stop();
-  admin.reset();
+  admin->state.reset();
   return started->failure() ? exit_status::failure : exit_status::ok;
 }
 

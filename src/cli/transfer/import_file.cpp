@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <string_view>
 
+#include "cli/common/text.hpp"
 #include "cli/files/input_file.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -17,10 +17,7 @@ namespace {
 std::optional<std::uint32_t> sequence_suffix(std::string_view path) {
   constexpr std::size_t digits = 10;
   if (path.size() <= digits || path[path.size() - digits] != '0') return std::nullopt;
-  const char* const end = path.data() + path.size();
-  std::uint32_t number = 0;
-  if (std::from_chars(end - digits, end, number).ptr != end) return std::nullopt;
-  return number;
+  return parse_number<std::uint32_t>(path.substr(path.size() - digits));
 }
 
 }  // namespace

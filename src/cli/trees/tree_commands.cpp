@@ -1,6 +1,5 @@
 #include "cli/trees/tree_commands.hpp"
 
-#include <charconv>
 #include <memory>
 
 #include "cli/common/command_line.hpp"
@@ -53,43 +52,19 @@ If the original data does not end with a newline, the final newline that editors
 Example:
   EDITOR='code --wait' zkr edit /app/config)";
 
-std::optional<std::uint64_t> parse_number(std::string_view text, int base) {
-  std::uint64_t number = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  if (problem != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 /// Parses a session id as the tool prints it: "0x1f" in text, or "31" in JSON. In JSON, an id with the top bit set is negative.
-std::optional<std::uint64_t> parse_session(std::string_view text) {
-  if (text.starts_with('-')) {
-    const auto magnitude = parse_number(text.substr(1), 10);
-    if (!magnitude || *magnitude > std::uint64_t{1} << 63U) return std::nullopt;
-    return 0 - *magnitude;
-  }
-  return text.starts_with("0x") ? parse_number(text.substr(2), 16) : parse_number(text, 10);
+std::optional<std::int64_t> parse_session(std::string_view text) {
+  if (text.starts_with('-')) return parse_number<std::int64_t>(text);
+  return text.starts_with("0x") ? parse_number<std::uint64_t>(text.substr(2), 16) : parse_number<std::uint64_t>(text);
 }
 
 /// Bytes, or "100k", or "1m".
 std::optional<std::uint64_t> parse_size(std::string_view text) {
   const auto unit = text.find_last_of("kKmM");
-  if (unit == std::string_view::npos || unit + 1 != text.size()) return parse_number(text, 10);
-  const auto number = parse_number(text.substr(0, unit), 10);
+  if (unit == std::string_view::npos || unit + 1 != text.size()) return parse_number<std::uint64_t>(text);
+  const auto number = parse_number<std::uint64_t>(text.substr(0, unit));
   if (!number || *number > 1'000'000'000) return std::nullopt;
   return *number << (text.back() == 'k' || text.back() == 'K' ? 10U : 20U);
-}
-
-/// An option whose text `parse` understands, and `like` shows.
-template <typename Parse, typename Take>
-CLI::Option* add_parsed(CLI::App& command, const char* name, Parse parse, Take take, const char* like,
-                        const char* meaning) {
-  const auto valid = [parse, like](const std::string& text) {
-    return parse(text) ? std::string() : "'" + printable(text) + "' is not valid; expected " + like;
-  };
-  return command
-      .add_option_function<std::string>(
-          name, [parse, take](const std::string& text) { take(parse(text).value_or(0)); }, meaning)
-      ->check(CLI::Validator(valid, ""));
 }
 
 void add_find(CLI::App& app, command_line& line) {
@@ -99,17 +74,14 @@ void add_find(CLI::App& app, command_line& line) {
   command->add_option("--name", given->name, "Match znodes whose name matches a shell pattern, such as '*.json'")
       ->type_name("GLOB");
   command->add_flag("--ephemeral", given->ephemeral, "Match ephemeral znodes");
-  add_parsed(
-      *command, "--owner", parse_session, [given](std::uint64_t id) { given->owner = static_cast<std::int64_t>(id); },
-      "a session ID such as 0x1000ba2c5c40000", "Match ephemeral znodes that belong to the session with this ID")
+  add_parsed(*command, "--owner", given->owner, parse_session, "a session ID such as 0x1000ba2c5c40000",
+             "Match ephemeral znodes that belong to the session with this ID")
       ->type_name("SESSION");
   command->add_flag("--empty", given->empty, "Match znodes that have no data and no children");
   command->add_flag("--world-writable", given->world_writable,
                     "Match znodes whose ACL gives everyone any of the permissions c, d, w and a");
-  add_parsed(
-      *command, "--larger", parse_size, [given](std::uint64_t bytes) { given->larger = bytes; },
-      "a size such as 1000, 100k or 1m",
-      "Match znodes with more than SIZE bytes of data (suffixes: k for KiB, m for MiB)")
+  add_parsed(*command, "--larger", given->larger, parse_size, "a size such as 1000, 100k or 1m",
+             "Match znodes with more than SIZE bytes of data (suffixes: k for KiB, m for MiB)")
       ->type_name("SIZE");
   add_duration(*command, "--older", &given->older, "Match znodes whose data was last modified more than DURATION ago");
   add_duration(*command, "--newer", &given->newer, "Match znodes whose data was last modified less than DURATION ago");

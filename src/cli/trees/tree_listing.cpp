@@ -5,7 +5,6 @@
 
 #include "cli/bulk/tree_walk.hpp"
 #include "cli/common/connection.hpp"
-#include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/trees/node_line.hpp"
 

@@ -43,6 +43,10 @@ if(TARGET zkrecipes_companion)
   add_dependencies(bench_candidate zkrecipes_companion)
 endif()
 
+# The other clients of the ensemble in bench/host-failure.
+add_executable(bench_bystanders bystanders.cpp)
+target_link_libraries(bench_bystanders PRIVATE zkrecipes)
+
 # Everything that bench/all runs.
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
 add_custom_target(benchmarks)

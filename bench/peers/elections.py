@@ -29,6 +29,17 @@ PATIENCE_S = 120
 EVENTS = ("granted", "token", "ended", "participants")  # Only Curator's candidate prints `token`, for a test.
 # The user's own settings must not redirect or change the clients.
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ZKR_")}
+CURATOR = [f"/usr/share/java/{name}.jar" for name in (
+    "curator-recipes", "curator-framework", "curator-client", "guava", "zookeeper", "zookeeper-jute", "slf4j-api", "slf4j-nop")]
+
+
+def curator_candidate(directory: pathlib.Path) -> list[str]:
+    """Compiles Curator's candidate into `directory`, and returns its command."""
+    class_path = ":".join([str(directory), *CURATOR])
+    if not (directory / "CuratorCandidate.class").exists():
+        source = pathlib.Path(__file__).resolve().parents[2] / "test/ensemble/CuratorCandidate.java"
+        subprocess.run(["javac", "-nowarn", "-cp", class_path, "-d", directory, source], check=True)
+    return ["java", "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", class_path, "CuratorCandidate"]
 
 
 def free_ports(count: int) -> int:

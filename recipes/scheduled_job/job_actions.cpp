@@ -62,6 +62,12 @@ result<void> add_action(job_history& history, job_record request, bool may_be_wr
   if (request.action == job_action::resume && pause != nullptr)
     skip_paused_firings(history, *schedule, pause->started, request);
   const auto past = request.started;
+  // Otherwise many pauses would push the last run out of the history. The new entry closes whatever the old ones closed.
+  constexpr int pause_entries_kept = 20;
+  int seen = 0;
+  std::erase_if(history.records, [&seen](const job_record& one) {
+    return (one.action == job_action::pause || one.action == job_action::resume) && ++seen >= pause_entries_kept;
+  });
   add_record(history, std::move(request), past);
   return {};
 }

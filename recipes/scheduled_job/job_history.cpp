@@ -178,8 +178,9 @@ void add_record(job_history& history, job_record record, job_time past) {
 std::string job_history_path(const std::string& job) { return job + std::string(job_history_suffix); }
 
 result<job_history> parse_job_history(std::string_view text, const std::string& path) {
-  const error foreign(errc::data_inconsistency, "scheduled_job", path,
-                      "the znode's data is not a job history; give the job another path, or delete the znode");
+  const error foreign(
+      errc::data_inconsistency, "scheduled_job", path,
+      "the znode's data is not a job history; give the job another path, or delete the znode if nothing else uses it");
   const auto all = nlohmann::json::parse(text, nullptr, false);
   if (!all.is_array() || text.find('\0') != std::string_view::npos) return foreign;
   job_history history;

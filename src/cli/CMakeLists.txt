@@ -21,11 +21,13 @@ target_sources(
     arguments.cpp
     defaults_file.cpp
     help.cpp
+    ignored_options.cpp
     tool.cpp
     common/acl_check.cpp
     common/acl_text.cpp
     common/command_line.cpp
     common/connection.cpp
+    common/http.cpp
     common/identity.cpp
     common/module.cpp
     common/read_file.cpp
@@ -57,10 +59,10 @@ target_sources(
     serve/admin_port.cpp
     serve/fault_json.cpp
     serve/fault_port.cpp
-    serve/http.cpp
     serve/server_command.cpp
     serve/server_request.cpp
     status/job_status.cpp
+    status/leader_port.cpp
     status/lock_status.cpp
     status/recognition.cpp
     status/znode_reads.cpp)
@@ -91,6 +93,7 @@ else()
       inspect/doctor_command.cpp
       inspect/doctor_contenders.cpp
       inspect/doctor_counters.cpp
+      inspect/doctor_failover.cpp
       inspect/doctor_leases.cpp
       inspect/doctor_servers.cpp
       inspect/doctor_sessions.cpp
@@ -234,7 +237,7 @@ if(TARGET zkrecipes_companion)
   add_dependencies(zkr zkrecipes_companion)
 endif()
 
-# The HTTP ports of `zkr server`, loaded when they are asked for.
+# The HTTP ports of `zkr server` and `zkr elect`, loaded when they are asked for.
 add_library(zkr_http MODULE)
 set_target_properties(zkr_http PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
 target_compile_features(zkr_http PRIVATE cxx_std_20)

@@ -121,6 +121,7 @@ int run_tool(int argc, char** argv) {
         app, problem_with_defaults.empty() ? unexpected_word(app).value_or(problem.what()) : problem_with_defaults);
   }
   if (!problem_with_defaults.empty()) return usage_error(app, problem_with_defaults);
+  warn_about_ignored_options(app, !line.command.empty());
   if (const int ready = take_uri(line.with); ready != exit_status::ok) return ready;
   if (const int ready = prepare_identity(line.with); ready != exit_status::ok) return ready;
   return line.run();

@@ -125,6 +125,22 @@ std::string configuration(const ensemble_plan& plan, std::size_t which, const fs
       "autopurge.purgeInterval=1\n"
       "# Allow TTL znodes.\n"
       "extendedTypesEnabled=true\n";
+  if (plan.tick_time < shortest_untuned_tick) {
+    text += fmt::format(
+        "# A failed election would last for initLimit. Give up on a new leader that cannot be reached within this "
+        "many\n"
+        "# ticks, and stop waiting for a voter that has chosen another leader after this many ms.\n"
+        "connectToLearnerMasterLimit={}\n"
+        "leader.maxTimeToWaitForEpoch={}\n"
+        "# How many ms a follower waits before it tries again to connect to a new leader.\n"
+        "leaderConnectDelayDuringRetryMs=50\n"
+        "# How many ms a server waits before it repeats a vote that another server was not ready for.\n"
+        "fastleader.minNotificationInterval=25\n"
+        "# A server reads its current log again before each election, so keep the logs short.\n"
+        "snapCount=10000\n"
+        "# Java needs a garbage collector with short pauses. zkr ensemble start passes -XX:+UseZGC.\n",
+        std::chrono::milliseconds(500) / plan.tick_time, 200);
+  }
   if (!tls) return text;
   text +=
       "# TLS with certificates on both sides, for clients (which needs Netty) and between the servers.\n"
@@ -138,6 +154,15 @@ std::string configuration(const ensemble_plan& plan, std::size_t which, const fs
 }
 
 }  // namespace
+
+ensemble_plan plan_for_tick(std::chrono::milliseconds tick) {
+  using std::chrono::seconds;
+  return {.members = {},
+          .tick_time = tick,
+          .init_limit = std::max<std::size_t>(10, static_cast<std::size_t>(seconds(20) / tick)),
+          .sync_limit = tick < shortest_untuned_tick ? 4U : 5U,
+          .longest_session = seconds(tick < seconds(2) ? 40 : 0)};
+}
 
 result<void> write_ensemble(const fs::path& folder, const ensemble_plan& plan) {
   std::error_code bad;

@@ -38,6 +38,13 @@ struct ensemble_plan {
   std::filesystem::path trust_store = {};
 };
 
+/// With a shorter tick, the fixed delays of ZooKeeper's election and the pauses of Java's usual garbage collector matter.
+inline constexpr std::chrono::milliseconds shortest_untuned_tick{200};
+
+/// Returns a plan without members whose limits, in seconds, are no shorter than in Apache's sample configuration.
+/// Only the time after which a silent server is dropped shrinks with the tick.
+[[nodiscard]] ensemble_plan plan_for_tick(std::chrono::milliseconds tick);
+
 /// Makes the members' folders in `folder`: member-1/zoo.cfg, member-1/data/myid and so on.
 ///
 /// @par Errors  io_error: they cannot be written, or one is there already; nothing new is left there then.

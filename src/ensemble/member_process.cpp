@@ -86,16 +86,23 @@ result<void> terminate_server(const fs::path& folder, std::optional<pid_t> pid, 
   return still_running(" 10s after SIGKILL; check its disk");
 }
 
-std::vector<std::string> member_flags() {
+std::vector<std::string> member_flags(const member_config& config) {
   std::vector<std::string> flags{
       // A server that comes back is noticed within a second, and not after up to a minute.
       "-Dzookeeper.fastleader.maxNotificationInterval=1000", "-Dorg.slf4j.simpleLogger.showDateTime=true",
       "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd'T'HH:mm:ss.SSSXXX"};
   // Apache's start script knows this variable too.
-  if (const char* more = std::getenv("JVMFLAGS")) {
-    std::istringstream words(more);
-    flags.insert(flags.end(), std::istream_iterator<std::string>(words), {});
+  const char* const variable = std::getenv("JVMFLAGS");
+  std::istringstream words(variable == nullptr ? "" : variable);
+  const std::chrono::milliseconds tick(std::strtol(config.value("tickTime").c_str(), nullptr, 10));
+  if (tick > 0ms && tick < shortest_untuned_tick && words.str().find("UseSerialGC") == std::string::npos) {
+    // ZGC is experimental in Java 11, and Java 8 lacks it. The optimising compiler shortens the snapshot that a new
+    // leader takes. Without the last flag, a busy disk can prolong a pause.
+    flags.insert(flags.end(),
+                 {"-XX:+IgnoreUnrecognizedVMOptions", "-XX:+UnlockExperimentalVMOptions", "-XX:-UseSerialGC",
+                  "-XX:+UseZGC", "-XX:TieredStopAtLevel=4", "-XX:+PerfDisableSharedMem"});
   }
+  flags.insert(flags.end(), std::istream_iterator<std::string>(words), {});
   return flags;
 }
 
@@ -112,7 +119,7 @@ std::optional<pid_t> ensemble_member::process() const {
 result<void> ensemble_member::start(const apache_installation& with) const {
   const folder_lock alone(folder_);
   if (process()) return {};
-  const auto started = with.start(std::string(member_class), folder_ / "zoo.cfg", member_flags(), log(), space_);
+  const auto started = with.start(std::string(member_class), folder_ / "zoo.cfg", member_flags(config_), log(), space_);
   if (!started) return started.error();
   const pid_t pid = *started;
   const auto facts = detail::read_process(pid);

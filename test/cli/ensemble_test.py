@@ -122,6 +122,12 @@ class files(ensemble_test):
             self.assertIn(f"\n{line}\n", text)
         self.assertNotIn("maxSessionTimeout=", text)
 
+    def test_a_short_tick_leaves_time_to_copy_data_and_allows_long_sessions(self):
+        self.assertEqual(self.ensemble("init", "3", "--tick-time", "50ms").returncode, 0)
+        text = (self.folder / "member-1/zoo.cfg").read_text()
+        for line in ("tickTime=50", "initLimit=400", "syncLimit=4", "maxSessionTimeout=40000", "connectToLearnerMasterLimit=10"):
+            self.assertIn(f"\n{line}\n", text)
+
     def test_what_is_there_stays(self):
         (self.folder / "member-3").mkdir()
         done = self.ensemble("init", "3")

@@ -275,6 +275,28 @@ class verdicts(fleet_test):
         self.assertEqual(self.recipes()["/j"]["findings"], [])
         self.fails(1, "nothing to retry", "job", "retry", "/j")
 
+    def test_pauses_neither_displace_the_last_run_nor_excuse_a_late_job(self):
+        job = ("lock", "/j", "--once-per", "24h", "--", "echo", "ran")
+        self.succeeds(*job)
+        for action in ("pause", "resume") * 55:
+            self.succeeds("job", action, "/j")
+        self.assertEqual(self.succeeds(*job), "")
+
+        self.succeeds("lock", "/late", "--once-per", "1s", "--", "true")
+        self.until("/late", "due for")
+        deadlines = set()
+        for _ in range(2):
+            deadlines.add(re.search(r"^zkr_job_due.*", self.succeeds("overview", "/late", "--prometheus"), re.MULTILINE)[0])
+            self.succeeds("job", "pause", "/late")
+            self.succeeds("job", "resume", "/late")
+        self.assertEqual(len(deadlines), 1)
+
+    def test_what_is_private_or_of_an_unknown_kind_is_no_problem(self):
+        self.create_all(create("/m"), create("/m/member_", flags=EPHEMERAL_SEQUENTIAL), create("/stock"), create("/stock/lock-0000000001"))
+        self.assertEqual([self.zkr("overview", "--expect", f"/m={least}").returncode for least in (1, 2)], [0, 1])
+        self.succeeds("create", "/private", "--acl", "ip:10.0.0.1:cdrwa")
+        self.assertEqual(self.zkr("overview", "--expect", "/private/election").returncode, 3)
+
     def test_a_history_that_cannot_be_read_is_named(self):
         self.succeeds("lock", "/j", "--once-per", "24h", "--", "true")
         self.succeeds("set", "/j-runs", self.succeeds("get", "/j-runs")[:-3])

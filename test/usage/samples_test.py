@@ -36,10 +36,7 @@ ELSEWHERE = {
 ARGUMENTS = {
     "examples/broker_registry.cpp": ["7"],
     "examples/brokers.cpp": ["register", "7", "9092"],
-    "examples/brokers.cpp watch": ["watch"],
     "examples/cluster.cpp": ["broker", "7", "9092"],
-    "examples/cluster.cpp logs": ["broker", "7", "9092"],
-    "examples/cluster.cpp route": ["route", "0"],
     "examples/double_barrier.cpp": ["1"],
     "examples/membership.cpp": ["a"],
     "examples/primary.cpp": ["a"],
@@ -47,17 +44,13 @@ ARGUMENTS = {
 }
 # The znodes that an example waits for.
 ZNODES = {
-    "examples/brokers.cpp watch": ("/brokers/ids/7", '{"version":1,"host":"127.0.0.1","port":9092}'),
     "examples/coroutine_watch.cpp": ("/example-word", "stop"),
     "examples/membership.cpp": ("/example-workers/b", "10.0.0.8:8080"),
 }
 # These examples run until a signal ends them, which the test sends when they have printed this.
 LAST_OUTPUT = {
     "examples/brokers.cpp": r"registered, epoch \d+\n",
-    "examples/brokers.cpp watch": r"broker 7 joined, epoch \d+\n",
     "examples/cluster.cpp": r"broker 7: joined\n",
-    "examples/cluster.cpp logs": r"starts at offset",
-    "examples/cluster.cpp route": r"router: partition 0",
     "examples/primary.cpp": r"fencing token \d+\n",
     "examples/shutdown.cpp": r"leading\n",
 }

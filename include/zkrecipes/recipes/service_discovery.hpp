@@ -58,7 +58,7 @@ struct service_discovery_options {
 /// discovery.
 ///
 /// An instance keeps its znode across reconnects, and is registered again after session expiry. It never replaces the
-/// instance of another process. See docs/recipes/service_discovery.md.
+/// ephemeral instance of another process. See docs/recipes/service_discovery.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe.

@@ -235,6 +235,7 @@ void add_break_command(CLI::App& app, command_line& line) {
   add_duration(*command, "--lease", &given->lease,
                "Session timeout of the holder; delete its znode if it does not respond");
   command->add_option("--epoch-path", given->epoch_path, "Epoch znode of a claim election (default: PATH_epoch)")
+      ->check(path_validator())
       ->type_name("PATH");
   command->footer(break_footer);
   line.on(command, [&line, given] { return break_lock(line.with, *given); });

@@ -28,7 +28,7 @@ kerberos_options& kerberos_of(connection_settings& with) {
   return *with.kerberos;
 }
 
-int refuse(const std::string& why) { return exit_with(exit_status::failure, "{}", why); }
+int reject_identity(const std::string& why) { return exit_with(exit_status::failure, "{}", why); }
 
 /// From the file, the environment or the terminal; never from the command line, which everybody on the machine can read.
 std::optional<std::string> read_password(const connection_settings& with, const std::string& prefix) {
@@ -42,8 +42,8 @@ std::optional<std::string> read_password(const connection_settings& with, const 
   }
   const int terminal = ::open("/dev/tty", O_RDWR | O_CLOEXEC);
   if (terminal < 0) {
-    refuse("no password was given for " + printable(with.login->user) +
-           ", and there is no terminal to prompt on; use --password-file or set " + prefix + "PASSWORD");
+    reject_identity("no password was given for " + printable(with.login->user) +
+                    ", and there is no terminal to prompt on; use --password-file or set " + prefix + "PASSWORD");
     return std::nullopt;
   }
   ::close(terminal);
@@ -55,7 +55,7 @@ std::optional<std::string> read_password(const connection_settings& with, const 
 
 int load_tls() {
   const auto found = find_in_module("zkr_tls.so", "zkr_tls");
-  if (!found) return refuse("TLS is not available: " + printable(found.error().detail()));
+  if (!found) return reject_identity("TLS is not available: " + printable(found.error().detail()));
   wire::provide_tls(reinterpret_cast<wire::tls_factory (*)()>(*found)());
   return exit_status::ok;
 }
@@ -64,7 +64,7 @@ namespace {
 
 int load_kerberos() {
   const auto found = find_in_module("zkr_kerberos.so", "zkr_kerberos");
-  if (!found) return refuse("Kerberos is not available: " + printable(found.error().detail()));
+  if (!found) return reject_identity("Kerberos is not available: " + printable(found.error().detail()));
   wire::provide_kerberos(reinterpret_cast<wire::kerberos_factory (*)()>(*found)());
   return exit_status::ok;
 }
@@ -157,11 +157,11 @@ int prepare_identity(connection_settings& with, const std::string& prefix) {
   if (with.login) {
     auto password = read_password(with, prefix);
     if (!password) return exit_status::failure;
-    if (password->empty()) return refuse("the password for " + printable(with.login->user) + " is empty");
+    if (password->empty()) return reject_identity("the password for " + printable(with.login->user) + " is empty");
     with.login->password = *std::move(password);
   }
   if (with.kerberos) {
-    if (with.login) return refuse("--login cannot be combined with Kerberos; choose one way to authenticate");
+    if (with.login) return reject_identity("--login cannot be combined with Kerberos; choose one way to authenticate");
     if (const int status = load_kerberos(); status != exit_status::ok) return status;
   }
   if (!with.tls) return exit_status::ok;

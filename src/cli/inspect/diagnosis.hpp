@@ -89,6 +89,15 @@ void examine_servers(check_context& context, ensemble_survey survey, unsigned ce
 void examine_lease_premises(const check_context& context, diagnosis& found);
 /// Opens a session with each server, and checks session timeouts and clocks.
 void examine_sessions(const check_context& context, diagnosis& found);
+
+/// How fast a leader can be replaced after its host has failed.
+struct failover_estimate {
+  std::string text;
+  nlohmann::ordered_json json;  ///< It is null if there is no estimate.
+};
+/// Reads the servers' settings and times some writes. Warns about settings that do not suit a short tick.
+[[nodiscard]] failover_estimate estimate_failover(const check_context& context, diagnosis& found);
+
 /// Checks the sessions of the contenders among `znodes`.
 void examine_contenders(const check_context& context, client& connection, const std::vector<tree_node>& znodes,
                         diagnosis& found);

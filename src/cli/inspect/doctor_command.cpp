@@ -59,36 +59,44 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   examine_counters(znodes, found);
 }
 
-int examine(const connection_settings& with, const std::string& path, unsigned certificate_days, bool as_json) {
+struct doctor_arguments {
+  std::string path;
+  unsigned certificate_days = default_certificate_days;
+  bool failover = false;
+  bool json = false;
+};
+
+int examine(const connection_settings& with, const doctor_arguments& given) {
   const auto named = named_servers(with, {}, "doctor");
   if (!named) return exit_status::usage;
   diagnosis found;
   check_context ensemble{with, with.timeout.value_or(default_query_timeout), {}, false};
-  examine_servers(ensemble, survey_ensemble(with, query_states(with, *named)), certificate_days, found);
+  examine_servers(ensemble, survey_ensemble(with, query_states(with, *named)), given.certificate_days, found);
   examine_lease_premises(ensemble, found);
   examine_sessions(ensemble, found);
-  if (!path.empty()) examine_znodes(ensemble, path, found);
-  return found.status(as_json ? print_json(found.json())
-                              : print_raw(found.text(counted(ensemble.servers.size(), "server"))));
+  if (!given.path.empty()) examine_znodes(ensemble, given.path, found);
+  const auto failover = given.failover ? estimate_failover(ensemble, found) : failover_estimate();
+  if (!given.json)
+    return found.status(print_raw(failover.text + found.text(counted(ensemble.servers.size(), "server"))));
+  auto report = found.json();
+  if (given.failover) report["failover"] = failover.json;
+  return found.status(print_json(report));
 }
 
 }  // namespace
 
 void add_doctor_command(CLI::App& app, command_line& line) {
-  struct arguments {
-    std::string path;
-    unsigned certificate_days = default_certificate_days;
-    bool json = false;
-  };
   auto* command = app.add_subcommand("doctor", "Find problems with an ensemble and its locks, and suggest remedies");
-  const auto given = std::make_shared<arguments>();
+  const auto given = std::make_shared<doctor_arguments>();
   add_path(*command, given->path)
       ->required(false)
       ->description("Also check the locks, elections and sequence counters at and below this znode");
   add_certificate_days(*command, given->certificate_days);
+  command->add_flag("--failover", given->failover,
+                    "Also time 50 empty writes on each server, and estimate the fastest failover");
   command->add_flag("--json", given->json, "Print JSON");
   command->footer(doctor_footer);
-  line.on(command, [&line, given] { return examine(line.with, given->path, given->certificate_days, given->json); });
+  line.on(command, [&line, given] { return examine(line.with, *given); });
 }
 
 }  // namespace zkr::cli

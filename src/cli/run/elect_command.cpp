@@ -40,6 +40,10 @@ The command of --check runs with /bin/sh, both while zkr waits and while it lead
 contains ZKR_PATH and ZKR_ID, and ZKR_FENCING_TOKEN only while zkr leads. A waiting candidate leaves
 the election at its first failed check, so that it does not become the leader.
 
+With --http, /leader returns 200 while zkr holds the leadership. /ready returns 200 while zkr leads
+or is a connected candidate, unless it is stopping or --check fails. Otherwise they return 503.
+Both accept GET, HEAD and OPTIONS, without authentication, from 8 callers at a time.
+
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:
   0    Without COMMAND: zkr was the leader, and resigned when it received a signal.
@@ -172,6 +176,11 @@ void add_elect_command(CLI::App& app, command_line& line) {
   add_contender_options(*command, given->settings, given->restart);
   add_ranking_options(*command, given->candidate);
   add_check_options(*command, given->settings.check);
+  add_parsed(*command, "--http", given->settings.http, parse_listen_address,
+             "HOST:PORT, such as 0.0.0.0:8008 or [::1]:8008",
+             "Serve /leader and /ready for load balancers on this address")
+      ->type_name("HOST:PORT")
+      ->excludes("--observe");
   add_crash_options(*command, line.with);
   command->footer(elect_footer);
   line.on(command, [&line, given] {

@@ -10,6 +10,7 @@
 #include "cli/common/signals.hpp"
 #include "cli/run/acquisition.hpp"
 #include "cli/run/health_check.hpp"
+#include "cli/status/leader_port.hpp"
 
 namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's own
 class App;
@@ -27,6 +28,7 @@ struct holder_settings : contender_options {
   after_loss_action when_lost = after_loss_action::campaign_again;
   std::optional<duration> warn_before;
   health_check_settings check = {};
+  std::optional<listen_address> http;
   /// For a scheduled job, where `acquisition` puts each run (job_arguments.hpp). Otherwise null.
   std::shared_ptr<job_run> job;
   bool repeats = false;  ///< After a run of the job, wait for the next one.

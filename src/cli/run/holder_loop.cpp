@@ -67,8 +67,10 @@ class holder_loop final : public command_loop {
   const std::string resource_;
   event_printer printer_;
   std::optional<term> term_;
+  bool has_begun_ = false;
   watchdog health_;
   std::optional<health_check> check_;
+  leader_port port_;  ///< It reads `term_`, so it is destroyed first.
 };
 
 std::string resource_of(const holder_settings& settings) {
@@ -98,13 +100,17 @@ int holder_loop::start_processes() {
     check_.emplace(settings_.check, *probe,
                    supervisor::environment{{"ZKR_PATH", settings_.path}, {"ZKR_ID", settings_.id}});
   }
-  return command_loop::start_processes();
+  const int status = command_loop::start_processes();
+  if (status != exit_status::ok || !settings_.http) return status;
+  const auto opened = port_.open(*settings_.http);  // after the last fork, because it starts threads
+  return opened ? status : complain(opened.error());
 }
 
 int holder_loop::begin() {
   const int status = check_acl(client_, settings_.acl, settings_.acquisition.access, request_wait());
   if (status != exit_status::ok) return status;
   if (check_) health_ = watchdog(client_, duration::max(), watchdog_scope::always);
+  has_begun_ = true;
   acquire();
   return exit_status::ok;
 }
@@ -147,6 +153,7 @@ time_point holder_loop::poll_state() {
     next = std::min(next, check_->poll(holding() ? std::optional(term_->grant.fencing_token()) : std::nullopt));
     apply_health();
   }
+  port_.set_candidate(has_begun_ && !stopping_ && !status_ && (!check_ || check_->healthy()) ? &client_ : nullptr);
   output_works_ = printer_.works();
   return next;
 }
@@ -176,6 +183,7 @@ void holder_loop::begin_term(grant granted, time_point at) {
     return acquire();
   }
   const auto token = grant.fencing_token();
+  port_.set_leadership(&grant);
   printer_.granted(token, at, *valid_until);
   term_->lease.on_change = [this, token](time_point before, time_point now) {
     printer_.renewed(token, boot_clock::now(), now, now > before);
@@ -219,6 +227,7 @@ void holder_loop::announce_end() {
 /// next holder out.
 void holder_loop::close_term() {
   const bool held = holding() && term_->grant.held();
+  port_.set_leadership(nullptr);
   announce_end();
   const auto released = term_->grant.release({.timeout = release_timeout});
   if (held && !released) complain(released.error(), resource_ + " ends with the session at the latest");

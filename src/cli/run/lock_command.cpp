@@ -35,7 +35,7 @@ but with /bin/sh instead of $SHELL. You can omit the `--`, unless COMMAND has on
 
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:
-  0    With --schedule or --once-per: the job is already done.
+  0    With --schedule or --once-per: the job is already done, or is paused.
   1    The job is not done, but --attempts, --retry-delay or --missed skip allows no run now.
   110  The lock was not acquired, because --timeout passed, a signal arrived, or --try found the
        lock taken. -E selects another status.

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/serve/http.hpp"
+#include "cli/common/http.hpp"
 #include "cli/serve/server_ports.hpp"
 
 namespace zkr::cli {

@@ -102,15 +102,9 @@ int init(const ensemble_request& asked) {
                        : installation             ? installation->version()
                                                   : installation.error();
   if (!version) return complain(version.error());
-  testing::ensemble_plan plan;
-  if (asked.tick_time) {
-    // Whoever knows what he wants gets the other limits of Apache's sample configuration.
-    plan.tick_time = std::chrono::duration_cast<std::chrono::milliseconds>(*asked.tick_time);
-    plan.init_limit = 10;
-    plan.sync_limit = 5;
-  } else {
-    plan.longest_session = 40s;
-  }
+  if (asked.tick_time && *asked.tick_time < 1ms) return usage("--tick-time must be at least 1ms", "ensemble");
+  auto plan = asked.tick_time ? testing::plan_for_tick(std::chrono::floor<std::chrono::milliseconds>(*asked.tick_time))
+                              : testing::ensemble_plan{.members = {}, .longest_session = 40s};
   for (int i = 0; i <= last; ++i) {
     plan.members.push_back({"127.0.0.1", static_cast<std::uint16_t>(asked.client_port + i),
                             static_cast<std::uint16_t>(asked.quorum_port + i),
@@ -251,9 +245,9 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
   port("--quorum-port", asked->quorum_port,
        "First quorum port, on which followers connect to the leader (default: 2888)");
   port("--election-port", asked->election_port, "First port for leader election (default: 3888)");
-  add_duration(
-      *making, "--tick-time", &asked->tick_time,
-      "The servers' tickTime; session timeouts are then 2 to 20 ticks (default: 1s, with timeouts of up to 40s)");
+  add_duration(*making, "--tick-time", &asked->tick_time,
+               "The servers' tickTime (default: 1s). Session timeouts range from 2 ticks to 40s, or to\n"
+               "20 ticks if that is more. A tick below 200ms also tunes the servers for fast failover");
   making->add_flag("--tls", asked->tls,
                    "Create a CA and certificates in DIR/tls, and require TLS from clients and between the servers");
   line.on(making, [asked] { return init(*asked); });

@@ -3,10 +3,10 @@
 #include <optional>
 #include <random>
 
+#include "cli/common/http.hpp"
 #include "cli/common/text.hpp"
 #include "cli/files/json_text.hpp"
 #include "cli/serve/fault_json.hpp"
-#include "cli/serve/http.hpp"
 #include "cli/serve/server_ports.hpp"
 
 namespace zkr::cli {

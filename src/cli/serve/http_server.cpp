@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/serve/http.hpp"
+#include "cli/common/http.hpp"
 #include "core/descriptor.hpp"
 
 namespace zkr::cli {

@@ -43,9 +43,13 @@ std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, c
     return closed ? schedule.next_after(*closed) : std::nullopt;
   }
   const auto last = std::find_if(runs.begin(), runs.end(), recipes::closes_firing);
-  auto due = last == runs.end() ? runs.back().started : last->started + *period + *period / 8;
+  const auto due = last == runs.end() ? runs.back().started : last->started + *period + *period / 8;
+  // If a pause has covered the time at which the hosts call, the next call comes within a period of its end.
+  std::optional<job_time> resumed;
   for (const auto& one : registrations) {
-    if (one.action == job_action::resume && one.started > due - *period / 8) due = one.started + *period + *period / 8;
+    if (one.action == job_action::resume) resumed = one.started;
+    if (one.action == job_action::pause && one.started <= due && resumed > due - *period / 8)
+      return *resumed + *period + *period / 8;
   }
   return due;
 }
@@ -209,7 +213,10 @@ recipe_findings findings_of_job(const std::string& path, const job_status& job) 
     one.advice = fmt::format(
         "see zkr history {}, and the logs of the job's hosts; {}if the job is retired and stopped on all hosts, run "
         "zkr rm {}, which deletes the record of its finished firings",
-        word, last_failure(job.runs) ? "to repeat the firing, run zkr job retry " + word + "; " : "",
+        word,
+        last_failure(job.runs) && !recipes::pending_retry(job.runs)
+            ? "to repeat the firing, run zkr job retry " + word + "; "
+            : "",
         shell_word(recipes::job_history_path(path)));
   }
   return found;

@@ -273,6 +273,11 @@ recipe_findings judge_lock(const std::string& path, const lock_status& lock, std
                        "wait until the holder releases it or its session expires, or stop the holder's process"});
     }
     if (!one.readable || one.node.stat.ephemeral_owner != 0) continue;
+    // An application may name its own znodes lock-0000000001, so that name alone proves no lock.
+    const auto is_live = [](const auto& other) { return other.node.stat.ephemeral_owner != 0; };
+    if (!node_name(one.path).starts_with("_c_") &&
+        std::none_of(lock.contenders.begin(), lock.contenders.end(), is_live))
+      continue;
     found.push_back({recipe_level::problem, "persistent_contender", one.path,
                      "is a persistent znode in a lock's queue, so it never expires and blocks all later contenders",
                      fmt::format("stop the process that created it, if it is still running; once the znode is first in "

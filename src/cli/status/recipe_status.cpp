@@ -83,11 +83,13 @@ result<bool> take_config(client& with, recipe_status& into) {
                              "is missing, so no client can load the current configuration",
                              "run zkr config publish with the whole configuration, or zkr config rollback"});
   } else if ((*config)->is_overwritten) {
-    into.findings.push_back({recipe_level::problem, "config_damaged", into.path,
-                             "was overwritten, for example by zkr set, so no client can load the configuration",
-                             fmt::format("its children still have the content, so save them with zkr export {0}; then "
-                                         "run zkr set {0} '', and zkr config publish {0} with the whole configuration",
-                                         shell_word(into.path))});
+    into.findings.push_back(
+        {recipe_level::problem, "config_damaged", into.path,
+         "was overwritten, for example by zkr set, so no client can load the configuration",
+         fmt::format(
+             "its children still have the content, so save them with zkr export {0}; then "
+             "run zkr set {0} '', and zkr config publish {0} with the whole configuration, which starts a new history",
+             shell_word(into.path))});
   }
   into.state = **std::move(config);
   return true;

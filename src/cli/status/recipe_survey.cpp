@@ -207,12 +207,16 @@ void name_unread_znodes(std::map<std::string, error> unread, recipe_survey& surv
 
 void recipe_survey::expect(const std::string& path, std::size_t least) {
   const auto found = std::find_if(recipes.begin(), recipes.end(), [&](const auto& one) { return one.path == path; });
-  const auto members = found == recipes.end() ? 0 : found->members().value_or(least);
-  if (members >= least || is_cut_short) return;
+  const auto members = found == recipes.end() ? ephemeral_children[path] : found->members().value_or(least);
+  const bool is_hidden = std::any_of(unread.begin(), unread.end(), [&path](const auto& one) {
+    return one.first == "/" || (path + '/').starts_with(one.first + '/');
+  });
+  if (members >= least || is_cut_short || is_hidden) return;
   auto& into = found == recipes.end() ? findings : found->findings;
   into.push_back({recipe_level::problem, "expected", path,
-                  found == recipes.end() ? "is expected, but no recipe was found there"
-                                         : fmt::format("has {} of at least {} expected members", members, least),
+                  found == recipes.end() && members == 0
+                      ? "is expected, but no recipe was found there"
+                      : fmt::format("has {} of at least {} expected members", members, least),
                   "start its processes, or correct --expect"});
   if (found != recipes.end()) std::rotate(recipes.begin(), found, found + 1);
 }
@@ -239,7 +243,11 @@ recipe_survey survey_recipes(client& with, const std::string& root, const znode_
                                "check the path and the chroot; an election without candidates has no znode, so if this "
                                "is one, start a candidate"});
   }
-  name_unread_znodes(std::move(search.unread), survey);
+  for (const auto& [path, clues] : search.clues) {
+    if (!clues.members.empty()) survey.ephemeral_children[path] = clues.members.size();
+  }
+  survey.unread = std::move(search.unread);
+  name_unread_znodes(survey.unread, survey);
   std::stable_sort(survey.recipes.begin(), survey.recipes.end(),
                    [](const auto& a, const auto& b) { return a.level() > b.level(); });
   return survey;

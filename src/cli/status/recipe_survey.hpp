@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -13,7 +14,9 @@ struct recipe_survey {
   std::vector<recipe_status> recipes = {};  ///< The worst first, and then by path.
   recipe_findings findings = {};            ///< Those that concern no recipe, such as znodes that may not be read.
   std::size_t znodes = 0;                   ///< How many the search has visited.
-  bool is_cut_short = false;                ///< The connection has failed, so any recipe may be missing.
+  std::map<std::string, error> unread = {};
+  std::map<std::string, std::size_t> ephemeral_children = {};  ///< Also of znodes that are no known recipe.
+  bool is_cut_short = false;                              ///< The connection has failed, so any recipe may be missing.
 
   /// Adds a problem unless there is a recipe at `path` with that many members.
   void expect(const std::string& path, std::size_t least);

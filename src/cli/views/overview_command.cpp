@@ -11,7 +11,6 @@
 #include "cli/inspect/diagnosis.hpp"
 #include "cli/inspect/terminal_screen.hpp"
 #include "cli/views/overview_text.hpp"
-#include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/path.hpp"
 
 // `zkr overview`: what runs on an ensemble, and whether it is healthy.
@@ -43,13 +42,15 @@ struct overview_request {
   bool watch = false;
   std::map<std::string, std::size_t> expected;  ///< The least number of members, by path.
 
-  void expect(std::string text) {
+  /// Returns what is wrong with `text`, if anything.
+  std::string expect(std::string text) {
     const auto equals = text.rfind('=');
-    const auto least = recipes::tasks::parse_number(text.substr(equals + 1));
+    const auto least = parse_number<std::int64_t>(text.substr(equals + 1));
     if (least) text = text.substr(0, equals);
     if (!check_path(text) || least.value_or(1) < 1)
-      throw CLI::ValidationError("give PATH, or PATH=N with N of 1 or more");
+      return "give PATH, or PATH=N with N of 1 or more; a path starts with / and does not end with one";
     expected[text] = static_cast<std::size_t>(least.value_or(1));
+    return {};
   }
   [[nodiscard]] recipe_survey survey(client& with) const {
     auto found = survey_recipes(with, path);
@@ -170,7 +171,7 @@ void add_overview_command(CLI::App& app, command_line& line) {
           "option for more recipes")
       ->type_name("PATH[=N]")
       ->take_all()
-      ->each([asked](const std::string& text) { asked->expect(text); });
+      ->check([asked](const std::string& text) { return asked->expect(text); });
   command->footer(overview_footer);
   line.on(command, [&line, asked] { return show_overview(line.with, *asked); });
 }

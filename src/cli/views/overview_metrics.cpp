@@ -49,8 +49,8 @@ struct recipe_samples {
     const bool is_running = health.last && health.last->outcome == job_outcome::running;
     add("zkr_job_running_seconds", "Duration of the run that is going on, or 0",
         is_running ? health.last->took.count() / 1000 : 0);
-    if (health.paused)
-      add("zkr_job_paused_seconds", "For how long a job has been paused", seconds_since(epoch_ms(*health.paused)));
+    add("zkr_job_paused_seconds", "For how long a job has been paused, or 0",
+        health.paused ? seconds_since(epoch_ms(*health.paused)) : 0);
     if (health.due) add("zkr_job_due_timestamp_seconds", "When the next run is due", epoch_ms(*health.due) / 1000);
     if (health.last_success) {
       add("zkr_job_last_success_timestamp_seconds", "When the last successful run started",

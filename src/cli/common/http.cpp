@@ -1,4 +1,4 @@
-#include "cli/serve/http.hpp"
+#include "cli/common/http.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -1,0 +1,75 @@
+#include <algorithm>
+#include <cmath>
+
+#include "cli/inspect/diagnosis.hpp"
+
+// `zkr doctor --failover` applies the rules of "Choosing a session timeout" in the manual.
+namespace zkr::cli {
+namespace {
+
+/// The 90th percentile, in ms, of a transaction that changes nothing. Like a lease renewal, it is synced to the logs even if it fails.
+result<double> measure_write(const check_context& context, const known_server& server) {
+  auto session = client::connect(probe_options(context.with, server, context.timeout), {.timeout = context.timeout});
+  if (!session) return session.error();
+  std::vector<double> times;
+  for (const auto end = deadline_after(boot_clock::now(), context.timeout);
+       times.empty() || (times.size() < 50 && boot_clock::now() < end);) {
+    const auto began = boot_clock::now();
+    const auto done = session->commit(transaction().check("/", -1), {.timeout = context.timeout});
+    if (!done && done.error().code() != errc::no_auth) return done.error();
+    times.push_back(std::chrono::duration<double, std::milli>(boot_clock::now() - began).count());
+  }
+  std::sort(times.begin(), times.end());
+  return times[times.size() * 9 / 10];
+}
+
+}  // namespace
+
+failover_estimate estimate_failover(const check_context& context, diagnosis& found) {
+  double tick = 0;
+  double silence = 0;
+  double allowed = 0;
+  double write = 0;
+  for (const auto& one : context.servers) {
+    if (!one.state.serves()) continue;
+    const auto setting = [&one](std::string_view name) { return value_of(one.configuration, name).value_or(0); };
+    const auto measured = measure_write(context, one.server);
+    if (!measured || setting("tickTime") == 0) {
+      found.skip(fmt::format("the failover time: {}: {}", one.server.name,
+                             measured ? "conf does not report tickTime" : measured.error().message()));
+      return {};
+    }
+    write = std::max(write, *measured);
+    tick = std::max(tick, setting("tickTime"));
+    silence = std::max(silence, setting("tickTime") * setting("syncLimit"));
+    allowed = std::max(allowed, setting("minSessionTimeout"));
+    if (const auto copy = setting("tickTime") * setting("initLimit"); copy > 0 && copy < 10'000) {
+      found.warn(one.server.name, fmt::format("a follower has only {} ms to copy the leader's data", copy),
+                 fmt::format("set initLimit={} in zoo.cfg", std::ceil(20'000 / setting("tickTime"))));
+    }
+  }
+  if (tick == 0) return {};
+  using bound = std::pair<double, std::string_view>;
+  const auto [session, limit] = std::max<bound>({{8 * tick, "tickTime"},
+                                                 {2 * silence, "syncLimit x tickTime"},
+                                                 {allowed, "minSessionTimeout"},
+                                                 {std::ceil(25 * write), "the write latency"},
+                                                 {450, "the time that a client needs to change servers"}});
+  constexpr double election = 500;
+  failover_estimate made{
+      fmt::format("failover: a write takes {:.1f} ms; the shortest suitable session timeout is {} ms, limited by {}\n"
+                  "failover: with that timeout, a failed host is replaced in about {} ms",
+                  write, session, limit, session + tick / 2),
+      {{"write_ms", write},
+       {"session_timeout_ms", session},
+       {"limited_by", limit},
+       {"failover_ms", session + tick / 2}}};
+  if (silence > 0) {
+    made.json["with_server_election_ms"] = silence + election + session;
+    made.text += fmt::format(", or {} ms if it also ran the ZooKeeper leader", silence + election + session);
+  }
+  made.text += '\n';
+  return made;
+}
+
+}  // namespace zkr::cli

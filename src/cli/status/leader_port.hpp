@@ -1,0 +1,37 @@
+#pragma once
+
+#include <mutex>
+
+#include "cli/common/http.hpp"
+#include "zkrecipes/client.hpp"
+#include "zkrecipes/grant.hpp"
+
+namespace zkr::cli {
+
+struct listen_address {
+  std::string host;
+  int port = 0;
+};
+
+/// Parses HOST:PORT or [IPV6]:PORT.
+[[nodiscard]] std::optional<listen_address> parse_listen_address(std::string_view text);
+
+/// Tells load balancers over HTTP whether this process leads. Its threads ask the grant and the client for each reply, so a
+/// reply is right even while the tool's loop is blocked.
+class leader_port {
+ public:
+  [[nodiscard]] result<void> open(const listen_address& at);
+  /// Each argument must stay valid until the next call. Null means that the process is no candidate, or no leader.
+  void set_candidate(const client* candidate);
+  void set_leadership(const grant* leadership);
+
+ private:
+  [[nodiscard]] http_answer answer(const http_request& request);
+
+  std::mutex mutex_;  ///< Guards the two pointers. It is never held during I/O.
+  const client* candidate_ = nullptr;
+  const grant* leadership_ = nullptr;
+  std::unique_ptr<http_server> server_;
+};
+
+}  // namespace zkr::cli

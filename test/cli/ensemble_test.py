@@ -125,7 +125,8 @@ class files(ensemble_test):
     def test_a_short_tick_leaves_time_to_copy_data_and_allows_long_sessions(self):
         self.assertEqual(self.ensemble("init", "3", "--tick-time", "50ms").returncode, 0)
         text = (self.folder / "member-1/zoo.cfg").read_text()
-        for line in ("tickTime=50", "initLimit=400", "syncLimit=4", "maxSessionTimeout=40000", "connectToLearnerMasterLimit=10"):
+        composed = (Path(__file__).resolve().parents[2] / "compose/fast.yml").read_text().split("EXTRA: >-")[1].split("JVMFLAGS")[0]
+        for line in ("tickTime=50", "initLimit=400", "syncLimit=4", "maxSessionTimeout=40000", *composed.split()):
             self.assertIn(f"\n{line}\n", text)
 
     def test_what_is_there_stays(self):

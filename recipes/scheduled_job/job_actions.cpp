@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "recipes/common/campaign.hpp"
 #include "recipes/scheduled_job/job_machines.hpp"
 #include "recipes/scheduled_job/job_plan.hpp"
 #include "zkrecipes/path.hpp"
@@ -113,7 +114,7 @@ void request_action(const operations& client, const scheduled_job_options& optio
                                                           .status = job_status::registered,
                                                           .action = action}});
   // A date in the future would hold the job up, so the earlier clock counts. The date also identifies the request.
-  const auto take_clock = [state, client, clock = options.clock](job_time server) {
+  auto take_clock = [state, client, clock = options.clock](job_time server) {
     if (state->request.started == job_time())
       state->request.started = std::min(server, clock ? clock() : wall_clock_now(client));
   };

@@ -27,7 +27,7 @@ void warn_about_ignored_options(const CLI::App& app, bool has_command) {
     if (has("--permits")) ignore({"--exclusive"}, "with --permits");
   } else if (command.get_name() == "elect") {
     if (has("--observe")) ignore({"--session-file", "--close-on-crash-delay"}, "with --observe");
-    if (!has_command) ignore({"--handoff-grace"}, "without a COMMAND");
+    if (!has_command) ignore({"--handoff-grace"}, "on the moment of a handoff without a COMMAND");
   } else if (command.get_name() == "server") {
     ignore({"--tls", "--cacert", "--cert", "--key", "--login", "--kerberos", "--auth", "--session-timeout"},
            "on a server; see zkr server --help");

@@ -294,8 +294,13 @@ class verdicts(fleet_test):
     def test_what_is_private_or_of_an_unknown_kind_is_no_problem(self):
         self.create_all(create("/m"), create("/m/member_", flags=EPHEMERAL_SEQUENTIAL), create("/stock"), create("/stock/lock-0000000001"))
         self.assertEqual([self.zkr("overview", "--expect", f"/m={least}").returncode for least in (1, 2)], [0, 1])
+        self.assertEqual(self.zkr("overview", "--expect", "/stock").returncode, 1)
         self.succeeds("create", "/private", "--acl", "ip:10.0.0.1:cdrwa")
         self.assertEqual(self.zkr("overview", "--expect", "/private/election").returncode, 3)
+
+    def test_a_persistent_znode_that_blocks_a_waiter_is_a_problem(self):
+        self.create_all(create("/d"), create("/d/door-lock-0000000000"), create("/d/" + contender("lock-"), flags=EPHEMERAL_SEQUENTIAL))
+        self.assertIn("persistent_contender", self.recipes()["/d"]["findings"])
 
     def test_a_history_that_cannot_be_read_is_named(self):
         self.succeeds("lock", "/j", "--once-per", "24h", "--", "true")

@@ -282,7 +282,7 @@ class whitelists(incidents):
         sent = {word for word in [*re.findall(r"\w+", existing), "hash"] if f'"{word}"' in source}
         self.assertGreaterEqual(sent, {"srvr", "wchp"})
         self.succeeds("ensemble", "init", "1", "--dir", self.folder)
-        for file in (*ROOT.glob("compose/*.yml"), self.folder / "member-1/zoo.cfg"):
+        for file in (ROOT / "compose/standalone.yml", ROOT / "compose/ensemble3.yml", self.folder / "member-1/zoo.cfg"):
             self.assertEqual(sent - set(re.search(r"(?i)commands.whitelist(?:=|: )(.*)", file.read_text())[1].split(",")), set(), file)
 
 

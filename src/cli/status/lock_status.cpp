@@ -265,8 +265,8 @@ result<lock_status> read_contenders(client& with, const std::string& path) {
 recipe_findings judge_lock(const std::string& path, const lock_status& lock, std::int64_t now_ms) {
   recipe_findings found;
   for (const auto& one : lock.contenders) {
-    if (!is_in_a_queue(one.path)) continue;
-    if (lock.is_being_broken(one)) {
+    if (!may_be_contender(one.path)) continue;
+    if (is_in_a_queue(one.path) && lock.is_being_broken(one)) {
       found.push_back({recipe_level::warning, "being_broken", one.path,
                        one.readable ? "is being broken by zkr break"
                                     : "is being broken by zkr break, or its ACL denies READ permission",
@@ -274,7 +274,9 @@ recipe_findings judge_lock(const std::string& path, const lock_status& lock, std
     }
     if (!one.readable || one.node.stat.ephemeral_owner != 0) continue;
     // An application may name its own znodes lock-0000000001, so that name alone proves no lock.
-    const auto is_live = [](const auto& other) { return other.node.stat.ephemeral_owner != 0; };
+    const auto is_live = [](const auto& other) {
+      return other.node.stat.ephemeral_owner != 0 && is_in_a_queue(other.path);
+    };
     if (!node_name(one.path).starts_with("_c_") &&
         std::none_of(lock.contenders.begin(), lock.contenders.end(), is_live))
       continue;

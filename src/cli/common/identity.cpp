@@ -30,6 +30,13 @@ kerberos_options& kerberos_of(connection_settings& with) {
 
 int reject_identity(const std::string& why) { return exit_with(exit_status::failure, "{}", why); }
 
+/// The option that goes with the variables of `prefix`, such as --source-auth for ZKR_SOURCE_.
+std::string option_for(const std::string& prefix, const char* name) {
+  std::string end = detail::ascii_lower(prefix.substr(prefix.find('_') + 1));
+  if (!end.empty()) end.back() = '-';
+  return "--" + end + name;
+}
+
 /// From the file, the environment or the terminal; never from the command line, which everybody on the machine can read.
 std::optional<std::string> read_password(const connection_settings& with, const std::string& prefix) {
   if (!with.password_file.empty()) {
@@ -43,7 +50,8 @@ std::optional<std::string> read_password(const connection_settings& with, const 
   const int terminal = ::open("/dev/tty", O_RDWR | O_CLOEXEC);
   if (terminal < 0) {
     reject_identity("no password was given for " + printable(with.login->user) +
-                    ", and there is no terminal to prompt on; use --password-file or set " + prefix + "PASSWORD");
+                    ", and there is no terminal to prompt on; use " + option_for(prefix, "password-file") + " or set " +
+                    prefix + "PASSWORD");
     return std::nullopt;
   }
   ::close(terminal);
@@ -147,11 +155,9 @@ int prepare_identity(connection_settings& with, const std::string& prefix) {
   if (const char* const user = std::getenv((prefix + "AUTH").c_str())) with.auth.emplace_back(user);
   for (const std::string& one : with.auth) {
     if (const auto colon = one.find(':'); colon == 0 || colon == std::string::npos) {
-      std::string end = detail::ascii_lower(prefix.substr(prefix.find('_') + 1));  // "source_", "target_" or nothing
-      if (!end.empty()) end.back() = '-';
       return exit_with(exit_status::usage,
-                       "--{}auth and {}AUTH must have the form SCHEME:CREDENTIALS, such as digest:USER:PASSWORD", end,
-                       prefix);
+                       "{} and {}AUTH must have the form SCHEME:CREDENTIALS, such as digest:USER:PASSWORD",
+                       option_for(prefix, "auth"), prefix);
     }
   }
   if (with.login) {

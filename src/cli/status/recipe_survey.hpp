@@ -16,7 +16,7 @@ struct recipe_survey {
   std::size_t znodes = 0;                   ///< How many the search has visited.
   std::map<std::string, error> unread = {};
   std::map<std::string, std::size_t> ephemeral_children = {};  ///< Also of znodes that are no known recipe.
-  bool is_cut_short = false;                              ///< The connection has failed, so any recipe may be missing.
+  bool is_cut_short = false;  ///< The connection has failed, so any recipe may be missing.
 
   /// Adds a problem unless there is a recipe at `path` with that many members.
   void expect(const std::string& path, std::size_t least);

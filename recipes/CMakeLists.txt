@@ -7,6 +7,7 @@ add_subdirectory(semaphore)
 add_subdirectory(scheduled_job)
 zkr_unity_group(zkrecipes locks)
 if(ZKRECIPES_DEMO_ONLY)
+  target_sources(zkrecipes PRIVATE work_queue/layout.cpp)  # for the tool's recogniser of recipes
   return()
 endif()
 

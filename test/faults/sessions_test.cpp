@@ -72,13 +72,13 @@ TEST(followed_servers, are_those_that_the_ensemble_names) {
   ASSERT_TRUE(operators.create("/app"));
   ASSERT_TRUE(there.create("/app"));
   const auto port = std::to_string(other.port());
-  auto zk = client::connect({.hosts = one.connect_string() + "/app",
-                             .follow_servers = true,
-                             .session_timeout = 500ms,
-                             .transport = client_transport::native})
-                .value();
-  // The other server does not know the session, so an earlier move could make connect() fail.
   ASSERT_TRUE(operators.set("/zookeeper/config", "server.1=127.0.0.1:1:2:participant;0.0.0.0:" + port + "\nversion=1"));
+  // The other server does not know the session, so connect() would fail if the client moved before it had returned.
+  auto zk = client::start({.hosts = one.connect_string() + "/app",
+                           .follow_servers = true,
+                           .session_timeout = 500ms,
+                           .transport = client_transport::native})
+                .value();
   ASSERT_TRUE(eventually([&] { return zk.session().generation >= 2 && zk.create("/x"); }));
   EXPECT_TRUE(there.exists("/app/x"));
 }

@@ -73,11 +73,12 @@ TEST(followed_servers, are_those_that_the_ensemble_names) {
   ASSERT_TRUE(there.create("/app"));
   const auto port = std::to_string(other.port());
   ASSERT_TRUE(operators.set("/zookeeper/config", "server.1=127.0.0.1:1:2:participant;0.0.0.0:" + port + "\nversion=1"));
-  // The other server does not know the session, so connect() would fail if the client moved before it had returned.
-  auto zk = client::start({.hosts = one.connect_string() + "/app",
-                           .follow_servers = true,
-                           .session_timeout = 500ms,
-                           .transport = client_transport::native})
+  // The other server does not know the session, so a connect() that waits would fail after an early move.
+  auto zk = client::connect({.hosts = one.connect_string() + "/app",
+                             .follow_servers = true,
+                             .session_timeout = 500ms,
+                             .start = start_mode::background,
+                             .transport = client_transport::native})
                 .value();
   ASSERT_TRUE(eventually([&] { return zk.session().generation >= 2 && zk.create("/x"); }));
   EXPECT_TRUE(there.exists("/app/x"));

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,13 @@ CLI::Option* add_parsed(CLI::App& app, const std::string& name, Value& into, Par
   return app.add_option_function<std::string>(name, take, meaning)->check([parse, expected](const std::string& text) {
     return parse(text) ? std::string() : "'" + printable(text) + "' is not " + expected;
   });
+}
+/// An option whose value is one of some words.
+template <typename Choice, typename Value>
+CLI::Option* add_choice(CLI::App& app, const std::string& name, Value& into, const std::map<std::string, Choice>& words,
+                        const std::string& meaning) {
+  const auto take = [&into, words](const std::string& word) { into = words.at(word); };
+  return app.add_option_function<std::string>(name, take, meaning)->check(CLI::IsMember(words).description(""));
 }
 
 /// Declares that an empty value has a meaning for this option. For all others it is a usage error.

@@ -81,33 +81,28 @@ int load_kerberos() {
 
 void add_identity_options(CLI::App& app, connection_settings& with) {
   constexpr const char* group = "TLS and authentication";
+  const auto add_text = [&](const char* name, const char* type, const char* variable, auto take, const char* meaning) {
+    app.add_option_function<std::string>(name, take, meaning)->envname(variable)->type_name(type)->group(group);
+  };
   app.add_flag_callback(
          "--tls", [&with] { tls_of(with); }, "Connect with TLS and trust the CA certificates of this system")
       ->envname("ZKR_TLS")
       ->group(group);
-  app.add_option_function<std::string>(
-         "--cacert",
-         [&with](const std::string& path) {
-           std::error_code none;
-           (std::filesystem::is_directory(path, none) ? tls_of(with).ca_folder : tls_of(with).ca_file) = path;
-         },
-         "Connect with TLS and trust the CA certificates in this file or directory")
-      ->envname("ZKR_TLS_CA_FILE")
-      ->type_name("FILE")
-      ->group(group);
-  app.add_option_function<std::string>(
-         "--cert", [&with](const std::string& path) { tls_of(with).certificate_file = path; },
-         "Connect with TLS and present this client certificate (PEM)")
-      ->envname("ZKR_TLS_CERTIFICATE_FILE")
-      ->type_name("FILE")
-      ->group(group);
-  app.add_option_function<std::string>(
-         "--key", [&with](const std::string& path) { tls_of(with).key_file = path; },
-         "Private key of the client certificate (default: read from the --cert file).\n"
-         "If the key is encrypted, put its password in ZKR_TLS_KEY_PASSWORD")
-      ->envname("ZKR_TLS_KEY_FILE")
-      ->type_name("FILE")
-      ->group(group);
+  add_text(
+      "--cacert", "FILE", "ZKR_TLS_CA_FILE",
+      [&with](const std::string& path) {
+        std::error_code none;
+        (std::filesystem::is_directory(path, none) ? tls_of(with).ca_folder : tls_of(with).ca_file) = path;
+      },
+      "Connect with TLS and trust the CA certificates in this file or directory");
+  add_text(
+      "--cert", "FILE", "ZKR_TLS_CERTIFICATE_FILE",
+      [&with](const std::string& path) { tls_of(with).certificate_file = path; },
+      "Connect with TLS and present this client certificate (PEM)");
+  add_text(
+      "--key", "FILE", "ZKR_TLS_KEY_FILE", [&with](const std::string& path) { tls_of(with).key_file = path; },
+      "Private key of the client certificate (default: read from the --cert file).\n"
+      "If the key is encrypted, put its password in ZKR_TLS_KEY_PASSWORD");
   app.add_option("--auth", with.auth,
                  "Authenticate for ACL checks, for example with digest:USER:PASSWORD.\n"
                  "You can repeat this option, and ZKR_AUTH adds one more identity")
@@ -115,13 +110,11 @@ void add_identity_options(CLI::App& app, connection_settings& with) {
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
       ->group(group);
-  app.add_option_function<std::string>(
-         "--login", [&with](const std::string& user) { with.login = login_options{.user = user}; },
-         "Authenticate as USER with SASL DIGEST-MD5.\n"
-         "The password comes from --password-file, from ZKR_PASSWORD or from a prompt")
-      ->envname("ZKR_LOGIN_USER")
-      ->type_name("USER")
-      ->group(group);
+  add_text(
+      "--login", "USER", "ZKR_LOGIN_USER",
+      [&with](const std::string& user) { with.login = login_options{.user = user}; },
+      "Authenticate as USER with SASL DIGEST-MD5.\n"
+      "The password comes from --password-file, from ZKR_PASSWORD or from a prompt");
   app.add_option("--password-file", with.password_file, "Read the password for --login from the first line of FILE")
       ->type_name("FILE")
       ->group(group);
@@ -130,25 +123,18 @@ void add_identity_options(CLI::App& app, connection_settings& with) {
          "Authenticate with Kerberos, using the tickets obtained by kinit")
       ->envname("ZKR_KERBEROS")
       ->group(group);
-  app.add_option_function<std::string>(
-         "--keytab", [&with](const std::string& path) { kerberos_of(with).keytab = path; },
-         "Authenticate with Kerberos, using the keys in this keytab")
-      ->envname("ZKR_KERBEROS_KEYTAB")
-      ->type_name("FILE")
-      ->group(group);
-  app.add_option_function<std::string>(
-         "--principal", [&with](const std::string& who) { kerberos_of(with).principal = who; },
-         "Authenticate with Kerberos as the principal NAME")
-      ->envname("ZKR_KERBEROS_PRINCIPAL")
-      ->type_name("NAME")
-      ->group(group);
-  app.add_option_function<std::string>(
-         "--kerberos-service", [&with](const std::string& of) { kerberos_of(with).service = of; },
-         "Kerberos service principal of the servers\n"
-         "(default: zookeeper/HOST, where HOST is the name of each server in --servers)")
-      ->envname("ZKR_KERBEROS_SERVICE")
-      ->type_name("SERVICE[/HOST]")
-      ->group(group);
+  add_text(
+      "--keytab", "FILE", "ZKR_KERBEROS_KEYTAB", [&with](const std::string& path) { kerberos_of(with).keytab = path; },
+      "Authenticate with Kerberos, using the keys in this keytab");
+  add_text(
+      "--principal", "NAME", "ZKR_KERBEROS_PRINCIPAL",
+      [&with](const std::string& who) { kerberos_of(with).principal = who; },
+      "Authenticate with Kerberos as the principal NAME");
+  add_text(
+      "--kerberos-service", "SERVICE[/HOST]", "ZKR_KERBEROS_SERVICE",
+      [&with](const std::string& of) { kerberos_of(with).service = of; },
+      "Kerberos service principal of the servers\n"
+      "(default: zookeeper/HOST, where HOST is the name of each server in --servers)");
 }
 
 int prepare_identity(connection_settings& with, const std::string& prefix) {

@@ -6,6 +6,7 @@
 #include <future>
 #include <map>
 
+#include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/inspect/diagnosis.hpp"
 #include "zkrecipes/path.hpp"
@@ -17,10 +18,6 @@ using std::chrono::milliseconds;
 
 /// Clocks that NTP sets are closer by far.
 constexpr std::int64_t clock_tolerance_ms = 1000;
-
-std::int64_t wall_ms() {
-  return std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
-}
 
 /// When something was done, by our clock.
 struct moment {
@@ -53,9 +50,9 @@ struct session_probe {
 session_probe open_probe(const check_context& context, const server_info& server) {
   auto options = probe_options(context.with, server.server, context.timeout);
   moment opened;
-  opened.first_ms = wall_ms();
+  opened.first_ms = wall_clock_ms();
   auto session = client::connect(std::move(options), {.timeout = context.timeout});
-  opened.last_ms = wall_ms();
+  opened.last_ms = wall_clock_ms();
   return {std::move(session), opened};
 }
 
@@ -111,9 +108,9 @@ std::optional<clock_offset> leaders_clock(const check_context& context, client& 
   const auto slash = hosts.find('/');
   const auto chroot = slash == std::string::npos ? std::string("/") : hosts.substr(slash);
   moment written;
-  written.first_ms = wall_ms();
+  written.first_ms = wall_clock_ms();
   const auto made = with.create(join_path(chroot, "zkr-doctor-"), {}, {.mode = create_mode::ephemeral_sequential});
-  written.last_ms = wall_ms();
+  written.last_ms = wall_clock_ms();
   if (made) {
     // ClickHouse Keeper 25.8 returns no times from a create.
     const auto stat = made->stat.ctime != 0 ? result<stat_t>(made->stat) : with.exists(made->path);

@@ -279,20 +279,11 @@ void add_publish(CLI::App& config, command_line& line) {
   auto* action =
       add_publication(config, "publish", "Publish a new generation that replaces the whole configuration", given);
   action->add_option("FILE", given->file, "File with the keys and values (default: standard input)")->type_name("");
-  const std::map<std::string, config_format> formats{{"lines", config_format::lines},
-                                                     {"properties", config_format::properties},
-                                                     {"env", config_format::env},
-                                                     {"json", config_format::json}};
-  action
-      ->add_option_function<std::string>(
-          "--format", [given, formats](const std::string& name) { given->format = formats.at(name); },
-          "Format of FILE: lines (as `get` prints them), properties (Java), env (.env) or json\n"
-          "(default: detect it from the name and the content of the file)")
-      ->check(CLI::Validator(
-          [formats](const std::string& name) {
-            return formats.contains(name) ? "" : "must be lines, properties, env or json, not '" + name + "'";
-          },
-          ""))
+  using enum config_format;
+  add_choice<config_format>(*action, "--format", given->format,
+                            {{"lines", lines}, {"properties", properties}, {"env", env}, {"json", json}},
+                            "Format of FILE: lines (as `get` prints them), properties (Java), env (.env) or json\n"
+                            "(default: detect it from the name and the content of the file)")
       ->type_name("FORMAT");
   line.on(action, [&line, given] {
     auto content = read_config_file(*given);

@@ -18,16 +18,11 @@ void add_job_options(CLI::App& command, job_arguments& into) {
   noted(command.add_option("--time-zone", into.zone,
                            "Time zone of the cron expression, such as Europe/Berlin (default: this host's)"))
       ->type_name("ZONE");
-  const auto set_policy = [&options](const std::string& name) {
-    options.missed = name == "skip"  ? missed_firings::skip
-                     : name == "all" ? missed_firings::run_all
-                                     : missed_firings::run_latest;
-  };
+  using enum missed_firings;
   noted(
-      command.add_option_function<std::string>(
-          "--missed", set_policy,
+      add_choice<missed_firings>(
+          command, "--missed", options.missed, {{"skip", skip}, {"latest", run_latest}, {"all", run_all}},
           "Which of the firings that no host ran on time are run late:\nskip (none), latest or all (default: latest)"))
-      ->check(CLI::IsMember({"skip", "latest", "all"}).description(""))
       ->type_name("POLICY");
   noted(add_duration(command, "--start-within", &options.start_within,
                      "A firing is on time if it starts within DURATION (default: 1m)"));

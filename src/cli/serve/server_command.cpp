@@ -166,13 +166,10 @@ class setting_options {
 
   void span(const char* option, const char* key, const std::string& meaning) {
     using std::chrono::milliseconds;
-    const CLI::Validator whole_only(
-        [](const std::string& text) {
-          return parse_duration(text).value_or(duration()) % milliseconds(1) == duration::zero()
-                     ? std::string()
-                     : std::string("must be a multiple of 1ms");
-        },
-        "");
+    const auto whole_only = [](const std::string& text) -> std::string {
+      return (parse_duration(text).value_or(duration()) % milliseconds(1)).count() == 0 ? ""
+                                                                                        : "must be a multiple of 1ms";
+    };
     const auto take = [into = into_, option, key](duration given) {
       const auto ms = std::chrono::duration_cast<milliseconds>(given).count();
       into->settings.push_back({key, std::to_string(ms), option});

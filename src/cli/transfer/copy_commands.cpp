@@ -76,12 +76,10 @@ void add_location(CLI::App& command, const char* name, location& into, const cha
       .add_option_function<std::string>(
           name, [&into](const std::string& text) { into = parse_location(text).value_or(location()); }, meaning)
       ->required()
-      ->check(CLI::Validator(
-          [](const std::string& text) {
-            const auto good = parse_location(text);
-            return good ? std::string() : printable(good.error().detail());
-          },
-          ""))
+      ->check([](const std::string& text) {
+        const auto good = parse_location(text);
+        return good ? std::string() : printable(good.error().detail());
+      })
       ->type_name("");
 }
 
@@ -157,14 +155,11 @@ void add_mirror(CLI::App& app, command_line& line) {
 }  // namespace
 
 void add_counter_option(CLI::App& command, counter_policy& into) {
-  command
-      .add_option_function<std::string>(
-          "--counters",
-          [&into](const std::string& text) { into = text == "carry" ? counter_policy::carry : counter_policy::skip; },
-          fmt::format("`carry` copies the sequence counters however long it takes, and `skip` does not copy them\n"
-                      "(default: copy them, but change nothing if that takes more than {} increments)",
-                      most_counter_steps))
-      ->check(CLI::IsMember({"carry", "skip"}).description(""))
+  add_choice<counter_policy>(
+      command, "--counters", into, {{"carry", counter_policy::carry}, {"skip", counter_policy::skip}},
+      fmt::format("`carry` copies the sequence counters however long it takes, and `skip` does not copy them\n"
+                  "(default: copy them, but change nothing if that takes more than {} increments)",
+                  most_counter_steps))
       ->type_name("MODE");
 }
 

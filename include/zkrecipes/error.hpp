@@ -37,7 +37,7 @@ concept computed_text =
 
 /// Describes why a call failed, and whether it may have taken effect anyway.
 ///
-/// An error never contains znode data or credentials, so it is safe to log.
+/// An error is safe to log. It contains no credentials and no payload, although a recipe may name a peer's ID or address.
 class error {
  public:
   /// Creates an error with your own explanation, for example in a parser or a validator.

@@ -35,8 +35,8 @@ struct mutex_options {
   /// pattern is the text just before the sequence number.
   ///
   /// To share the lock with kazoo, add `__lock__` here and add `-lock-` to kazoo's own `extra_lock_patterns`. Curator
-  /// does not wait for kazoo's contenders, so a lock can be shared with only one of the two. With extra patterns, each
-  /// handoff takes one more request, because the other clients' queueing rules are unknown.
+  /// does not wait for znodes with kazoo's default names. With extra patterns, each handoff takes one more request,
+  /// because the other clients' queueing rules are unknown.
   std::vector<std::string> extra_lock_patterns = {};
   /// How many consecutive acquisitions through this mutex object and its copies may reuse one znode, from 1 to 1000.
   ///

@@ -1,5 +1,7 @@
 #include "recipes/scheduled_job/job_actions.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -55,8 +57,9 @@ result<void> add_action(job_history& history, job_record request, bool may_be_wr
   if (is_retry) {
     const auto firing = failed_firing(history);
     if (!firing)
-      return error::with_detail(errc::invalid_state,
-                                "nothing to retry: the last firing has neither failed nor been missed");
+      return error::with_detail(
+          errc::invalid_state,
+          "nothing to retry: the last firing is still running, or has neither failed nor been missed");
     request.first_missed = *firing;
   }
   history.confirmed = confirmed_time(history);
@@ -114,19 +117,25 @@ void request_action(const operations& client, const scheduled_job_options& optio
                                                           .status = job_status::registered,
                                                           .action = action}});
   // A date in the future would hold the job up, so the earlier clock counts. The date also identifies the request.
-  auto take_clock = [state, client, clock = options.clock](job_time server) {
-    if (state->request.started == job_time())
-      state->request.started = std::min(server, clock ? clock() : wall_clock_now(client));
+  const auto now = [client, clock = options.clock] { return clock ? clock() : wall_clock_now(client); };
+  const auto read_clock = [state, client, now, path = options.path] {
+    return [state, client, now, path, asked = now()](job_time server) {
+      if (state->request.started != job_time()) return;
+      const auto host = now();
+      state->request.started = std::min(server, host);
+      if (std::max(asked - server, server - host) <= std::chrono::seconds(5)) return;
+      report_problem(client,
+                     error(errc::data_inconsistency, "scheduled_job", path,
+                           fmt::format("this host's clock shows {} and the ZooKeeper leader's shows {}; the request "
+                                       "takes the earlier time, so firings of a pause may still run; check both clocks",
+                                       job_time_text(host), job_time_text(server))));
+    };
   };
-  job_update_machine::settings update{.path = options.path,
-                                      .fence = {},
-                                      .read_clock = [take_clock] { return take_clock; },
-                                      .change =
-                                          [state](job_history history) {
-                                            state->verdict = add_action(history, state->request,
-                                                                        std::exchange(state->has_tried, true));
-                                            return history;
-                                          }};
+  job_update_machine::settings update{
+      .path = options.path, .fence = {}, .read_clock = read_clock, .change = [state](job_history history) {
+        state->verdict = add_action(history, state->request, std::exchange(state->has_tried, true));
+        return history;
+      }};
   handler<void> then = [state, path = options.path, done = std::move(done)](const result<void>& stored) mutable {
     if (!stored && stored.error().code() != errc::no_node) return done(stored);
     if (stored && state->verdict) return done({});

@@ -162,6 +162,12 @@ bool has_succeeded(const job_history& history, job_time firing) {
          std::any_of(history.records.begin(), history.records.end(), is_its_success);
 }
 
+void mark_interrupted(job_history& history) {
+  for (auto& one : history.records) {
+    if (one.outcome == job_outcome::running) one.outcome = job_outcome::interrupted;
+  }
+}
+
 void add_record(job_history& history, job_record record, job_time past) {
   auto& all = history.records;
   all.insert(all.begin(), std::move(record));

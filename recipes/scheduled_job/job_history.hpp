@@ -65,4 +65,7 @@ void add_record(job_history& history, job_record record, job_time past = {});
 /// As in "2027-03-01T03:00:00Z".
 [[nodiscard]] std::string job_time_text(job_time time);
 
+/// Marks the runs that have no result as interrupted. Call it only if none of them can still hold the lock.
+void mark_interrupted(job_history& history);
+
 }  // namespace zkr::recipes

@@ -1,5 +1,8 @@
 #include "recipes/scheduled_job/job_machines.hpp"
 
+#include <algorithm>
+
+#include "recipes/common/queue/lock_markers.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
@@ -38,14 +41,29 @@ void job_update_machine::on_history(settled<node> found) {
   if (!found && !found.is(errc::no_node)) return fail(found.error());
   const auto stored = found ? parse_job_history(found->data, path()) : job_history();
   if (!stored) return fail(stored.error());
-  const auto changed = with_.change(*stored);
-  if (changed == *stored) return succeed();
+  const auto version = found ? std::optional(found->stat.version) : std::nullopt;
+  const auto is_running = [](const job_record& one) { return one.outcome == job_outcome::running; };
+  if (!with_.fence.operations().empty() || std::none_of(stored->records.begin(), stored->records.end(), is_running))
+    return write_history(*stored, version);
+
+  // A run is recorded under its lock. If nobody contends for the lock afterwards, the run has died or the version has changed.
+  ask(list_children{with_.path}, [this, history = *stored, version](settled<child_list> lock) mutable {
+    const auto is_contender = [](const std::string& name) { return name.find(mutex_marker) != std::string::npos; };
+    if (lock ? std::none_of(lock->names.begin(), lock->names.end(), is_contender) : lock.is(errc::no_node))
+      mark_interrupted(history);
+    write_history(history, version);
+  });
+}
+
+void job_update_machine::write_history(const job_history& stored, std::optional<std::int32_t> version) {
+  const auto changed = with_.change(stored);
+  if (changed == stored) return succeed();
 
   enter("writing");
   written_ = job_history_text(changed);
   auto writes = with_.fence;
-  if (found) {
-    set_at(writes, path(), written_, found->stat.version);
+  if (version) {
+    set_at(writes, path(), written_, *version);
   } else {
     writes.create(path(), written_, {.acl = with_.acl});
   }

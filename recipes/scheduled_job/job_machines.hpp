@@ -31,6 +31,7 @@ class job_update_machine final : public settled_machine {
   void on_session_over() override;
   void read_history();
   void on_history(settled<node> found);
+  void write_history(const job_history& stored, std::optional<std::int32_t> version);
   void on_written(settled<committed> written);
 
   const settings with_;

@@ -27,10 +27,7 @@ class job_planner {
       : options_(options), schedule_(options.schedule), at_(at), plan_{.history = std::move(history)} {}
 
   job_plan plan() && {
-    // We hold the lock, so no other run is going on.
-    for (auto& one : records()) {
-      if (one.outcome == job_outcome::running) one.outcome = job_outcome::interrupted;
-    }
+    mark_interrupted(plan_.history);  // We hold the lock, so no other run is going on.
     choose_clock();
     if (!check_dates() || current_pause(records()) != nullptr) return std::move(plan_);
     if (const auto again = pending_retry(records())) {
@@ -282,8 +279,10 @@ class job_planner {
   void add(job_outcome outcome, int status, job_time scheduled) {
     auto text = schedule_.text();
     if (is_schedule_new()) {
+      const auto host = std::find_if(records().begin(), records().end() - 1,
+                                     [](const auto& one) { return one.action == job_action::none; });
       plan_.warnings.push_back(fmt::format("the schedule is '{}', but {} last used '{}'; use the same one on all hosts",
-                                           text, records().front().id, records().front().schedule));
+                                           text, host->id, records().front().schedule));
     }
     const auto past = std::min(at_.clocks.host, at_.clocks.server);
     plan_.history.confirmed = plan_.verdict.wrong == wrong_clock::none ? past : confirmed_time(plan_.history);

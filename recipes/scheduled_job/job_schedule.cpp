@@ -59,8 +59,10 @@ result<std::shared_ptr<const recipes::time_zone>> find_zone(std::string_view nam
   auto loaded = is_zone_name(name) ? recipes::load_time_zone(std::string(name)) : recipes::loaded_zone();
   if (loaded.zone) return std::move(loaded.zone);
   if (!loaded.problem.empty()) return error(errc::unsupported, "job_schedule", {}, std::move(loaded.problem));
-  return invalid_schedule(fmt::format(
-      "unknown time zone '{}'; use a name such as Europe/Berlin, and check that tzdata is installed", name));
+  return invalid_schedule(
+      fmt::format("unknown time zone '{}'; use a name such as Europe/Berlin, and check that tzdata is installed; old "
+                  "names may need tzdata-legacy",
+                  name));
 }
 
 }  // namespace

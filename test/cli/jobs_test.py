@@ -156,6 +156,16 @@ class schedules(tool_test):
         self.assertRegex(self.succeeds(*line, "echo ${ZKR_SCHEDULED%%-*}"), "^2004\n2008\n2012\n2016\n2020\n2024\n")
         self.assertEqual(self.succeeds(*line, "echo again"), "")
 
+    def test_failed_retry_does_not_cost_the_firing_that_is_due(self):
+        schedule, leap_day = "CRON_TZ=UTC 0 0 29 feb *", 951782400000
+        failed = {"id": "z", "scheduled_ms": leap_day, "started_ms": leap_day, "took_ms": 1, "status": 1, "schedule": schedule}
+        for status, failure in ((3, "exit 3"), (124, "exec sleep 600")):
+            self.succeeds("create", f"/{status}-runs", json.dumps([failed]))
+            self.succeeds("job", "retry", f"/{status}")
+            run = self.zkr("lock", f"/{status}", "--schedule", schedule, "--time-limit", f"{2 * FACTOR}s", "-c",
+                           f"test $ZKR_SCHEDULED_MS != {leap_day} || {failure}; echo due")
+            self.assertEqual((run.returncode, run.stdout), (status, b"due\n"))
+
     def test_job_without_attempts_left_is_not_done(self):
         line = ("lock", "/job", "--once-per", "24h", "--attempts", "1", "-c", "exit 3")
         self.assertEqual(self.zkr(*line).returncode, 3)

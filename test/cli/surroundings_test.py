@@ -39,7 +39,7 @@ COMMANDS = [
     row("register", "register {} -- sh -c", before_start=110),
     row("cron", "cron {} '@every 1s' --retry-delay 0s -- sh -c", repeats=True),
     row("queue", "queue work {} --retry-delay 0s -- sh -c", repeats=True),
-    row("shard", "shard {} --count 1 --restart -- sh -c", repeats=True, has_terminal=False),
+    row("shard", "shard {} --count 1 --restart --drain-timeout 10s -- sh -c", repeats=True, has_terminal=False),
     row("watch", "watch {} --exec", repeats=True),
 ]
 BEGIN = 'echo $$ >>"$DIR/runs"'
@@ -175,6 +175,15 @@ class terminals(tool_test):
         one.exits_with(0 if one.command.name in ("shard", "watch") else -signal.SIGINT)
         one.has_run_once_at_no_cost()
 
+    @for_each_command()
+    def test_ctrl_c_during_the_wait_stops_a_script_that_relies_on_the_command(self, one):
+        with socket.socket() as unused:
+            unused.bind(("127.0.0.1", 0))
+            one.start_on_terminal(SLEEPS, line="{}; exit $?", options=["--servers", f"127.0.0.1:{unused.getsockname()[1]}", "--timeout", "10m"])
+            one.says("still waiting")
+            os.write(one.screen, b"\x03")
+            one.exits_with(0 if one.command.repeats else -signal.SIGINT)
+
     @for_each_command("", "trap 'exit 130' INT;")
     def test_ctrl_c_while_the_command_has_the_terminal(self, one, trap):
         one.start_on_terminal(f'{trap} if true </dev/tty; then read a </dev/tty; else a=nothing; fi; {BEGIN}; echo "<$a>"; '
@@ -224,7 +233,16 @@ class signals(tool_test):
         child = one.pid("child")
         one.ends_after(number)
         self.assertFalse(alive(child))
+        one.says(f"left running: {child}")
         one.has_run_once_at_no_cost()
+
+    @for_each_command("", "setsid")
+    def test_program_behind_a_wrapper_has_time_to_clean_up(self, one, detach):
+        worker = f'''trap 'sleep 1.5; echo clean >"$DIR/end"; exit' TERM; {AWAITS_GO}'''
+        one.start(f"{detach} sh -c {shlex.quote(worker)}; exit 1")
+        one.ends_after(signal.SIGTERM)
+        self.assertEqual(one.read("end"), "clean\n")
+        self.assertNotIn("left running", one.said())
 
     @for_each_command()
     def test_killed_tool_leaves_nothing_behind(self, one):

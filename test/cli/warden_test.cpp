@@ -136,6 +136,30 @@ TEST_F(warden_table, leftovers_get_term_then_kill) {
   EXPECT_EQ(at(1600ms, warden::group_empty{}), "no-timer report(0,by-itself)");
 }
 
+TEST_F(warden_table, leftovers_of_a_terminated_command_have_its_deadline) {
+  running();
+  EXPECT_EQ(at(1s, warden::terminate{}), "TERM");
+  EXPECT_EQ(at(1s, warden::command_ended{15, true}), "TERM CONT timer@9750ms");
+  EXPECT_EQ(at(4s, warden::renewed{t0 + 30s}), "timer@29750ms");
+  EXPECT_EQ(at(5s, warden::renewed{t0 + 7s}), "timer@6750ms");
+  EXPECT_EQ(at(6s, warden::lost{}), "KILL timer@7000ms");
+  EXPECT_EQ(at(6s, warden::renewed{t0 + 30s}), "");
+}
+
+TEST_F(warden_table, leftovers_of_a_signalled_command_have_ten_seconds_within_the_lease) {
+  running();
+  EXPECT_EQ(at(1s, warden::forward{SIGTERM}), "TERM");
+  EXPECT_EQ(at(1s, warden::command_ended{15, true}), "TERM CONT timer@9750ms");
+  EXPECT_EQ(at(4s, warden::renewed{t0 + 30s}), "timer@11000ms");
+}
+
+TEST_F(warden_table, a_renewal_after_term_does_not_save_the_leftovers) {
+  running();
+  EXPECT_EQ(at(8s, warden::at_risk{}), "TERM CONT");
+  EXPECT_EQ(at(8s, warden::command_ended{15, true}), "TERM CONT timer@9750ms");
+  EXPECT_EQ(at(9s, warden::renewed{t0 + 30s}), "");
+}
+
 TEST_F(warden_table, leftovers_that_obey) {
   running();
   EXPECT_EQ(at(1s, warden::command_ended{0, true}), "TERM CONT timer@1500ms");

@@ -48,7 +48,7 @@ CLI::Option* add_acl(CLI::App& app, acl_list& acl) {
 
 CLI::Option* read_as_decimal(CLI::Option* option) {
   return option->transform([](std::string value) {
-    const std::size_t start = value.starts_with('-') || value.starts_with('+') ? 1 : 0;
+    const std::size_t start = value.find_first_of("+-") == 0 ? 1 : 0;
     if (value.size() > start && value.find_first_not_of("0123456789", start) == std::string::npos) {
       value.erase(start, std::min(value.find_first_not_of('0', start), value.size() - 1) - start);
     }

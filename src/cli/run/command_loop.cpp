@@ -80,7 +80,7 @@ int command_loop::run() {
       if (options_.holds) until = std::min(until, next_lease_poll());
     }
     continued_ = false;
-    if (!output_works_ && !failure_) {
+    if (!output_works_ && !(failure_ && stopping_)) {
       if (!stopping_ && options_.holds)
         print_message("stopping because {}",
                       surroundings_.fault().value_or("standard output has failed, or its reader has stalled"));
@@ -92,6 +92,7 @@ int command_loop::run() {
   connecting_.reset();
   client_.close();
   if (command_ != nullptr) command_->runner().end_like_command();
+  if (is_wait_interrupted_ && options_.is_script_step) end_by(SIGINT);
   return failure_.value_or(*status_);
 }
 
@@ -217,6 +218,7 @@ void command_loop::on_signal(int number) {
       if (command->has_survivors())
         exit_without_release("exiting although processes of the command are still running", command->resource());
     }
+    if (number == SIGINT && signals_.typed() && running.empty()) is_wait_interrupted_ = true;
     stop(number);
   }
 }
@@ -234,7 +236,7 @@ void command_loop::on_stop(int signal) {
 }
 
 void command_loop::fail(int status) {
-  if (!failure_) failure_ = status;
+  record_failure(status);
   if (!stopping_) stop(0);
 }
 
@@ -282,7 +284,7 @@ void command_loop::take_reports(supervised_command& command) {
       command.finish(end);
       break;
     case supervised_command::event::vanished:
-      if (!failure_) failure_ = exit_status::failure;
+      record_failure(exit_status::failure);
       stop(0);
       break;
     case supervised_command::event::unsupervised:

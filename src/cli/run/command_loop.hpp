@@ -34,9 +34,10 @@ class command_loop {
     bool holds = true;     ///< The session holds something, so a companion closes it if the tool is killed.
     time_limit default_wait = std::nullopt;  ///< The limit of remaining_wait() without --timeout.
     time_limit warn_before = std::nullopt;
-    bool uses_output = false;  ///< The tool writes to standard output, and has to exit when the reader closes it.
-    int cancelled_status = 0;  ///< The exit status after a signal that arrives before there is a connection.
-    std::string awaited = {};  ///< What the first run waits for, as in "the lock on /jobs".
+    bool uses_output = false;     ///< The tool writes to standard output, and has to exit when the reader closes it.
+    bool is_script_step = false;  ///< A script relies on COMMAND having run, so Ctrl-C during a wait must stop it too.
+    int cancelled_status = 0;     ///< The exit status after a signal that arrives before there is a connection.
+    std::string awaited = {};     ///< What the first run waits for, as in "the lock on /jobs".
   };
   /// A failure of a run that is due to this host, and not to the task.
   struct host_fault {
@@ -70,6 +71,8 @@ class command_loop {
   [[nodiscard]] std::optional<host_fault> find_host_fault(const command_end& end) const;
   /// Stops as after SIGTERM, and exits with this status.
   void fail(int status);
+  /// Sets the exit status like fail(), but lets the loop continue.
+  void record_failure(int status) { failure_ = failure_.value_or(status); }
 
   /// Returns a function with which the library's threads post work to the loop. It may outlive this object.
   [[nodiscard]] auto poster() const {
@@ -128,9 +131,10 @@ class command_loop {
   std::stop_source give_up_;
   std::optional<background_connect> connecting_;
   time_point deadline_ = no_deadline;
-  std::optional<int> failure_;  ///< The argument of the first fail().
-  bool continued_ = false;      ///< SIGCONT has arrived.
-  std::string last_warning_;    ///< It is printed again only after a minute without it.
+  std::optional<int> failure_;        ///< The status of the first failure.
+  bool is_wait_interrupted_ = false;  ///< The user has pressed Ctrl-C while no COMMAND was running.
+  bool continued_ = false;            ///< SIGCONT has arrived.
+  std::string last_warning_;          ///< It is printed again only after a minute without it.
   time_point warned_at_{};
   std::optional<bool> was_connected_;
   time_point explain_at_ = no_deadline;

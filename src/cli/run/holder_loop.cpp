@@ -55,6 +55,8 @@ class holder_loop final : public command_loop {
   void apply_health();
   void acquire_again_or_exit(std::string_view why);
   void report_not_due();
+  /// Whether the run that has just ended has used up a `zkr job retry`, and this call's own firing is still to come.
+  [[nodiscard]] bool has_retried_earlier_firing() const;
   void on_command_end(const command_end& end);
   /// Records the result of a job's run. @return the outcome, if it was recorded.
   std::optional<job_outcome> record_run(int status, bool cut_off, bool counts);
@@ -82,6 +84,7 @@ holder_loop::holder_loop(const connection_settings& connection, const holder_set
     : command_loop(connection, {.command = {settings.command, signals},
                                 .warn_before = settings.warn_before,
                                 .uses_output = settings.command.empty() || settings.events,
+                                .is_script_step = !settings.command.empty() && !settings.repeats,
                                 .cancelled_status = settings.not_acquired_status,
                                 .awaited = settings.command.empty() ? ""
                                            : settings.repeats       ? "the next firing of " + printable(settings.path)
@@ -267,6 +270,15 @@ void holder_loop::report_not_due() {
   print_message("the job is not due{}", job ? ": " + printable(job->health.text) : "");
 }
 
+bool holder_loop::has_retried_earlier_firing() const {
+  if (!settings_.is_behind || !settings_.is_behind(settings_.job->scheduled())) return false;
+  auto runs = read_runs(client_, settings_.path, request_wait()).value_or(job_runs());
+  const auto own = std::find_if(runs.begin(), runs.end(), [this](const job_record& one) {
+    return one.fencing_token == settings_.job->fencing_token();
+  });
+  return own != runs.end() && !own->given_back && recipes::pending_retry({own + 1, runs.end()});
+}
+
 int holder_loop::status_of(const command_end& end) const {
   if (end.status != 0 || !settings_.job) return end.status;
   // A command that was told to exit has not done its work, even if its signal handler exits with status 0.
@@ -315,6 +327,11 @@ void holder_loop::on_command_end(const command_end& end) {
     if (!fault && !stopping_) return acquire();
     if (fault) print_message("{}; exiting, so that another host runs the job", fault->reason);
     status_ = fault ? fault->status : exit_status::ok;
+  } else if (recorded && *recorded != job_outcome::succeeded && !stopping_ && has_retried_earlier_firing()) {
+    print_message("the requested retry has failed; going on to the firing that is due");
+    record_failure(timed_out ? recipes::job_status::timed_out : status);
+    new_deadline();
+    acquire();
   } else if (timed_out) {
     status_ = recipes::job_status::timed_out;
   } else if (settings_.is_behind && status == 0 && settings_.is_behind(settings_.job->scheduled())) {

@@ -1,8 +1,16 @@
 #include "cli/common/command_line.hpp"
+#include "cli/common/text.hpp"
 #include "cli/run/holder.hpp"
 #include "cli/status/znode_reads.hpp"
 
 namespace zkr::cli {
+namespace {
+
+class warning_printer final : public observer {
+  void on_background_error(const error& problem) override { print_message("warning: {}", printable(problem.detail())); }
+};
+
+}  // namespace
 
 void add_job_command(CLI::App& app, command_line& line) {
   auto* job = app.add_subcommand("job", "Pause, resume or retry a scheduled job on all of its hosts");
@@ -12,6 +20,7 @@ void add_job_command(CLI::App& app, command_line& line) {
     auto* command = job->add_subcommand(name, meaning);
     add_path(*command, options->path)->description("Path of the job's lock, as given to zkr lock or zkr cron");
     line.on(command, [&line, options, request] {
+      line.with.other.observer = std::make_shared<warning_printer>();
       const auto with = connect_or_complain(line.with);
       if (!with) return exit_status::failure;
       set_default_id(options->id);

@@ -33,9 +33,9 @@ std::vector<kill_policy::action> kill_policy::on(const event& what, time_point n
                    if (phase_ == phase::idle) begin(e.valid_until, now, out);
                  },
                  [&](const renewed& e) {
-                   if (phase_ != phase::running) return;
+                   if (phase_ != phase::running && (!sweeping() || ended_by_us_ || leftovers_killed_)) return;
                    // This is earlier than before if a server has negotiated a shorter session timeout.
-                   kill_at_ = e.valid_until - settings_.reserve;
+                   kill_at_ = std::min(e.valid_until - settings_.reserve, wait_until_);
                    out.emplace_back(set_timer{kill_at_});
                  },
                  [&](const at_risk&) {
@@ -49,6 +49,11 @@ std::vector<kill_policy::action> kill_policy::on(const event& what, time_point n
                    if (!alive) return;
                    signalled_ = signalled_ || is_termination_request(e.signal);
                    out.emplace_back(send_signal{e.signal});
+                 },
+                 [&](const terminate&) {
+                   if (!alive) return;
+                   signalled_ = has_deadline_ = true;
+                   out.emplace_back(send_signal{SIGTERM});
                  },
                  [&](const spawn_failed&) {
                    if (phase_ != phase::idle) finish(out);
@@ -81,7 +86,7 @@ void kill_policy::while_waiting(const event& what, time_point now, actions& out)
   } else if (std::holds_alternative<lost>(what) || now >= kill_at_) {
     phase_ = phase::sweeping;
     sweep_on(now, out);
-  } else if (std::holds_alternative<at_risk>(what) || now >= wait_until_ ||
+  } else if (std::holds_alternative<at_risk>(what) || std::holds_alternative<terminate>(what) || now >= wait_until_ ||
              (forwarded != nullptr && is_termination_request(forwarded->signal))) {
     terminate_leftovers(now, out);
   } else if (forwarded != nullptr) {
@@ -94,6 +99,8 @@ void kill_policy::while_waiting(const event& what, time_point now, actions& out)
 
 void kill_policy::begin(time_point valid_until, time_point now, actions& out) {
   signalled_ = false;
+  has_deadline_ = false;
+  wait_until_ = no_deadline;
   ended_by_us_ = false;
   leftovers_killed_ = false;
   wait_status_.reset();
@@ -145,7 +152,9 @@ void kill_policy::terminate_leftovers(time_point now, actions& out) {
   phase_ = phase::sweeping;
   out.emplace_back(send_signal{SIGTERM});
   out.emplace_back(send_signal{SIGCONT});
-  kill_at_ = std::min(kill_at_, now + settings_.leftover_grace);
+  if (!has_deadline_ && !ended_by_us_)
+    wait_until_ = now + (signalled_ ? settings_.shutdown_grace : settings_.leftover_grace);
+  kill_at_ = std::min(kill_at_, wait_until_);
   out.emplace_back(set_timer{kill_at_});
 }
 

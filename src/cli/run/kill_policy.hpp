@@ -17,7 +17,8 @@ namespace zkr::cli {
 /// The command gets SIGTERM when the lease is at risk. It and its descendants get SIGKILL at `valid_until - reserve`,
 /// or as soon as the lease is known to be lost. A renewal moves that deadline, possibly to an earlier time, unless
 /// SIGTERM was already sent. Leftovers, the descendants that remain when the command exits, are terminated too. If the
-/// command has exited by itself, they first get some time to finish.
+/// command has exited by itself, they first get some time to finish. If it was asked to exit, they get the rest of its
+/// time, because a shell script dies at once while the program that it has started is still cleaning up.
 class kill_policy {
  public:
   struct settings {
@@ -29,6 +30,8 @@ class kill_policy {
     duration give_up = std::chrono::seconds(1);
     /// The time that leftovers have before SIGTERM, if the command has exited by itself.
     duration leftover_wait = duration::zero();
+    /// Replaces `leftover_grace` if the command was asked to exit, but was given no deadline.
+    duration shutdown_grace = std::chrono::seconds(10);
   };
 
   // ---- events ----
@@ -43,6 +46,7 @@ class kill_policy {
   struct forward {
     int signal;
   };
+  struct terminate {};  ///< Like a forwarded SIGTERM, but the sender enforces a deadline through `renewed` or `lost`.
   struct spawn_failed {};
   /// The command itself has exited. `leftovers` is true if some of its descendants have not.
   struct command_ended {
@@ -51,7 +55,8 @@ class kill_policy {
   };
   struct all_exited {};  ///< The last leftover has exited.
   struct timer {};       ///< The timer has expired. After SIGKILL, the caller also sends this event periodically.
-  using event = std::variant<start, renewed, at_risk, lost, forward, spawn_failed, command_ended, all_exited, timer>;
+  using event =
+      std::variant<start, renewed, at_risk, lost, forward, terminate, spawn_failed, command_ended, all_exited, timer>;
 
   // ---- actions ----
   struct spawn {};
@@ -87,7 +92,7 @@ class kill_policy {
     ending,    ///< SIGTERM was sent, and SIGKILL follows at kill_at_.
     killed,    ///< SIGKILL was sent, and the command has not exited yet.
     waiting,   ///< The command has exited by itself, and leftovers may run until wait_until_.
-    sweeping,  ///< The command has exited, and leftovers are being terminated.
+    sweeping,  ///< The command has exited, and leftovers are being terminated, by wait_until_ at the latest.
   };
   using actions = std::vector<action>;
 
@@ -104,7 +109,8 @@ class kill_policy {
   phase phase_ = phase::idle;
   time_point kill_at_{};
   time_point wait_until_{};
-  bool signalled_ = false;  ///< A termination request was forwarded.
+  bool signalled_ = false;     ///< A termination request was forwarded.
+  bool has_deadline_ = false;  ///< That request was `terminate`.
   bool ended_by_us_ = false;
   bool leftovers_killed_ = false;
   std::optional<int> wait_status_;

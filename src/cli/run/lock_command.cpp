@@ -38,7 +38,7 @@ started), or one of these:
   0    With --schedule or --once-per: the job is already done, or is paused.
   1    The job is not done, but --attempts, --retry-delay or --missed skip allows no run now.
   110  The lock was not acquired, because --timeout passed, a signal arrived, or --try found the
-       lock taken. -E selects another status.
+       lock taken. -E selects another status. After Ctrl-C, zkr ends by SIGINT instead.
   111  The lock was lost or was about to be lost, so COMMAND was terminated.
   124  The run exceeded --time-limit.
 

@@ -31,6 +31,7 @@ class register_loop final : public command_loop {
             connection,
             {.command = {settings.command, signals},
              .uses_output = settings.command.empty(),
+             .is_script_step = !settings.command.empty(),
              .cancelled_status = exit_status::not_elected,
              .awaited = settings.command.empty() ? "" : "another session to release " + printable(settings.path)}),
         settings_(settings) {}

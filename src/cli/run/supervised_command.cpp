@@ -20,7 +20,7 @@ std::optional<time_point> lease_watch::valid_until() {
 
 kill_policy::settings supervised_command::kill_settings() const {
   using namespace std::chrono_literals;
-  if (supervisor_.kind() == command_kind::probe) return {.reserve = 0s, .leftover_grace = 0s};
+  if (supervisor_.kind() == command_kind::probe) return {.reserve = 0s, .leftover_grace = 0s, .shutdown_grace = 0s};
   // SIGTERM is sent `warn` before the lease ends. The command has three quarters of that time, and SIGKILL the rest.
   const auto warn = terms_.lease != nullptr ? terms_.warn_before : 0s;
   return {.reserve = std::min(std::clamp<duration>(warn / 4, 50ms, 1s), warn / 2), .leftover_wait = 3s};
@@ -57,7 +57,7 @@ void supervised_command::terminate(time_limit grace) {
   if (grace) terms_.kill_at = deadline_after(boot_clock::now() + kill_settings().reserve, *grace);
   const bool was_warned = std::exchange(warned_, true);
   follow_lease();
-  if (!was_warned) forward(SIGTERM);
+  if (!was_warned) supervisor_.terminate();
 }
 
 void supervised_command::forward(int signal, bool typed) {

@@ -63,6 +63,8 @@ void supervisor::at_risk() { send({.what = to_supervisor::kind::at_risk}); }
 
 void supervisor::lost() { send({.what = to_supervisor::kind::lost}); }
 
+void supervisor::terminate() { send({.what = to_supervisor::kind::terminate}); }
+
 void supervisor::forward(int signal, bool typed) {
   if (typed) typed_ = signal;
   send({.what = to_supervisor::kind::forward, .signal = signal});

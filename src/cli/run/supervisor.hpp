@@ -60,6 +60,7 @@ class supervisor {
   void renewed(time_point valid_until);
   void at_risk();
   void lost();
+  void terminate();
   /// @param typed  true if the terminal has sent the signal to the tool's whole process group.
   void forward(int signal, bool typed = false);
   /// Stops the tool's process group as the terminal has stopped the command. Returns when the group is resumed.

@@ -210,7 +210,7 @@ class supervisor_loop {
 
   void send_signal(int signal) {
     const bool ends_leftovers = policy_.sweeping() && (signal == SIGTERM || signal == SIGKILL);
-    if (ends_leftovers && command_.kind != command_kind::probe) note_cut_off();
+    if (ends_leftovers && command_.kind != command_kind::probe) note_cut_off(signal);
     if (signal == SIGKILL) {
       signal_group(SIGKILL);
       job_->killing = true;  // check_job() kills the other descendants
@@ -239,11 +239,11 @@ class supervisor_loop {
     if (job_->stopped && is_termination_request(signal)) send_signal(SIGCONT);  // a stopped process handles no signals
   }
 
-  /// Remembers the leftovers that are about to be terminated. If a signal has made the command fail, the user expects
-  /// them to be terminated too, and needs no message.
-  void note_cut_off() {
-    const int status = job_->wait_status.value_or(0);
-    if (job_->cut_off || (status != 0 && (WIFSIGNALED(status) || policy_.asked_to_exit()))) return;
+  /// Remembers the leftovers that are about to be terminated. If a signal has ended the command, the user expects them
+  /// to exit too, and needs a message only if they run out of time.
+  void note_cut_off(int signal) {
+    const bool is_expected = WIFSIGNALED(job_->wait_status.value_or(0)) || policy_.asked_to_exit();
+    if (job_->cut_off || job_->killing || (is_expected && signal != SIGKILL)) return;
     auto leftovers = list_descendants(lookup_);
     const bool running = std::any_of(leftovers.begin(), leftovers.end(), [](const auto& one) { return !one.zombie; });
     if (running || leftovers.empty()) job_->cut_off = std::move(leftovers);  // empty: /proc does not show them
@@ -294,6 +294,7 @@ class supervisor_loop {
       case to_supervisor::kind::renewed: feed(kill_policy::renewed{head.valid_until}); break;
       case to_supervisor::kind::at_risk: feed(kill_policy::at_risk{}); break;
       case to_supervisor::kind::lost: feed(kill_policy::lost{}); break;
+      case to_supervisor::kind::terminate: feed(kill_policy::terminate{}); break;
       case to_supervisor::kind::forward: feed(kill_policy::forward{head.signal}); break;
     }
     return true;

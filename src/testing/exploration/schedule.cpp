@@ -85,15 +85,13 @@ exploration_schedule in_order(exploration_schedule drawn, std::uint64_t seed) {
 }  // namespace
 
 exploration_schedule draw_schedule(std::uint64_t seed, const schedule_limits& within) {
-  if (!within.rare_events.empty()) {
-    auto usual = within;
-    usual.rare_events.clear();
-    return with_rare_events(draw_schedule(seed, usual), within.rare_events);
-  }
-  if (within.operated) {
+  if (within.operated || !within.rare_events.empty()) {
     auto plain = within;
     plain.operated = false;
-    return with_operator(draw_schedule(seed, plain));
+    plain.rare_events.clear();
+    auto drawn = draw_schedule(seed, plain);
+    if (within.operated) drawn = with_operator(std::move(drawn));
+    return within.rare_events.empty() ? drawn : with_rare_events(std::move(drawn), within.rare_events);
   }
   constexpr duration length = std::chrono::seconds(12);
   dice random(seed);

@@ -87,6 +87,31 @@ TEST_F(steered_job, a_retry_wakes_a_sleeping_host_and_runs_the_firing_once_more)
   EXPECT_FALSE(started().valid());
 }
 
+TEST_F(steered_job, a_retry_repeats_a_run_that_has_left_no_result) {
+  const auto firing = started().scheduled();
+  for (int crashes = 0; crashes < 2; ++crashes) {
+    world.run_for(1s);
+    ASSERT_EQ(history().at(0).outcome, job_outcome::running);
+    EXPECT_EQ(ask(&scheduled_job::async_retry), errc::ok);
+    EXPECT_EQ(started().scheduled(), firing);
+  }
+}
+
+TEST_F(steered_job, a_request_warns_if_the_clocks_differ) {
+  struct counter final : observer {
+    void on_background_error(const error& /*problem*/) override { ++warnings; }
+    int warnings = 0;
+  };
+  (void)started();
+  const auto seen = std::make_shared<counter>();
+  zk = world.add_process().connect({.observer = seen}).value();
+  for (const auto step : {0min, 2min, -4min}) {
+    world.step_server_clock(0, step);
+    EXPECT_EQ(ask(&scheduled_job::async_resume), errc::ok);
+    EXPECT_EQ(std::exchange(seen->warnings, 0), step == 0min ? 0 : 1);
+  }
+}
+
 TEST_F(steered_job, a_pause_lets_a_run_finish_and_skips_its_firings) {
   auto run = started();
   EXPECT_EQ(ask(&scheduled_job::async_pause), errc::ok);

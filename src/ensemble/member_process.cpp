@@ -2,9 +2,11 @@
 #include <fmt/format.h>
 #include <signal.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
@@ -56,6 +58,12 @@ class folder_lock {
   detail::descriptor fd_;
 };
 
+/// Tells a directory from a copy of it, and survives a rename.
+ino_t inode_of(const fs::path& folder) {
+  struct stat found {};
+  return ::stat(folder.c_str(), &found) == 0 ? found.st_ino : 0;
+}
+
 bool is_running(pid_t pid, std::uint64_t start_time) {
   const auto facts = detail::read_process(pid);
   if (!facts || facts->start_time != start_time) return false;
@@ -95,14 +103,20 @@ std::vector<std::string> member_flags(const member_config& config) {
   const char* const variable = std::getenv("JVMFLAGS");
   std::istringstream words(variable == nullptr ? "" : variable);
   const std::chrono::milliseconds tick(std::strtol(config.value("tickTime").c_str(), nullptr, 10));
-  if (tick > 0ms && tick < shortest_untuned_tick && words.str().find("UseSerialGC") == std::string::npos) {
+  const std::vector<std::string> given(std::istream_iterator<std::string>(words), {});
+  const auto is_collector = [](const std::string& flag) {
+    return flag.starts_with("-XX:+Use") && flag.ends_with("GC");
+  };
+  const bool has_collector = std::any_of(given.begin(), given.end(), is_collector);
+  if (has_collector) flags.emplace_back("-XX:-UseSerialGC");  // Java refuses to start with two.
+  if (tick > 0ms && tick < shortest_untuned_tick) {
     // ZGC is experimental in Java 11, and Java 8 lacks it. The optimising compiler shortens the snapshot that a new
     // leader takes. Without the last flag, a busy disk can prolong a pause.
-    flags.insert(flags.end(),
-                 {"-XX:+IgnoreUnrecognizedVMOptions", "-XX:+UnlockExperimentalVMOptions", "-XX:-UseSerialGC",
-                  "-XX:+UseZGC", "-XX:TieredStopAtLevel=4", "-XX:+PerfDisableSharedMem"});
+    flags.insert(flags.end(), {"-XX:+IgnoreUnrecognizedVMOptions", "-XX:+UnlockExperimentalVMOptions",
+                               "-XX:TieredStopAtLevel=4", "-XX:+PerfDisableSharedMem"});
+    if (!has_collector) flags.insert(flags.end(), {"-XX:-UseSerialGC", "-XX:+UseZGC"});
   }
-  flags.insert(flags.end(), std::istream_iterator<std::string>(words), {});
+  flags.insert(flags.end(), given.begin(), given.end());
   return flags;
 }
 
@@ -113,6 +127,7 @@ std::optional<pid_t> ensemble_member::process() const {
   pid_t pid = 0;
   std::uint64_t started = 0;
   if (!(fields >> pid >> started) || pid <= 1) return std::nullopt;
+  if (ino_t owner = 0; fields >> owner && owner != inode_of(folder_)) return std::nullopt;
   return is_running(pid, started) ? std::optional(pid) : std::nullopt;
 }
 
@@ -126,7 +141,8 @@ result<void> ensemble_member::start(const apache_installation& with) const {
   // Whole or not at all: others may be reading it.
   const detail::atomic_file_options options{.suffix = ".new", .owner_only = false, .sync = detail::file_sync::none};
   if (facts) {
-    const auto failure = detail::replace_file(folder_ / "pid", fmt::format("{} {}\n", pid, facts->start_time), options);
+    const auto failure = detail::replace_file(
+        folder_ / "pid", fmt::format("{} {} {}\n", pid, facts->start_time, inode_of(folder_)), options);
     if (!failure) return {};
   }
   ::kill(pid, SIGKILL);

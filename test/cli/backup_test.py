@@ -3,6 +3,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import textwrap
 import unittest
@@ -36,7 +37,7 @@ class backup(local_ensemble):
 
     def test_clients_continue_with_larger_tokens_after_a_restore(self):
         self.init()
-        self.env |= {"ZKR_SERVERS": ",".join(f"127.0.0.1:{self.port + i}" for i in range(3)), "JVMFLAGS": "-Dzookeeper.forceSync=no"}
+        self.env |= {"ZKR_SERVERS": ",".join(f"127.0.0.1:{self.port + i}" for i in range(3)), "JVMFLAGS": "-Dzookeeper.forceSync=no -XX:+UseParallelGC"}
         self.assertEqual(self.ensemble("start").returncode, 0)
         self.work = self.folder / "work"
         self.work.touch()
@@ -46,6 +47,9 @@ class backup(local_ensemble):
         self.wait_for_token_above(0)
         self.succeeds("create", "/kept", "before the backup")
 
+        drill = self.folder / "drill"
+        shutil.copytree(self.folder / "member-1", drill / "member-1")
+        self.succeeds("ensemble", "stop", "--dir", str(drill))  # The original keeps running, which the backup checks.
         self.follow("Making a backup")
 
         # A new epoch has tokens that the backup's next epoch would repeat.

@@ -64,6 +64,17 @@ class files(local_ensemble):
         self.assertEqual(done.returncode, 1)
         self.assertIn("member-2/zoo.cfg", done.stderr)
 
+    def test_moved_or_copied_directory_does_not_start(self):
+        self.init()
+        for relocate in (shutil.copytree, shutil.move):
+            target = self.folder / relocate.__name__
+            target.mkdir()
+            for member in list(self.folder.glob("member-*")):
+                relocate(member, target / member.name)
+            self.addCleanup(self.zkr, "ensemble", "stop", "--dir", str(target))
+            self.fails(1, "was moved or copied", "ensemble", "start", "--dir", str(target))
+        self.assertEqual(list(self.folder.glob("member-*")), [])
+
     def test_reconfig_rejects_bad_input(self):
         for server in ("4", "x=a:1:2", "4=a", "4=a:1:2,server.5=b:1:2", "4=a:1:2\nversion", "4=a:1", "4=a:0:2", "4=a:1:0",
                        "4=a:1:70000", "4=a:1:2;70000", "4=a:1:2;b:0"):

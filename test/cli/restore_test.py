@@ -122,7 +122,7 @@ class one_log(restore_test):
         self.assertEqual(os.listdir(new), ["version-2"])
 
     def test_what_there_is_not(self):
-        self.refused("0x1000", "there is no transaction 0x1000; the last one is 0x")
+        self.refused("0x1000", "there is no transaction 0x1000; the last one before it is 0x")
         done = zkr("data", "restore", str(self.data), "--to", "1", "-o", str(self.data))
         self.assertEqual(done.returncode, 1)
         self.assertIn("already exists", done.stderr)
@@ -150,6 +150,14 @@ class several_snapshots(restore_test):
         self.refused(hex(oldest - 1), f"only go back to zxid {oldest:#x}")
         self.assertEqual(self.values(hex(oldest)), {"/a": str(oldest - self.first)})
         self.assertEqual(self.values(hex(oldest + 1)), {"/a": str(oldest + 1 - self.first)})
+
+    def test_a_time_that_only_a_snapshot_covers(self):
+        for log in self.data.glob("version-2/log.*"):
+            if number_of(log) > 1:
+                log.unlink()
+        newest = self.snapshots()[-1]
+        newest.rename(newest.with_name("snapshot.100000005"))
+        self.refused("2099-01-01T00:00:00Z", "the logs lack the transactions between")
 
     def test_a_snapshot_that_holds_parts_of_what_came_later(self):
         """As Apache makes them while clients go on: named by the first transaction that it may lack."""

@@ -12,7 +12,6 @@
 #include "cli/data/data_request.hpp"
 #include "cli/data/data_text.hpp"
 #include "cli/transfer/whole_trees.hpp"
-#include "server/storage/checksum.hpp"
 #include "server/storage/inspection.hpp"
 #include "server/storage/log_file.hpp"
 
@@ -96,13 +95,7 @@ int check(const folder_request& asked) {
     text += fmt::format("a server would load {} and {} transactions, up to {}: {} sessions, {} nodes\n",
                         name_of({0, start.snapshot}), start.transactions, hex(report->state.last_zxid()),
                         report->state.sessions().size(), report->state.nodes().size());
-    // The first half of that is what Apache's server says to itself when it starts.
-    if (!start.incomplete_until && start.digest && *start.digest != digest_of(report->state.nodes())) {
-      text +=
-          "the loaded tree does not match the digest in the log; either a snapshot or a transaction comes from another "
-          "data directory, or the server that wrote the log did not use UTF-8\n";
-    }
-    if (const std::string warning = start.fuzzy_warning(); !warning.empty()) text += warning + '\n';
+    if (const std::string warning = start.warning(); !warning.empty()) text += warning + '\n';
     for (const std::string& note : start.notes) text += fmt::format("it would report: {}\n", printable(note));
   }
   if (const int printed = print_raw(text); printed != exit_status::ok) return printed;

@@ -49,7 +49,7 @@ void looked_at::print_notes(const backend::recovered& loaded) {
   for (const std::string& note : loaded.notes) {
     print_message("data: a server would report: {}", printable(note));
   }
-  if (const std::string warning = loaded.fuzzy_warning(); !warning.empty()) {
+  if (const std::string warning = loaded.warning(); !warning.empty()) {
     print_message("data: warning: {}", warning);
   }
 }

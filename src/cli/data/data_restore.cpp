@@ -39,6 +39,18 @@ struct moment_search {
   }
 };
 
+/// A server that has caught up by a snapshot has not logged what it missed.
+/// @return a later zxid that shows such a gap after `last`.
+std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int64_t last,
+                                       std::optional<past_moment> next) {
+  const auto place_in_epoch = [](std::int64_t zxid) { return static_cast<std::uint32_t>(zxid); };
+  if (next && next->zxid > last + 1 && place_in_epoch(next->zxid) > 1) return next->zxid;
+  for (const auto& one : in.list_snapshots().value_or(std::vector<backend::data_file>())) {
+    if (one.zxid > last && (!next || one.zxid < next->zxid) && place_in_epoch(one.zxid) > 0) return one.zxid;
+  }
+  return std::nullopt;
+}
+
 /// @return the zxid, or unset: standard error says why.
 std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int64_t time_ms) {
   moment_search search{time_ms, {}, {}};
@@ -60,6 +72,13 @@ std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int
         "{} is damaged after {} ({}), the last readable transaction before the requested time; use --to {} to restore "
         "up to that transaction",
         printable(one.file.path), hex(search.found->zxid), utc(search.found->time_ms), hex(search.found->zxid)));
+    return std::nullopt;
+  }
+  if (const auto next = end_of_gap(in, search.found->zxid, search.first_later)) {
+    refuse_restore(
+        fmt::format("the logs lack the transactions between {0} ({1}) and {2}, so the state at the requested time is "
+                    "unknown; use another server's directory, or --to {0}",
+                    hex(search.found->zxid), utc(search.found->time_ms), hex(*next)));
     return std::nullopt;
   }
   return search.found->zxid;
@@ -133,7 +152,9 @@ int restore_folder(const folder_request& asked) {
   if (!zxid) zxid = find_moment(at.folder(), *time_ms);
   if (!zxid) return exit_status::failure;
   backend::database state;
-  if (const auto loaded = backend::load_moment(at.folder(), *zxid, state); !loaded) return complain(loaded.error());
+  const auto loaded = backend::load_moment(at.folder(), *zxid, state);
+  if (!loaded) return complain(loaded.error());
+  if (const auto warning = loaded->warning(); !warning.empty()) print_message("data: warning: {}", warning);
   if (const int status = write_restored(state, asked.output); status != exit_status::ok) return status;
   return print_after_change(
       fmt::format("{} has the state after transaction {}: {} sessions, {} nodes\n", printable(asked.output), hex(*zxid),

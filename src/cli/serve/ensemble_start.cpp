@@ -25,9 +25,21 @@ bool member_runs(const ensemble_member& one) { return one.process().has_value();
 bool votes_with_data(const ensemble_member& one) { return one.votes() && one.has_data(); }
 bool runs_with_data(const ensemble_member& one) { return votes_with_data(one) && member_runs(one); }
 
+/// `init` writes an absolute dataDir, which a moved or copied directory keeps.
+bool is_relocated(const std::filesystem::path& folder, const std::filesystem::path& data) {
+  std::error_code none;
+  const auto origin = data.parent_path();
+  return origin.filename() == folder.filename() && exists(folder / data.filename() / "myid", none) &&
+         !equivalent(origin, folder, none) && (!exists(data, none) || exists(origin / "zoo.cfg", none));
+}
+
 std::string problem_with_files_of(const ensemble_member& one) {
   const std::string problem = apache_problem_with_zoo_cfg(one.log().replace_filename("zoo.cfg"));
   const std::filesystem::path data = one.config().value("dataDir");
+  if (problem.empty() && is_relocated(one.directory(), data)) {
+    return fmt::format("{} was moved or copied, but its dataDir is still {}; correct the paths in each zoo.cfg",
+                       one.directory().string(), data.string());
+  }
   return problem.empty() && !data.empty() ? apache_problem_with_myid(data / "myid") : problem;
 }
 
@@ -89,7 +101,10 @@ class starter {
       const bool had_data = one.has_data();
       if (const auto written = one.restore(); !written) return complain(written.error());
       print_message("ensemble: recreated the {} of member {}{}", had_data ? "configuration" : "missing directory",
-                    one.number(), had_data ? "" : "; it will copy the data from the other servers");
+                    one.number(),
+                    had_data                      ? ""
+                    : count(votes_with_data) == 0 ? "; no voter on this host has any data"
+                                                  : "; it will copy the data from the other servers");
     }
     const turn when = turn_of(one, answers);
     if (when == turn::never) return exit_status::failure;

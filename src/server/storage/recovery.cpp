@@ -62,6 +62,8 @@ class loader {
       if (auto failed = check_skipped(); !failed) return std::move(failed).error();
       if (auto failed = check_name(); !failed) return std::move(failed).error();
       if (into_.last_zxid() >= report_.incomplete_until) report_.incomplete_until.reset();
+      report_.contradicts_digest =
+          !report_.incomplete_until && report_.digest && *report_.digest != digest_of(into_.nodes());
       const std::string open = node_without_acl(into_);
       if (open.empty()) return report_;
       error why(errc::io_error, "read", report_.snapshot,
@@ -303,7 +305,11 @@ std::string node_without_acl(const database& in) {
   return path;
 }
 
-std::string recovered::fuzzy_warning() const {
+std::string recovered::warning() const {
+  if (contradicts_digest) {
+    return "the loaded tree does not match the digest in the log; a log is missing, a file comes from another data "
+           "directory, or the server that wrote the log did not encode paths in UTF-8";
+  }
   if (!incomplete_until) return {};
   return fmt::format(
       "the snapshot holds parts of the transactions up to {:#x}, but the logs end earlier, so the state is not that of "

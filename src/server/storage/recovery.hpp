@@ -22,12 +22,13 @@ struct recovered {
   bool lacked_acls = false;        ///< The snapshot did, and the logs have them. Apache's 3.8 may not start on that.
   /// Of the tree, as the log has it behind the last transaction; unset where it has none.
   std::optional<std::uint64_t> digest;
+  bool contradicts_digest = false;  ///< The loaded tree has another digest.
   /// Set if the snapshot holds parts of the transactions up to this one, and the logs end earlier.
   std::optional<std::int64_t> incomplete_until;
   std::vector<std::string> notes;  ///< What an operator should know: snapshots skipped, torn ends.
 
-  /// Returns a warning if `incomplete_until` is set, and otherwise "".
-  [[nodiscard]] std::string fuzzy_warning() const;
+  /// Returns a warning if `incomplete_until` or `contradicts_digest` is set, and otherwise "".
+  [[nodiscard]] std::string warning() const;
 };
 
 /// Tells whether a server may be writing to a folder. It may be slow, so it is called only for a file that is unfinished.

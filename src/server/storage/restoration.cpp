@@ -32,9 +32,9 @@ std::optional<std::int64_t> earliest_moment(const data_folder& from, const std::
 
 }  // namespace
 
-result<void> load_moment(const data_folder& from, std::int64_t zxid, database& into) {
-  const auto loaded = load_exactly(from, zxid, into);
-  if (loaded && into.last_zxid() == zxid) return {};
+result<recovered> load_moment(const data_folder& from, std::int64_t zxid, database& into) {
+  auto loaded = load_exactly(from, zxid, into);
+  if (loaded && into.last_zxid() == zxid) return loaded;
   const auto snapshots = from.list_snapshots();
   if (!snapshots) return snapshots.error();
   const auto earliest = earliest_moment(from, *snapshots);
@@ -45,7 +45,7 @@ result<void> load_moment(const data_folder& from, std::int64_t zxid, database& i
   if (!loaded) return loaded.error();
   return error(errc::io_error, "restore", from.logs(),
                fmt::format("there is no transaction {:#x}", zxid) +
-                   (into.last_zxid() < zxid ? fmt::format("; the last one is {:#x}", into.last_zxid()) : ""));
+                   (into.last_zxid() < zxid ? fmt::format("; the last one before it is {:#x}", into.last_zxid()) : ""));
 }
 
 }  // namespace zkr::backend

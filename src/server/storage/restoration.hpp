@@ -4,6 +4,7 @@
 
 #include "server/state/database.hpp"
 #include "server/storage/data_folder.hpp"
+#include "server/storage/recovery.hpp"
 
 // The state of an earlier moment, from what a folder still holds of it.
 namespace zkr::backend {
@@ -12,6 +13,6 @@ namespace zkr::backend {
 ///
 /// @param zxid  one of the logs, or a snapshot's.
 /// @par Errors  io_error: snapshots and logs do not reach back so far, and from where on they do; or what is damaged.
-result<void> load_moment(const data_folder& from, std::int64_t zxid, database& into);
+result<recovered> load_moment(const data_folder& from, std::int64_t zxid, database& into);
 
 }  // namespace zkr::backend

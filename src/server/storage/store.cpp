@@ -38,7 +38,7 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   auto report = load(opened->folder_, into, repair);
   if (!report) return std::move(report).error();
   opened->report_ = *std::move(report);
-  if (opened->report_.incomplete_until) opened->report_.notes.push_back(opened->report_.fuzzy_warning());
+  if (auto warning = opened->report_.warning(); !warning.empty()) opened->report_.notes.push_back(std::move(warning));
   opened->report_.notes.insert(opened->report_.notes.end(), warnings->begin(), warnings->end());
   // A log alone says nothing: what it is to be applied to comes first.
   const bool saves = opened->report_.fresh || opened->report_.lacked_acls;

@@ -4,6 +4,7 @@
 #include "recipes/config_store/load_machine.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
+#include "zkrecipes/timer.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -31,7 +32,9 @@ config_follower::config_follower(operations client, config_store_options options
     : handlers_(std::move(client)),
       client_(zkr::detail::on_relay(handlers_)),
       options_(std::move(options)),
-      current_(std::make_shared<const config_view>()) {}
+      current_(std::make_shared<const config_view>()),
+      gate_(client_, [this] { fail_waiting(); }),
+      following_(gate_.handle()) {}
 
 std::optional<error> config_follower::why_refused() const {
   if (auto valid = check_path(options_.path); !valid) return std::move(valid).error();
@@ -50,12 +53,15 @@ void config_follower::begin() {
     if (std::exchange(begun_, true)) return;
   }
   if (options_.last_known_good.empty()) return;
-  run_handler(client_, [self = shared_from_this()] { self->read_file(); });
+  gate_.run([self = shared_from_this()] { self->read_file(); });
 }
 
 void config_follower::stop() noexcept {
   stop_.request_stop();
-  if (client_.session().state == session_state::closed) return;  // already over, or a forked child's copy
+  const auto ending = std::move(following_);
+}
+
+void config_follower::fail_waiting() {
   std::unique_lock lock(mutex_);
   auto unanswered = std::exchange(waiting_, {});
   lock.unlock();
@@ -140,14 +146,18 @@ void config_follower::load() {
     if (!from_servers_) show(shown_);  // as the file has it
     return;
   }
+  start_load(*wanted_);
+}
+
+void config_follower::start_load(const config_version& named) {
   loading_ = true;
   load_is_current_ = index_ && index_->state == freshness::fresh;
-  auto loaded = [self = shared_from_this(), which = *wanted_](result<config_content> content) mutable {
-    run_handler(self->client_, [self, which = std::move(which), content = std::move(content)]() mutable {
+  auto loaded = [self = shared_from_this(), which = named](result<config_content> content) mutable {
+    self->gate_.run([self, which = std::move(which), content = std::move(content)]() mutable {
       self->on_loaded(which, std::move(content));
     });
   };
-  load_generation(client_, options_.path, wanted_->entry, std::move(loaded), {.stop = stop_.get_token()});
+  load_generation(client_, options_.path, named.entry, std::move(loaded), {.stop = stop_.get_token()});
 }
 
 void config_follower::on_loaded(const config_version& which, result<config_content> content) {
@@ -160,8 +170,11 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   if (missed_loads_ == most_missed_loads) caught_up_ = false;
   if (still_wanted && !content) {
     if (content.error().code() == errc::no_node) return look_again(which);
-    refuse(which, content.error());
-  } else if (content && (still_wanted || load_is_current_) && !shown_.same_as(which.czxid, which.entry)) {
+    if (!refused_) refuse(which, content.error());
+    if (content.error().code() == errc::no_auth) retry_later(which);
+  } else if (content && (still_wanted || load_is_current_) &&
+             !(from_servers_ && shown_.same_as(which.czxid, which.entry))) {
+    if (still_wanted) refused_.reset();
     // Under steady publications, every generation has a successor by the time it is loaded.
     const auto good = check(*content);
     caught_up_ = caught_up_ || (good && load_is_current_);
@@ -175,6 +188,18 @@ void config_follower::on_loaded(const config_version& which, result<config_conte
   }
   if (!still_wanted) load();
   publish();
+}
+
+/// No event reports that an ACL has changed.
+void config_follower::retry_later(const config_version& which) {
+  auto due = [self = shared_from_this(), which](const result<void>& waited) {
+    if (!waited) return;
+    self->gate_.run([self, which] {
+      if (self->refused_ && !self->loading_ && self->wanted_ && self->wanted_->same_as(which.czxid, which.entry))
+        self->start_load(which);
+    });
+  };
+  zkr::detail::start_wait(client_, std::chrono::seconds(10), std::move(due), {.stop = stop_.get_token()});
 }
 
 /// Its parts are gone: either it is history by now, which the index's cache will report, or somebody has removed them.

@@ -34,7 +34,7 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
     const std::scoped_lock lock(mutex_);
     return begun_;
   }
-  /// Ends the following; waits for nothing.
+  /// Ends the following, and waits for a validator that the following has called on another thread.
   void stop() noexcept;
   [[nodiscard]] subscription observe(unique_function<void(const config_view&)> handler);
   /// Calls `done` as soon as the servers' configuration, or why there is none, is known.
@@ -58,7 +58,10 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   void take_index(const node& index);
   void take(const config_version& named);
   void confirm(const config_version& older);
+  void fail_waiting();
   void load();
+  void start_load(const config_version& named);
+  void retry_later(const config_version& which);
   void on_loaded(const config_version& which, result<config_content> content);
   void look_again(const config_version& which);
   void refuse(const config_version& which, const error& why);
@@ -92,6 +95,9 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   bool known_ = false;
   std::vector<handler<void>> waiting_;
   std::vector<std::weak_ptr<observer>> observers_;
+
+  const report_gate gate_;  // for the steps that call the validator
+  subscription following_;  // of gate_
 };
 
 /// Loads a generation's content. `done` on the client's inner strand.

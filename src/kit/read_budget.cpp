@@ -16,9 +16,7 @@ std::size_t allowance_for_surprise(std::size_t samples) noexcept { return read_b
 
 }  // namespace
 
-bool read_budget::admit(std::string_view path) {
-  const auto depth = depth_of_path(path);
-  if (by_depth_.size() <= depth) by_depth_.resize(depth + 1);
+read_budget::group& read_budget::siblings_of(std::string_view path) {
   auto parent = by_parent_.find(parent_path(path));
   if (parent == by_parent_.end()) {
     if (by_parent_.size() >= most_parents) {
@@ -26,7 +24,13 @@ bool read_budget::admit(std::string_view path) {
     }
     parent = by_parent_.emplace(parent_path(path), group{}).first;
   }
-  auto& siblings = parent->second;
+  return parent->second;
+}
+
+bool read_budget::admit(std::string_view path) {
+  const auto depth = depth_of_path(path);
+  if (by_depth_.size() <= depth) by_depth_.resize(depth + 1);
+  auto& siblings = siblings_of(path);
   const auto typical = [](const group& level) {
     return level.bytes / std::max<std::size_t>(level.samples, 1) + allowance_for_surprise(level.samples);
   };

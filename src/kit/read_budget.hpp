@@ -28,6 +28,9 @@ class read_budget {
   ///
   /// @return False if the read does not fit.
   [[nodiscard]] bool admit(std::string_view path);
+  /// Records that a znode has just been written. This makes room for its read as long as no sibling is known to be large,
+  /// because a reader that waited for samples from every new directory could not keep up with the writers.
+  void note_write(std::string_view path) { ++siblings_of(path).samples; }
   /// Starts counting from zero, for reads that cannot wait for the earlier ones and go in a request of their own.
   void overdraw() noexcept;
   /// Records the reply to a read that was admitted. `bytes` is the size of the data, or empty if the read failed.
@@ -43,6 +46,8 @@ class read_budget {
     std::size_t in_flight = 0;
   };
   static constexpr std::size_t most_parents = 1024;
+
+  group& siblings_of(std::string_view path);
 
   std::map<std::string, group, std::less<>> by_parent_;
   std::vector<group> by_depth_;

@@ -37,6 +37,8 @@ class read_queue {
   void settle(const batch& sent, const result<std::vector<result<node>>>& answers);
   /// Puts a settled batch back at the front.
   void put_back(batch sent);
+  /// See read_budget::note_write().
+  void note_write(std::string_view path) { budget_.note_write(path); }
   /// Forgets the sizes of znodes, because they may have changed unnoticed.
   void forget_sizes() noexcept { budget_.forget_sizes(); }
 

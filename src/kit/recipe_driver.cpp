@@ -381,7 +381,10 @@ class machine_driver final : public driver,
     auto told = [self = weak_from_this(), which, generation = generation_](const watch_event& event) {
       const auto one = self.lock();
       if (!one || one->over_ || one->generation_ != generation) return;
-      if (event.type != watch_event_type::closed) return one->feed(watch_fired{which, event.type, event.path});
+      if (event.type != watch_event_type::closed) {
+        one->reading().waiting.note_write(event.path);
+        return one->feed(watch_fired{which, event.type, event.path});
+      }
       const error why(errc::unsupported, "watch_tree", event.path, "the server's events do not name the changed znode");
       one->feed(reply{which, why}, "exists");
     };

@@ -8,6 +8,7 @@ import os
 import random
 import shutil
 import struct
+import subprocess
 import sys
 import tempfile
 import threading
@@ -17,7 +18,7 @@ from pathlib import Path
 from apache import INSTALLED, WANTED, apache_server
 from durable import EVERYBODY, acl, connection, durable_server, missing, string, write_until_the_end
 from node_requests import DELETE, SET_ACL, SET_DATA, create, everything, multi
-from tool import wait_until
+from tool import TOOL, wait_until
 
 if not WANTED or not INSTALLED:
     print("skipped: only with scripts/test --apache, and where Apache ZooKeeper is")
@@ -25,6 +26,7 @@ if not WANTED or not INSTALLED:
 
 FOLDERS = int(os.environ.get("ZKR_TEST_FOLDERS", "2"))
 CLOSE_SESSION = -11
+EXISTS = 3
 LARGE = 4_000_000
 SETTINGS = ["jute.maxbuffer=8000000"]
 QUOTA = "/zookeeper/quota/busy"
@@ -120,6 +122,9 @@ class loaded_folders(unittest.TestCase):
         """All that it serves; and no transaction led to another tree than its log says."""
         session = connection(server.address)
         found = everything(session)
+        unlisted = [path for number in range(41) if (path := f"/busy/{number}/below") not in found]
+        if any(code == 0 for code, _ in session.call_all([(EXISTS, string(path) + b"\0") for path in unlisted])):
+            raise RuntimeError("a znode is missing from its parent")
         session.call_all([(CLOSE_SESSION, b"")])
         return found
 
@@ -132,13 +137,13 @@ class loaded_folders(unittest.TestCase):
 
     def served_by_its_author(self, folder):
         """None: Apache's 3.8 cannot read all snapshots that it wrote while access lists changed, nor a log that it had only just
-        created."""
+        created. 3.9.6 can leave a child out of a znode that was recreated during a snapshot."""
         try:
             return self.served_by_apache(folder)
         except RuntimeError as refused:
-            if "Failed to fetch acls" not in str(refused) and "FileHeader.deserialize" not in str(refused):
+            if not any(known in str(refused) for known in ("Failed to fetch acls", "FileHeader.deserialize", "missing from its parent")):
                 raise
-            print("Apache does not start on its own folder", flush=True)
+            print("Apache cannot load its own folder", flush=True)
             return None
 
     def move(self, seed):
@@ -146,6 +151,8 @@ class loaded_folders(unittest.TestCase):
             written = folder_under_load(folder, seed)
             shutil.copytree(Path(folder, "version-2"), Path(copy, "version-2"))
             apaches = self.served_by_its_author(copy)
+            checked = subprocess.run([TOOL, "data", "check", folder], capture_output=True, text=True, check=False).stdout
+            self.assertNotIn("does not match the digest", checked, f"seed {seed}")
             ours = durable_server(folder, "--snap-count", "100")
             self.addCleanup(ours.process.end)
             served = self.served(ours)

@@ -171,6 +171,21 @@ class several_snapshots(restore_test):
         self.assertEqual(self.values(hex(until)), {"/a": str(until - self.first)})
 
 
+class fuzzy_snapshot(restore_test):
+    def test_every_start_of_the_replay_gives_the_same_tree(self):
+        """A snapshot of Apache can hold a recreated znode, with its children, while the log still changes the former znode."""
+        server = self.serve(self.data)
+        for line in ("create -p /a/b/c", "set /a old", "create /a/d", "rm -r /a", "create /a new", "create -p /a/e/f"):
+            subprocess.run([*zkr_at(server), *line.split()], capture_output=True, check=True)
+        server.kill()
+        expected = zkr("data", "dump", str(self.data), "--data").stdout
+        last = self.log()[-1]["zxid"]
+        snapshot, = self.restore(hex(last))[0].glob("version-2/snapshot.*")
+        for start in range(1, last):
+            snapshot = snapshot.rename(self.data / f"version-2/snapshot.{start:x}")
+            self.assertEqual(zkr("data", "dump", str(self.data), "--data").stdout, expected, start)
+
+
 def number_of(path):
     return int(path.name.split(".")[1], 16)
 

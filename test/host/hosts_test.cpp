@@ -14,6 +14,7 @@
 #include "zkrecipes/asio.hpp"
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/pollable_executor.hpp"
+#include "zkrecipes/recipes/config_store.hpp"
 #include "zkrecipes/server.hpp"
 
 // Crosses every public object with every host, order of destruction, state of the server and transport.
@@ -158,5 +159,36 @@ INSTANTIATE_TEST_SUITE_P(all, hosts,
                                             ::testing::Values(ends_first::objects, ends_first::client),
                                             ::testing::Values(server_state::healthy, server_state::silent),
                                             ::testing::ValuesIn(client_transports())));
+
+TEST(early_shutdown, completes_the_first_call_of_every_object_after_any_turn_of_the_loop) {
+  const auto zookeeper = server::start({}).value();
+  for (int turns = 5; turns >= 0; --turns) {
+    for (const auto order : {ends_first::objects, ends_first::client}) {
+      const auto loop = pollable_executor::create().value();
+      std::list<guest> guests;
+      auto zk = client::connect({.hosts = zookeeper.connect_string(), .callback_executor = loop.get()}).value();
+      ASSERT_TRUE(config_store(zk, {.path = "/published"}).replace({{"key", "value"}}));
+      config_store store(zk, {.path = "/published"});
+      int store_completions = 0;
+      store.async_start([&](const auto&) { ++store_completions; });
+      for (const auto& of : public_objects()) {
+        auto& one = guests.emplace_back();
+        one.name = of.name;
+        one.object = of.make(zk, 1);
+        one.pending = 1;
+        one.object.start([&one](const auto&) { --one.pending; });
+      }
+      for (int turn = 0; zk.exists("/") && turn < turns; ++turn) loop->run_pending();
+
+      if (order == ends_first::client) zk.close();
+      for (auto& one : guests) one.object = {};
+      store = config_store(zk, {.path = "/published"});
+      zk = {};
+      loop->run_pending();
+      EXPECT_EQ(store_completions, 1) << turns;
+      for (const auto& one : guests) EXPECT_EQ(one.pending, 0) << one.name << " after " << turns << " turns";
+    }
+  }
+}
 
 }  // namespace zkr::testing::hosts_test

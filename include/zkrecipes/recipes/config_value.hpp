@@ -110,14 +110,20 @@ class config_state {
   }
 
   void await(handler<void> done) {
-    {
-      const std::scoped_lock lock(mutex_);
-      if (!loaded_) {
-        waiting_.push_back(std::move(done));
-        return;
-      }
-    }
-    done(verdict());
+    std::unique_lock lock(mutex_);
+    if (!loaded_ && !stopped_) return waiting_.push_back(std::move(done));
+    const bool loaded = loaded_;
+    lock.unlock();
+    done(loaded ? verdict() : error(errc::closed, "config_value", path_));
+  }
+
+  /// Fails the present and future calls of await() that no snapshot will answer.
+  void stop() {
+    std::unique_lock lock(mutex_);
+    stopped_ = true;
+    auto unanswered = std::exchange(waiting_, {});
+    lock.unlock();
+    for (auto& done : unanswered) await(std::move(done));
   }
 
  private:
@@ -175,7 +181,8 @@ class config_state {
   std::optional<error> refused_;  // The parser's error for node_.
 
   std::mutex mutex_;
-  bool loaded_ = false;  // mutex_ guards this member and the next.
+  bool loaded_ = false;  // mutex_ guards this member and those below.
+  bool stopped_ = false;
   std::vector<handler<void>> waiting_;
 };
 
@@ -199,6 +206,7 @@ class config_value {
         state_(std::make_shared<detail::config_state<T>>(std::move(client), std::move(options))) {
     if (state_->has_parser()) {
       watching_ = cache_.observe([state = state_](const node_snapshot& now) { state->arrive(now); });
+      stopping_ = recipes::report_gate(state_->client(), [state = state_] { state->stop(); }).handle();
     }
   }
 
@@ -302,6 +310,7 @@ class config_value {
 
   node_cache cache_;
   std::shared_ptr<detail::config_state<T>> state_;
+  subscription stopping_;  // Stops state_ when this object is destroyed or assigned to.
   subscription watching_;
 };
 

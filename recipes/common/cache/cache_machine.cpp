@@ -236,7 +236,9 @@ void cache_machine::ask(question next, actions& out) {
   const bool needs_watch = watch_by_ == cache_watch::one_shots || (next.what == kind::list && needs_member_watch());
   next.watch = needs_watch && (next.watch || !watches_by(next.what).contains(next.path));
   switch (next.what) {
-    case kind::read: out.emplace_back(request{which, read_node{next.path, next.watch}}); break;
+    case kind::read:  // The samples are spread over each directory, so a missing znode counts like a small one.
+      out.emplace_back(request{which, read_node{.path = next.path, .watch = next.watch, .is_small = true}});
+      break;
     case kind::list: out.emplace_back(request{which, list_children{next.path, next.watch}}); break;
     case kind::exists:
     case kind::bare: out.emplace_back(request{which, check_exists{next.path, next.watch}}); break;
@@ -253,6 +255,7 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   display_.replied();
   waves_.answered(cause_ = asked.wave);
   if (asked.ends_batch) --batches_;
+  if (asked.what == kind::read && (answer.value || answer.value.error().code() == errc::no_node)) ++reads_;
   if (asked.what == kind::list && is_root(asked.path)) --root_lists_;
   const bool asks_whether = asked.what == kind::exists || asked.what == kind::bare;
   const bool leaves_watch = answer.value || (asks_whether && answer.value.error().code() == errc::no_node);
@@ -282,7 +285,6 @@ void cache_machine::on_failure(const question& asked, const error& why, actions&
 }
 
 void cache_machine::on_read(const question& asked, const node& now, actions& out) {
-  ++reads_;
   largest_read_ = std::max(largest_read_, now.data.size());
   const auto* const before = known_.find(asked.path);
   const bool same = before != nullptr && before->node->stat.czxid == now.stat.czxid;

@@ -135,7 +135,13 @@ class database::applier {
     if (parent == nullptr) return errc::no_node;
     if (into_.removal_sets_pzxid_) parent->pzxid = std::max(parent->pzxid, header_.zxid);
     node* found = into_.nodes_.find(path);
-    if (found == nullptr || found->first_child != nullptr || is_builtin(found->path)) return errc::no_node;
+    if (found == nullptr || is_builtin(found->path)) return errc::no_node;
+    // It has children only if Apache's snapshot holds a later znode of this name. The log creates them all again.
+    while (found->first_child != nullptr) {
+      const node* leaf = found;
+      while (leaf->first_child != nullptr) leaf = leaf->first_child;
+      remove(std::string(leaf->path));
+    }
 
     // The path and the list must outlive the node: watchers are told by them.
     const std::string removed_path(found->path);

@@ -135,6 +135,50 @@ TEST_F(read_batching, small_znodes_still_fill_the_window) {
   EXPECT_LE(arrived->size(), 1280 / 64 + 4) << "round trips";
 }
 
+TEST_F(read_batching, a_directory_that_is_emptied_during_the_load_does_not_stall_it) {
+  fill("/t", 1000, [](std::size_t) { return 10; });
+  const auto began = world.now();
+  driver::run(reader, std::make_unique<metered_cache>(world, view, arrived, cache_watch::whole_tree),
+              std::make_shared<no_listener>());
+  world.run_for(1ms);
+  for (std::size_t i = 0; i < 1000; ++i) writer.async_remove(child("/t", i), any_version, {});
+  ASSERT_TRUE(world.run_until([&] { return view->settled; }));
+  EXPECT_LE((world.now() - began) / 2ms, 20) << "round trips";
+}
+
+/// The parameters are the kind of watch, the children of each new znode, and its lifetime in eighths of a round trip.
+struct churn : read_batching, ::testing::WithParamInterface<std::tuple<cache_watch, std::size_t, std::size_t>> {};
+
+TEST_P(churn, does_not_delay_other_changes) {
+  const auto [watch, children, lifetime] = GetParam();
+  writer.async_create("/t", {}, {}, {});
+  writer.async_create("/t/q", {}, {}, {});
+  world.run_for(10ms);
+  load(watch);
+  const std::size_t spacing = children == 0 ? 1 : 4;
+  for (std::size_t step = 1; step < 800; ++step) {
+    transaction writes;
+    if (step % spacing == 0) {
+      const auto path = child("/t/q", step);
+      writes.create(path, "x");
+      for (std::size_t i = 0; i < children; ++i) writes.create(child(path, i), "x");
+    }
+    if (step > lifetime && (step - lifetime) % spacing == 0) {
+      const auto path = child("/t/q", step - lifetime);
+      for (std::size_t i = 0; i < children; ++i) writes.remove(child(path, i));
+      writes.remove(path);
+    }
+    writes.set("/t", std::to_string(step));
+    writer.async_commit(std::move(writes), {});
+    world.run_for(250us);
+  }
+  EXPECT_LE((800 - std::stoi("0" + view->shown.root->node->data)) / 8, 8) << "round trips";
+}
+
+INSTANTIATE_TEST_SUITE_P(read_batching, churn,
+                         ::testing::Combine(::testing::Values(cache_watch::whole_tree, cache_watch::one_shots),
+                                            ::testing::Values(0U, 1U, 10U), ::testing::Values(1U, 12U, 1000U)));
+
 TEST_F(read_batching, missing_znodes_say_nothing_about_sizes_unless_the_recipe_limits_them) {
   for (const bool is_small : {false, true}) {
     read_queue reads;

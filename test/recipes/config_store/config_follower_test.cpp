@@ -1,6 +1,7 @@
 #include "recipes/config_store/config_follower.hpp"
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include "zkrecipes/recipes/config_store.hpp"
 #include "zkrecipes/testing/simulation.hpp"
@@ -63,6 +64,35 @@ TEST_F(ConfigFollower, says_nothing_of_missing_pieces_where_the_index_has_moved_
   world.run_for(1s);
   EXPECT_EQ(follower->current()->generation, 2U);
   EXPECT_EQ(problems, std::vector<std::string>());
+}
+
+TEST_F(ConfigFollower, loads_a_generation_once_its_parts_are_readable) {
+  const auto index = publish("1", 1);
+  const auto allow = [this](std::int32_t rights) {
+    for (const auto& path : world.nodes("/s/data-"))
+      zk.async_set_acl(path, {{rights, "world", "anyone"}}, any_version, {});
+  };
+  allow(perms::admin);
+  report(index);
+  world.run_for(35s);
+  EXPECT_EQ(problems.size(), 1U);
+  allow(perms::read);
+  world.run_for(11s);
+  EXPECT_EQ(follower->current()->generation, 1U);
+  EXPECT_FALSE(follower->current()->problem);
+}
+
+TEST_F(ConfigFollower, becomes_fresh_if_it_reads_its_file_during_the_load) {
+  const auto index = publish("1", 1);
+  const auto file = ::testing::TempDir() + "zkr-follower-" + std::to_string(::getpid());
+  for (int start = 0; start < 2; ++start) {
+    follower = std::make_shared<config_follower>(zk, config_store_options{.path = "/s", .last_known_good = file});
+    report(index);
+    follower->begin();
+    world.run_for(1s);
+    EXPECT_EQ(follower->current()->state, freshness::fresh);
+  }
+  ::unlink(file.c_str());
 }
 
 TEST_F(ConfigFollower, says_so_where_somebody_has_removed_the_pieces) {

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 #include <mutex>
+#include <semaphore>
 #include <thread>
 
 #include "conformance/any_server.hpp"
@@ -61,6 +62,24 @@ struct ConfigStores : ::testing::Test {
     return all;
   }
 };
+
+TEST_F(ConfigStores, the_destructor_waits_for_the_validator) {
+  ASSERT_TRUE(store(one).replace({{"k", "1"}}));
+  std::atomic<bool> is_validating = false;
+  std::binary_semaphore destroyed{0};
+  const auto validate = [&](const config_content&) -> result<void> {
+    is_validating = true;
+    EXPECT_FALSE(destroyed.try_acquire_for(200ms));
+    return {};
+  };
+  {
+    config_store reader(two, {.path = path, .validate = validate});
+    reader.async_start({});
+    EXPECT_TRUE(eventually([&] { return is_validating.load(); }));
+  }
+  destroyed.release();
+  two = {};
+}
 
 TEST_F(ConfigStores, generations_follow_each_other_and_readers_follow_them) {
   auto writing = store(one);

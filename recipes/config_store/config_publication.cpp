@@ -30,8 +30,10 @@ std::vector<std::string> cut(const std::string& text, std::size_t size) {
 void config_publication::run(call_options wait) {
   if (!wait.timeout) wait.timeout = default_timeout;
   timeout_ = *wait.timeout;
-  auto finished = [self = shared_from_this()](const result<void>& why) {
-    run_handler(self->of_->client(), [self, why] { self->finish(why); });
+  // Only the pending step owns the publication, so an executor that discards the step frees both.
+  auto finished = [weak = weak_from_this()](const result<void>& why) {
+    if (const auto self = weak.lock(); self && !why)
+      run_handler(self->of_->client(), [self, why] { self->finish(why); });
   };
   limit(of_->client(), "config_store", std::move(finished), wait, [self = shared_from_this()](handler<void> ended) {
     run_handler(self->of_->client(), [self, ended = std::move(ended)]() mutable {
@@ -194,6 +196,7 @@ void config_publication::end(result<config_published> how) {
   outcome_.emplace(std::move(how));
   if (gave_up_) return finish({});
   if (auto ended = std::exchange(ended_, nullptr)) ended({});
+  run_handler(of_->client(), [self = shared_from_this()] { self->finish({}); });
 }
 
 void config_publication::finish(const result<void>& why) {

@@ -32,7 +32,8 @@ bool read_budget::admit(std::string_view path) {
   if (by_depth_.size() <= depth) by_depth_.resize(depth + 1);
   auto& siblings = siblings_of(path);
   const auto typical = [](const group& level) {
-    return level.bytes / std::max<std::size_t>(level.samples, 1) + allowance_for_surprise(level.samples);
+    const auto mean = level.bytes / std::max<std::size_t>(level.samples, 1);
+    return std::max(mean, level.recent) + allowance_for_surprise(level.samples);
   };
   std::size_t others = 0;
   for (const auto& level : by_depth_) others += level.in_flight * typical(level);
@@ -42,6 +43,12 @@ bool read_budget::admit(std::string_view path) {
   ++siblings.in_flight;
   ++by_depth_[depth].in_flight;
   return true;
+}
+
+void read_budget::note_write(std::string_view path) {
+  auto& siblings = siblings_of(path);
+  ++siblings.samples;
+  siblings.bytes -= siblings.bytes / 32;
 }
 
 void read_budget::overdraw() noexcept {
@@ -55,8 +62,12 @@ void read_budget::settle(std::string_view path, std::optional<std::size_t> bytes
     if (bytes) ++in.samples;
   };
   if (const auto depth = depth_of_path(path); depth < by_depth_.size()) {
-    count(by_depth_[depth]);
-    if (bytes) by_depth_[depth].bytes += *bytes;
+    auto& level = by_depth_[depth];
+    count(level);
+    if (bytes) {
+      level.bytes += *bytes;
+      level.recent = std::max(*bytes, level.recent - level.recent / 4);
+    }
   }
   if (const auto parent = by_parent_.find(parent_path(path)); parent != by_parent_.end()) {
     count(parent->second);

@@ -28,9 +28,9 @@ class read_budget {
   ///
   /// @return False if the read does not fit.
   [[nodiscard]] bool admit(std::string_view path);
-  /// Records that a znode has just been written. This makes room for its read as long as no sibling is known to be large,
-  /// because a reader that waited for samples from every new directory could not keep up with the writers.
-  void note_write(std::string_view path) { ++siblings_of(path).samples; }
+  /// Records that a znode has just been written. This makes room for its read, and slowly forgets the largest sibling.
+  /// Otherwise a reader could not keep up with the writers in a new directory, or in one that has once had a large znode.
+  void note_write(std::string_view path);
   /// Starts counting from zero, for reads that cannot wait for the earlier ones and go in a request of their own.
   void overdraw() noexcept;
   /// Records the reply to a read that was admitted. `bytes` is the size of the data, or empty if the read failed.
@@ -42,7 +42,8 @@ class read_budget {
   /// Znodes that are expected to have similar sizes.
   struct group {
     std::size_t samples = 0;
-    std::size_t bytes = 0;  ///< The largest sample among siblings, or the sum of the samples at a depth.
+    std::size_t bytes = 0;   ///< The largest sample among siblings, or the sum of the samples at a depth.
+    std::size_t recent = 0;  ///< At a depth: the largest sample, less a quarter for each later one.
     std::size_t in_flight = 0;
   };
   static constexpr std::size_t most_parents = 1024;

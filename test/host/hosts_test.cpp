@@ -191,4 +191,17 @@ TEST(early_shutdown, completes_the_first_call_of_every_object_after_any_turn_of_
   }
 }
 
+TEST(early_shutdown, frees_a_publication_whose_executor_is_discarded) {
+  const auto zookeeper = server::start({}).value();
+  const auto captured = std::make_shared<int>();
+  for (int turns = 0; turns < 5; ++turns) {
+    const auto loop = pollable_executor::create().value();
+    auto zk = client::connect({.hosts = zookeeper.connect_string(), .callback_executor = loop.get()}).value();
+    config_store store(zk, {.path = "/published"});
+    store.async_replace({{"key", "value"}}, {}, [captured](const auto&) {}, {.timeout = 1h});
+    for (int turn = 0; zk.exists("/") && turn < turns; ++turn) loop->run_pending();
+  }
+  EXPECT_TRUE(eventually([&] { return captured.use_count() == 1; }));
+}
+
 }  // namespace zkr::testing::hosts_test

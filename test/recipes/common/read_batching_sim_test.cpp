@@ -146,15 +146,18 @@ TEST_F(read_batching, a_directory_that_is_emptied_during_the_load_does_not_stall
   EXPECT_LE((world.now() - began) / 2ms, 20) << "round trips";
 }
 
-/// The parameters are the kind of watch, the children of each new znode, and its lifetime in eighths of a round trip.
-struct churn : read_batching, ::testing::WithParamInterface<std::tuple<cache_watch, std::size_t, std::size_t>> {};
+/// The parameters are the kind of watch, the children of each new znode, its lifetime in eighths of a round trip,
+/// and whether it has a large sibling.
+struct churn : read_batching, ::testing::WithParamInterface<std::tuple<cache_watch, std::size_t, std::size_t, bool>> {};
 
 TEST_P(churn, does_not_delay_other_changes) {
-  const auto [watch, children, lifetime] = GetParam();
+  const auto [watch, children, lifetime, has_large_znode] = GetParam();
   writer.async_create("/t", {}, {}, {});
   writer.async_create("/t/q", {}, {}, {});
   world.run_for(10ms);
   load(watch);
+  if (has_large_znode) writer.async_create("/t/q/large", std::string(2 * large, 'x'), {}, {});
+  world.run_for(10ms);
   const std::size_t spacing = children == 0 ? 1 : 4;
   for (std::size_t step = 1; step < 800; ++step) {
     transaction writes;
@@ -177,7 +180,19 @@ TEST_P(churn, does_not_delay_other_changes) {
 
 INSTANTIATE_TEST_SUITE_P(read_batching, churn,
                          ::testing::Combine(::testing::Values(cache_watch::whole_tree, cache_watch::one_shots),
-                                            ::testing::Values(0U, 1U, 10U), ::testing::Values(1U, 12U, 1000U)));
+                                            ::testing::Values(0U, 1U, 10U), ::testing::Values(1U, 12U, 1000U),
+                                            ::testing::Bool()));
+
+TEST_F(read_batching, many_small_znodes_do_not_hide_large_ones_that_follow_at_their_depth) {
+  read_budget budget;
+  for (std::size_t i = 0; i <= 1000; ++i) {
+    ASSERT_TRUE(budget.admit(child("/t/a", i)));
+    budget.settle(child("/t/a", i), i < 1000 ? 10 : large);
+  }
+  std::size_t admitted = 0;
+  while (budget.admit(child("/t", admitted) + "/x")) ++admitted;
+  EXPECT_LE(admitted * large, 4 * mebibyte);
+}
 
 TEST_F(read_batching, missing_znodes_say_nothing_about_sizes_unless_the_recipe_limits_them) {
   for (const bool is_small : {false, true}) {

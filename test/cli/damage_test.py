@@ -215,8 +215,8 @@ class tools(folder_test):
         """Of two sound folders the snapshot of one and the log of the other: only digests tell. Apache warns of it, too."""
         apaches = self.top / "apaches"
         apaches.mkdir()
-        server = apache_server(apaches)
-        connection(server.address).call_all([create(f"/node-{i}") for i in range(NODES)])
+        server = apache_server(apaches, "file.encoding=US-ASCII")
+        connection(server.address).call_all([*(create(f"/node-{i}") for i in range(NODES)), create("/\u00fc\u20ac")])
         server.process.kill()
         self.assertNotIn("digest", self.checked(apaches))
         ours = self.written("--snap-count", "4", snapshots=2)  # the first is of the empty tree

@@ -152,12 +152,18 @@ class several_snapshots(restore_test):
         self.assertEqual(self.values(hex(oldest + 1)), {"/a": str(oldest + 1 - self.first)})
 
     def test_a_time_that_only_a_snapshot_covers(self):
+        late = "2099-01-01T00:00:00Z"
+        newest, = self.restore(late)[0].glob("version-2/snapshot.*")
+        for older in self.snapshots()[1:]:
+            older.unlink()
+        newest = newest.rename(self.data / "version-2/snapshot.100000000")
+        self.assertEqual(self.values(late), {"/a": "99"})
         for log in self.data.glob("version-2/log.*"):
             if number_of(log) > 1:
                 log.unlink()
-        newest = self.snapshots()[-1]
+        self.refused(late, "the logs lack the transactions between")
         newest.rename(newest.with_name("snapshot.100000005"))
-        self.refused("2099-01-01T00:00:00Z", "the logs lack the transactions between")
+        self.refused(late, "the logs lack the transactions between")
 
     def test_a_snapshot_that_holds_parts_of_what_came_later(self):
         """As Apache makes them while clients go on: named by the first transaction that it may lack."""

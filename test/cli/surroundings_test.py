@@ -175,11 +175,12 @@ class terminals(tool_test):
         one.exits_with(0 if one.command.name in ("shard", "watch") else -signal.SIGINT)
         one.has_run_once_at_no_cost()
 
-    @for_each_command()
-    def test_ctrl_c_during_the_wait_stops_a_script_that_relies_on_the_command(self, one):
+    @for_each_command("", f"{ZKR} lock --shared /outer --")
+    def test_ctrl_c_during_the_wait_stops_a_script_that_relies_on_the_command(self, one, outer):
         with socket.socket() as unused:
             unused.bind(("127.0.0.1", 0))
-            one.start_on_terminal(SLEEPS, line="{}; exit $?", options=["--servers", f"127.0.0.1:{unused.getsockname()[1]}", "--timeout", "10m"])
+            one.start_on_terminal(SLEEPS, line=outer + " {}; exit $?",
+                                  options=["--servers", f"127.0.0.1:{unused.getsockname()[1]}", "--timeout", "10m"])
             one.says("still waiting")
             os.write(one.screen, b"\x03")
             one.exits_with(0 if one.command.repeats else -signal.SIGINT)

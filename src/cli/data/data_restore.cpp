@@ -39,6 +39,16 @@ struct moment_search {
   }
 };
 
+bool has_changes_after(const backend::data_folder& in, const backend::data_file& snapshot, std::int64_t last) {
+  backend::database state;
+  if (!backend::load_snapshot_file(in, snapshot, state)) return false;
+  const auto is_between = [&](std::int64_t zxid) { return zxid > last && zxid < snapshot.zxid; };
+  bool found = false;
+  walk(state.nodes(),
+       [&](const backend::node& one) { found = found || is_between(one.mzxid) || is_between(one.pzxid); });
+  return found;
+}
+
 /// A server that has caught up by a snapshot has not logged what it missed.
 /// @return a later zxid that shows such a gap after `last`.
 std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int64_t last,
@@ -46,7 +56,9 @@ std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int6
   const auto place_in_epoch = [](std::int64_t zxid) { return static_cast<std::uint32_t>(zxid); };
   if (next && next->zxid > last + 1 && place_in_epoch(next->zxid) > 1) return next->zxid;
   for (const auto& one : in.list_snapshots().value_or(std::vector<backend::data_file>())) {
-    if (one.zxid > last && (!next || one.zxid < next->zxid) && place_in_epoch(one.zxid) > 0) return one.zxid;
+    if (one.zxid <= last || (next && one.zxid >= next->zxid)) continue;
+    // Any election can leave a snapshot at the start of its epoch, so only the content tells.
+    if (place_in_epoch(one.zxid) > 0 || has_changes_after(in, one, last)) return one.zxid;
   }
   return std::nullopt;
 }

@@ -328,7 +328,7 @@ void holder_loop::on_command_end(const command_end& end) {
     if (fault) print_message("{}; exiting, so that another host runs the job", fault->reason);
     status_ = fault ? fault->status : exit_status::ok;
   } else if (recorded && *recorded != job_outcome::succeeded && !stopping_ && has_retried_earlier_firing()) {
-    print_message("the requested retry has failed; going on to the firing that is due");
+    print_message("the requested retry has failed; going on with what is due");
     record_failure(timed_out ? recipes::job_status::timed_out : status);
     new_deadline();
     acquire();

@@ -14,6 +14,9 @@ namespace zkr::backend {
 [[nodiscard]] std::uint64_t digest_of(const node& one);
 /// The sum over all nodes, modulo 2^64 (version 2 of the digest).
 [[nodiscard]] std::uint64_t digest_of(const tree& nodes);
+/// Whether Apache can have computed this digest. It encodes paths in Java's default character set, which is ASCII if there is
+/// no locale.
+[[nodiscard]] bool has_digest(const tree& nodes, std::uint64_t digest);
 inline constexpr std::int32_t digest_version = 2;
 
 /// Calls `visit` for every node, parents first, the last child before the others. (Then the nodes of an empty tree come

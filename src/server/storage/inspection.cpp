@@ -114,14 +114,7 @@ result<std::vector<file_report>> visit_log(const data_folder& folder, visitor vi
 }
 
 bool folder_report::is_sound() const {
-  if (start && start->contradicts_digest) {
-    // Apache's digest of any other path depends on Java's default character set.
-    bool is_ascii = true;
-    walk(state.nodes(), [&](const node& one) {
-      is_ascii = is_ascii && std::ranges::all_of(one.path, [](unsigned char byte) { return byte < 0x80; });
-    });
-    if (is_ascii) return false;
-  }
+  if (start && start->contradicts_digest) return false;
   const auto damaged = [](const file_report& one) { return one.state == condition::damaged; };
   return start.has_value() && std::none_of(snapshots.begin(), snapshots.end(), damaged) &&
          std::none_of(logs.begin(), logs.end(), damaged);

@@ -63,7 +63,7 @@ class loader {
       if (auto failed = check_name(); !failed) return std::move(failed).error();
       if (into_.last_zxid() >= report_.incomplete_until) report_.incomplete_until.reset();
       report_.contradicts_digest =
-          !report_.incomplete_until && report_.digest && *report_.digest != digest_of(into_.nodes());
+          !report_.incomplete_until && report_.digest && !has_digest(into_.nodes(), *report_.digest);
       const std::string open = node_without_acl(into_);
       if (open.empty()) return report_;
       error why(errc::io_error, "read", report_.snapshot,
@@ -308,7 +308,7 @@ std::string node_without_acl(const database& in) {
 std::string recovered::warning() const {
   if (contradicts_digest) {
     return "the loaded tree does not match the digest in the log; a log is missing, a file comes from another data "
-           "directory, or the server that wrote the log did not encode paths in UTF-8";
+           "directory, or Java's character set was neither UTF-8 nor ASCII";
   }
   if (!incomplete_until) return {};
   return fmt::format(

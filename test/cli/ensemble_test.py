@@ -312,8 +312,8 @@ class servers(ensemble_test):
         shutil.rmtree(self.folder / f"member-{lost + 1}")  # while it runs
         done = self.ensemble("start")
         self.assertIn("all 3 servers are serving", done.stdout, done.stderr)
-        self.assertEqual(done.stderr, f"zkr: ensemble: recreated the missing directory of member {lost + 1}; "
-                                      "it will copy the data from the other servers\n")
+        self.assertIn(f"zkr: ensemble: recreated the missing directory of member {lost + 1}; "
+                      "it will copy the data from the other servers\n", done.stderr)
         self.assertEqual(self.run_tool("--servers", self.hosts.split(",")[lost], "get", "/a").stdout, "x")
 
     def give_old_data(self, member):

@@ -490,7 +490,7 @@ class apache(operators_test):
         self.succeeds("ensemble", "init", "3", "--dir", self.folder, "--client-port", str(client), "--quorum-port",
                       str(client + 3), "--election-port", str(client + 6))
         self.addCleanup(lambda: self.zkr("ensemble", "stop", "--dir", self.folder))
-        self.assertIn("all 3 servers are serving", self.succeeds("ensemble", "start", "--dir", self.folder))
+        self.assertIn(b"all 3 servers are serving", self.zkr("ensemble", "start", "--dir", self.folder).stdout)  # 3.8.0 gets a warning
         holder = self.elect("/jobs", "--", "sleep", "600", verb="lock", session_ms=20000)
         wait_until(lambda: "1 session" in self.succeeds("sessions"), "a session")
         said = self.succeeds("doctor", "/")

@@ -103,7 +103,7 @@ std::optional<job_time> failed_firing(const job_history& history) {
   return std::nullopt;
 }
 
-void request_action(const operations& client, const scheduled_job_options& options, job_action action,
+void request_action(const operations& client, const scheduled_job_options& options, job_action which,
                     handler<void> done, call_options wait) {
   if (auto valid = check_path(options.path); !valid) return done(std::move(valid).error());
   if (!wait.timeout) wait.timeout = default_timeout;
@@ -115,7 +115,7 @@ void request_action(const operations& client, const scheduled_job_options& optio
   const auto state = std::make_shared<progress>(progress{{.id = options.id.substr(0, longest_job_id),
                                                           .outcome = job_outcome::registered,
                                                           .status = job_status::registered,
-                                                          .action = action}});
+                                                          .action = which}});
   // A date in the future would hold the job up, so the earlier clock counts. The date also identifies the request.
   const auto now = [client, clock = options.clock] { return clock ? clock() : wall_clock_now(client); };
   const auto read_clock = [state, client, now, path = options.path] {

@@ -16,7 +16,7 @@ namespace zkr::recipes {
 [[nodiscard]] std::optional<job_time> failed_firing(const job_history& history);
 
 /// Adds a request to the history. `done` is called on a thread of the library or inside this call.
-void request_action(const operations& client, const scheduled_job_options& options, job_action action,
+void request_action(const operations& client, const scheduled_job_options& options, job_action which,
                     handler<void> done, call_options wait);
 
 }  // namespace zkr::recipes

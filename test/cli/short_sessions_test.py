@@ -49,6 +49,9 @@ class short_sessions(local_ensemble):
                 with concurrent.futures.ThreadPoolExecutor(len(cells)) as pool:
                     errors = list(pool.map(lambda cell: self.outcome(tick, *cell, followers), cells))
                 for (ticks, transport), error in zip(cells, errors):
+                    if error and ticks > 2 and allowed == "srvr":  # All cells at once can slow new servers too much for a measurement.
+                        self.assertIn("tick_time", error)
+                        error = self.outcome(tick, ticks, transport, followers)
                     print(tick, allowed, ticks, transport, (error or "no overlap").strip())
                     # On a busy machine, the measurement can fail for a session of exactly two ticks.
                     if ticks > 2 or (ticks == 2 and allowed == "conf"):

@@ -49,7 +49,9 @@ void lease_premises::probed(duration timeout, const tick_verdict& verdict, time_
         "the session timeout of {} is less than twice the ensemble's tickTime{}, so two processes could hold a lock at "
         "once; use a session timeout of at least 8 ticks, as the default of 20s usually is",
         format_duration(timeout),
-        verdict.tick ? " of " + format_duration(*verdict.tick) : ", as measured from the expiry of sessions");
+        verdict.tick
+            ? " of " + format_duration(*verdict.tick)
+            : ", as measured from the expiry of sessions (if the servers are only slow, set the option tick_time)");
   } else if (failures_ >= most_failed_probes) {
     refusal_ = fmt::format(
         "could not check that the session timeout of {} is at least twice the ensemble's tickTime, for example because "

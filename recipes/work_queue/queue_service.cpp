@@ -14,6 +14,12 @@ class inbox_listener final : public driver::listener {
  public:
   inbox_listener(std::shared_ptr<call_inbox> inbox, const std::string& path)
       : inbox_(std::move(inbox)), why_(errc::closed, recipe, path) {}
+  inbox_listener(const inbox_listener&) = delete;
+  inbox_listener& operator=(const inbox_listener&) = delete;
+  /// A simulation that ends drops its machines unfinished. The calls own their service, and so their inbox.
+  ~inbox_listener() override {
+    if (!is_finished_) close_inbox();
+  }
 
   void on_begin(const std::weak_ptr<driver>& runs) override {
     const std::scoped_lock lock(inbox_->mutex);
@@ -22,19 +28,21 @@ class inbox_listener final : public driver::listener {
   void on_emit(const emit& /*what*/) override {}
   void on_wait_ended(const error& why) override { why_ = why; }
   void on_finish() override {
-    queue_calls left;
-    {
-      const std::scoped_lock lock(inbox_->mutex);
-      left.swap(inbox_->calls);
-      inbox_->receiver.reset();
-      inbox_->running = false;
-    }
-    for (const auto& call : left) call->done(why_);
+    is_finished_ = true;
+    for (const auto& call : close_inbox()) call->done(why_);
   }
 
  private:
+  queue_calls close_inbox() {
+    const std::scoped_lock lock(inbox_->mutex);
+    inbox_->receiver.reset();
+    inbox_->running = false;
+    return std::exchange(inbox_->calls, {});
+  }
+
   const std::shared_ptr<call_inbox> inbox_;
   error why_;
+  bool is_finished_ = false;
 };
 
 }  // namespace

@@ -86,6 +86,9 @@ result<void> explain_first_failure(const detail::client_core& core, const error&
   if (why.code() == errc::no_node && !core.chroot().empty()) {
     return core.chroot_problem().value_or(error(errc::no_chroot, "connect", core.chroot()));
   }
+  // The server may have rejected the credentials before the request was even submitted.
+  if (why.code() == errc::session_lost && core.session().cause == errc::auth_failed)
+    return error(errc::auth_failed, "connect");
   std::string detail = why.code() == errc::auth_failed ? why.detail() : std::string();
   if (why.code() == errc::timed_out) {
     detail = "no server responded at " + core.options().hosts;

@@ -26,6 +26,8 @@ sys.argv[1:] = [word for word in sys.argv[1:] if not word.startswith("/")]
 
 # No client from outside can reach the servers of these samples. The sanitizer build runs them in their own tests.
 ELSEWHERE = {
+    "examples/epoll_primary.hpp": "its test starts its own server",
+    "examples/epoll_primary_test.cpp": "it starts its own server",
     "examples/my_recipe/once.cpp": "competing clients run it in the simulation",
     "test/recipes/common/application_sim_test.cpp": "it runs in the simulation",
     "test/sim/exploration_test.cpp": "competing clients run it in the simulation",

@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 
 /// Answers everything, but for the first `refusals` requests: it takes none of them, and loses and finds its connection
 /// while it is asked.
-class reluctant final : public transport::transport {
+class reluctant : public transport::transport {
  public:
   reluctant(zkr::transport::sink& told, scheduler& clock, errc refusal, int refusals)
       : told_(told), clock_(clock), refusal_(refusal), left_(refusals) {}
@@ -70,6 +70,28 @@ TEST_P(refusals, of_a_connection_that_has_been_found_again_meanwhile) {
   const auto removed = connected->remove("/a", any_version, {.timeout = 10s});
   EXPECT_TRUE(removed) << removed.error().message();
   EXPECT_EQ(connected->session().connection, 4U);
+}
+
+/// Rejects the credentials before connect() can submit a request.
+class rejecting final : public reluctant {
+ public:
+  rejecting(zkr::transport::sink& told, scheduler& clock) : reluctant(told, clock, errc::ok, 0), sink_(told) {}
+  result<void> open() override {
+    sink_.on_session_event({.what = zkr::transport::session_event::kind::auth_failed});
+    return {};
+  }
+
+ private:
+  zkr::transport::sink& sink_;
+};
+
+TEST(early_rejection, is_not_reported_as_a_lost_session) {
+  const auto connected =
+      client_access::connect({.on_session_loss = session_loss::stay_closed},
+                             [](const zkr::transport::transport_options&, zkr::transport::sink& told,
+                                scheduler& clock) { return std::make_unique<rejecting>(told, clock); });
+  ASSERT_FALSE(connected);
+  EXPECT_EQ(connected.error().code(), errc::auth_failed);
 }
 
 INSTANTIATE_TEST_SUITE_P(all, refusals,

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <atomic>
 #include <future>
+#include <semaphore>
 #include <set>
 #include <string>
 
@@ -107,6 +108,19 @@ TEST(client, seventy_thousand_submissions_to_a_paused_server_cost_no_connection)
   EXPECT_EQ(count.ok + count.overloaded, 70'000);
   EXPECT_GE(count.ok, 8192);
   EXPECT_EQ(zk.session().connection, 1U);
+}
+
+TEST(client, runtime_may_lose_its_last_owner_on_its_own_thread) {
+  auto threads = runtime::create();
+  std::binary_semaphore posted{0};
+  std::atomic<bool> released = false;
+  threads->clock().post([&] {
+    posted.acquire();
+    threads.reset();
+    released = true;
+  });
+  posted.release();
+  EXPECT_TRUE(eventually([&] { return released.load(); }));
 }
 
 TEST(client, close_from_a_callback) {

@@ -39,7 +39,7 @@ public class CuratorSmall {
       write(journal, "begin", i);
       write(journal, "go", i);
       if (!barrier.leave(120, TimeUnit.SECONDS)) throw new IllegalStateException("not out");
-      write(journal, "end", i);
+      write(journal, "left", i);  // Curator can leave while one other member is still inside.
     }
   }
 

@@ -80,6 +80,7 @@ def meet(with_whom, kazoo, journal):
         for first, then in (("come", "begin"), ("go", "end")):
             if word == then and seen.get((first, number)) != 4:
                 raise AssertionError(f"round {number}: {then} when {seen.get((first, number))} had said {first}")
+        word = "end" if word == "left" else word
         seen[word, number] = seen.get((word, number), 0) + 1
     if len(seen) != 4 * ROUNDS or set(seen.values()) != {4}:
         raise AssertionError(f"not all have been there: {seen}")

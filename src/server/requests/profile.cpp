@@ -73,6 +73,7 @@ profile profile_of(compatibility which) noexcept {
               .events_have_zxid = true,
               .stat_in_multi = true,
               .exact_watch_types = true,
+              .logs_pathless_multi = true,
               .missed_events_need_read = true};
     case compatibility::optimized_watches: return {.rejects_add_watch = true};
     case compatibility::keeper: return keeper_profile();

@@ -165,7 +165,8 @@ void processor::multi(call& of) {
     if (create != nullptr && !profile_.knows(create->type)) return reject_unknown(of);
   }
   if (std::any_of(asked.operations.begin(), asked.operations.end(), lacks_path)) {
-    // Apache trips over it before anything is a transaction, and still sends the end of the results.
+    if (profile_.logs_pathless_multi) return fail_write(of, errc::marshalling_error);
+    // Apache 3.8 trips over it before anything is a transaction, and still sends the end of the results.
     reply_frame reply(*this, of, errc::marshalling_error);
     return wire::write_multi_end(reply.body());
   }

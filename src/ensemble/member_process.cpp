@@ -105,7 +105,10 @@ std::vector<std::string> member_flags(const member_config& config) {
   const std::chrono::milliseconds tick(std::strtol(config.value("tickTime").c_str(), nullptr, 10));
   const std::vector<std::string> given(std::istream_iterator<std::string>(words), {});
   const auto is_collector = [](const std::string& flag) {
-    return flag.starts_with("-XX:+Use") && flag.ends_with("GC");
+    const auto names = {"Serial", "Parallel", "ParallelOld", "ParNew", "ConcMarkSweep",
+                        "G1",     "Z",        "Shenandoah",  "Epsilon"};
+    return std::any_of(names.begin(), names.end(),
+                       [&](const char* name) { return flag == fmt::format("-XX:+Use{}GC", name); });
   };
   const bool has_collector = std::any_of(given.begin(), given.end(), is_collector);
   if (has_collector) flags.emplace_back("-XX:-UseSerialGC");  // Java refuses to start with two.

@@ -161,9 +161,13 @@ class several_snapshots(restore_test):
         for log in self.data.glob("version-2/log.*"):
             if number_of(log) > 1:
                 log.unlink()
-        self.refused(late, "the logs lack the transactions between")
+        self.refused(late, "the logs may lack transactions between")
+        whole = newest.read_bytes()
+        newest.write_bytes(whole[:len(whole) // 2])
+        self.refused(late, "the logs may lack transactions between")
+        newest.write_bytes(whole)
         newest.rename(newest.with_name("snapshot.100000005"))
-        self.refused(late, "the logs lack the transactions between")
+        self.refused(late, "the logs may lack transactions between")
 
     def test_a_snapshot_that_holds_parts_of_what_came_later(self):
         """As Apache makes them while clients go on: named by the first transaction that it may lack."""

@@ -154,7 +154,7 @@ class config_store {
   config_store(config_store&&) noexcept;
   /// Stops watching this store, then takes over the state of the other object.
   config_store& operator=(config_store&&) noexcept;
-  /// Stops watching the store. Publications that are in progress continue.
+  /// Stops watching the store, and waits for a running validator. Publications that are in progress continue.
   ~config_store();
 
   /// Loads the last-known-good file, starts watching the store, and waits for its configuration.

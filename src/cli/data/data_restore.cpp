@@ -14,6 +14,7 @@
 #include "cli/data/data_request.hpp"
 #include "core/descriptor.hpp"
 #include "server/storage/inspection.hpp"
+#include "server/storage/log_file.hpp"
 #include "server/storage/restoration.hpp"
 #include "server/storage/snapshots.hpp"
 
@@ -39,9 +40,9 @@ struct moment_search {
   }
 };
 
-bool has_changes_after(const backend::data_folder& in, const backend::data_file& snapshot, std::int64_t last) {
+bool may_have_changes_after(const backend::data_folder& in, const backend::data_file& snapshot, std::int64_t last) {
   backend::database state;
-  if (!backend::load_snapshot_file(in, snapshot, state)) return false;
+  if (!backend::load_snapshot_file(in, snapshot, state)) return true;
   const auto is_between = [&](std::int64_t zxid) { return zxid > last && zxid < snapshot.zxid; };
   bool found = false;
   walk(state.nodes(),
@@ -50,15 +51,14 @@ bool has_changes_after(const backend::data_folder& in, const backend::data_file&
 }
 
 /// A server that has caught up by a snapshot has not logged what it missed.
-/// @return a later zxid that shows such a gap after `last`.
+/// @return a later zxid that shows such a gap after `last`, or that of an unreadable snapshot that could hide one.
 std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int64_t last,
                                        std::optional<past_moment> next) {
-  const auto place_in_epoch = [](std::int64_t zxid) { return static_cast<std::uint32_t>(zxid); };
-  if (next && next->zxid > last + 1 && place_in_epoch(next->zxid) > 1) return next->zxid;
+  if (next && next->zxid > last + 1 && !backend::starts_epoch(next->zxid - 1)) return next->zxid;
   for (const auto& one : in.list_snapshots().value_or(std::vector<backend::data_file>())) {
     if (one.zxid <= last || (next && one.zxid >= next->zxid)) continue;
     // Any election can leave a snapshot at the start of its epoch, so only the content tells.
-    if (place_in_epoch(one.zxid) > 0 || has_changes_after(in, one, last)) return one.zxid;
+    if (!backend::starts_epoch(one.zxid) || may_have_changes_after(in, one, last)) return one.zxid;
   }
   return std::nullopt;
 }
@@ -88,7 +88,7 @@ std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int
   }
   if (const auto next = end_of_gap(in, search.found->zxid, search.first_later)) {
     refuse_restore(
-        fmt::format("the logs lack the transactions between {0} ({1}) and {2}, so the state at the requested time is "
+        fmt::format("the logs may lack transactions between {0} ({1}) and {2}, so the state at the requested time is "
                     "unknown; use another server's directory, or --to {0}",
                     hex(search.found->zxid), utc(search.found->time_ms), hex(*next)));
     return std::nullopt;

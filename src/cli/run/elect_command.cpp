@@ -47,7 +47,8 @@ Both accept GET, HEAD and OPTIONS, without authentication, from 8 callers at a t
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:
   0    Without COMMAND: zkr was the leader, and resigned when it received a signal.
-  110  zkr was not elected before --timeout passed or a signal arrived.
+  110  zkr was not elected before --timeout passed or a signal arrived. With COMMAND, Ctrl-C ends
+       zkr by SIGINT instead.
   111  The leadership was lost, was about to be lost or was given up, so COMMAND was terminated.
 
 Examples:

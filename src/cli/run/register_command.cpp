@@ -27,7 +27,7 @@ The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if i
 started), or one of these:
   0    Without COMMAND: zkr was registered, and deleted the znode when it received a signal.
   110  zkr was not registered, because --timeout passed, a signal arrived, or --no-wait found
-       that another session owns the znode.
+       that another session owns the znode. With COMMAND, Ctrl-C ends zkr by SIGINT instead.
   111  With --no-wait: another session created the znode after zkr had lost it, so COMMAND was
        terminated.
 

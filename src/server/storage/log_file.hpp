@@ -32,6 +32,9 @@ inline constexpr std::uint32_t largest_entry_bytes = 0x7FFF'FFFF;
   return next > before && next - 1 != before && next >> 32U == before >> 32U;
 }
 
+/// The first zxid of an epoch stands for no transaction, but a snapshot can have it as its name.
+[[nodiscard]] constexpr bool starts_epoch(std::int64_t zxid) noexcept { return static_cast<std::uint32_t>(zxid) == 0; }
+
 /// An error about what a file holds: names it and the place.
 [[nodiscard]] error damage(const std::string& path, std::uint64_t offset, const std::string& what);
 

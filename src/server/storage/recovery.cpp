@@ -21,9 +21,6 @@ class no_watchers final : public change_sink {
   void data_changed(std::string_view, acl_id) override {}
 };
 
-/// A snapshot at the start of an epoch stands for no transaction.
-bool starts_epoch(std::int64_t zxid) noexcept { return static_cast<std::uint32_t>(zxid) == 0; }
-
 bool changes_znodes(const transaction_record& record) noexcept {
   if (const auto* multi = std::get_if<multi_record>(&record)) {
     return !has_failed(*multi) && !std::ranges::all_of(multi->operations, [](const operation_record& one) {

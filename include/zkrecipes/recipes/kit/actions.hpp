@@ -34,8 +34,8 @@ struct read_node {
   std::string path;  ///< The znode to read.
   /// Sets a one-shot watch if the znode exists. Its watch_fired event carries the request's tag.
   bool watch = false;
-  /// States that the recipe limits the znode and its siblings to a few kilobytes. The driver then puts many such reads into
-  /// one request even if it has found only missing znodes so far, which otherwise say nothing about sizes.
+  /// Lets a missing znode count as a small one when the driver chooses how many reads to put into one request. Set it if the
+  /// recipe limits the znode and its siblings to a few kilobytes, or spreads its first reads over the whole directory.
   bool is_small = false;
   /// Takes `path` from the servers' root, and sets no watch. The libzookeeper transport applies the chroot all the same.
   bool beyond_chroot = false;

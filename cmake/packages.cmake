@@ -4,7 +4,12 @@ set(soversion "${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}")
 
 install(FILES packaging/debian/zkr-server.service DESTINATION lib/systemd/system COMPONENT server)
 install(FILES packaging/debian/zkr-metrics.service packaging/debian/zkr-metrics.timer DESTINATION lib/systemd/system COMPONENT tool)
-install(FILES packaging/debian/zoo.cfg DESTINATION "${CMAKE_INSTALL_FULL_SYSCONFDIR}/zkr-server" COMPONENT server)
+# Only a relative destination follows `cmake --install --prefix`, but the prefix /usr has its settings in /etc.
+set(settings_directory "${CMAKE_INSTALL_SYSCONFDIR}")
+if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
+  set(settings_directory "${CMAKE_INSTALL_FULL_SYSCONFDIR}")
+endif()
+install(FILES packaging/debian/zoo.cfg DESTINATION "${settings_directory}/zkr-server" COMPONENT server)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME zkrecipes)

@@ -164,7 +164,7 @@ class several_snapshots(restore_test):
         self.refused(late, "the logs may lack transactions between")
         whole = newest.read_bytes()
         newest.write_bytes(whole[:len(whole) // 2])
-        self.refused(late, "the logs may lack transactions between")
+        self.refused(late, "snapshot.100000000.*\n.*the logs may lack transactions between")
         newest.write_bytes(whole)
         newest.rename(newest.with_name("snapshot.100000005"))
         self.refused(late, "the logs may lack transactions between")

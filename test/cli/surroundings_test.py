@@ -167,9 +167,9 @@ def for_each_command(*variants):
 
 
 class terminals(tool_test):
-    @for_each_command()
-    def test_ctrl_c(self, one):
-        one.start_on_terminal(SLEEPS)
+    @for_each_command("", f"{ZKR} lock --shared /outer --")
+    def test_ctrl_c(self, one, outer):
+        one.start_on_terminal(SLEEPS, line=outer + " {}; exit $?")
         one.pid()
         os.write(one.screen, b"\x03")
         one.exits_with(0 if one.command.name in ("shard", "watch") else -signal.SIGINT)

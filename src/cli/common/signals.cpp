@@ -4,6 +4,8 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include <cstdlib>
+
 namespace zkr::cli {
 
 inherited_signals inherited_signals::take_over() noexcept {
@@ -75,7 +77,8 @@ signal_source::signal_source(std::initializer_list<int> wanted) {
 std::optional<int> signal_source::read() noexcept {
   signalfd_siginfo info{};
   if (::read(fd_.get(), &info, sizeof info) != static_cast<ssize_t>(sizeof info)) return std::nullopt;
-  typed_ = info.ssi_code == SI_KERNEL;
+  // An outer zkr forwards Ctrl-C as an ordinary signal.
+  typed_ = info.ssi_code == SI_KERNEL || (info.ssi_signo == SIGINT && std::getenv("ZKR_NODE") != nullptr);
   return static_cast<int>(info.ssi_signo);
 }
 

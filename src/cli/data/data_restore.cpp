@@ -42,7 +42,10 @@ struct moment_search {
 
 bool may_have_changes_after(const backend::data_folder& in, const backend::data_file& snapshot, std::int64_t last) {
   backend::database state;
-  if (!backend::load_snapshot_file(in, snapshot, state)) return true;
+  if (const auto loaded = backend::load_snapshot_file(in, snapshot, state); !loaded) {
+    print_message("data: warning: {}", printable(loaded.error().message()));
+    return true;
+  }
   const auto is_between = [&](std::int64_t zxid) { return zxid > last && zxid < snapshot.zxid; };
   bool found = false;
   walk(state.nodes(),
@@ -166,7 +169,10 @@ int restore_folder(const folder_request& asked) {
   backend::database state;
   const auto loaded = backend::load_moment(at.folder(), *zxid, state);
   if (!loaded) return complain(loaded.error());
-  if (const auto warning = loaded->warning(); !warning.empty()) print_message("data: warning: {}", warning);
+  if (const auto warning = loaded->warning(); !warning.empty()) {
+    for (const auto& note : loaded->notes) print_message("data: warning: {}", printable(note));
+    print_message("data: warning: {}", warning);
+  }
   if (const int status = write_restored(state, asked.output); status != exit_status::ok) return status;
   return print_after_change(
       fmt::format("{} has the state after transaction {}: {} sessions, {} nodes\n", printable(asked.output), hex(*zxid),

@@ -218,8 +218,7 @@ void command_loop::on_signal(int number) {
       if (command->has_survivors())
         exit_without_release("exiting although processes of the command are still running", command->resource());
     }
-    const bool may_be_typed = signals_.typed() || std::getenv("ZKR_NODE") != nullptr;  // an outer zkr forwards Ctrl-C
-    if (number == SIGINT && may_be_typed && running.empty()) is_wait_interrupted_ = true;
+    if (number == SIGINT && signals_.typed() && running.empty()) is_wait_interrupted_ = true;
     stop(number);
   }
 }

@@ -52,6 +52,7 @@ else()  # the preset fuzz does not build the tool
       nodes/config_json.cpp
       status/job_status.cpp
       status/lock_status.cpp
+      status/recognition.cpp
       status/znode_reads.cpp
       trees/node_line.cpp
       views/history_text.cpp)

@@ -84,6 +84,8 @@ class background:
 
     def send(self, number):
         self.process.send_signal(number)
+        if number == signal.SIGSTOP:  # The other threads run on until one of them has taken the signal.
+            wait_until(lambda: not self.running() or stopped(self.pid), "the tool to stop")
 
     def stops_and_goes_on_with(self, pid):
         """As with Ctrl-Z and fg: the process `pid` does the same."""

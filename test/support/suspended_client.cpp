@@ -65,12 +65,13 @@ int main(int argc, char** argv) {
   const std::stop_callback lost(leading->lost(), [] { tell("lost", ns(boot_clock::now())); });
 
   // Looks again and again. A time is taken before each look: what it says held at some moment after that.
+  // The first values are read here, because the process may be stopped before the thread has run at all.
+  auto before = boot_clock::now();
+  auto valid_until = leading->valid_until();
   std::jthread looks([&](const std::stop_token& stop) {
-    auto before = boot_clock::now();
-    auto valid_until = leading->valid_until();
     for (auto now = before; leading->held(); now = boot_clock::now()) {
       before = now;
-      if (leading->held()) valid_until = std::max(valid_until, leading->valid_until());
+      if (const auto until = leading->valid_until(); leading->held()) valid_until = std::max(valid_until, until);
       if (stop.stop_requested()) return;
       std::this_thread::sleep_for(500us);
     }

@@ -12,6 +12,7 @@
 #include "cli/data/data_request.hpp"
 #include "cli/data/data_text.hpp"
 #include "cli/transfer/whole_trees.hpp"
+#include "server/storage/checksum.hpp"
 #include "server/storage/inspection.hpp"
 #include "server/storage/log_file.hpp"
 

@@ -13,6 +13,7 @@
 #include "cli/common/text.hpp"
 #include "cli/data/data_request.hpp"
 #include "core/descriptor.hpp"
+#include "server/storage/checksum.hpp"
 #include "server/storage/inspection.hpp"
 #include "server/storage/log_file.hpp"
 #include "server/storage/restoration.hpp"

@@ -36,9 +36,9 @@ class defaults_reader final : public CLI::ConfigINI {
       problem_ = "--config can be given only once";
       return {};
     }
-    auto items = read_items(from);
-    if (items) return *std::move(items);
-    problem_ = fmt::format("{}: {}", app_.get_config_ptr()->as<std::string>(), items.error().detail());
+    auto entries = read_items(from);
+    if (entries) return *std::move(entries);
+    problem_ = fmt::format("{}: {}", app_.get_config_ptr()->as<std::string>(), entries.error().detail());
     return {};
   }
 
@@ -71,10 +71,10 @@ class defaults_reader final : public CLI::ConfigINI {
     }
     std::map<std::size_t, CLI::ConfigItem> by_line;
     for (auto& [option, item] : chosen) by_line.emplace(first_lines[option], std::move(item));
-    std::vector<CLI::ConfigItem> items;
-    items.reserve(by_line.size());
-    for (auto& [line, item] : by_line) items.push_back(std::move(item));
-    return items;
+    std::vector<CLI::ConfigItem> in_order;
+    in_order.reserve(by_line.size());
+    for (auto& [line, item] : by_line) in_order.push_back(std::move(item));
+    return in_order;
   }
 
   /// Whether the `zkr watch` that runs us has seen the same ZKR_CONFIG, and has put its own servers into ZKR_SERVERS.

@@ -7,6 +7,7 @@ PREFIX has the shared and the static libraries, as the Debian packages have. STA
 provides the tool and the fixtures. The build commands, the CMakeLists.txt and the components come from docs/getting_started/install.md.
 """
 
+import errno
 import itertools
 import os
 import re
@@ -15,6 +16,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -36,9 +38,20 @@ LINKERS = [f"-fuse-ld={name} -Wl,--as-needed,--gc-sections" for name in ("bfd", 
 UNUSED_LIBRARY = "anl"
 
 
+def launch(how, command, **options):
+    """Retries while the program's file is busy. Linux can report that for a new program although its linker has exited."""
+    deadline = time.monotonic() + LIMIT_S
+    while True:
+        try:
+            return how(command, stdout=subprocess.PIPE, text=True, **options)
+        except OSError as error:
+            if error.errno != errno.ETXTBSY or time.monotonic() > deadline:
+                raise
+        time.sleep(0.01)
+
+
 def run(*command, env, cwd=None, status=0):
-    done = subprocess.run(command, env=env, cwd=cwd, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, timeout=LIMIT_S, check=False)
+    done = launch(subprocess.run, command, env=env, cwd=cwd, stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, timeout=LIMIT_S)
     if done.returncode != status:
         raise AssertionError(f"{shlex.join(map(str, command))} exited with {done.returncode}:\n{done.stdout[-4000:]}")
     return done.stdout
@@ -46,7 +59,7 @@ def run(*command, env, cwd=None, status=0):
 
 def start(add_cleanup, *command, env=None):
     """Starts a program that runs until the end of its standard input."""
-    process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env)
+    process = launch(subprocess.Popen, command, stdin=subprocess.PIPE, env=env)
     add_cleanup(process.communicate, timeout=LIMIT_S)
     return process
 

@@ -233,7 +233,7 @@ class sweeper_machine final : public task_machine {
 
   /// The delay counts from the creation of the znode. If that lies ahead, the task's age is unknown, and it is due now.
   void date_late_task(const delay_name& task, const node& found) {
-    const auto in_ms = [](duration span) { return span / std::chrono::milliseconds(1); };
+    const auto in_ms = [](duration span) -> std::int64_t { return span / std::chrono::milliseconds(1); };
     const auto stored = parse_number(found.data);  // earlier releases store none
     const auto delay_ms = std::min(stored.value_or(in_ms(options().max_retry_delay)), in_ms(longest_delay));
     const auto created_ms = found.stat.ctime;

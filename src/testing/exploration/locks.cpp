@@ -54,7 +54,7 @@ void acquire_first_of(unsigned count, const operations& client, const recipes::q
   };
   const auto all = std::make_shared<race>();
   all->done = std::move(done);
-  all->forward.emplace(wait.stop, [stop = all->stop] { stop.request_stop(); });
+  all->forward.emplace(wait.stop, [stop = all->stop]() mutable { stop.request_stop(); });
   const auto ended = [all](result<held_lock> got) {
     if (!all->done) return;
     auto first = std::exchange(all->done, nullptr);

@@ -94,25 +94,12 @@ inline void report_unstored(const operations& client, const std::string& path, c
   return error(errc::invalid_argument, "run", {}, "work: the function must not be empty");
 }
 
-template <typename Grant>
-using work_function = unique_function<std::optional<work_outcome>(Grant&)>;
-
-/// Adapts a function that returns nothing. The result refers to it.
-template <typename Grant, typename Work>
-[[nodiscard]] work_function<Grant> without_outcome(Work& work) {
-  if (!work) return {};
-  return [&work](Grant& given) {
-    work(given);
-    return std::nullopt;
-  };
-}
-
 /// Calls the application's function, and reports an exception to the observer.
 template <typename Grant>
 [[nodiscard]] work_end call_work(const operations& client, work_function<Grant>& work, Grant& given) {
   std::string message = "an exception of an unknown type";
   try {
-    return {work(given), std::nullopt};
+    return {work.call(given), std::nullopt};
   } catch (const std::exception& thrown) {
     message = thrown.what();
   } catch (...) {

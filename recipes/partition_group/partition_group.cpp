@@ -192,11 +192,7 @@ void partition_group::async_join(partition_handlers handlers, handler<void> done
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public
-result<void> partition_group::run(const std::function<void(partition&)>& work, call_options wait) {
-  return run_loop(recipes::without_outcome<partition>(work), wait);
-}
-
-result<void> partition_group::run_loop(recipes::work_function<partition> work, const call_options& wait) {
+result<void> partition_group::run(work_function<partition> work, call_options wait) {
   if (!work) return recipes::empty_work();
   auto& own = state::of(state_);
   // The caller may destroy this object while the member works.

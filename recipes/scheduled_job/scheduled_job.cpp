@@ -165,10 +165,6 @@ scheduled_job::scheduled_job(operations client, scheduled_job_options options)
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public
 result<void> scheduled_job::run(unique_function<void(job_run&)> work, call_options wait) {
-  return run_loop(recipes::without_outcome<job_run>(work), wait);
-}
-
-result<void> scheduled_job::run_loop(recipes::work_function<job_run> work, const call_options& wait) {
   if (!work) return recipes::empty_work();
   scheduled_job self = *this;  // The caller may destroy this object meanwhile.
   const recipes::loop_limit loop(self.client_, wait);

@@ -233,10 +233,6 @@ void work_queue::async_put_many(std::vector<std::string> data, handler<std::int6
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public
 result<void> work_queue::run(unique_function<void(claimed_task&)> work, call_options wait) {
-  return run_loop(recipes::without_outcome<claimed_task>(work), wait);
-}
-
-result<void> work_queue::run_loop(recipes::work_function<claimed_task> work, const call_options& wait) {
   if (!work) return recipes::empty_work();
   const auto client = tasks::service_of(service_)->setup()->client;
   const recipes::loop_limit loop(client, wait);

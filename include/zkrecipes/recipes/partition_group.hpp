@@ -159,16 +159,12 @@ class partition_group {
   /// `drain_timeout`, the partition is lost and moves on, and only the end of this function waits for the thread.
   ///
   /// @param work What to do with a partition. Several threads call it at the same time, but never for the same
-  ///   partition: if the member loses a partition and gets it back, the new call waits for the earlier one.
+  ///   partition: if the member loses a partition and gets it back, the new call waits for the earlier one. It returns a
+  ///   work_outcome, or nothing, which counts as work_outcome::done.
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return `cancelled` or `timed_out` after the member has left in order. Otherwise an error of join() or drain(),
   ///   `connection_loss` if the servers did not respond during the drain, or `invalid_argument` if `work` is empty.
-  template <detail::returns_outcome<partition> Work>
-  result<void> run(Work work, call_options wait = {}) {
-    return run_loop(std::move(work), wait);
-  }
-  /// Like the other form, for a function that returns nothing. A return counts as work_outcome::done.
-  result<void> run(const std::function<void(partition&)>& work, call_options wait = {});
+  result<void> run(work_function<partition> work, call_options wait = {});
 
   /// Joins the group, and creates it if necessary. Partitions arrive through `handlers`, possibly before the call
   /// returns. An object can join only once, but you can call the function again after it has failed.
@@ -222,8 +218,6 @@ class partition_group {
   void async_leave_for_restart(duration grace, handler<void> done, call_options wait = {});
 
  private:
-  result<void> run_loop(unique_function<std::optional<work_outcome>(partition&)> work, const call_options& wait);
-
   class state;
   std::unique_ptr<state> state_;
 };

@@ -184,17 +184,14 @@ class scheduled_job {
   /// When `wait` ends during a run, grant::at_risk() fires, and the function returns after `work` has. If `work` then
   /// returns work_outcome::stopped, the run does not count as an attempt, unless it has exceeded `run_limit`.
   ///
+  /// `work` may also return nothing. That counts as work_outcome::stopped if `work` has asked for grant::at_risk(), and that
+  /// token has fired or `wait` has ended. Otherwise it counts as work_outcome::done. If a stop may have cut such work short,
+  /// the client's observer receives `cancelled`.
+  ///
   /// @param work The job.
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return The reason why the loop ended, such as `cancelled`, `timed_out` or `closed`. It is `invalid_argument` if
   ///   `work` is empty.
-  template <detail::returns_outcome<job_run> Work>
-  result<void> run(Work work, call_options wait = {}) {
-    return run_loop(std::move(work), wait);
-  }
-  /// Like the other form, for a function that returns nothing. A return counts as work_outcome::stopped if `work` has asked
-  /// for grant::at_risk(), and that token has fired or `wait` has ended. Otherwise it counts as work_outcome::done. If a
-  /// stop may have cut such work short, the client's observer receives `cancelled`.
   result<void> run(unique_function<void(job_run&)> work, call_options wait = {});
 
   /// Waits until a firing is due and this host is the one to run it. It continues across reconnects and expired sessions.
@@ -251,8 +248,6 @@ class scheduled_job {
   void async_retry(handler<void> done, call_options wait = {});
 
  private:
-  result<void> run_loop(unique_function<std::optional<work_outcome>(job_run&)> work, const call_options& wait);
-
   operations client_;
   scheduled_job_options options_;
   std::shared_ptr<void> reading_;  // Holds the result of recipes::keep_reading().

@@ -204,16 +204,13 @@ class work_queue {
   /// To shut down, end `wait` and let this function return before you close the client. Closing it earlier costs the current
   /// task an attempt, as a crash does.
   ///
+  /// `work` may also return nothing. That counts as work_outcome::stopped if `work` has asked for grant::at_risk(), and that
+  /// token has fired or `wait` has ended. Otherwise it counts as work_outcome::done. If a stop may have cut such work short,
+  /// the client's observer receives `cancelled`.
+  ///
   /// @param work What to do with a task.
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return The reason why the loop ended: an error of take(), or `invalid_argument` if `work` is empty.
-  template <detail::returns_outcome<claimed_task> Work>
-  result<void> run(Work work, call_options wait = {}) {
-    return run_loop(std::move(work), wait);
-  }
-  /// Like the other form, for a function that returns nothing. A return counts as work_outcome::stopped if `work` has asked
-  /// for grant::at_risk(), and that token has fired or `wait` has ended. Otherwise it counts as work_outcome::done. If a
-  /// stop may have cut such work short, the client's observer receives `cancelled`.
   result<void> run(unique_function<void(claimed_task&)> work, call_options wait = {});
 
   /// Waits for a task and claims it. The wait continues across reconnects and session expiry, and while a hard quota
@@ -294,8 +291,6 @@ class work_queue {
   void async_discard(std::int64_t id, handler<void> done, call_options wait = {});
 
  private:
-  result<void> run_loop(unique_function<std::optional<work_outcome>(claimed_task&)> work, const call_options& wait);
-
   std::shared_ptr<recipes::tasks::queue_service> service_;
 };
 

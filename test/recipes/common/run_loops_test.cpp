@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <functional>
 #include <future>
 #include <map>
 #include <memory>
@@ -79,6 +80,41 @@ TEST_F(run_loops, record_what_the_work_says_whether_or_not_it_has_asked_for_at_r
     }
   }
   EXPECT_EQ(thrown->problems, 0);
+}
+
+static_assert(std::is_same_v<decltype(&work_queue::run),
+                             result<void> (work_queue::*)(unique_function<void(claimed_task&)>, call_options)>);
+static_assert(std::is_same_v<decltype(&scheduled_job::run),
+                             result<void> (scheduled_job::*)(unique_function<void(job_run&)>, call_options)>);
+
+work_outcome give_up(grant& /*mine*/) { return work_outcome::failed; }
+
+template <typename Grant, typename Recipe, typename Work>
+void expect_outcomes(result<void> (Recipe::* /*run*/)(Work, call_options)) {
+  Grant given;
+  const auto outcome_of = [&](Work work) { return work.call(given); };
+  EXPECT_EQ(outcome_of(give_up), work_outcome::failed);
+  EXPECT_EQ(outcome_of(std::function<work_outcome(Grant&)>(give_up)), work_outcome::failed);
+  EXPECT_EQ(outcome_of(unique_function<work_outcome(Grant&)>(give_up)), work_outcome::failed);
+  EXPECT_EQ(outcome_of([said = std::make_unique<work_outcome>(work_outcome::stopped)](auto&) mutable { return *said; }),
+            work_outcome::stopped);
+  int calls = 0;
+  const auto count = [&](Grant&) { ++calls; };
+  EXPECT_FALSE(outcome_of(count));
+  EXPECT_FALSE(outcome_of(std::ref(count)));
+  EXPECT_FALSE(outcome_of(std::function<void(Grant&)>(count)));
+  EXPECT_FALSE(outcome_of(unique_function<void(Grant&)>(count)));
+  EXPECT_FALSE(outcome_of([&](Grant&) { return ++calls; }));
+  EXPECT_EQ(calls, 5);
+  EXPECT_FALSE(Work(nullptr));
+  EXPECT_FALSE(Work(std::function<work_outcome(Grant&)>()));
+  EXPECT_FALSE(Work(static_cast<void (*)(Grant&)>(nullptr)));
+}
+
+TEST_F(run_loops, have_one_address_and_take_every_kind_of_callable) {
+  expect_outcomes<claimed_task>(&work_queue::run);
+  expect_outcomes<job_run>(&scheduled_job::run);
+  expect_outcomes<partition>(&partition_group::run);
 }
 
 TEST_F(run_loops, tell_the_observer_if_a_stop_may_have_cut_short_work_that_returns_nothing) {

@@ -283,7 +283,7 @@ struct exploration_run {
   duration recovery{};                         ///< The time from the last fault to the next grant.
   std::array<std::size_t, step_kinds> done{};  ///< The number of steps that had an effect, by kind.
   /// The combinations of contender state, session state and step kind that occurred.
-  std::bitset<std::size_t{6}* 5 * step_kinds> covered = {};
+  std::bitset<step_kinds* 6 * 5> covered = {};
   transition_set transitions;  ///< The transitions that the recipe and session state machines took.
   std::size_t breaks = 0;      ///< How many runs of `zkr break` saw the holder's znode go.
   std::size_t exhausted = 0;   ///< How many acquisitions failed because a sequence counter was exhausted.

@@ -6,7 +6,8 @@
 #include "client/fence.hpp"
 #include "client/multi_read.hpp"
 #include "client/recursive_watch.hpp"
-#include "kit/read_queue.hpp"
+#include "kit/read_batcher.hpp"
+#include "kit/watched_trees.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr::recipes {
@@ -90,9 +91,8 @@ class machine_driver final : public driver,
         if (!same) {
           generation_ = info.generation;
           over_ = false;
-          if (reading_) reading_->waiting = {};
         }
-        if (reading_) reading_->waiting.forget_sizes();
+        if (reading_) reading_->reads.on_connected(!same);
         session_id_ = info.id;
         started_ = true;
         if (first) {
@@ -210,7 +210,7 @@ class machine_driver final : public driver,
     unique_function<std::string()> make_uuid = [this] { return core_->make_recipe_uuid(); };
     context around{.session_id = session_id_, .make_uuid = &make_uuid};
     actions wanted = spare_actions::take();
-    step_has_reads_ = false;
+    if (reading_) reading_->reads.begin_step();
     auto thrown = exception_from([&] { run(around, wanted); });
     // The machine counts on the actions that it asked for before an exception.
     for (auto& one : wanted) {
@@ -220,7 +220,7 @@ class machine_driver final : public driver,
         thrown = std::move(why);
       }
     }
-    send_reads();
+    send_due_reads();
     if (thrown && !finished_) end_after(*thrown);
     spare_actions::keep(std::move(wanted));
   }
@@ -288,37 +288,31 @@ class machine_driver final : public driver,
 
   /// What only a machine that reads data or watches a tree needs. It is allocated on first use, to keep contenders small.
   struct reading_state {
-    read_queue waiting;
-    /// The roots of the machine's recursive watches. Each string is also the owner of its watch.
-    std::vector<std::shared_ptr<const std::string>> tree_roots;
+    read_batcher reads;
+    watched_trees trees;
   };
   reading_state& reading() {
     if (!reading_) reading_ = std::make_unique<reading_state>();
     return *reading_;
   }
-  [[nodiscard]] bool has_waiting_reads() const noexcept { return reading_ && !reading_->waiting.empty(); }
 
-  /// Sends the waiting reads that fit the budget. The others wait for the replies to those in flight.
-  void send_reads() {
-    if (answering_ || finished_ || over_) return;
-    if (!shares_reads_) return send_all_reads();
-    while (has_waiting_reads()) {
-      auto batch = reading_->waiting.take(core_->chroot().size());
+  void send_due_reads() {
+    if (reading_ && !finished_ && !over_) send_reads(read_batcher::urgency::may_wait);
+  }
+
+  void send_reads(read_batcher::urgency when) {
+    for (;;) {
+      auto batch = reading_->reads.take(when, core_->chroot().size());
       if (batch.empty()) return;
-      send_batch(std::move(batch));
+      if (reading_->reads.shares_requests()) {
+        send_batch(std::move(batch));
+      } else {
+        for (auto& one : batch) bound().async_get(std::move(one.path), answer<node>(one.tag, "read"));
+      }
     }
   }
 
-  /// Sends all waiting reads, in as many requests as the budget requires.
-  void send_all_reads() {
-    while (has_waiting_reads() && shares_reads_) send_batch(reading_->waiting.take_at_once(core_->chroot().size()));
-    if (!has_waiting_reads()) return;
-    for (auto& one : reading_->waiting.take_all()) {
-      bound().async_get(std::move(one.path), answer<node>(one.tag, "read"));
-    }
-  }
-
-  void send_batch(read_queue::batch batch) {
+  void send_batch(read_batcher::batch batch) {
     std::vector<std::string> paths;
     paths.reserve(batch.size());
     for (const auto& one : batch) paths.push_back(one.path);
@@ -335,34 +329,23 @@ class machine_driver final : public driver,
     });
   }
 
-  void on_reads(read_queue::batch asked, result<std::vector<result<node>>> value) {
-    reading_->waiting.settle(asked, value);
-    if (!value && value.error().code() == errc::unsupported) {
-      shares_reads_ = false;
-      reading_->waiting.put_back(std::move(asked));
-      return send_reads();
-    }
-    answering_ = true;
+  void on_reads(read_batcher::batch sent, result<std::vector<result<node>>> value) {
+    const auto asked = reading_->reads.begin_replies(std::move(sent), value);
     for (std::size_t i = 0; i < asked.size(); ++i) {
       auto one = value ? std::move((*value)[i]) : result<node>(value.error());
       feed(reply{asked[i].tag,
                  one ? result<reply_value>(reply_value(*std::move(one))) : result<reply_value>(std::move(one).error())},
            "read");
     }
-    answering_ = false;
-    send_reads();
+    reading_->reads.end_replies();
+    send_due_reads();
   }
 
   void perform(request& asked) {
     const auto which = asked.tag;
     auto* const read = std::get_if<read_node>(&asked.operation);
-    if (read != nullptr && !read->watch && !read->beyond_chroot) {
-      step_has_reads_ = true;
-      return reading().waiting.add({which, std::move(read->path), read->is_small});
-    }
-    const auto* const list = std::get_if<list_children>(&asked.operation);
-    const bool may_overtake = list != nullptr && !list->watch && !step_has_reads_;
-    if (!may_overtake) send_all_reads();  // the replies must arrive in the order of the requests
+    if (read != nullptr && read_batcher::accepts(*read)) return reading().reads.add(which, std::move(*read));
+    if (reading_ && !reading_->reads.may_be_overtaken_by(asked)) send_reads(read_batcher::urgency::at_once);
     std::visit([this, which](auto& operation) { send(which, operation); }, asked.operation);
   }
   void send(zkr::recipes::tag which, create_node& one) {
@@ -382,17 +365,15 @@ class machine_driver final : public driver,
       const auto one = self.lock();
       if (!one || one->over_ || one->generation_ != generation) return;
       if (event.type != watch_event_type::closed) {
-        one->reading().waiting.note_write(event.path);
+        one->reading().reads.note_write(event.path);
         return one->feed(watch_fired{which, event.type, event.path});
       }
       const error why(errc::unsupported, "watch_tree", event.path, "the server's events do not name the changed znode");
       one->feed(reply{which, why}, "exists");
     };
-    auto root = std::find_if(reading().tree_roots.begin(), reading().tree_roots.end(),
-                             [&](const auto& one) { return *one == path; });
-    if (root == reading().tree_roots.end())
-      root = reading().tree_roots.insert(root, std::make_shared<const std::string>(path));
-    detail::async_watch_tree(bound(), std::move(path), std::move(told), *root, answer<void>(which, "exists"));
+    auto owner = reading().trees.owner_of(path);
+    detail::async_watch_tree(bound(), std::move(path), std::move(told), std::move(owner),
+                             answer<void>(which, "exists"));
   }
   /// The watches end with this object, which lives until its last reply.
   void leave_watches_if_finished() {
@@ -400,10 +381,7 @@ class machine_driver final : public driver,
   }
   void leave_trees() {
     if (!reading_) return;
-    for (auto& owner : std::exchange(reading().tree_roots, {})) {
-      const auto root = *std::exchange(owner, nullptr);
-      core_->forget_watches(root);
-    }
+    while (const auto root = reading_->trees.release_next()) core_->forget_watches(*root);
   }
   void send(zkr::recipes::tag which, list_children& one) {
     bound().async_children(std::move(one.path), answer<child_list>(which, "list"), watched(which, one.watch));
@@ -556,11 +534,8 @@ class machine_driver final : public driver,
   bool given_ = false;
   bool warm_ = false;
   bool wait_over_ = false;
-  bool cancelled_ = false;       ///< The machine has received a cancel event, or the release of its grant.
-  bool shut_down_ = false;       ///< The machine has received a shut_down event.
-  bool step_has_reads_ = false;  ///< The machine has queued a read in response to the current event.
-  bool answering_ = false;       ///< With more answers to come at once.
-  bool shares_reads_ = true;     ///< Until a server, or the transport, says that it cannot.
+  bool cancelled_ = false;  ///< The machine has received a cancel event, or the release of its grant.
+  bool shut_down_ = false;  ///< The machine has received a shut_down event.
   std::shared_ptr<grant_state> grant_;
   std::unique_ptr<reading_state> reading_;
   std::vector<running_timer> timers_;  ///< One or two.

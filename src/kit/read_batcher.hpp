@@ -1,0 +1,52 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "kit/read_queue.hpp"
+
+namespace zkr::recipes {
+
+/// Decides when the reads of one machine are sent, and which of them share a request. It does no I/O and is not thread-safe.
+class read_batcher {
+ public:
+  using batch = read_queue::batch;
+  enum class urgency : std::uint8_t {
+    may_wait,  ///< Reads wait for room in the budget, and until the machine has all replies of a batch.
+    at_once    ///< Another request is about to follow the reads.
+  };
+
+  [[nodiscard]] static bool accepts(const read_node& read) noexcept { return !read.watch && !read.beyond_chroot; }
+
+  /// Records that the machine is about to handle an event.
+  void begin_step() noexcept { step_has_reads_ = false; }
+  void add(tag which, read_node read);
+  /// Replies arrive in the order of the requests. Only a list without a watch may overtake the reads of earlier steps.
+  [[nodiscard]] bool may_be_overtaken_by(const request& other) const noexcept;
+
+  /// Takes the next reads to send. The result is empty if no read is due.
+  [[nodiscard]] batch take(urgency when, std::size_t chroot_bytes);
+  /// If this is false, the driver sends each taken read in a request of its own, and does not call begin_replies().
+  [[nodiscard]] bool shares_requests() const noexcept { return shares_requests_; }
+
+  /// Records the reply to a batch, and returns the reads whose replies the machine gets before end_replies(). If the
+  /// server or the transport does not support batches, the result is empty and the reads wait again.
+  [[nodiscard]] batch begin_replies(batch sent, const result<std::vector<result<node>>>& replies);
+  void end_replies() noexcept { replying_ = false; }
+
+  /// Forgets the sizes of znodes. In a new session, it also forgets all reads.
+  void on_connected(bool is_new_session);
+  /// See read_budget::note_write().
+  void note_write(std::string_view path) { queue_.note_write(path); }
+
+ private:
+  read_queue queue_;
+  std::size_t batched_in_flight_ = 0;
+  bool step_has_reads_ = false;
+  bool replying_ = false;
+  bool shares_requests_ = true;
+};
+
+}  // namespace zkr::recipes

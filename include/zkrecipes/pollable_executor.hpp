@@ -18,6 +18,8 @@ namespace zkr {
 /// An executor with a file descriptor that `epoll`, libuv or Qt can wait on. Pass it as client_options::callback_executor,
 /// and call run_pending() whenever descriptor() is readable.
 ///
+/// In a forked child, the executor starts empty, and has a new descriptor with the same number.
+///
 /// @par Thread safety
 /// All member functions are thread-safe.
 class pollable_executor final : public executor {
@@ -33,7 +35,7 @@ class pollable_executor final : public executor {
   ~pollable_executor() override;
 
   /// Returns the descriptor, which is readable while work waits. Do not read from it or close it.
-  [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
+  [[nodiscard]] int descriptor() const noexcept;
   /// Runs the work that is waiting, and returns the number of tasks. Work that arrives meanwhile makes the descriptor
   /// readable again, so both level-triggered and edge-triggered loops work.
   std::size_t run_pending() noexcept;
@@ -41,12 +43,11 @@ class pollable_executor final : public executor {
   void execute(unique_function<void()> work) override;
 
  private:
-  explicit pollable_executor(int event) noexcept : descriptor_(event) {}
-  [[nodiscard]] std::vector<unique_function<void()>> take() noexcept;
+  struct state;
 
-  const int descriptor_;
-  std::mutex mutex_;
-  std::vector<unique_function<void()>> waiting_;  // guarded by mutex_
+  pollable_executor();
+
+  const std::unique_ptr<state> state_;
 };
 
 }  // namespace zkr

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "zkrecipes/operations.hpp"
+#include "zkrecipes/process_local.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr {
@@ -35,6 +36,7 @@ class stream_state : public std::enable_shared_from_this<stream_state<Change>> {
     if (wake) wake({});
   }
   void end() {
+    if (origin_.inherited()) return;
     handler<void> wake;
     {
       const std::scoped_lock lock(mutex_);
@@ -46,6 +48,7 @@ class stream_state : public std::enable_shared_from_this<stream_state<Change>> {
   }
 
   void next(handler<Change> done, const call_options& wait) {
+    if (origin_.inherited()) return done(error(errc::closed, "next", path_));
     bool busy = false;
     std::uint64_t turn = 0;
     {
@@ -98,6 +101,7 @@ class stream_state : public std::enable_shared_from_this<stream_state<Change>> {
 
   const operations client_;
   const std::string path_;
+  const process_origin origin_;
   std::mutex mutex_;
   // Guarded by mutex_:
   std::optional<Change> latest_;

@@ -38,7 +38,8 @@ std::int64_t read_session(int descriptor) {
 }  // namespace
 
 result<std::shared_ptr<session_file>> session_file::lock(const std::string& file) {
-  detail::descriptor opened(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  auto opened =
+      detail::local_descriptor::from([&] { return ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600); });
   if (!opened) return file_failed("cannot be opened", file);
   if (::flock(opened.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return file_failed("cannot be locked", file);

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "core/descriptor.hpp"
+#include "core/fork.hpp"
 #include "zkrecipes/result.hpp"
 
 namespace zkr::recipes {
@@ -13,8 +13,7 @@ namespace zkr::recipes {
 /// A file that holds the session of a broker's process, under a lock that lives as long as the process (or this object).
 ///
 /// The lock (flock) is what proves: whoever has it knows that the former holder is gone, and that what it made in that
-/// session is nobody's. A child that was forked and goes on without exec keeps its parent's lock; that proves less, never
-/// too much.
+/// session is nobody's.
 ///
 /// @par Threads  safe from several threads.
 class session_file {
@@ -22,7 +21,7 @@ class session_file {
   /// @par Errors  invalid_state: another holds the lock. io_error: the message names the file, and what the system said.
   [[nodiscard]] static result<std::shared_ptr<session_file>> lock(const std::string& file);
 
-  session_file(detail::descriptor file, std::int64_t former) noexcept : file_(std::move(file)), former_(former) {}
+  session_file(detail::local_descriptor file, std::int64_t former) noexcept : file_(std::move(file)), former_(former) {}
 
   /// The session of the process that had the lock before; 0: there was none.
   [[nodiscard]] std::int64_t former() const noexcept { return former_; }
@@ -30,7 +29,7 @@ class session_file {
   [[nodiscard]] bool write(std::int64_t session) const noexcept;
 
  private:
-  const detail::descriptor file_;
+  const detail::local_descriptor file_;
   const std::int64_t former_;
 };
 

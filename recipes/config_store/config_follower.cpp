@@ -57,6 +57,7 @@ void config_follower::begin() {
 }
 
 void config_follower::stop() noexcept {
+  if (current_.inherited()) return;
   stop_.request_stop();
   const auto ending = std::move(following_);
 }
@@ -314,7 +315,7 @@ subscription config_follower::observe(unique_function<void(const config_view&)> 
   const report_gate gate(handlers_, [place] { place->reset(); });
   auto handle = gate.handle();
   *place = std::make_shared<observer>(observer{gate, std::move(handler)});
-  {
+  if (!current_.inherited()) {
     const std::scoped_lock lock(mutex_);
     observers_.push_back(*place);
   }

@@ -163,7 +163,7 @@ void config_store::async_start(handler<void> done, call_options wait) {
 
 snapshot_ptr<config_view> config_store::snapshot() const {
   auto now = follower_of(follower_)->current();
-  if (now->generation > 0 || follower_of(follower_)->has_begun()) return now;
+  if (now->generation > 0 || now->problem || follower_of(follower_)->has_begun()) return now;
   return std::make_shared<const config_view>(
       config_view{.problem = detail::not_started("config_store", follower_of(follower_)->options().path)});
 }

@@ -43,6 +43,7 @@ void cohort::acquire(handler<maybe_lock> done, const call_options& wait) {
 }
 
 void cohort::try_acquire(handler<maybe_lock> done, call_options wait) {
+  if (origin_.inherited()) return done(error(errc::closed, cohort_name, at_.path));
   bool free = false;
   {
     const std::scoped_lock lock(mutex_);

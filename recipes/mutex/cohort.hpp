@@ -6,6 +6,7 @@
 #include <stop_token>
 
 #include "recipes/common/queue/acquisitions.hpp"
+#include "zkrecipes/process_local.hpp"
 
 namespace zkr::recipes {
 
@@ -46,6 +47,7 @@ class cohort : public std::enable_shared_from_this<cohort> {
   const operations client_;
   const mutex_options at_;
 
+  const zkr::detail::process_origin origin_;
   std::mutex mutex_;  // guards all that follows
   std::list<waiter> waiting_;
   node node_ = node::none;

@@ -137,10 +137,13 @@ struct partition_observer::state {
   }
 
   const std::shared_ptr<recipes::cache_hub> cache;
-  std::mutex mutex;
-  // The map is built only when it is read. Guarded by `mutex`:
-  std::shared_ptr<const tree_snapshot> tree;
-  std::shared_ptr<const partition_map> map;
+  /// The map is built only when it is read.
+  struct built_map {
+    std::mutex mutex;
+    std::shared_ptr<const tree_snapshot> tree;  // guarded by mutex, as is the map
+    std::shared_ptr<const partition_map> map;
+  };
+  detail::process_local<built_map> built;
 };
 
 partition_observer::partition_observer(operations client, const std::string& path)
@@ -158,12 +161,13 @@ void partition_observer::async_start(handler<void> done, call_options wait) {
 }
 
 std::shared_ptr<const partition_map> partition_observer::snapshot() const {
-  const std::scoped_lock lock(state::of(state_).mutex);
-  if (auto tree = state::of(state_).cache->snapshot(); tree != state::of(state_).tree) {
-    state::of(state_).map = std::make_shared<const partition_map>(recipes::partitions::map_of(*tree));
-    state::of(state_).tree = std::move(tree);
+  auto& built = state::of(state_).built.get();
+  const std::scoped_lock lock(built.mutex);
+  if (auto tree = state::of(state_).cache->snapshot(); tree != built.tree) {
+    built.map = std::make_shared<const partition_map>(recipes::partitions::map_of(*tree));
+    built.tree = std::move(tree);
   }
-  return state::of(state_).map;
+  return built.map;
 }
 
 subscription partition_observer::observe(unique_function<void(const partition_map&)> handler) {

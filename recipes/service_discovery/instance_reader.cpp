@@ -20,10 +20,11 @@ std::vector<discovered_instance> instance_reader::read(const std::vector<member>
   std::vector<discovered_instance> all;
   std::vector<error> problems;
   {
-    const std::scoped_lock lock(mutex_);
+    auto& parsed = parsed_.get();
+    const std::scoped_lock lock(parsed.mutex);
     std::map<std::string, known> now;
     for (const auto& node : nodes) {
-      auto before = known_.extract(node.id);
+      auto before = parsed.by_id.extract(node.id);
       if (before.empty() || before.mapped().from != node) {
         auto read = instance_of(directory_, node);
         if (!read) problems.push_back(read.error());
@@ -33,7 +34,7 @@ std::vector<discovered_instance> instance_reader::read(const std::vector<member>
       }
       if (const auto& one = now[node.id].instance) all.push_back(*one);
     }
-    known_ = std::move(now);
+    parsed.by_id = std::move(now);
   }
   for (const auto& problem : problems) report_problem(client_, problem);
   return all;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "zkrecipes/process_local.hpp"
 #include "zkrecipes/recipes/service_provider.hpp"
 
 namespace zkr::recipes {
@@ -32,8 +33,11 @@ class instance_reader {
 
   const operations client_;
   const std::string directory_;
-  std::mutex mutex_;
-  std::map<std::string, known> known_;  // by node; guarded by mutex_
+  struct parsed_nodes {
+    std::mutex mutex;
+    std::map<std::string, known> by_id;  // guarded by mutex
+  };
+  zkr::detail::process_local<parsed_nodes> parsed_;
 };
 
 }  // namespace zkr::recipes

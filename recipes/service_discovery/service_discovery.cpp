@@ -41,6 +41,7 @@ result<std::string> path_of(const service_discovery_options& options, const std:
 result<persistent_node_options> node_of(const operations& client, const service_discovery_options& options,
                                         service_instance& instance) {
   if (instance.id.empty()) instance.id = recipes::random_uuid(client);
+  if (instance.id.empty()) return error(errc::closed, discovery_recipe, options.base_path);  // There is no client.
   if (instance.registration_time == 0)
     instance.registration_time = recipes::wall_clock_now(client).time_since_epoch().count();
   auto path = path_of(options, instance.name, instance.id);

@@ -19,16 +19,14 @@ std::optional<discovered_instance> service_provider::pick() {
   const auto all = state_->watch.now();
   const auto now = recipes::clock_now(state_->client);
   const auto random = recipes::random_number(state_->client);
-  const std::scoped_lock lock(state_->mutex);
-  const auto* chosen = state_->chooser.choose(all->instances, now, random);
+  const auto* chosen = state_->with_chooser([&](auto& chooser) { return chooser.choose(all->instances, now, random); });
   return chosen != nullptr ? std::optional(*chosen) : std::nullopt;
 }
 
 void service_provider::note_failure(const discovered_instance& of) {
   if (!state_) return;
   const auto now = recipes::clock_now(state_->client);
-  const std::scoped_lock lock(state_->mutex);
-  state_->chooser.failed(of, now);
+  state_->with_chooser([&](auto& chooser) { chooser.failed(of, now); });
 }
 
 service_list service_provider::instances() const { return state_ ? *state_->watch.now() : service_list(); }

@@ -39,14 +39,15 @@ service_watch::service_watch(const operations& client, const std::string& direct
 
 std::shared_ptr<const service_list> service_watch::now() const {
   auto of = members_.now();
+  auto& built = built_.get();
   {
-    const std::scoped_lock lock(mutex_);
-    if (latest_ && of_ == of) return latest_;
+    const std::scoped_lock lock(built.mutex);
+    if (built.list && built.from == of) return built.list;
   }
   auto made = std::make_shared<const service_list>(list_of(*reader_, members_of(*of)));
-  const std::scoped_lock lock(mutex_);
-  latest_ = made;
-  of_ = std::move(of);
+  const std::scoped_lock lock(built.mutex);
+  built.list = made;
+  built.from = std::move(of);
   return made;
 }
 

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "recipes/common/cache/member_watch.hpp"
@@ -26,20 +27,36 @@ class service_watch {
   const std::shared_ptr<instance_reader> reader_;  // the handler has it too
   const member_watch members_;
 
-  mutable std::mutex mutex_;
-  mutable std::shared_ptr<const service_list> latest_;  // guarded by mutex_, as the next
-  mutable std::shared_ptr<const tree_snapshot> of_;     // what it was made of
+  struct built_list {
+    std::mutex mutex;
+    std::shared_ptr<const service_list> list;  // guarded by mutex, as is the snapshot that it was built from
+    std::shared_ptr<const tree_snapshot> from;
+  };
+  mutable zkr::detail::process_local<built_list> built_;
 };
 
 /// What a service_provider is.
 struct provider_state {
-  provider_state(const operations& on, const std::string& directory, service_provider_options options)
-      : client(on), watch(on, directory, {}), chooser(options) {}
+  provider_state(const operations& on, const std::string& directory, service_provider_options given)
+      : client(on), watch(on, directory, {}), options(given) {}
+
+  /// Calls `use` with the chooser, under its lock.
+  template <typename Use>
+  auto with_chooser(Use use) {
+    auto& own = choices.get();
+    const std::scoped_lock lock(own.mutex);
+    return use(own.chooser ? *own.chooser : own.chooser.emplace(options));
+  }
+
+  struct guarded_chooser {
+    std::mutex mutex;
+    std::optional<instance_chooser> chooser;
+  };
 
   const operations client;
   const service_watch watch;
-  std::mutex mutex;
-  instance_chooser chooser;  // guarded by mutex
+  const service_provider_options options;
+  zkr::detail::process_local<guarded_chooser> choices;
 };
 
 }  // namespace zkr::recipes

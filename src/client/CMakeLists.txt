@@ -41,7 +41,6 @@ target_sources(
     crash/instructions.cpp
     crash/session_record.cpp
     dispatch/deferred_work.cpp
-    dispatch/pollable_executor.cpp
     dispatch/relay.cpp
     dispatch/strand.cpp
     lease/grant.cpp
@@ -96,7 +95,6 @@ zkr_public_headers(
   node.hpp
   observer.hpp
   operations.hpp
-  pollable_executor.hpp
   recipes/kit/actions.hpp
   recipes/kit/conditions.hpp
   recipes/kit/driver.hpp

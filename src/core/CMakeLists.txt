@@ -11,8 +11,10 @@ target_sources(
     error_code.cpp
     event_loop.cpp
     expect.cpp
+    fork.cpp
     log_line.cpp
     path.cpp
+    pollable_executor.cpp
     process_info.cpp
     saved_text.cpp
     thread.cpp
@@ -33,7 +35,9 @@ zkr_public_headers(
   lifetime.hpp
   log_level.hpp
   path.hpp
+  pollable_executor.hpp
   printing.hpp
+  process_local.hpp
   result.hpp
   scheduler.hpp
   stat.hpp

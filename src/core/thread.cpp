@@ -15,17 +15,6 @@ namespace zkr::detail {
 
 static_assert(sizeof(sigset_t) <= 128);
 
-namespace {
-
-std::atomic<unsigned> forks = 0;
-// Asked when the program is loaded: a fork in the middle of a first call would leave a child that waits for its end.
-[[maybe_unused]] const int asked =
-    pthread_atfork(nullptr, nullptr, [] { forks.fetch_add(1, std::memory_order_relaxed); });
-
-}  // namespace
-
-unsigned process_number() noexcept { return forks.load(std::memory_order_relaxed); }
-
 signals_blocked::signals_blocked() noexcept {
   sigset_t all;
   sigfillset(&all);

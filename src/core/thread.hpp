@@ -5,14 +5,12 @@
 #include <thread>
 
 #include "zkrecipes/executor.hpp"
+#include "zkrecipes/process_local.hpp"
 
 namespace zkr::detail {
 
 /// Starts a thread that bears `name` (cut to 15 characters) and blocks all asynchronous signals, so that handlers run elsewhere.
 [[nodiscard]] std::thread start_thread(std::string_view name, unique_function<void()> body);
-
-/// Another number in a forked child than in its parent: getpid() without asking the kernel at every request.
-[[nodiscard]] unsigned process_number() noexcept;
 
 /// Blocks all asynchronous signals of this thread while it lives: threads that a C library starts meanwhile inherit the mask.
 class signals_blocked {

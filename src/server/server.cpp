@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <utility>
 
 #include "server/acceptors.hpp"
 #include "server/admin/admin_commands.hpp"
@@ -36,8 +37,16 @@ result<server> server::start(const server_options& options) {
 
 server::server(std::unique_ptr<impl> state) noexcept : impl_(std::move(state)) {}
 server::server(server&& other) noexcept = default;
-server& server::operator=(server&& other) noexcept = default;
-server::~server() = default;
+
+server& server::operator=(server&& other) noexcept {
+  const server former(std::exchange(impl_, std::move(other.impl_)));
+  return *this;
+}
+
+server::~server() {
+  // NOLINTNEXTLINE(bugprone-unused-return-value): a forked child has no thread to join, so it abandons its copy.
+  if (impl_ != nullptr && impl_->origin.inherited()) static_cast<void>(impl_.release());
+}
 
 std::uint16_t server::port() const noexcept { return impl_->facts.port; }
 
@@ -79,7 +88,7 @@ std::optional<error> server::failure() const {
 }
 
 void server::stop() noexcept {
-  if (impl_ != nullptr) impl_->stop();
+  if (impl_ != nullptr && !impl_->origin.inherited()) impl_->stop();
 }
 
 void server::pause() {

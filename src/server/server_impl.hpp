@@ -173,6 +173,7 @@ struct server::impl {
     }
   }
 
+  const detail::process_origin origin;
   std::mutex end_mutex;
   std::mutex mutex;
   std::condition_variable changed;

@@ -12,30 +12,54 @@
 #include <system_error>
 #include <utility>
 
+#include "core/fork.hpp"
+
 namespace zkr::wire {
 namespace {
 
 using asio::ip::tcp;
 
-/// Gives a new descriptor to a socket or an acceptor. Asio's own descriptors would not be closed on exec.
+/// A socket or an acceptor that only lends its descriptor to Asio, whose own descriptors would survive fork and exec.
 template <typename Socket>
-std::error_code adopt_descriptor(Socket& socket, const tcp& protocol, int fd) {
-  if (fd < 0) return {errno, std::system_category()};
-  std::error_code failed;
-  socket.assign(protocol, fd, failed);
-  if (failed) ::close(fd);
-  if (!failed) socket.non_blocking(true, failed);
-  return failed;
-}
+class local_socket : public Socket {
+ public:
+  using Socket::Socket;
+  local_socket(local_socket&&) noexcept = default;
+  ~local_socket() { close(); }
 
-template <typename Socket>
-std::error_code open_socket(Socket& socket, const tcp& protocol) {
-  return adopt_descriptor(socket, protocol, ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
-}
+  /// If `opened` is empty, the result is errno.
+  std::error_code adopt(const tcp& protocol, detail::local_descriptor opened) {
+    if (!opened) return {errno, std::system_category()};
+    owned_ = std::move(opened);
+    std::error_code failed;
+    this->assign(protocol, owned_.get(), failed);
+    if (!failed) this->non_blocking(true, failed);
+    return failed;
+  }
+
+  std::error_code open(const tcp& protocol) {
+    const auto create = [&protocol] { return ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, 0); };
+    return adopt(protocol, detail::local_descriptor::from(create));
+  }
+
+  void close() {
+    std::error_code ignored;
+    if (this->is_open()) this->release(ignored);
+    owned_.reset();
+  }
+
+  [[nodiscard]] int native_handle() const noexcept { return owned_.get(); }
+
+ private:
+  detail::local_descriptor owned_;
+};
+
+using connection_socket = local_socket<tcp::socket>;
+using listening_socket = local_socket<tcp::acceptor>;
 
 class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_stream> {
  public:
-  explicit tcp_stream(tcp::socket socket) : socket_(std::move(socket)) {}
+  explicit tcp_stream(connection_socket socket) : socket_(std::move(socket)) {}
   ~tcp_stream() override { tcp_stream::close(); }
   tcp_stream(const tcp_stream&) = delete;
   tcp_stream& operator=(const tcp_stream&) = delete;
@@ -44,7 +68,7 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     std::error_code failed;
     const auto ip = asio::ip::make_address(to.address, failed);
     const tcp::endpoint at(ip, to.port);
-    if (!failed) failed = open_socket(socket_, at.protocol());
+    if (!failed) failed = socket_.open(at.protocol());
     if (failed) {
       problem_ = failed.value();
       return;
@@ -85,15 +109,14 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
   void close() override {
     const std::scoped_lock lock(writing_);
     if (!std::exchange(open_, false)) return;
-    std::error_code ignored;
-    socket_.shutdown(tcp::socket::shutdown_send, ignored);
+    ::shutdown(socket_.native_handle(), SHUT_WR);
     // Bytes that were not read would make the kernel answer with a reset, which can overtake the last reply. They are
     // thrown away without a copy (tcp(7), MSG_TRUNC): whoever sends garbage must not cost others more than that.
     constexpr std::size_t most_unread = std::size_t{32} << 10U;
     // (The thread sanitizer would take what recv() is given for written to.)
     (void)::syscall(SYS_recvfrom, socket_.native_handle(), nullptr, most_unread, MSG_TRUNC | MSG_DONTWAIT, nullptr,
                     nullptr);
-    socket_.close(ignored);
+    socket_.close();
   }
 
   [[nodiscard]] std::string why_over() const override {
@@ -134,7 +157,7 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     return true;
   }
 
-  tcp::socket socket_;
+  connection_socket socket_;
   std::atomic<int> problem_{0};  // an errno
   std::mutex writing_;           // held while the socket is written to, and closed
   bool open_ = true;             // written by the loop's thread alone, with `writing_` held
@@ -152,11 +175,10 @@ endpoint to_endpoint(const tcp::endpoint& from) {
 
 class tcp_acceptor final : public acceptor {
  public:
-  explicit tcp_acceptor(tcp::acceptor from) : shared_(std::make_shared<state>(std::move(from))) {}
+  explicit tcp_acceptor(listening_socket from) : shared_(std::make_shared<state>(std::move(from))) {}
   ~tcp_acceptor() override {
     shared_->open = false;
-    std::error_code ignored;
-    shared_->socket.close(ignored);
+    shared_->socket.close();
   }
   tcp_acceptor(const tcp_acceptor&) = delete;
   tcp_acceptor& operator=(const tcp_acceptor&) = delete;
@@ -166,8 +188,8 @@ class tcp_acceptor final : public acceptor {
 
  private:
   struct state {
-    explicit state(tcp::acceptor from) : socket(std::move(from)) {}
-    tcp::acceptor socket;
+    explicit state(listening_socket from) : socket(std::move(from)) {}
+    listening_socket socket;
     bool open = true;
   };
 
@@ -176,16 +198,17 @@ class tcp_acceptor final : public acceptor {
       if (!on->open) return;
       tcp::endpoint peer;
       auto size = static_cast<socklen_t>(peer.capacity());
-      tcp::socket socket(on->socket.get_executor());
-      const int fd = ::accept4(on->socket.native_handle(), peer.data(), &size, SOCK_CLOEXEC);
+      connection_socket socket(on->socket.get_executor());
+      auto fd = detail::local_descriptor::from(
+          [&] { return ::accept4(on->socket.native_handle(), peer.data(), &size, SOCK_CLOEXEC); });
       // A peer that has left already is no reason to pause.
-      if (fd < 0 && (errno == ECONNABORTED || errno == EPROTO || errno == EINTR)) return accept_on(on, std::move(then));
-      if (fd < 0 && errno == EAGAIN) {
+      if (!fd && (errno == ECONNABORTED || errno == EPROTO || errno == EINTR)) return accept_on(on, std::move(then));
+      if (!fd && errno == EAGAIN) {
         return on->socket.async_wait(
             tcp::acceptor::wait_read,
             [on, then = std::move(then)](const std::error_code&) mutable { accept_on(on, std::move(then)); });
       }
-      if (adopt_descriptor(socket, peer.protocol(), fd)) return then(nullptr, {});
+      if (socket.adopt(peer.protocol(), std::move(fd))) return then(nullptr, {});
       std::error_code ignored;
       socket.set_option(tcp::no_delay(true), ignored);
       then(std::make_shared<tcp_stream>(std::move(socket)), to_endpoint(peer));
@@ -198,7 +221,7 @@ class tcp_acceptor final : public acceptor {
 }  // namespace
 
 std::shared_ptr<stream> connect_tcp(detail::event_loop& loop, const endpoint& to) {
-  auto made = std::make_shared<tcp_stream>(tcp::socket(loop.context()));
+  auto made = std::make_shared<tcp_stream>(connection_socket(loop.context()));
   made->connect(to);
   return made;
 }
@@ -210,8 +233,8 @@ result<std::unique_ptr<acceptor>> listen_tcp(detail::event_loop& loop, const end
   if (failed)
     return error(errc::resolve_failed, "listen", where, "the address must be a numeric IP address, such as 127.0.0.1");
   const tcp::endpoint here(ip, at.port);
-  tcp::acceptor listening(loop.context());
-  failed = open_socket(listening, here.protocol());
+  listening_socket listening(loop.context());
+  failed = listening.open(here.protocol());
   if (!failed) listening.set_option(tcp::acceptor::reuse_address(true), failed);
   if (!failed) listening.bind(here, failed);
   if (!failed) listening.listen(tcp::acceptor::max_listen_connections, failed);

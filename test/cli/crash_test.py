@@ -272,7 +272,7 @@ class session_files(application_test):
         began = time.monotonic()
         second = self.holder("&close_on_crash_delay=500ms")
         self.assertGreaterEqual(time.monotonic() - began, 0.5)
-        self.tell(second, "fork stay")  # the child shares the lock
+        self.tell(second, "fork stay")
         self.tell(second, "close -")
         self.holder("&close_on_crash_delay=59s")
 

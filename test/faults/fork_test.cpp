@@ -1,6 +1,4 @@
 #include <gtest/gtest.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <atomic>
 #include <future>
@@ -9,6 +7,7 @@
 #include <vector>
 
 #include "support/eventually.hpp"
+#include "support/in_child.hpp"
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/recipes/double_barrier.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
@@ -21,18 +20,6 @@ namespace zkr::testing {
 namespace {
 
 using namespace std::chrono_literals;
-
-/// Runs `work` in a forked child. @return its number among those that it said it would be; 99 where it hung or died.
-template <typename Work>
-int in_child(Work work) {
-  const pid_t child = ::fork();
-  if (child == 0) {
-    ::alarm(static_cast<unsigned>(20 * time_factor()));
-    ::_exit(work());
-  }
-  int status = 0;
-  return ::waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status) : 99;
-}
 
 struct forked_child : ::testing::Test {
 #ifdef __SANITIZE_THREAD__

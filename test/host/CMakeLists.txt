@@ -16,6 +16,11 @@ target_link_libraries(host_global_client PRIVATE zkrecipes zkrecipes_server)
 add_test(NAME host.global_client COMMAND host_global_client)
 set_tests_properties(host.global_client PROPERTIES LABELS host TIMEOUT 60 ENVIRONMENT MALLOC_PERTURB_=165)
 
+# A forked child can hang on a lock of a sanitizer's allocator.
+if(NOT ZKRECIPES_SANITIZE)
+  zkr_add_test(host_fork fork_test.cpp LIBS zkr_test_objects zkrecipes zkrecipes_server TIMEOUT 180)
+endif()
+
 # The plugin has its own copy of a static library. A sanitizer would report what an unloaded library leaves as leaks.
 if(NOT ZKRECIPES_SANITIZE)
   add_library(host_plugin MODULE plugin.cpp)

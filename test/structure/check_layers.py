@@ -41,7 +41,7 @@ MAY_INCLUDE["examples"] = {layer: PUBLIC_ONLY for layer in EVERYTHING} | {"examp
 MAY_INCLUDE["bench"] = {layer: "" for layer in [*EVERYTHING, "bench"]}
 # The only private headers that a recipe may include from another layer: utilities that know nothing of ZooKeeper.
 RECIPE_UTILITIES = {"core/ascii.hpp", "core/atomic_file.hpp", "core/descriptor.hpp", "core/duration_text.hpp",
-                    "core/either_stop.hpp", "core/per_process.hpp"}
+                    "core/either_stop.hpp", "core/fork.hpp", "core/per_process.hpp"}
 
 # The subdirectories of a layer, and which of their siblings each may include. "" is the layer's own directory.
 PARTS = {
@@ -102,7 +102,9 @@ PUBLIC_HEADERS = {
     "lifetime.hpp": "core",
     "log_level.hpp": "core",
     "path.hpp": "core",
+    "pollable_executor.hpp": "core",
     "printing.hpp": "core",
+    "process_local.hpp": "core",
     "result.hpp": "core",
     "scheduler.hpp": "core",
     "stat.hpp": "core",
@@ -120,7 +122,6 @@ PUBLIC_HEADERS = {
     "node.hpp": "client",
     "observer.hpp": "client",
     "operations.hpp": "client",
-    "pollable_executor.hpp": "client",
     "runtime.hpp": "client",
     "session.hpp": "client",
     "session_ticket.hpp": "client",

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "zkrecipes/node.hpp"
+#include "zkrecipes/process_local.hpp"
 #include "zkrecipes/recipes/freshness.hpp"
 #include "zkrecipes/recipes/snapshot_ptr.hpp"
 
@@ -84,27 +85,50 @@ struct temporary_view<tree_snapshot> {
 
 /// Returns the problem that snapshot() reports until start() is called.
 [[nodiscard]] error not_started(std::string_view recipe, std::string path);
+/// Returns the problem that a view reports in a forked child.
+[[nodiscard]] error inherited_view();
 
 /// Passes the newest immutable snapshot from one thread to many. The mutex is held only while a pointer is copied. It
 /// does not use `std::atomic<std::shared_ptr>`, which in libstdc++ 12 unlocks without ordering the preceding reads.
+///
+/// Every view publishes through this class. In a forked child, load() returns the parent's last data as that of a closed
+/// view.
 template <typename T>
-class latest {
+class latest : public process_origin {
  public:
-  explicit latest(std::shared_ptr<const T> first = nullptr) noexcept : now_(std::move(first)) {}
+  explicit latest(std::shared_ptr<const T> first = nullptr) noexcept { store(std::move(first)); }
 
   [[nodiscard]] std::shared_ptr<const T> load() const {
-    const std::scoped_lock lock(mutex_);
-    return now_;
+    auto& own = slot_.get();
+    const std::scoped_lock lock(own.mutex);
+    if (!own.now && stored_ != nullptr) own.now = closed_copy(*stored_);
+    return own.now;
   }
   void store(std::shared_ptr<const T> next) {
-    const std::scoped_lock lock(mutex_);
+    auto& own = slot_.get();
+    const std::scoped_lock lock(own.mutex);
+    stored_ = next.get();
     // The previous snapshot is destroyed after the mutex is unlocked.
-    now_.swap(next);
+    own.now.swap(next);
   }
 
  private:
-  mutable std::mutex mutex_;
-  std::shared_ptr<const T> now_;  // guarded by mutex_
+  struct slot {
+    std::mutex mutex;
+    std::shared_ptr<const T> now;  // guarded by mutex, as is stored_
+  };
+
+  static std::shared_ptr<const T> closed_copy(const T& last) {
+    auto copy = std::make_shared<T>(last);
+    if constexpr (requires { last.problem; }) {
+      copy->state = freshness::suspended;
+      copy->problem = inherited_view();
+    }
+    return copy;
+  }
+
+  mutable process_local<slot> slot_;
+  const T* stored_ = nullptr;  // It stays valid in a child, which never destroys its parent's slot.
 };
 
 }  // namespace detail

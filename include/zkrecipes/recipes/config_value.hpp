@@ -90,6 +90,7 @@ class config_state {
 
   /// Runs on the strand of on_relay(). A repeated snapshot is ignored.
   void arrive(const node_snapshot& now) {
+    if (current_.inherited()) return;
     const bool same_node = now.node == node_;
     const auto problem = now.problem ? now.problem->code() : errc::ok;
     if (same_node && now.state == state_ && problem == problem_) return;

@@ -90,6 +90,7 @@ void cache_hub::start(handler<void> done, call_options wait) {
 }
 
 void cache_hub::wait_for(std::int64_t zxid, handler<void> done, call_options wait) {
+  if (current_.inherited()) return done(error(errc::closed, settings_.recipe, settings_.path));
   std::unique_lock lock(mutex_);
   const bool has_started = started_;
   const bool has_it = confirmed_ >= std::max<std::int64_t>(zxid, 0);
@@ -130,7 +131,7 @@ void cache_hub::stop() noexcept {
 subscription cache_hub::observe(snapshot_handler handler) {
   const auto one = std::make_shared<observation>(shared_from_this(), std::move(handler));
   auto handle = one->begin(client_);
-  {
+  if (!current_.inherited()) {
     const std::scoped_lock lock(mutex_);
     std::erase_if(observations_, [](const std::weak_ptr<observation>& other) { return other.expired(); });
     observations_.push_back(one);

@@ -53,6 +53,7 @@ void registration_keeper::begin(handler<void> ready) {
 }
 
 registration_status registration_keeper::status() const {
+  if (origin_.inherited()) return {presence::ended, 0, 0, error(errc::closed, "registration", path())};
   const std::scoped_lock lock(mutex_);
   return status_;
 }
@@ -88,6 +89,10 @@ void registration_keeper::remove(handler<void> done) {
 }
 
 subscription registration_keeper::observe(unique_function<void(const registration_status&)> handler) {
+  if (origin_.inherited()) {
+    if (handler) handler(status());
+    return {};
+  }
   observer added{report_gate(client_, {}),
                  std::make_shared<unique_function<void(const registration_status&)>>(std::move(handler))};
   const std::scoped_lock lock(mutex_);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "recipes/common/registration/registration_machine.hpp"
+#include "zkrecipes/process_local.hpp"
 #include "zkrecipes/recipes/registration.hpp"
 
 namespace zkr::recipes {
@@ -62,6 +63,7 @@ class registration_keeper final : public driver::listener, public std::enable_sh
   const std::shared_ptr<node> rival_ = std::make_shared<node>();
   std::optional<error> why_;
 
+  const zkr::detail::process_origin origin_;
   mutable std::mutex mutex_;
   std::weak_ptr<driver> driver_;  // guarded by mutex_, as all below
   registration_status status_;

@@ -33,15 +33,16 @@ bool may_overwrite(std::string_view content) {
 }  // namespace
 
 result<std::shared_ptr<session_record>> session_record::lock(const std::string& path) {
-  descriptor file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600));
+  auto file = local_descriptor::from(
+      [&] { return ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600); });
   struct stat status {};
   if (!file || ::fstat(file.get(), &status) != 0) return session_file_failure(path, "cannot be opened");
   if (!S_ISREG(status.st_mode)) return session_file_error(errc::invalid_argument, path, "must be a regular file");
   if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return session_file_failure(path, "cannot be locked");
-    return session_file_error(errc::invalid_state, path,
-                              "another client, or a process that it has forked, is still using the file; stop that "
-                              "process, or give each client its own file");
+    return session_file_error(
+        errc::invalid_state, path,
+        "another client is still using the file; stop its process, or give each client its own file");
   }
   std::string content(256, '\0');
   const auto size = ::pread(file.get(), content.data(), content.size(), 0);
@@ -61,7 +62,7 @@ result<std::shared_ptr<session_record>> session_record::lock(const std::string& 
   return std::make_shared<session_record>(std::move(file), std::move(inode_line), predecessor);
 }
 
-session_record::session_record(descriptor file, std::string inode_line,
+session_record::session_record(local_descriptor file, std::string inode_line,
                                std::optional<session_ticket> predecessor) noexcept
     : inode_line_(std::move(inode_line)), predecessor_(predecessor), file_(std::move(file)) {}
 
@@ -81,7 +82,7 @@ void session_record::release(bool session_ends) noexcept {
   if (session_ends) {
     [[maybe_unused]] const int truncated = ::ftruncate(file_.get(), 0);  // a stale ticket does no harm
   }
-  ::flock(file_.get(), LOCK_UN);  // forked children share the lock, so closing the descriptor is not enough
+  ::flock(file_.get(), LOCK_UN);  // A child that has just been forked may not have closed its copy yet.
   file_.reset();
 }
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "core/descriptor.hpp"
+#include "core/fork.hpp"
 #include "zkrecipes/session_ticket.hpp"
 
 namespace zkr::detail {
@@ -13,15 +13,14 @@ namespace zkr::detail {
 /// The file of client_options::session_file, which stays locked for as long as its client is open.
 ///
 /// Getting the lock proves that the client which wrote the file is closed or that its process is dead. The file is
-/// rewritten in place, because the lock belongs to its inode. The member functions are thread-safe. The destructor only
-/// closes the descriptor, so a forked child can destroy its copy without unlocking the file.
+/// rewritten in place, because the lock belongs to its inode. The member functions are thread-safe.
 class session_record {
  public:
   /// Creates or opens the file, and locks it.
   /// @par Errors  invalid_state: a client has locked it. invalid_argument: it is another kind of file. io_error.
   [[nodiscard]] static result<std::shared_ptr<session_record>> lock(const std::string& path);
 
-  session_record(descriptor file, std::string inode_line, std::optional<session_ticket> predecessor) noexcept;
+  session_record(local_descriptor file, std::string inode_line, std::optional<session_ticket> predecessor) noexcept;
 
   /// The session that the previous client has left open, if any.
   [[nodiscard]] const std::optional<session_ticket>& predecessor() const noexcept { return predecessor_; }
@@ -35,7 +34,7 @@ class session_record {
   const std::string inode_line_;
   const std::optional<session_ticket> predecessor_;
   std::mutex mutex_;
-  descriptor file_;           // guarded by mutex_
+  local_descriptor file_;     // guarded by mutex_
   std::int64_t written_ = 0;  // guarded by mutex_
 };
 

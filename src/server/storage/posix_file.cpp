@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "core/descriptor.hpp"
+#include "core/fork.hpp"
 #include "server/storage/file.hpp"
 
 namespace zkr::backend {
@@ -23,6 +24,7 @@ error failure(std::string_view operation, const std::string& path) {
 }
 
 using detail::descriptor;
+using detail::local_descriptor;
 
 // A file has not vanished if the program has changed its working directory.
 descriptor open_working_directory() { return descriptor(::open(".", O_PATH | O_CLOEXEC)); }
@@ -80,7 +82,7 @@ class posix_file final : public file {
 
 class posix_lock final : public folder_lock {
  public:
-  posix_lock(descriptor directory, descriptor held, std::string path)
+  posix_lock(local_descriptor directory, local_descriptor held, std::string path)
       : directory_(std::move(directory)), held_(std::move(held)), path_(std::move(path)) {}
 
   [[nodiscard]] bool is_in_place() const override {
@@ -91,8 +93,8 @@ class posix_lock final : public folder_lock {
   }
 
  private:
-  descriptor directory_;
-  descriptor held_;
+  local_descriptor directory_;
+  local_descriptor held_;
   std::string path_;
   const descriptor start_ = open_working_directory();
 };
@@ -159,9 +161,9 @@ class posix_file_system final : public file_system {
     const error in_use(errc::io_error, "lock", path, "another server is using this directory");
     // The lock on the directory outlasts a deletion of the file. NFS cannot lock a directory, so other errors are ignored.
     const std::string parent = path.substr(0, path.rfind('/') + 1) + ".";
-    descriptor directory(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    auto directory = local_descriptor::from([&] { return ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
     if (directory && ::flock(directory.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return in_use;
-    descriptor held(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
+    auto held = local_descriptor::from([&] { return ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644); });
     if (!held) return failure("open", path);
     if (::flock(held.get(), LOCK_EX | LOCK_NB) != 0) return errno == EWOULDBLOCK ? in_use : failure("lock", path);
     return std::unique_ptr<folder_lock>(std::make_unique<posix_lock>(std::move(directory), std::move(held), path));

@@ -219,7 +219,7 @@ struct sender {
                                    reinterpret_cast<void_completion_t*>(on_done), call);
   }
   int operator()(const wire::auth_request& of) const {
-    handle.log.gate().before_credentials();
+    handle.log.gate().begin_epoch();
     return zoo_add_auth(zh, c_text(of.scheme).c_str(), of.credentials.data(), static_cast<int>(of.credentials.size()),
                         on_auth, call);
   }
@@ -254,9 +254,11 @@ int sender::operator()(const wire::multi_request& of) const {
   auto* const results = multi->results.data();
   const auto count = static_cast<int>(multi->operations.size());
   call->prepared.store(true, std::memory_order_release);
+  keep_errors_logged();
   const auto no_new_epoch = handle.log.gate().hold();
   if (is_unrecoverable(zh) != ZOK) return ZINVALIDSTATE;
-  if (zoo_state(zh) != ZOO_CONNECTED_STATE || handle.log.gate().awaits_credentials()) return ZCONNECTIONLOSS;
+  if (zoo_state(zh) != ZOO_CONNECTED_STATE) return ZCONNECTIONLOSS;
+  if (!handle.log.gate().is_open()) return gate_is_closed;
   return zoo_amulti(zh, count, operations, results, on_done, call);
 }
 
@@ -312,6 +314,7 @@ wire::multi_reply results_of(const multi_call& from_library, errc& code) {
 
 int send(c_handle& handle, zhandle_t* zh, pending_call& call, multi_call* multi, const wire::request& of,
          watch_mode watch) {
+  const std::scoped_lock lock(handle.sending);
   return std::visit(sender{handle, zh, &call, multi, watch == watch_mode::one_shot ? on_watch : nullptr}, of);
 }
 
@@ -327,7 +330,10 @@ void forget_watch(zhandle_t* zh, const watched_node& one) {
   (void)zoo_remove_all_watches(zh, one.path.c_str(), one.children ? ZWATCHTYPE_CHILD : ZWATCHTYPE_DATA, 1);
 }
 
-int send_probe(zhandle_t* zh, pending_call& call) { return zoo_awexists(zh, "/", nullptr, nullptr, on_stat, &call); }
+int send_probe(zhandle_t* zh, pending_call& call) {
+  const std::scoped_lock lock(call.handle->sending);
+  return zoo_awexists(zh, "/", nullptr, nullptr, on_stat, &call);
+}
 
 void on_session(zhandle_t* zh, int type, int state, const char*, void* context) {
   if (type != ZOO_SESSION_EVENT) return;

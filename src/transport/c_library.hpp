@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,7 +16,10 @@
 #include "transport/transport.hpp"
 #include "transport/zk_log.hpp"
 
-// The one header that includes the C library's. What stands here is for c_session and c_calls only.
+// The library declares this in zookeeper_log.h, which compiles only with its own directory in the include path.
+extern "C" ZooLogLevel logLevel;  // NOLINT(readability-identifier-naming): the library's name
+
+// The one header that includes the C library's. Only the libzookeeper transport uses it.
 namespace zkr::transport {
 
 class c_session;
@@ -30,6 +34,9 @@ struct c_handle {
   std::size_t users = 0;    ///< Calls inside the library at this moment: it must not be closed under them.
   bool retired = false;     ///< To be closed and replaced: its events count no more.
   log_channel log;
+  /// Held while the library takes a request. If its pipe is full, it then closes the connection without logging an error,
+  /// which must not happen during another thread's zoo_amulti.
+  std::mutex sending;
 };
 
 /// What must live as long as a transaction is under way: the library writes its results here when the reply comes.
@@ -45,6 +52,14 @@ struct multi_call {
 [[nodiscard]] std::unique_ptr<multi_call> make_multi(const wire::request& of);
 /// A transaction's results, as views into `from`. May turn `code` from ok into an error.
 [[nodiscard]] wire::multi_reply results_of(const multi_call& from, errc& code);
+
+/// Lowers the process-wide log level if it is above `highest`. Some of the library's log statements are unsafe.
+inline void limit_log_level(ZooLogLevel highest) noexcept {
+  if (logLevel > highest) zoo_set_debug_level(highest);
+}
+
+/// The result of send() for a transaction that has to wait until the multi_gate opens.
+inline constexpr int gate_is_closed = ZNOTHING;
 
 /// Calls the library function that stands for a request. `call` is what its completion will name.
 int send(c_handle& handle, zhandle_t* zh, pending_call& call, multi_call* multi, const wire::request& of,

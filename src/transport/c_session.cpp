@@ -1,10 +1,15 @@
 #include "transport/c_session.hpp"
 
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <system_error>
 #include <utility>
 
+#include "core/per_process.hpp"
 #include "core/thread.hpp"
 #include "transport/option_check.hpp"
 
@@ -25,8 +30,53 @@ void set_up_library() {
   std::call_once(once, [] {
     // Our order of servers holds, and random() is not seeded again at each attempt.
     zoo_deterministic_conn_order(1);
-    zoo_set_debug_level(ZOO_LOG_LEVEL_INFO);  // the default, which multi_gate needs
   });
+}
+
+/// Starts and ends as many threads as a handle has, because the library aborts if it cannot start them. Another thread or
+/// process can still take their places before the library does.
+result<void> check_room_for_threads() {
+  std::array<std::thread, 2> threads;
+  std::array<long, 2> ids{};
+  std::mutex until_all_run;
+  result<void> room;
+  try {
+    const std::scoped_lock starting(until_all_run);
+    for (std::size_t i = 0; i < threads.size(); ++i) {
+      threads[i] = detail::start_thread("zkr-connect", [&, i] {
+        const std::scoped_lock lock(until_all_run);
+        ids[i] = ::syscall(SYS_gettid);
+      });
+    }
+  } catch (const std::system_error& problem) {
+    room = error(errc::io_error, "connect", {}, std::string("cannot start libzookeeper's threads: ") + problem.what());
+  }
+  for (std::size_t i = 0; i < threads.size() && threads[i].joinable(); ++i) {
+    threads[i].join();
+    // The kernel counts a joined thread a moment longer, or until a debugger has seen it exit. Signal 0 only looks it up.
+    const auto deadline = boot_clock::now() + std::chrono::milliseconds(100);
+    while (::syscall(SYS_tgkill, ::getpid(), ids[i], 0) == 0 && boot_clock::now() < deadline) std::this_thread::yield();
+  }
+  return room;
+}
+
+result<zhandle_t*> init_handle(c_handle& handle, const std::string& hosts, const transport_options& options) {
+  const auto timeout = std::chrono::duration_cast<std::chrono::milliseconds>(options.session_timeout);
+  clientid_t identity{};
+  identity.client_id = options.session_id;
+  std::memcpy(identity.passwd, options.password.data(), sizeof identity.passwd);
+
+  static detail::per_process<std::mutex> starting_threads;  // Two handles must not count on the same room.
+  const std::scoped_lock lock(starting_threads.get());
+  if (auto room = check_room_for_threads(); !room) return std::move(room).error();
+  const detail::signals_blocked for_its_threads;
+  auto* const zh = zookeeper_init2(hosts.c_str(), on_session, static_cast<int>(timeout.count()),
+                                   options.session_id != 0 ? &identity : nullptr, &handle, ZOO_NO_LOG_CLIENTENV,
+                                   handle.log.callback());
+  if (zh == nullptr)
+    return error(errc::io_error, "connect", {}, "zookeeper_init: " + std::generic_category().message(errno));
+  zoo_set_servers_resolution_delay(zh, -1);  // The default resolves every host again for each request.
+  return zh;
 }
 
 }  // namespace
@@ -111,10 +161,6 @@ result<void> c_session::start_handle() {
   auto* const handle = made.get();
   handle->session.store(this, std::memory_order_release);
   handle->log = log_channel(log_);
-  const auto timeout = std::chrono::duration_cast<std::chrono::milliseconds>(options_.session_timeout);
-  clientid_t identity{};
-  identity.client_id = options_.session_id;
-  std::memcpy(identity.passwd, options_.password.data(), sizeof identity.passwd);
   std::string hosts;
   {
     const std::scoped_lock lock(mutex_);
@@ -124,22 +170,12 @@ result<void> c_session::start_handle() {
     started_ = clock_.now();
   }
 
-  zhandle_t* zh = nullptr;
-  int why = 0;
-  {
-    const detail::signals_blocked for_its_threads;
-    zh = zookeeper_init2(hosts.c_str(), on_session, static_cast<int>(timeout.count()),
-                         options_.session_id != 0 ? &identity : nullptr, handle, ZOO_NO_LOG_CLIENTENV,
-                         handle->log.callback());
-    why = errno;
-  }
-  // The default resolves every host again for each request.
-  if (zh != nullptr) zoo_set_servers_resolution_delay(zh, -1);
-
+  const auto started = init_handle(*handle, hosts, options_);
+  zhandle_t* const zh = started.has_value() ? *started : nullptr;
   result<void> done;
   std::unique_ptr<c_handle> failed;
   if (zh == nullptr) {
-    done = error(errc::io_error, "connect", {}, "zookeeper_init: " + std::generic_category().message(why));
+    done = started.error();
     log_->push({3, done.error().message()});
   }
   const std::scoped_lock lock(mutex_);

@@ -37,6 +37,7 @@ struct session_notice {
 ///
 /// Locks, in the order in which they may be taken:
 ///   delivery_   held around each call of the sink, so that they come one at a time;
+///   c_handle::sending, and then the handle's multi_gate;
 ///   the library's own, inside its functions: a sink may submit();
 ///   mutex_      the state below. Nothing is called with it held, but the allocator and, where noted, the scheduler.
 /// Nobody waits for delivery_ with a lock of the library or mutex_ held, and mutex_ is not held across a library
@@ -86,6 +87,7 @@ class c_session : public std::enable_shared_from_this<c_session> {
 
   void give(pending_call& call) noexcept;
   void refuse(pending_call& call, errc code) noexcept;
+  void take_back(held_request request);
   void pump();
   void change_servers();
   void report_left();

@@ -13,15 +13,13 @@ namespace {
 
 // The library numbers the requests of a process from time() up to -2, and then begins again. It takes the reply to
 // number -4 for one to credentials, and crashes if it has none and logs their scheme at the level INFO. So the level is
-// lower near that number. The margin covers the requests that we cannot count.
+// lowered near that number. The margin covers the requests that we cannot count.
 void count_request_number() noexcept {
   constexpr std::uint32_t margin = 1'000'000;
   static std::atomic<std::uint32_t> next = static_cast<std::uint32_t>(std::time(nullptr));
   const std::uint32_t into_margin = next++ + margin;
-  if (into_margin < margin) zoo_set_debug_level(ZOO_LOG_LEVEL_WARN);
-  if (into_margin != 2 * margin) return;
-  next += static_cast<std::uint32_t>(std::time(nullptr));
-  zoo_set_debug_level(ZOO_LOG_LEVEL_INFO);
+  if (into_margin < margin) limit_log_level(ZOO_LOG_LEVEL_WARN);
+  if (into_margin == 2 * margin) next += static_cast<std::uint32_t>(std::time(nullptr));
 }
 
 /// Codes that the library gives to requests for which no reply came.
@@ -29,6 +27,9 @@ bool is_answer(errc code) noexcept {
   return code != errc::closing && code != errc::connection_loss && code != errc::operation_timeout &&
          code != errc::runtime_inconsistency;
 }
+
+/// A transaction waits at the gate only as long as its connection lasts.
+errc code_of_send(int status) noexcept { return status == gate_is_closed ? errc::connection_loss : to_errc(status); }
 
 /// A few, among which users' requests find their way.
 constexpr std::size_t most_watched_again_at_once = 64;
@@ -62,6 +63,7 @@ errc c_session::submit(std::uint64_t id, const wire::request& of, watch_mode wat
   pending_call* call = nullptr;
   c_handle* handle = nullptr;
   zhandle_t* zh = nullptr;
+  std::uint64_t connection = 0;
   bool hold = false;
   {
     const std::scoped_lock lock(mutex_);
@@ -81,8 +83,8 @@ errc c_session::submit(std::uint64_t id, const wire::request& of, watch_mode wat
     call->multi = std::move(multi);
     call->submitted = clock_.now();
     note_watch(*call, of, watch);
-    // With credentials, a transaction may have to wait for a probe; see pump().
-    hold = is_auth || pumping_ || !held_.empty() || (results != nullptr && handle->log.gate().awaits_credentials());
+    connection = connection_;
+    hold = is_auth || pumping_ || !held_.empty();
     if (hold) {
       held_.push_back({call, owned_request(of), watch});
     } else {
@@ -93,13 +95,18 @@ errc c_session::submit(std::uint64_t id, const wire::request& of, watch_mode wat
     pump();
     return errc::ok;
   }
-  const auto code = to_errc(send(*handle, zh, *call, results, of, watch));
+  const int status = send(*handle, zh, *call, results, of, watch);
+  auto code = code_of_send(status);
   {
     const std::scoped_lock lock(mutex_);
+    if (status == gate_is_closed && connected_ && connection_ == connection) {
+      take_back({call, owned_request(of), watch});
+      code = errc::ok;
+    }
     if (code != errc::ok) refuse(*call, code);
     if (--handle->users == 0) idle_.notify_all();
   }
-  if (code != errc::ok) pump();  // credentials may have waited for this one's reply
+  if (status != ZOK) pump();  // The gate needs a probe, or credentials may have waited for this request's reply.
   return code;
 }
 
@@ -122,11 +129,18 @@ void c_session::refuse(pending_call& call, errc code) noexcept {
   }
 }
 
+// With mutex_ held: the library cannot take the request yet.
+void c_session::take_back(held_request request) {
+  request.call->in_library = false;
+  if (request.call->what != pending_call::kind::auth) --outstanding_;
+  held_.push_front(std::move(request));
+}
+
 // The library puts credentials at the head of what it has to send, even before the rest of a request of which a part
 // has left already: the server would take them for that part's end, a node's data perhaps. So they are given to it only
 // when nothing can be half sent: every earlier request is answered and, after a reconnect, one that was sent behind the
-// watches. What is submitted meanwhile waits behind them. A transaction likewise waits for a reply that follows the
-// credentials; see multi_gate.
+// watches. What is submitted meanwhile waits behind them. A transaction likewise waits for a reply that opens
+// the multi_gate.
 void c_session::pump() {
   change_servers();
   for (;;) {
@@ -143,7 +157,7 @@ void c_session::pump() {
       zh = handle->zh;
       connection = connection_;
       const bool is_auth = held_.front().call->what == pending_call::kind::auth;
-      const bool is_gated = held_.front().call->multi && handle->log.gate().awaits_credentials();
+      const bool is_gated = held_.front().call->multi && !handle->log.gate().is_open();
       if ((is_auth || is_gated) && (!connected_ || outstanding_ > 0)) return;
       if (is_gated || (is_auth && !flushed_)) {
         call = &calls_.acquire();
@@ -159,14 +173,16 @@ void c_session::pump() {
       pumping_ = true;
       give(*call);
     }
-    const auto code =
-        to_errc(next ? send(*handle, zh, *call, results, next->of.get(), next->watch) : send_probe(zh, *call));
+    const int status = next ? send(*handle, zh, *call, results, next->of.get(), next->watch) : send_probe(zh, *call);
+    const auto code = code_of_send(status);
     // Between two attempts to connect it refuses credentials.
     const bool later = code == errc::invalid_state && is_unrecoverable(zh) == ZOK;
     const std::scoped_lock lock(mutex_);
     pumping_ = false;
-    const bool retry = next && later && call->what == pending_call::kind::auth;
+    const bool at_gate = status == gate_is_closed && connected_ && connection_ == connection;
+    const bool retry = at_gate || (next && later && call->what == pending_call::kind::auth);
     if (code != errc::ok && next && !retry) {
+      call->epoch = 0;  // This result is not from a server, so it must not open the gate.
       noted_.push_back({call, call->ticket, code, clock_.now()});
       post_drain();
     }
@@ -175,9 +191,8 @@ void c_session::pump() {
     if (code == errc::ok) continue;
     if (!next) return refuse(*call, code);  // the session is over, or memory is: there will be an event
     if (retry) {
-      call->in_library = false;
-      held_.push_front(*std::move(next));
-      if (connection_ == connection) return;  // the next connection pumps again
+      take_back(*std::move(next));
+      if (!at_gate && connection_ == connection) return;  // the next connection pumps again
     }
   }
 }
@@ -215,7 +230,7 @@ c_session::taken_call c_session::take(pending_call& call, errc code, time_point 
     --watching_again_;
     if (code == errc::throttled) watch_later(std::move(call.at));
   }
-  taken.pump = outstanding_ == 0 && (leaving_ || !held_.empty());
+  taken.pump = !held_.empty() || (leaving_ && outstanding_ == 0);
   if (closing_ && outstanding_ == 0) idle_.notify_all();
   calls_.release(call);
   return taken;

@@ -130,8 +130,10 @@ void c_session::change_servers() {
     give(*call);
   }
   if (!list.empty()) {
-    // One warning of the library prints the list that is being freed.
-    zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
+    // One warning of the library prints the list that is being freed. The level stays low, because the I/O thread could
+    // otherwise be inside that warning at each later change.
+    limit_log_level(ZOO_LOG_LEVEL_ERROR);
+    handle->log.gate().begin_epoch();
     // Nobody's address: the socket, if there is one, is closed, and whatever follows is a change.
     zoo_set_servers(zh, "127.255.255.254:1");
     zoo_set_servers(zh, list.c_str());

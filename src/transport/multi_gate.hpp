@@ -8,37 +8,35 @@ namespace zkr::transport {
 
 /// Keeps a handle of libzookeeper from becoming unrecoverable during zoo_amulti, which then frees invalid pointers.
 ///
-/// Only two replies make a handle unrecoverable: that to a handshake, and that to credentials. Each such request begins
-/// a new *epoch*, which waits for a running zoo_amulti. The library's I/O thread begins the epoch of a handshake from
-/// its log callback, which it calls after sending the request and before reading the reply. zoo_amulti runs only if
-/// neither reply can be outstanding.
+/// Only two replies make a handle unrecoverable: that to a handshake, and that to credentials. Every event that can lead
+/// to one of them begins a new *epoch*, which waits for a running zoo_amulti and closes the gate:
+///
+/// - The library logs an error. Its I/O thread does that before it closes a failed connection.
+/// - The transport gives the library credentials, or another list of servers.
+/// - The transport finds the log switched off, and so may have missed an error.
+///
+/// The gate opens when a server has answered a request of the current epoch, because that reply follows both others.
 class multi_gate {
  public:
-  void handshake_sent() {
+  void begin_epoch() {
     const std::scoped_lock lock(mutex_);
     ++epoch_;
   }
-  /// The library sends the credentials again after each handshake.
-  void before_credentials() {
-    const std::scoped_lock lock(mutex_);
-    has_credentials_ = true;
-    ++epoch_;
-  }
-
   [[nodiscard]] std::uint64_t epoch() const noexcept { return epoch_; }
-  /// A server has answered a request that the library got in this epoch, so it has accepted all earlier credentials.
-  void answered(std::uint64_t epoch) noexcept { answered_ = epoch; }
-  [[nodiscard]] bool awaits_credentials() const noexcept { return has_credentials_ && answered_ != epoch_; }
 
-  /// No epoch begins while the lock is held. The caller must then check that the handle is connected, and that
-  /// awaits_credentials() is false.
+  /// Records a server's reply to a request that the library got in `epoch`. Calls must not overlap.
+  void answered(std::uint64_t epoch) noexcept {
+    if (epoch > answered_) answered_ = epoch;
+  }
+  [[nodiscard]] bool is_open() const noexcept { return answered_ == epoch_; }
+
+  /// No epoch begins while the lock is held. The caller must then check that the gate is open and the handle connected.
   [[nodiscard]] std::unique_lock<std::mutex> hold() { return std::unique_lock(mutex_); }
 
  private:
   std::mutex mutex_;
   std::atomic<std::uint64_t> epoch_ = 0;
   std::atomic<std::uint64_t> answered_ = 0;
-  std::atomic<bool> has_credentials_ = false;
 };
 
 }  // namespace zkr::transport

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/per_process.hpp"
+#include "transport/c_library.hpp"
 
 namespace zkr::transport {
 namespace {
@@ -13,6 +14,11 @@ struct registered {
   std::mutex mutex;
   std::shared_ptr<log_queue> queue;  // guarded by mutex
   std::vector<multi_gate*> gates;    // guarded by mutex
+
+  void close_gates() {
+    const std::scoped_lock lock(mutex);
+    for (auto* const gate : gates) gate->begin_epoch();
+  }
 };
 
 /// The last channel has no queue, and serves any number of handles.
@@ -27,16 +33,16 @@ std::array<registered, channels>& registry() {
 void receive_on(std::size_t number, const char* line) {
   if (line == nullptr) return;
   auto parsed = parse_log_line(line);
-  const bool follows_handshake = parsed.text.find("nitiated connection to server") == 1;  // with either case of the i
-  if (parsed.level > 4 && !follows_handshake) return;  // zoo_amulti logs such lines while its caller holds the gate
+  // zoo_amulti logs such lines while its caller holds the gate.
+  if (parsed.level > 4 || parsed.text == "out of memory") return;
   auto& entry = registry()[number];
+  if (parsed.level == 3) entry.close_gates();
   std::shared_ptr<log_queue> queue;
   {
     const std::scoped_lock lock(entry.mutex);
     queue = entry.queue;
-    for (std::size_t i = 0; follows_handshake && i < entry.gates.size(); ++i) entry.gates[i]->handshake_sent();
   }
-  if (queue && !follows_handshake) queue->push(std::move(parsed));
+  if (queue) queue->push(std::move(parsed));
 }
 
 template <std::size_t Number>
@@ -67,6 +73,14 @@ log_line parse_log_line(std::string_view line) {
   if (text == std::string_view::npos) return {6, std::string(line)};
   const auto from = level + mark.size();
   return {level_of(line.substr(from, function - from)), std::string(line.substr(text + 2))};
+}
+
+void keep_errors_logged() {
+  static detail::per_process<std::mutex> until_gates_are_closed;
+  const std::scoped_lock lock(until_gates_are_closed.get());
+  if (logLevel >= ZOO_LOG_LEVEL_ERROR) return;
+  zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
+  for (auto& entry : registry()) entry.close_gates();
 }
 
 void log_queue::on_first(unique_function<void()> notify) {

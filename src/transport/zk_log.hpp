@@ -14,7 +14,7 @@
 // The C library's log lines. They come on whichever thread logs, an application's own included, mostly with locks of
 // the library held, and without a word on whose handle they are about. So each handle gets a callback function of its
 // own, and that function puts warnings and errors into a bounded queue and posts their delivery. It also tells the
-// handle's multi_gate of each handshake.
+// handle's multi_gate of each error.
 namespace zkr::transport {
 
 struct log_line {
@@ -24,6 +24,9 @@ struct log_line {
 
 /// Takes "2026-01-02 03:04:05,678:99(0x7f01):ZOO_WARN@do_io@380: text" apart; any other line is a text of level 6.
 [[nodiscard]] log_line parse_log_line(std::string_view line);
+
+/// Switches the library's log on, for errors only, if the program has switched it off. The caller must not hold a gate.
+void keep_errors_logged();
 
 /// Lines on their way to a sink. A disconnected handle can log 15,000 lines a second: beyond a burst, few a minute pass, and
 /// the number of those that were dropped is told.
@@ -53,7 +56,7 @@ class log_queue {
 };
 
 /// A callback function for one handle. There are 128 of them in a process; further handles share one that
-/// drops their lines.
+/// drops their lines. An error of one such handle closes the gates of all of them.
 class log_channel {
  public:
   using function = void (*)(const char* line);

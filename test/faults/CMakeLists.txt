@@ -59,9 +59,15 @@ zkr_add_test(
   traps_test.cpp
   unrecoverable_test.cpp
   LIBS
+  ZooKeeperMT::ZooKeeperMT
   zkrecipes
   zkrecipes_server
   zkr_test_servers)
+
+# A sanitizer replaces pthread_create, which this test causes to fail.
+if(TARGET faults_traps AND NOT ZKRECIPES_SANITIZE)
+  target_sources(faults_traps PRIVATE thread_limit_test.cpp)
+endif()
 
 zkr_add_test(
   faults_reserved_numbers

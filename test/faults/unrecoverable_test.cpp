@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdlib>
 
@@ -7,6 +8,9 @@
 #include "zkrecipes/client.hpp"
 #include "zkrecipes/recipes/node_cache.hpp"
 #include "zkrecipes/server.hpp"
+
+extern "C" int logLevel;  // NOLINT(readability-identifier-naming): libzookeeper's name
+extern "C" void zoo_set_debug_level(int level);
 
 // What the libzookeeper transport has to survive when a connection or a session ends.
 namespace zkr::testing {
@@ -26,7 +30,31 @@ struct libzookeeper_session : ::testing::Test {
   server zookeeper = server::start({.tick_time = 200ms}).value();
 };
 
-TEST_F(libzookeeper_session, may_end_in_the_middle_of_a_transaction) {
+/// The parameter is the level that the program sets: 0 for none, 1 for errors, and up to 4 for debugging.
+struct libzookeeper_log_level : libzookeeper_session, ::testing::WithParamInterface<int> {
+  static void set_level() { zoo_set_debug_level(GetParam()); }
+  void TearDown() override { zoo_set_debug_level(before); }
+
+  const int before = logLevel;
+};
+
+INSTANTIATE_TEST_SUITE_P(every, libzookeeper_log_level, ::testing::Range(0, 5));
+
+TEST_P(libzookeeper_log_level, stays_and_transactions_pass_after_each_reconnect) {
+  set_level();
+  auto zk = connect();
+  for (int round = 0; round < 3; ++round) {
+    const auto connection = zk.session().connection;
+    set_level();
+    zookeeper.drop_connections();
+    ASSERT_TRUE(eventually([&] { return zk.session().connection > connection; }));
+    zk.async_commit(transaction().set("/", std::to_string(round)), {});
+    EXPECT_EQ(zk.get("/").value().data, std::to_string(round));
+    EXPECT_EQ(logLevel, std::max(GetParam(), 1));
+  }
+}
+
+TEST_P(libzookeeper_log_level, session_may_end_in_the_middle_of_a_transaction) {
   const char* const wanted = std::getenv("ZKR_TEST_SESSION_ENDS");
   transaction large;
   for (int i = 0; i < 3000; ++i) large.check("/");
@@ -34,6 +62,7 @@ TEST_F(libzookeeper_session, may_end_in_the_middle_of_a_transaction) {
     std::vector<auth_entry> auth;
     if (round % 2 != 0) auth.push_back({"digest", "ann:secret"});
     auto zk = connect(auth);
+    set_level();
     const auto session = zk.session().id;
     std::atomic<int> unanswered = 0;
     const auto commit = [&] {

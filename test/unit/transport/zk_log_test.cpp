@@ -71,6 +71,26 @@ TEST(log_channel, gives_each_handle_a_function_of_its_own) {
   EXPECT_EQ(again.callback(), callback);
 }
 
+TEST(log_channel, closes_its_gate_at_any_error_until_a_later_request_is_answered) {
+  detail::virtual_scheduler clock;
+  const auto queue = std::make_shared<log_queue>(clock);
+  std::vector<log_channel> many;
+  for (int i = 0; i < 200; ++i) {
+    const auto& channel = many.emplace_back(queue);
+    auto& gate = channel.gate();
+    channel.callback()("x:ZOO_WARN@f@1: any text");
+    EXPECT_TRUE(gate.is_open());
+    const auto earlier = gate.epoch();
+    channel.callback()("x:ZOO_ERROR@f@1: any text");
+    gate.answered(earlier);
+    EXPECT_FALSE(gate.is_open());
+    gate.answered(gate.epoch());
+    gate.answered(earlier);
+    EXPECT_TRUE(gate.is_open());
+    EXPECT_TRUE(many.front().gate().is_open());
+  }
+}
+
 TEST(log_channel, is_silent_where_there_are_no_functions_left) {
   detail::virtual_scheduler clock;
   const auto queue = std::make_shared<log_queue>(clock);

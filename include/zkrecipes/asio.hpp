@@ -336,7 +336,7 @@ template <typename Change>
 class [[nodiscard]] async_stream {
  public:
   /// Starts watching `path`. A stream of session_info ignores the path.
-  explicit async_stream(const operations& client, std::string path = "/") : of_(client, std::move(path)) {}
+  explicit async_stream(operations client, std::string path = "/") : of_(std::move(client), std::move(path)) {}
 
   /// Waits for the next state. The completion signature is `void(result<Change>)`.
   ///

@@ -128,10 +128,10 @@ template <typename Change>
 class [[nodiscard]] watch_stream {
  public:
   /// Starts watching `path`. A stream of session_info ignores the path.
-  explicit watch_stream(const operations& client, std::string path = "/")
-      : state_(std::make_shared<detail::stream_state<Change>>(client, path)) {
+  explicit watch_stream(operations client, std::string path = "/")
+      : state_(std::make_shared<detail::stream_state<Change>>(std::move(client), path)) {
     auto arrive = [state = state_](const Change& change) { state->arrive(change); };
-    auto of = recipes::on_machine_thread(client);
+    auto of = recipes::on_machine_thread(state_->client());
     if constexpr (std::is_same_v<Change, node_change>) {
       watching_ = of.watch(std::move(path), std::move(arrive));
     } else if constexpr (std::is_same_v<Change, children_change>) {

@@ -51,7 +51,7 @@ class watchdog {
   watchdog() noexcept = default;
   /// Creates a watchdog on the clock of `client`, and feeds it once. An election rejects a watchdog whose timeout is not
   /// greater than 0.
-  watchdog(const operations& client, duration timeout, watchdog_scope scope);
+  watchdog(operations client, duration timeout, watchdog_scope scope);
 
   /// Reports that the application is healthy, and restarts the timeout. A leadership that has ended stays ended.
   void feed() const noexcept;

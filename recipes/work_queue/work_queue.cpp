@@ -207,9 +207,9 @@ namespace zkr {
 
 namespace tasks = recipes::tasks;
 
-work_queue::work_queue(const operations& client, work_queue_options options)
+work_queue::work_queue(operations client, work_queue_options options)
     : service_(std::make_shared<tasks::queue_service>(
-          std::make_shared<const tasks::queue_setup>(tasks::queue_setup{client, std::move(options)}))) {}
+          std::make_shared<const tasks::queue_setup>(tasks::queue_setup{std::move(client), std::move(options)}))) {}
 
 result<std::int64_t> work_queue::put(std::string data, call_options wait) {
   return put_many(tasks::only(std::move(data)), std::move(wait));

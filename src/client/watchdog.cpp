@@ -79,8 +79,8 @@ grant make_watched(grant of, const watchdog& health) {
 
 }  // namespace detail
 
-watchdog::watchdog(const operations& client, duration timeout, watchdog_scope scope)
-    : state_(std::make_shared<detail::watchdog_state>(client, timeout, scope)) {}
+watchdog::watchdog(operations client, duration timeout, watchdog_scope scope)
+    : state_(std::make_shared<detail::watchdog_state>(std::move(client), timeout, scope)) {}
 
 void watchdog::feed() const noexcept {
   if (!state_) return;

@@ -4,6 +4,7 @@ zkr_add_test(
   host_programs
   hosts_test.cpp
   lifetime_test.cpp
+  moved_client_test.cpp
   ../../examples/epoll_primary_test.cpp
   LIBS
   zkr_test_objects

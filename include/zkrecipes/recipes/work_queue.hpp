@@ -160,7 +160,7 @@ class work_queue {
   static constexpr std::size_t max_take_batch = 256;
 
   /// Creates a handle for the queue. The constructor does not contact the server.
-  work_queue(const operations& client, work_queue_options options);
+  work_queue(operations client, work_queue_options options);
 
   /// Adds a task, and returns its ID. IDs start at 1 and have no gaps. A lost reply is resolved while the session lives.
   ///

@@ -101,6 +101,11 @@ void begin(const operations& client, const broker_registry_options& options, std
                                           .generation_path = options.root + "/brokers/generations/" + name};
   recipes::presence_listener on_present;
   if (us.file) {
+    settings.on_leave = [file = us.file] { file->unlock(); };
+    done = [file = us.file, done = std::move(done)](result<registration> outcome) mutable {
+      if (!outcome) file->unlock();  // also if no registration has started
+      done(std::move(outcome));
+    };
     on_present = [client, file = us.file, path] {
       recipes::run_handler(client, [client, file, path] {
         if (!file->write(client.session().id)) {

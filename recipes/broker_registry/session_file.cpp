@@ -45,8 +45,8 @@ result<std::shared_ptr<session_file>> session_file::lock(const std::string& file
     if (errno != EWOULDBLOCK) return file_failed("cannot be locked", file);
     return error(errc::invalid_state, "session_file", {},
                  file +
-                     ": the file is locked, either by another broker or because a client has it as its own "
-                     "session_file; give each of them a separate file");
+                     ": the file is locked by a broker registration or a client, in this or another process; "
+                     "give each of them a separate file");
   }
   const auto former = read_session(opened.get());
   return std::make_shared<session_file>(std::move(opened), former);
@@ -59,7 +59,15 @@ bool session_file::write(std::int64_t session) const noexcept {
   const auto number = static_cast<std::uint64_t>(session);
   for (int shift = static_cast<int>(digits) * 4 - 4; shift >= 0; shift -= 4) *to++ = digit[number >> shift & 15U];
   *to = '\n';
-  return ::pwrite(file_.get(), bytes.data(), bytes.size(), 0) == static_cast<ssize_t>(bytes.size());
+  const std::scoped_lock lock(mutex_);
+  return !file_ || ::pwrite(file_.get(), bytes.data(), bytes.size(), 0) == static_cast<ssize_t>(bytes.size());
+}
+
+void session_file::unlock() noexcept {
+  if (origin_.inherited()) return;
+  const std::scoped_lock lock(mutex_);
+  if (file_) ::flock(file_.get(), LOCK_UN);  // A child that is being spawned may have a copy of the descriptor.
+  file_.reset();
 }
 
 }  // namespace zkr::recipes

@@ -2,10 +2,12 @@
 
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 
 #include "core/fork.hpp"
+#include "zkrecipes/process_local.hpp"
 #include "zkrecipes/result.hpp"
 
 namespace zkr::recipes {
@@ -27,10 +29,14 @@ class session_file {
   [[nodiscard]] std::int64_t former() const noexcept { return former_; }
   /// Leaves a session to whoever comes next. @return false where it could not be written.
   [[nodiscard]] bool write(std::int64_t session) const noexcept;
+  /// Releases the lock. Later writes have no effect. A forked child cannot release its parent's lock.
+  void unlock() noexcept;
 
  private:
-  const detail::local_descriptor file_;
+  detail::local_descriptor file_;  // guarded by mutex_
   const std::int64_t former_;
+  const detail::process_origin origin_;
+  mutable std::mutex mutex_;
 };
 
 }  // namespace zkr::recipes

@@ -238,6 +238,7 @@ set_tests_properties(
 # With the faults that only the bundled server can be told to make.
 zkr_add_test(
   recipes_bundled_server
+  broker_registry/second_call_test.cpp
   common/lost_replies_test.cpp
   common/places_test.cpp
   common/run_loops_test.cpp

@@ -126,8 +126,8 @@ struct broker_registry_options {
   /// An optional file in which this process records its session, so that a restarted broker can replace the old
   /// registration immediately.
   ///
-  /// The process holds a `flock` on the file until it exits. A later process that gets the lock therefore knows that
-  /// the previous one is dead, and which znode it owned. Use one file per broker, on a local file system.
+  /// The process holds a `flock` on the file until the registration fails or is given up. A later process that gets the
+  /// lock therefore knows which znode it may replace. Use one file per broker, on a local file system.
   std::string session_file = {};
   /// How long to wait for another session that owns the broker ID to expire, if its session timeout is unknown. Brokers
   /// registered by this library publish their session timeout, and the wait for them is 4/3 of that.
@@ -166,7 +166,7 @@ class broker_registry {
   /// - `node_exists`: another broker has the ID. The message names its session and its first host and port.
   /// - `invalid_argument`: the ID is negative, there is no endpoint, or Kafka could not parse `info`.
   /// - `io_error`: the session file cannot be used.
-  /// - `invalid_state`: another process has locked the session file, or a resumed session has not been adopted.
+  /// - `invalid_state`: another registration has locked the session file, or a resumed session has not been adopted.
   /// - The other errors of persistent_node::start().
   /// @par Blocking
   /// The call blocks until the broker is registered. The session file is written synchronously for each new session.

@@ -30,6 +30,9 @@ struct registration_settings {
   create_mode parent_mode = create_mode::container;
   /// A persistent node that counts the registrations under `path`, and guards them. Empty: there is none.
   std::string generation_path = {};
+  /// Frees what the next registration needs. It is called on any thread, at least once, as soon as the application gives the
+  /// registration up or can see that it has ended. The znode may still exist.
+  std::function<void()> on_leave = {};
 };
 
 /// What a registration knows of its node: whether a node is its own, and by which write it is made, changed or removed

@@ -74,6 +74,7 @@ void registration_keeper::set_data(std::string data, handler<void> done) {
 }
 
 void registration_keeper::remove(handler<void> done) {
+  if (settings_.on_leave) settings_.on_leave();
   if (!done && client_.session().state == session_state::closed) return;  // over already, or a forked child's copy
   {
     const std::scoped_lock lock(mutex_);
@@ -145,6 +146,7 @@ void registration_keeper::on_wait_ended(const error& why) {
 }
 
 void registration_keeper::on_finish() {
+  if (settings_.on_leave) settings_.on_leave();
   const auto why = why_.value_or(error(errc::closed, settings_.recipe, path()));
   change({presence::ended, 0, 0, why});
   handler<void> ready;
@@ -160,7 +162,6 @@ void registration_keeper::on_finish() {
     driver_.reset();
     observers_.clear();
   }
-  // What they hold (a lock on a file) goes with the node, not with the handle.
   judge_ = nullptr;
   on_present_ = nullptr;
   if (ready) ready(why);

@@ -107,7 +107,7 @@ TEST_F(Brokers, a_predecessor_whose_lock_is_ours_is_replaced_at_once) {
   }));
   EXPECT_EQ(code_of(registry(one, file).register_broker(8, listening_at("new"))), errc::invalid_state);
   registered.remove().value();
-  EXPECT_TRUE(eventually([&] { return registry(one, file).register_broker(8, listening_at("new")).has_value(); }));
+  EXPECT_TRUE(registry(one, file).register_broker(8, listening_at("new")));
 }
 
 TEST_F(Brokers, a_holder_that_lives_is_waited_for_and_named) {

@@ -21,7 +21,6 @@ target_sources(
     arguments.cpp
     defaults_file.cpp
     help.cpp
-    ignored_options.cpp
     tool.cpp
     common/acl_check.cpp
     common/acl_text.cpp

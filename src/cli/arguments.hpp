@@ -40,7 +40,4 @@ void keep_values_literal(CLI::App& app, std::vector<std::string>& arguments, std
 /// Call it after parsing.
 void reject_invalid_variables(CLI::App& app);
 
-/// Names the options that have no effect in a parsed command line. Scripts may have such lines, so they are no errors.
-void warn_about_ignored_options(const CLI::App& app, bool has_command);
-
 }  // namespace zkr::cli

@@ -64,6 +64,7 @@ class defaults_reader final : public CLI::ConfigINI {
       if (!values) return values.error();
       if (*command != &app_ && !(*command)->parsed()) continue;
       if (*command == &app_ && option.check_lname("servers") && inherits_servers()) continue;
+      if (is_switched_off(option, *values)) continue;  // The parser would count it as given, and report conflicts.
       CLI::ConfigItem& item = chosen[&option];
       item.parents = entry.section;
       item.name = entry.key;
@@ -83,6 +84,13 @@ class defaults_reader final : public CLI::ConfigINI {
     const char* const outer = std::getenv("ZKR_OUTER_CONFIG");
     return outer != nullptr && outer == defaults_file_of_environment() && std::getenv("ZKR_SERVERS") != nullptr &&
            std::find(given.begin(), given.end(), app_.get_config_ptr()) == given.end();
+  }
+
+  /// Whether a line only repeats that a flag is off. If the flag has a variable, the line overrides that.
+  static bool is_switched_off(const CLI::Option& option, const std::vector<std::string>& values) {
+    constexpr std::array<std::string_view, 4> off{"false", "off", "no", "0"};
+    return option.get_items_expected_max() == 0 && option.get_envname().empty() &&
+           std::find(off.begin(), off.end(), values.front()) != off.end();
   }
 
   static bool is_repeatable(const CLI::Option& option) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/arguments.hpp"
+#include "cli/common/acl_text.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/identity.hpp"
@@ -68,6 +69,15 @@ std::optional<std::string> unexpected_word(const CLI::App& app) {
   return fmt::format("the argument '{}' was not expected; if it begins COMMAND, put -- before it", left.front());
 }
 
+/// Collects what the code that all commands share needs to know about the chosen command's options.
+void note_parsed_options(const CLI::App& scope, command_line& line) {
+  line.typed.insert(line.typed.end(), scope.parse_order().begin(), scope.parse_order().end());
+  if (const auto* const acl = scope.get_option_no_throw("--acl")) {
+    for (const auto& text : acl->results()) line.with.chroot_acl.push_back(parse_acl(text).value_or(acl_entry()));
+  }
+  for (const CLI::App* chosen : scope.get_subcommands()) note_parsed_options(*chosen, line);
+}
+
 }  // namespace
 
 int run_tool(int argc, char** argv) {
@@ -121,10 +131,12 @@ int run_tool(int argc, char** argv) {
         app, problem_with_defaults.empty() ? unexpected_word(app).value_or(problem.what()) : problem_with_defaults);
   }
   if (!problem_with_defaults.empty()) return usage_error(app, problem_with_defaults);
-  warn_about_ignored_options(app, !line.command.empty());
+  note_parsed_options(app, line);
   if (const int ready = take_uri(line.with); ready != exit_status::ok) return ready;
+  if (app.count("--login") == 0 && line.with.uri.empty())
+    line.warn_of_no_effect({"--password-file"}, "without --login");
   if (const int ready = prepare_identity(line.with); ready != exit_status::ok) return ready;
-  return line.run();
+  return final_status(line.run());
 }
 
 }  // namespace zkr::cli

@@ -1,5 +1,6 @@
 #include "ensemble/host_lookup.hpp"
 
+#include <arpa/inet.h>
 #include <netdb.h>
 #include <sys/socket.h>
 
@@ -40,8 +41,10 @@ struct host_lookup::shared {
 };
 
 host_lookup::host_lookup(const std::string& host) : state_(std::make_shared<shared>()) {
-  if (auto numeric = addresses_of_host(host, AI_NUMERICHOST); !numeric.addresses.empty()) {
-    state_->found = std::move(numeric);
+  // A name never reaches the resolver on this thread, because a preloaded resolver may ignore AI_NUMERICHOST.
+  if (in6_addr parsed{};
+      ::inet_pton(AF_INET, host.c_str(), &parsed) == 1 || ::inet_pton(AF_INET6, host.c_str(), &parsed) == 1) {
+    state_->found = addresses_of_host(host, AI_NUMERICHOST);
     return;
   }
   std::thread([state = state_, host] {

@@ -17,7 +17,7 @@ import urllib.request
 from pathlib import Path
 
 from ensemble_test import free_ports
-from tool import TOOL, tool_test, wait_until
+from tool import FACTOR, TOOL, tool_test, wait_until
 
 # The ways in which editors, PowerShell and other tools save the same text.
 SAVED = {
@@ -172,6 +172,18 @@ class defaults(input_test):
         self.assertEqual(self.succeeds("--config", file, "create", "/a/b"), "/a/b\n")
         self.succeeds("--config", file, "config", "publish", "/c", data=b'A="x"\n')
         self.assertEqual(self.content(), {"A": "x"})
+
+    def test_a_typed_limit_of_the_wait_beats_the_file(self):
+        wait_until(self.elect("/l", "--events").events, "the holder")
+        limit = f"{FACTOR}s"
+        for text, typed in [*((text, "--wait") for text in ("lock.try = true", "lock.try = false", "lock.wait = 1h", "timeout = 1h")),
+                            *((text, "--timeout") for text in ("lock.try = false", "lock.wait = 1h", "timeout = 1h"))]:
+            self.fails(110, f"timed out after {limit}", "--config", self.write("defaults", text), "lock", "/l", typed, limit, "--", "true")
+        run = self.zkr("--config", self.write("defaults", "lock.wait = 1h"), "lock", "/l", "--try", "--", "true")
+        self.assertEqual((run.returncode, run.stderr), (110, b""))
+
+    def test_a_flag_that_is_off_conflicts_with_nothing(self):
+        self.succeeds("--config", self.write("defaults", "lock.shared = false"), "lock", "/l", "--permits", "2", "--", "true")
 
     def test_mistakes_are_errors(self):
         for text, says in [("server=a", "line 1: unknown key 'server'"), ("\nacl=auth::r", "line 2: unknown key 'acl'"),

@@ -80,6 +80,9 @@ class leader_port(tool_test):
             self.fails(2, "HOST:PORT", "elect", "/e", "--http", address)
         self.fails(1, "in use", "elect", "/e", "--http", self.servers)
 
+    def test_elect_reports_another_session_timeout(self):
+        self.assertIn(b"instead of 1h", self.zkr("--session-timeout", "1h", "elect", "/e", "--", "true").stderr)
+
     def test_doctor_estimates_the_failover(self):
         found = json.loads(self.succeeds("doctor", "--failover", "--json"))["failover"]
         bounds = {"tickTime": 8 * TICK_MS * FACTOR, "the write latency": 25 * found["write_ms"]}

@@ -25,15 +25,15 @@ SAMPLES = {"N": "7", "DURATION": "7s", "PERIOD": "3650d", "FILE": "missing", "DI
            "WORDS": "ruok", "WORD": "want", "PROFILE": "3.9", "USER:HASH": "u:" + "A" * 27 + "=", "--file": "tasks", "--mode": "sequential",
            "--counters": "skip", "--capacity": "1", "--max-task-bytes": "1", "--max-tasks": "1", "--history": "1", "--generation": "1",
            "--older": "1d", "--newer": "1ns", "server --address": "127.0.0.2", "WARN:CRIT": ":7", "--warn-before": "1h",
-           "--close-on-crash-delay": "1h"}
+           "--close-on-crash-delay": "1h", "SIGNAL": "INT"}
 PARSED_TYPES = {"N", "K", "PORT", "DURATION", "PERIOD", "SIZE", "SESSION", "ZXID", "WARN:CRIT", "POLICY", "FORMAT", "LEVEL", "ENTRY",
-                "HOST:PORT", "PATH[=N]", "PATH", "MODE", "WORD", "PROFILE"}
+                "HOST:PORT", "PATH[=N]", "PATH", "MODE", "WORD", "PROFILE", "SIGNAL"}
 # These commands check some values only after the rest of the line is known to be valid.
 OPERANDS = {"server": "--print-config", "break": "/p", "create": "/p", "import": "-"}
 
 SHOW = """-- sh -c 'echo "$ZKR_ID"; "$TOOL" grep . "$ZKR_PATH"; "$TOOL" tree "$ZKR_PATH"; ls'"""
 JOB = " --start-within --attempts --retry-delay --time-limit --max-clock-skew"
-LOCK = "--exclusive --try --wait --conflict-exit-code"
+LOCK = "--exclusive --try --wait --conflict-exit-code --stop-signal"
 COPY = " --counters --source-no-tls --target-no-tls --source-no-auth --target-no-auth"
 
 # A working line for each mode of a command, with the options whose effect in that mode needs a longer scenario. Every other
@@ -41,15 +41,15 @@ COPY = " --counters --source-no-tls --target-no-tls --source-no-auth --target-no
 MODES = {
     f"lock /p {SHOW}": LOCK + " --restart",
     f"lock /p --once-per 3650d {SHOW}": LOCK + JOB,
-    f"elect /p {SHOW}": "--restart --handoff-grace --http --priority",
-    f"elect /p --claim {SHOW}": "--restart --http",
+    f"elect /p {SHOW}": "--restart --handoff-grace --http --priority --stop-signal",
+    f"elect /p --claim {SHOW}": "--restart --http --stop-signal",
     "elect /p &": "--once --http --priority --session-file",
     "elect /p --observe --once": "--claim",
-    f"register /r/p data {SHOW}": "--no-wait",
-    f"register /p --service s {SHOW}": "--no-wait",
-    f"shard /p --count 1 {SHOW}": "--weight --restart --drain-timeout --restart-grace --crash-grace --id-wait",
-    f"queue work /q --until-empty {SHOW}": "--attempts --retry-delay --max-retry-delay --time-limit --dead-letter-status --acl",
-    "cron /p '@every 1s' -- sh -c 'echo up; exec sleep infinity' &": JOB + " --time-zone --missed --id --events --session-file",
+    f"register /r/p data {SHOW}": "--no-wait --stop-signal",
+    f"register /p --service s {SHOW}": "--no-wait --stop-signal",
+    f"shard /p --count 1 {SHOW}": "--weight --restart --drain-timeout --restart-grace --crash-grace --id-wait --stop-signal",
+    f"queue work /q --until-empty {SHOW}": "--attempts --retry-delay --max-retry-delay --time-limit --dead-letter-status --acl --stop-signal",
+    "cron /p '@every 1s' -- sh -c 'echo up; exec sleep infinity' &": JOB + " --time-zone --missed --id --events --session-file --stop-signal",
     "server --print-config --port 0": "--faults --log-level --tls-client-auth",
     "cp /a /new": COPY + " --keep --replace", "mv /b /new": COPY + " --replace", "mirror /a /b": COPY + " --follow --allow-empty",
     "find /a": "", "grep t.xt /a": "--fixed-strings", "rm /b": "--recursive", "create /new": "--parents", "overview": "--watch",
@@ -67,8 +67,8 @@ SCENARIOS = {
     "status": "--json", "sessions": "--json", "top": "--interval --count", "doctor": "--cert-days --failover --json",
     "ensemble init": "--dir --client-port --quorum-port --election-port --tick-time --tls --zookeeper",
     "ensemble start": "--dir --member --zookeeper", "ensemble stop": "--dir --member", "ensemble status": "--dir --json",
-    "data check": "--data-log", "data dump": "--data-log --json --data", "data export": "--data-log --output",
-    "data restore": "--data-log --to --output", "data log": "--data-log --json --from --to --path",
+    "data check": "--data-log", "data dump": "--data-log --json --data --allow-incomplete", "data export": "--data-log --output --allow-incomplete",
+    "data restore": "--data-log --to --output --allow-incomplete", "data log": "--data-log --json --from --to --path",
 }
 
 # No test shows the effect of these options. Remove an entry when you add such a test.

@@ -253,11 +253,18 @@ class verdicts(fleet_test):
             with self.subTest(path):
                 self.succeeds("overview", "--expect", path, "/f")
                 problems = self.overview("--expect", path + "=99", "--expect", path + "-gone")["problems"]
-                self.assertRegex(" ".join(one["problem"] for one in problems), "no recipe was found there has . of at least 99")
+                counted = "$" if path == "/f/controller" else " has . of at least 99"  # The candidates of a claim have no znodes.
+                self.assertRegex(" ".join(one["problem"] for one in problems), "no recipe was found there" + counted)
         self.assertEqual(self.zkr("overview", "--expect", "/gone").returncode, 1)
         self.fails(2, "not at or below PATH", "overview", "/f", "--expect", "/fx")
         for wrong in ("f", "/f=0", "3"):
             self.fails(2, "PATH=N", "overview", "--expect", wrong)
+
+    def test_expect_finds_a_registration_and_does_not_count_the_candidates_of_a_claim(self):
+        for one in (self.elect("/hosts/a", verb="register"), self.elect("/claim", "--claim", "--events")):
+            wait_until(one.out, "the znode")
+        for expected, status in (("/hosts/a", 0), ("/hosts/a=2", 1), ("/hosts/b", 1), ("/claim", 0), ("/claim=2", 3)):
+            self.assertEqual(self.zkr("overview", "--expect", expected).returncode, status, expected)
 
     def test_a_job_is_paused_resumed_and_retried(self):
         job = ("lock", "/j", "--schedule", "@yearly", "--attempts", "1", "--")
@@ -266,7 +273,7 @@ class verdicts(fleet_test):
         self.assertIn("zkr job retry /j", self.zkr("overview").stdout.decode())
         self.succeeds("job", "pause", "/j")
         self.succeeds("job", "retry", "/j")
-        self.assertEqual(self.recipes()["/j"]["findings"], ["job_paused"])
+        self.assertEqual(self.recipes()["/j"]["findings"], ["job_paused", "job_overdue"])
         skipped = self.zkr(*job, "false")
         self.assertEqual((skipped.returncode, skipped.stderr), (0, b"zkr: the job is paused, so COMMAND does not run\n"))
         self.succeeds("job", "resume", "/j")

@@ -16,6 +16,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import unittest
 from pathlib import Path
 
@@ -62,9 +63,9 @@ class trial:
         elif command.name == "watch":
             test.succeeds("create", "-p", self.path)
 
-    def start(self, script, *, line="exec {}", options=(), **streams):
-        """Runs `line` with bash, where {} stands for the tool."""
-        words = [ZKR, "--session-timeout", "60s", *options, *shlex.split(self.command.words.format(self.path)), script]
+    def start(self, script, *, line="exec {}", options=(), own="", **streams):
+        """Runs `line` with bash, where {} stands for the tool. `own` has options of the subcommand."""
+        words = [ZKR, "--session-timeout", "60s", *options, *shlex.split(self.command.words.format(f"{self.path} {own}")), script]
         with open(self.folder / "said", "ab") as said:
             self.process = subprocess.Popen(
                 ["env", "--default-signal", "setsid", *(["--ctty"] if self.screen else []), "bash", "-c",
@@ -172,7 +173,7 @@ class terminals(tool_test):
         one.start_on_terminal(SLEEPS, line=outer + " {}; exit $?")
         one.pid()
         os.write(one.screen, b"\x03")
-        one.exits_with(0 if one.command.name in ("shard", "watch") else -signal.SIGINT)
+        one.exits_with(-signal.SIGINT)
         one.has_run_once_at_no_cost()
 
     @for_each_command("", f"{ZKR} lock --shared /outer --")
@@ -183,7 +184,7 @@ class terminals(tool_test):
                                   options=["--servers", f"127.0.0.1:{unused.getsockname()[1]}", "--timeout", "10m"])
             one.says("still waiting")
             os.write(one.screen, b"\x03")
-            one.exits_with(0 if one.command.repeats else -signal.SIGINT)
+            one.exits_with(0 if one.command.name in ("cron", "queue") else -signal.SIGINT)
 
     @for_each_command("", "trap 'exit 130' INT;")
     def test_ctrl_c_while_the_command_has_the_terminal(self, one, trap):
@@ -192,7 +193,7 @@ class terminals(tool_test):
         os.write(one.screen, b"yes\n")
         one.says("<yes>" if one.command.has_terminal else "<nothing>")
         os.write(one.screen, b"\x03")
-        one.exits_with(0 if not one.command.has_terminal else -signal.SIGINT if not trap else 0 if one.command.repeats else 130)
+        one.exits_with(-signal.SIGINT if not trap or not one.command.has_terminal else 0 if one.command.repeats else 130)
         one.has_run_once_at_no_cost()
 
     @for_each_command()
@@ -244,6 +245,54 @@ class signals(tool_test):
         one.ends_after(signal.SIGTERM)
         self.assertEqual(one.read("end"), "clean\n")
         self.assertNotIn("left running", one.said())
+
+    @for_each_command("", "trap '' INT;")
+    def test_stop_signal_replaces_sigterm(self, one, ignore):
+        if one.command.name == "watch":
+            return
+        one.start(f"trap 'exit 7' INT; {AWAITS_GO}", own="--stop-signal INT", line=ignore + "exec {}")
+        one.pid()
+        one.process.terminate()
+        one.exits_with(0 if one.command.repeats else 7)
+        if one.command.name == "shard":
+            one.says("status 7")
+
+    @for_each_command(signal.SIGHUP, signal.SIGQUIT)
+    def test_handler_that_exits_with_0_has_not_done_the_work(self, one, number):
+        one.start(f"ulimit -c 0; trap 'exit 0' HUP QUIT; {AWAITS_GO}")
+        one.pid()
+        one.process.send_signal(number)
+        one.exits_with(0)
+        one.has_run_once_at_no_cost()
+
+    @for_each_command()
+    def test_signals_that_the_command_survives_change_nothing(self, one):
+        if one.command.name in ("shard", "watch"):  # they do not forward these signals
+            return
+        one.start(f"trap '' HUP QUIT USR1 USR2; {AWAITS_GO}; sleep {10 + 2 * FACTOR}")  # longer than signal_survival_time
+        one.pid()
+        for number in (signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2):
+            one.process.send_signal(number)
+        one.go()
+        if one.command.name == "queue":
+            self.succeeds("queue", "put", one.path, "next")
+        if one.command.repeats:
+            wait_until(lambda: len(one.read("runs").split()) == 2, "the next run", 40)
+        else:
+            one.exits_with(0)
+        self.assertNotRegex(one.said(), "failed|stopped")
+
+    @for_each_command()
+    def test_orphans_that_the_tool_adopts_are_reaped(self, one):
+        # A child subreaper adopts orphans as PID 1 does, and needs no privileges.
+        adopt = "import ctypes, os, sys; ctypes.CDLL(None).prctl(36, ctypes.c_ulong(1)); os.execv(sys.argv[1], sys.argv[1:])"
+        one.start(SLEEPS, line='(until [ -e "$DIR/go" ]; do sleep 0.05; done; sleep 0.1 & echo $! >"$DIR/orphan") & '
+                               f"exec {sys.executable} -c '{adopt}' {{}}")
+        one.pid()
+        one.go()
+        orphan = one.pid("orphan")
+        wait_until(lambda: not os.path.exists(f"/proc/{orphan}"), "the zombie to be reaped")
+        one.ends_after(signal.SIGTERM)
 
     @for_each_command()
     def test_killed_tool_leaves_nothing_behind(self, one):

@@ -394,7 +394,7 @@ SLOW_LOOKUP = r"""
 #include <unistd.h>
 
 extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo* hints, addrinfo** found) {
-  if (strcmp(host, "slow.invalid") == 0 && (hints->ai_flags & AI_NUMERICHOST) == 0) {
+  if (strcmp(host, "slow.invalid") == 0) {
     (void)!write(2, "<lookup>", 8);
     sleep(30);
     return EAI_AGAIN;

@@ -195,6 +195,25 @@ TEST(sasl_users, what_is_wrong_is_said_by_line_and_not_shown) {
   EXPECT_EQ(backend::parse_sasl_users("# nobody\n", "users").error().code(), errc::invalid_argument);
 }
 
+TEST(sasl_users, come_from_the_server_section_of_a_jaas_file) {
+  const auto read = backend::parse_sasl_users(R"(/* Server { user_old="x"; }; */
+QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_peer="x"; };
+Server
+{
+  org.apache.zookeeper.server.auth.DigestLoginModule required  // user_gone="x"
+  user_ann="a // \"b\" };" user_bob = "c";
+};
+Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="ann" password="x"; };)",
+                                              "jaas.conf");
+  ASSERT_TRUE(read) << read.error().message();
+  EXPECT_EQ(*read, backend::parse_sasl_users("user_ann=\"a // \\\"b\\\" };\"\nuser_bob=\"c\"", "users").value());
+  for (const auto& [text, why] : {std::pair{"Client { m required user_a=\"x\"; };", "section Server"},
+                                  {"Server {\n m required user_a=\"${a}\"; };", ":2: the password refers"},
+                                  {"Server { m required user_a=\"x", "quotes"}}) {
+    EXPECT_THAT(backend::parse_sasl_users(text, "jaas.conf").error().message(), HasSubstr(why));
+  }
+}
+
 TEST(sasl_users, must_be_readable) {
   const auto started = server::start({.sasl_users_file = "/nonexistent/users"});
   ASSERT_FALSE(started);

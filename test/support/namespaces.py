@@ -62,7 +62,7 @@ def cut_off(*hosts):
 def start_load_balancer(hosts, directory):
     """Starts HAProxy as the tutorial configures it, and on each host a service that replies with the host's address."""
     configuration = Path(directory, "haproxy.cfg")
-    configuration.write_text(re.search(r"```text\n(defaults\n.*?)```", TUTORIAL.read_text("utf-8"), re.DOTALL)[1])
+    configuration.write_text(re.search(r"```text\n(global\n.*?)```", TUTORIAL.read_text("utf-8"), re.DOTALL)[1])
     services = [subprocess.Popen([*host.prefix, sys.executable, "-c", BACKEND, host.address]) for host in hosts]
     return [*services, subprocess.Popen(["haproxy", "-q", "-db", "-n", "200", "-f", configuration])]
 

@@ -92,19 +92,19 @@ int occupy(client& with, const contender_status& holder, duration lease, signal_
   instead.create(holder.path, detail::with_mark(""), create_options{.mode = create_mode::ephemeral});
   if (const auto taken = with.commit(std::move(instead)); !taken) {
     complain(taken.error());
-    std::_Exit(exit_status::failure);  // the write may have been applied, and then our session has to outlast the lease
+    // The write may have been applied, and then our session has to outlast the lease.
+    std::_Exit(final_status(exit_status::failure));
   }
   const auto until = deadline_after(boot_clock::now(), lease);
   print_message("{} is taken from {}; it becomes free in {}", path, holder_name(holder.path, holder.node),
                 format_duration(lease));
   while (boot_clock::now() < until) {
-    if (is_interrupted(signals, until - boot_clock::now())) std::_Exit(exit_status::failure);  // likewise
+    if (is_interrupted(signals, until - boot_clock::now())) std::_Exit(final_status(exit_status::failure));  // likewise
   }
   return exit_status::ok;
 }
 
 int break_lock(const connection_settings& given_settings, const break_arguments& given) {
-  signal_source signals({SIGTERM, SIGINT, SIGHUP});
   auto settings = given_settings;
   settings.session_timeout = longest_session_request;
   auto with = connect_or_complain(settings);
@@ -121,6 +121,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   }
   const auto found = read_lock_status(*with, given.path, {}, if_being_broken::include);
   if (!found) return complain(found.error());
+  signal_source signals(activity::changing);
   if (found->contenders.empty() && is_work_queue(*with, given.path, found->unknown_names())) {
     return exit_with(
         exit_status::failure,

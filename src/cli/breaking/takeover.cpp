@@ -274,7 +274,8 @@ void takeover::outlast_leases() {
                   format_duration(occupant_->session().timeout));
     with_.close();
     std::fflush(stdout);
-    std::_Exit(exit_status::failure);  // closing the occupant's session would let a follower lead during the lease
+    // Closing the occupant's session would let a follower lead during the lease.
+    std::_Exit(final_status(exit_status::failure));
   }
 }
 

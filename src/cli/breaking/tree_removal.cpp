@@ -3,6 +3,7 @@
 #include "cli/breaking/takeover.hpp"
 #include "cli/bulk/tree_walk.hpp"
 #include "cli/bulk/znode_deleter.hpp"
+#include "cli/common/progress.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/recognition.hpp"
 #include "client/session/host_list.hpp"
@@ -12,6 +13,8 @@ namespace zkr::cli {
 namespace {
 
 result<scanned_tree> scan_tree(const operations& on, const std::string& root) {
+  progress shown;
+  shown.begin("reading the tree");
   scanned_tree tree;
   const auto visit = [&tree](tree_node& one, const error* unread) {
     const bool is_hidden = unread != nullptr && one.stat.mzxid == 0;
@@ -60,6 +63,8 @@ result<bool> delete_scanned(znode_deleter& deleter, const scanned_tree& tree, st
 }  // namespace
 
 result<void> tree_removal::remove(const std::string& root) {
+  removed_ = 0;
+  is_count_exact_ = true;
   if (root == "/zookeeper") {
     const auto hosts = detail::read_hosts(make_client_options(settings_));
     if (!hosts || hosts->chroot.empty()) return remove_tree(with_, root);  // which rejects this path
@@ -78,9 +83,18 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
   const auto on = with_.pinned();  // the znodes with which the command holds a lock end with this session
   constexpr int most_denials = 3;
   int denials = 0;
+  // The first deletions take as long as the tree's size requires. Only those after them count towards --timeout.
+  constexpr int untimed_deletions = 3;
+  int deletions = 0;
+  auto time_left = settings_.timeout.value_or(default_timeout);
+  const auto outpaced = [&root] {
+    return error(errc::not_empty, "remove", root,
+                 "other clients keep creating znodes in the tree; stop them, or raise --timeout");
+  };
   std::optional<takeover> locks;
   for (int round = 0; round < most_rounds; ++round) {
     if (was_interrupted()) return error(errc::cancelled, "remove", root, "interrupted by a signal");
+    const auto began = boot_clock::now();
     const auto tree = scan_tree(on, root);
     if (!tree) return round > 0 && tree.error().code() == errc::no_node ? result<void>() : tree.error();
     if (!tree->ephemerals.empty()) {
@@ -88,13 +102,22 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
       if (locks->advance(*tree)) continue;
       locks->warn_of_others(*tree);
     }
-    const auto goes_on = [this](std::size_t /*znodes*/) { return !was_interrupted(); };
+    progress shown;
+    shown.begin("deleted", tree->znodes.size());
+    const auto goes_on = [&](std::size_t znodes) {
+      shown.add(znodes);
+      return !was_interrupted();
+    };
     znode_deleter deleter(on, goes_on, {.timeout = duration::max()});
     const auto deleted = delete_scanned(deleter, *tree, with_.session().id);
+    removed_ += deleter.removed;
+    if (deleter.unknown > 0) is_count_exact_ = false;
     if (!deleted.has_value()) return deleted.error();
     if (*deleted) return {};
     // An unreadable znode that outlasts several deletions has children, which no round will find.
     if (tree->denied && ++denials == most_denials) return *tree->denied;
+    if (++deletions > untimed_deletions) time_left -= boot_clock::now() - began;
+    if (time_left <= duration::zero()) return outpaced();
   }
   if (locks) {
     print_message(
@@ -104,8 +127,15 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
   }
   locks.reset();
   const auto listener = stop_on_signal(signals(), stop_);
-  auto removed = remove_tree(with_, root, {}, {.timeout = duration::max(), .stop = stop_.get_token()});
+  is_count_exact_ = false;
+  auto removed = remove_tree(with_, root, {}, {.timeout = time_left, .stop = stop_.get_token()});
+  if (code_of(removed) == errc::timed_out && with_.session().state == session_state::connected) return outpaced();
   return !removed && removed.error().code() == errc::no_node ? result<void>() : removed;
+}
+
+std::string tree_removal::done() const {
+  if (removed_ == 0) return is_count_exact_ ? "" : "may have deleted znodes";
+  return fmt::format("deleted {}{}", is_count_exact_ ? "" : "at least ", counted(removed_, "znode"));
 }
 
 bool tree_removal::was_interrupted() {
@@ -114,7 +144,7 @@ bool tree_removal::was_interrupted() {
 }
 
 signal_source& tree_removal::signals() {
-  if (!signals_) signals_.emplace(std::initializer_list<int>{SIGTERM, SIGINT, SIGHUP});
+  if (!signals_) signals_.emplace(activity::changing);
   return *signals_;
 }
 

@@ -14,9 +14,12 @@ class tree_removal {
  public:
   tree_removal(const connection_settings& settings, client& with) : settings_(settings), with_(with) {}
 
-  /// Takes as long as it needs, but fails if the session ends. It reports on standard error what it asks of holders.
+  /// Fails if the session ends, or if other clients keep refilling the tree for --timeout.
+  /// It reports on standard error what it asks of holders.
   [[nodiscard]] result<void> remove(const std::string& root);
   [[nodiscard]] bool was_interrupted();
+  /// Says what the last call of remove() has deleted, as in "deleted 3 znodes". It is empty if that is nothing.
+  [[nodiscard]] std::string done() const;
 
  private:
   [[nodiscard]] result<void> remove_in_rounds(const std::string& root);
@@ -27,6 +30,8 @@ class tree_removal {
   client& with_;
   std::optional<signal_source> signals_;
   std::stop_source stop_;
+  std::size_t removed_ = 0;
+  bool is_count_exact_ = true;
 };
 
 }  // namespace zkr::cli

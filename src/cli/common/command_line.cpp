@@ -17,6 +17,22 @@ std::vector<const CLI::Option*>& options_with_empty_values() {
 
 }  // namespace
 
+bool command_line::is_typed(const std::string& option) const {
+  return std::any_of(typed.begin(), typed.end(), [&option](const CLI::Option* one) { return one->check_name(option); });
+}
+
+void command_line::warn_of_no_effect(std::initializer_list<const char*> options, std::string_view when) const {
+  for (const char* const option : options) {
+    if (is_typed(option)) print_message("warning: {} has no effect {}", option, when);
+  }
+}
+
+void add_stop_signal(CLI::App& app, inherited_signals& signals) {
+  add_parsed(app, "--stop-signal", signals.stop_signal, parse_stop_signal, "TERM, INT, HUP, QUIT, USR1, USR2 or WINCH",
+             "Send COMMAND this signal instead of SIGTERM, such as INT for PostgreSQL")
+      ->type_name("SIGNAL");
+}
+
 CLI::Validator path_validator() {
   const auto valid = [](const std::string& text) {
     const auto checked = check_path(text);

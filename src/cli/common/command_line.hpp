@@ -20,6 +20,13 @@ struct command_line {
   std::vector<std::string> command;  ///< What stands behind `--` of a command that runs another.
   std::function<int()> run;          ///< The chosen command; returns the tool's exit status.
 
+  std::vector<const CLI::Option*> typed;  ///< The options that come neither from a variable nor from a file.
+
+  [[nodiscard]] bool is_typed(const std::string& option) const;
+  /// Warns of those of `options` that were typed. Variables and the file of defaults serve many commands, so they get no
+  /// warning. Scripts may have such options, so they are no errors.
+  void warn_of_no_effect(std::initializer_list<const char*> options, std::string_view when) const;
+
   /// Makes `action` the one to run if the user chooses `subcommand`.
   void on(CLI::App* subcommand, std::function<int()> action) {
     subcommand->callback([this, action = std::move(action)] { run = action; });
@@ -34,6 +41,8 @@ CLI::Option* add_path(CLI::App& app, std::string& path);
 /// The option --acl of the commands that create znodes. Pass its value to `check_acl` before using it.
 CLI::Option* add_acl(CLI::App& app, acl_list& acl);
 
+/// The option --stop-signal of the commands that run a COMMAND.
+void add_stop_signal(CLI::App& app, inherited_signals& signals);
 /// Makes an option read its value as a decimal number, where the parser would read 010 as octal.
 CLI::Option* read_as_decimal(CLI::Option* option);
 /// An option or a positional argument whose value is an integer. Its placeholder is N.

@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/acl_check.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
+#include "client/session/host_list.hpp"
+#include "zkrecipes/tree.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -22,6 +25,12 @@ class verbose_observer final : public observer {
  private:
   static void print(std::string_view line) { print_message("{}", printable(line)); }
 };
+
+result<client> connect_with_chroot(const connection_settings& with, client_options options) {
+  const call_options wait{.timeout = with.timeout.value_or(default_timeout)};
+  if (auto made = create_protected_chroot(with, options, wait); !made) return std::move(made).error();
+  return client::connect(std::move(options), wait);
+}
 
 }  // namespace
 
@@ -60,8 +69,28 @@ client_options make_client_options(const connection_settings& with) {
   return options;
 }
 
+result<void> create_protected_chroot(const connection_settings& with, client_options& options,
+                                     const call_options& wait) {
+  if (options.chroot != missing_chroot::create || with.chroot_acl.empty()) return {};
+  const auto hosts = detail::read_hosts(options);
+  if (!hosts || hosts->chroot.empty()) return {};
+  options.chroot = missing_chroot::fail;
+  auto outside = options;
+  outside.hosts = hosts->servers;
+  outside.observer = nullptr;
+  auto root = client::connect(std::move(outside), wait);
+  if (!root) return std::move(root).error();
+  const auto found = root->exists(hosts->chroot, {}, wait);
+  if (found || found.error().code() == errc::no_auth) return {};
+  if (found.error().code() != errc::no_node) return found.error();
+  if (check_acl(*root, with.chroot_acl, {.directory = hosts->chroot, .needed = perms::create}, {.stop = wait.stop}) !=
+      exit_status::ok)
+    return error(errc::invalid_acl, "create", hosts->chroot, "the chroot was not created");
+  return ensure_path(*root, hosts->chroot, {.acl = with.chroot_acl}, wait);
+}
+
 std::optional<client> connect_or_complain(const connection_settings& with) {
-  auto connected = client::connect(make_client_options(with), {.timeout = with.timeout.value_or(default_timeout)});
+  auto connected = connect_with_chroot(with, make_client_options(with));
   if (!connected) {
     complain_about_connecting(connected.error(), with);
     return std::nullopt;
@@ -72,7 +101,7 @@ std::optional<client> connect_or_complain(const connection_settings& with) {
 result<client> connect_without_size_limit(const connection_settings& with) {
   client_options options = make_client_options(with);
   options.max_request_bytes = unlimited_request_bytes;
-  return client::connect(std::move(options), {.timeout = with.timeout.value_or(default_timeout)});
+  return connect_with_chroot(with, std::move(options));
 }
 
 std::optional<client> connect_for_trees(const connection_settings& with) {

@@ -24,6 +24,7 @@ struct connection_settings {
   std::string session_file;             ///< client_options::session_file, for the same commands.
   bool verbose = false;                 ///< What happens inside goes to standard error.
   client_options other;                 ///< What `servers` said beside them, as zk://HOSTS?NAME=VALUE.
+  acl_list chroot_acl;                  ///< The value of --acl, for a chroot that the command creates.
   // See identity.hpp:
   std::optional<tls_options> tls;
   std::optional<login_options> login;
@@ -42,6 +43,11 @@ inline constexpr std::size_t unlimited_request_bytes = 1'000'000'000;
 [[nodiscard]] int take_uri(connection_settings& with);
 
 [[nodiscard]] client_options make_client_options(const connection_settings& with);
+
+/// If `options` ask to create the chroot and --acl was given, creates it with that ACL. It then takes the request out of
+/// `options`, because the library would recreate a lost chroot with the open ACL.
+[[nodiscard]] result<void> create_protected_chroot(const connection_settings& with, client_options& options,
+                                                   const call_options& wait);
 
 /// Connects, and says on standard error why not where it cannot.
 [[nodiscard]] std::optional<client> connect_or_complain(const connection_settings& with);

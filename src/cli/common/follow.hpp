@@ -55,7 +55,7 @@ class inbox {
 template <typename Item, typename Begin, typename Show>
 int follow(const connection_settings& with, Begin begin, Show show, bool once = false) {
   inbox<Item> seen;
-  signal_source signals({SIGTERM, SIGINT, SIGHUP, SIGQUIT});
+  signal_source signals(activity::following);
   std::stop_source give_up;
   std::optional<background_connect> connecting;
   connecting.emplace(make_client_options(with),
@@ -70,6 +70,7 @@ int follow(const connection_settings& with, Begin begin, Show show, bool once = 
     seen.wake().clear();
     if (signals.read()) {
       give_up.request_stop();
+      if (!once) accept_ctrl_c();
       return exit_status::ok;
     }
     if (polled[2].revents != 0) return exit_status::failure;

@@ -1,12 +1,73 @@
 #include "cli/common/signals.hpp"
 
 #include <pthread.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <atomic>
+#include <cstdio>
 #include <cstdlib>
+#include <string>
+
+#include "cli/common/exit_status.hpp"
 
 namespace zkr::cli {
+namespace {
+
+struct signal_rule {
+  int number;
+  signal_role role;
+  unsigned handled_while;  ///< A set of activities.
+  std::string_view name;   ///< Empty if --stop-signal does not accept the signal.
+};
+
+template <typename... Activities>
+constexpr unsigned during(Activities... all) {
+  return (static_cast<unsigned>(all) | ...);
+}
+constexpr unsigned every_activity = ~0U;
+
+constexpr signal_rule signal_rules[] = {
+    {SIGTERM, signal_role::stop, every_activity, "TERM"},
+    {SIGINT, signal_role::stop, every_activity, "INT"},
+    {SIGHUP, signal_role::stop_or_reload, every_activity, "HUP"},
+    {SIGQUIT, signal_role::stop_or_reload, ~during(activity::changing), "QUIT"},
+    {SIGUSR1, signal_role::other, during(activity::supervising), "USR1"},
+    {SIGUSR2, signal_role::other, during(activity::supervising), "USR2"},
+    {SIGWINCH, signal_role::other, during(activity::displaying), "WINCH"},
+    {SIGTSTP, signal_role::other, during(activity::displaying, activity::supervising), ""},
+    {SIGCONT, signal_role::other, during(activity::supervising), ""},
+};
+
+std::atomic<bool> has_read_ctrl_c = false;
+std::atomic<bool> is_ctrl_c_accepted = false;
+
+bool adopts_orphans() noexcept {
+  int is_subreaper = 0;
+  return getpid() == 1 || (prctl(PR_GET_CHILD_SUBREAPER, &is_subreaper) == 0 && is_subreaper != 0);
+}
+
+}  // namespace
+
+signal_role role_of(int signal) noexcept {
+  for (const auto& rule : signal_rules) {
+    if (rule.number == signal) return rule.role;
+  }
+  return signal_role::other;
+}
+
+std::optional<int> parse_stop_signal(std::string_view text) {
+  const auto name = text.substr(text.starts_with("SIG") ? 3 : 0);
+  for (const auto& rule : signal_rules) {
+    if (!rule.name.empty() && (name == rule.name || text == std::to_string(rule.number))) return rule.number;
+  }
+  return std::nullopt;
+}
+
+void keep_exit_statuses() noexcept { ::signal(SIGCHLD, SIG_DFL); }
 
 inherited_signals inherited_signals::take_over() noexcept {
   inherited_signals found;
@@ -18,6 +79,12 @@ inherited_signals inherited_signals::take_over() noexcept {
   sigaction(SIGCHLD, &ours, &found.child_);
   ours.sa_handler = SIG_IGN;  // what we say goes out also while the command has the terminal
   sigaction(SIGTTOU, &ours, &found.output_);
+  if (adopts_orphans()) {
+    ours.sa_handler = SIG_DFL;
+    ours.sa_flags = SA_NOCLDWAIT;
+    sigaction(SIGCHLD, &ours, nullptr);
+    while (waitpid(-1, nullptr, WNOHANG) > 0) continue;  // those of the script that has started the tool with exec
+  }
   return found;
 }
 
@@ -25,7 +92,12 @@ void inherited_signals::restore() const noexcept {
   sigaction(SIGPIPE, &pipe_, nullptr);
   sigaction(SIGCHLD, &child_, nullptr);
   sigaction(SIGTTOU, &output_, nullptr);
-  pthread_sigmask(SIG_SETMASK, &mask_, nullptr);
+  sigset_t mask = mask_;
+  if (stop_signal != SIGTERM) {  // A script starts its background jobs with SIGINT and SIGQUIT ignored.
+    ::signal(stop_signal, SIG_DFL);
+    sigdelset(&mask, stop_signal);
+  }
+  pthread_sigmask(SIG_SETMASK, &mask, nullptr);
 }
 
 namespace {
@@ -52,8 +124,9 @@ bool stop_group(int signal) noexcept {
 bool is_termination_pending() noexcept {
   sigset_t pending;
   sigpending(&pending);
-  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1 ||
-         sigismember(&pending, SIGHUP) == 1 || sigismember(&pending, SIGQUIT) == 1;
+  return std::ranges::any_of(signal_rules, [&pending](const signal_rule& rule) {
+    return rule.role != signal_role::other && sigismember(&pending, rule.number) == 1;
+  });
 }
 
 void end_by(int signal) noexcept {
@@ -61,14 +134,28 @@ void end_by(int signal) noexcept {
   let_through(signal);
 }
 
-signal_source::signal_source(std::initializer_list<int> wanted) {
+void accept_ctrl_c() noexcept { is_ctrl_c_accepted = true; }
+
+int final_status(int status) {
+  if (is_ctrl_c_accepted) return status;
+  if (is_termination_pending()) {  // It has arrived during the last step of the work.
+    for (signal_source late(activity::changing); late.read();) continue;
+  }
+  if (!has_read_ctrl_c) return status;
+  std::fflush(stdout);
+  end_by(SIGINT);
+  return exit_status::signalled + SIGINT;  // PID 1 cannot end by its own signal
+}
+
+signal_source::signal_source(activity doing) {
   sigset_t set;
   sigemptyset(&set);
-  for (const int number : wanted) {
+  for (const auto& rule : signal_rules) {
+    if ((rule.handled_while & during(doing)) == 0) continue;
     // Linux delivers a blocked signal to a signalfd even where it is ignored.
     struct sigaction now {};
-    sigaction(number, nullptr, &now);
-    if (now.sa_handler != SIG_IGN) sigaddset(&set, number);
+    sigaction(rule.number, nullptr, &now);
+    if (now.sa_handler != SIG_IGN) sigaddset(&set, rule.number);
   }
   pthread_sigmask(SIG_BLOCK, &set, nullptr);
   fd_ = descriptor(signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK));
@@ -79,6 +166,7 @@ std::optional<int> signal_source::read() noexcept {
   if (::read(fd_.get(), &info, sizeof info) != static_cast<ssize_t>(sizeof info)) return std::nullopt;
   // An outer zkr forwards Ctrl-C as an ordinary signal.
   typed_ = info.ssi_code == SI_KERNEL || (info.ssi_signo == SIGINT && std::getenv("ZKR_NODE") != nullptr);
+  if (typed_ && info.ssi_signo == SIGINT) has_read_ctrl_c = true;
   return static_cast<int>(info.ssi_signo);
 }
 

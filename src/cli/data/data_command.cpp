@@ -111,6 +111,7 @@ int dump(const folder_request& asked) {
   const auto start = foresee(at.folder(), state, {.may_be_written = at.probe()});
   if (!start) return complain(start.error());
   looked_at::print_notes(*start);
+  if (const int status = require_whole_tree(*start, asked); status != exit_status::ok) return status;
   output out(asked.json_text);
   std::vector<std::int64_t> sessions;
   for (const auto& [id, timeout] : state.sessions()) sessions.push_back(id);
@@ -203,6 +204,11 @@ void add_data_command(CLI::App& app, command_line& line) {
   restoring->add_option("-o,--output", asked->output, "Data directory to create (it must be empty if it exists)")
       ->required()
       ->type_name("DIR");
+  for (auto* command : {dumping, exporting, restoring}) {
+    command->add_flag("--allow-incomplete", asked->allow_incomplete,
+                      "Use the tree even if the digest in the log proves it wrong");
+  }
+
   auto* logging = add(*data, line, "log", "Print the transactions in the transaction logs", asked, log);
   logging->add_flag("--json", asked->json_text, "Print one JSON object per line");
   add_zxid(*logging, "--from", asked->from, "First transaction to print (default: the oldest)");

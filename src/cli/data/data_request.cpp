@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "cli/common/exit_status.hpp"
 #include "cli/common/read_file.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
@@ -112,6 +113,13 @@ looked_at::file_times looked_at::read_times() const {
     for (const auto& path : entries_of(directory)) times[path] = std::filesystem::last_write_time(path, ignored);
   }
   return times;
+}
+
+int require_whole_tree(const backend::recovered& loaded, const folder_request& asked) {
+  if (!loaded.contradicts_digest || asked.allow_incomplete) return exit_status::ok;
+  return exit_with(exit_status::failure,
+                   "data: znodes are missing or wrong, so nothing was written; use another copy of the directory, or "
+                   "--allow-incomplete to salvage the znodes that this one has");
 }
 
 std::optional<std::int64_t> parse_zxid(std::string_view text) {

@@ -20,6 +20,7 @@ struct folder_request {
   std::string log_dir;
   bool json_text = false;
   bool with_data = false;
+  bool allow_incomplete = false;
   std::int64_t from = 0;
   std::int64_t to = std::numeric_limits<std::int64_t>::max();
   std::string path = "/";
@@ -54,6 +55,9 @@ class looked_at {
   file_times first_times_;
   mutable std::optional<bool> is_in_use_;
 };
+
+/// Fails with a message if the loaded tree is known to be wrong, unless the user accepts that. @return an exit status.
+[[nodiscard]] int require_whole_tree(const backend::recovered& loaded, const folder_request& asked);
 
 // Commands with a file of their own. @return the exit status.
 

@@ -31,7 +31,9 @@ void add_ensemble_gauges(const ensemble_survey& survey, gauge_list& gauges) {
   gauges.add("zkr_ensemble_quorum", "1 if the ensemble has a quorum that commits writes, otherwise 0", {},
              value_or_nan(quorum != quorum_state::unknown, quorum == quorum_state::present ? 1 : 0));
   gauges.add("zkr_ensemble_leaders", "Servers that report being the leader or standalone", {}, together.leaders);
-  gauges.add("zkr_ensemble_voters", "Voting servers", {}, together.voters);
+  // Without the configuration, a server that is not serving may be an observer.
+  const bool knows_voters = !survey.config.servers.empty() || together.voters == together.serving_voters;
+  gauges.add("zkr_ensemble_voters", "Voting servers", {}, value_or_nan(knows_voters, together.voters));
   gauges.add("zkr_ensemble_serving_voters", "Voting servers that are known to be serving", {}, together.serving_voters);
   const auto count = [&survey](auto holds) {
     return value_or_nan(!survey.config.servers.empty(),

@@ -55,6 +55,15 @@ failover_estimate estimate_failover(const check_context& context, diagnosis& fou
                                                  {allowed, "minSessionTimeout"},
                                                  {std::ceil(25 * write), "the write latency"},
                                                  {450, "the time that a client needs to change servers"}});
+  // examine_sessions() has reported a timeout that does not suit the servers' settings.
+  const double in_use =
+      std::chrono::duration<double, std::milli>(make_client_options(context.with).session_timeout).count();
+  if (in_use < session && in_use >= std::max({8 * tick, 2 * silence, allowed})) {
+    found.add(
+        "--session-timeout",
+        fmt::format("a session timeout of {} ms is too short for {}, so holders can lose their locks", in_use, limit),
+        fmt::format("request at least {}ms with --session-timeout", session));
+  }
   constexpr double election = 500;
   failover_estimate made{
       fmt::format("failover: a write takes {:.1f} ms; the shortest suitable session timeout is {} ms, limited by {}\n"

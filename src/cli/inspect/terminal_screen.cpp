@@ -132,7 +132,8 @@ std::optional<int> live_display::wait(std::vector<pollfd> awaited, time_point un
   ::poll(awaited.data(), awaited.size(), static_cast<int>(std::clamp<decltype(left)>(left, 0, 60'000)));
   if (awaited[1].revents != 0) return exit_status::failure;
   while (const auto signal = signals.read()) {
-    if (*signal != SIGTSTP && *signal != SIGWINCH) return exit_status::ok;
+    accept_ctrl_c();
+    if (is_termination_request(*signal)) return exit_status::ok;
     if (*signal == SIGTSTP && screen) screen->stop_here();
     if (*signal == SIGTSTP && !screen) ::raise(SIGSTOP);
     if (screen && !screen->show(report())) return exit_status::failure;

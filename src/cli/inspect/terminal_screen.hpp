@@ -54,7 +54,7 @@ struct live_display {
   /// @param report  Returns the text for a screen that has to be drawn again.
   std::optional<int> wait(std::vector<pollfd> awaited, time_point until, const std::function<std::string()>& report);
 
-  signal_source signals{SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGTSTP, SIGWINCH};
+  signal_source signals{activity::displaying};
   std::optional<terminal_screen> screen;
   bool has_keys = ::isatty(STDIN_FILENO) != 0;
 };

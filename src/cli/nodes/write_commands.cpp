@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -152,7 +153,9 @@ constexpr const char* rm_footer =
     R"(With --recursive, the command first takes the locks, permits, leaderships and partitions in the tree from their
 holders, as safely as `zkr break` does, and waits for that. If it cannot ask a holder, or the holder does not respond,
 it prints a warning and deletes the tree anyway. Without --recursive, it deletes a holder's znode at once, so two
-processes can hold the lock at the same time.)";
+processes can hold the lock at the same time.
+
+If other clients keep creating znodes in the tree for --timeout, the command fails and says how many it has deleted.)";
 
 struct removal_arguments {
   std::vector<std::string> paths;
@@ -181,7 +184,14 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
   tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
     if (given.recursive) {
-      if (const auto removed = trees.remove(path); !removed) status = complain(removed.error());
+      const auto removed = trees.remove(path);
+      const auto done = trees.done();
+      if (!removed) {
+        status = complain(removed.error(),
+                          done.empty() ? "" : fmt::format("{}, and left the rest of {}", done, printable(path)));
+      } else if (!done.empty() && ::isatty(STDERR_FILENO) != 0) {
+        print_message("{}: {}", printable(path), done);
+      }
       if (status != exit_status::ok && trees.was_interrupted()) break;
     } else if (window.admit()) {
       with.async_remove(path, given.version, window.then<void>(take));

@@ -271,6 +271,7 @@ void add_queue_command(CLI::App& app, command_line& line) {
   add_queue_work_options(*work, given->work);
   work->get_option("--max-retry-delay")->each([given](const std::string&) { given->has_max_retry_delay = true; });
   add_acl(*work, options.acl);
+  add_stop_signal(*work, line.signals);
   add_crash_options(*work, line.with);
 
   auto* status =

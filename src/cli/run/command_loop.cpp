@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
   print_message(
       "{}{}", reason,
       resource.empty() ? "" : "; not releasing " + resource + ", which ends with the session timeout at the latest");
-  std::_Exit(exit_status::failure);
+  std::_Exit(final_status(exit_status::failure));
 }
 
 }  // namespace
@@ -53,7 +53,7 @@ class command_loop::loop_observer final : public observer {
 command_loop::command_loop(const connection_settings& connection, loop_options options)
     : connection_(connection),
       options_(std::move(options)),
-      signals_({SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGTSTP, SIGCONT}),
+      signals_(activity::supervising),
       mail_(std::make_shared<inbox<unique_function<void()>>>()) {}
 
 int command_loop::run() {
@@ -64,6 +64,11 @@ int command_loop::run() {
   if (ready == exit_status::ok && !words.empty()) ready = check_runnable(words.front());
   if (ready == exit_status::ok) ready = start_processes();
   if (ready != exit_status::ok) return ready;
+  if (!words.empty() && !supports_subreapers()) {
+    print_message(
+        "warning: this system does not support child subreapers, so zkr cannot follow the command's descendants; they "
+        "may keep running after zkr has exited");
+  }
   new_deadline();
   connect();
 
@@ -92,7 +97,7 @@ int command_loop::run() {
   connecting_.reset();
   client_.close();
   if (command_ != nullptr) command_->runner().end_like_command();
-  if (is_wait_interrupted_ && options_.is_script_step) end_by(SIGINT);
+  if (!is_wait_interrupted_ || !options_.is_script_step) accept_ctrl_c();
   return failure_.value_or(*status_);
 }
 
@@ -218,15 +223,31 @@ void command_loop::on_signal(int number) {
       if (command->has_survivors())
         exit_without_release("exiting although processes of the command are still running", command->resource());
     }
-    if (number == SIGINT && signals_.typed() && running.empty()) is_wait_interrupted_ = true;
-    stop(number);
+    const bool is_forwarded = options_.forwards_stop && command_runs();
+    if (number == SIGINT && signals_.typed() && !is_forwarded) is_wait_interrupted_ = true;
+    if (!is_forwarded || role_of(number) == signal_role::stop) return stop(number);
+    forwarded_ = number;
+    forwarded_at_ = boot_clock::now();
+    command_->forward(number, signals_.typed());
   }
 }
 
-void command_loop::stop(int signal) {
+int command_loop::ending_signal(const command_end& end) {
+  const int forwarded = std::exchange(forwarded_, 0);
+  if (end.interrupt != 0) return end.interrupt;  // the command had the terminal, so the tool has not received it
+  const bool has_survived = end.terminated || (end.status != exit_status::signalled + forwarded &&
+                                               boot_clock::now() >= forwarded_at_ + signal_survival_time);
+  return has_survived || stopping_ ? 0 : forwarded;
+}
+
+void command_loop::mark_stopping(int signal) {
   stopping_ = true;
-  stop_signal_ = signal != 0 ? signal : SIGTERM;
-  give_up_.request_stop();  // cancels a pending wait, whose handler then sets the status
+  stop_signal_ = signal;
+  give_up_.request_stop();
+}
+
+void command_loop::stop(int signal) {
+  mark_stopping(signal != 0 ? signal : SIGTERM);
   if (!connecting_) on_stop(signal);
 }
 
@@ -276,11 +297,7 @@ void command_loop::take_reports(supervised_command& command) {
   switch (command.read_reports(end)) {
     case supervised_command::event::none: break;
     case supervised_command::event::ended:
-      if (end.interrupt != 0) {  // the command had the terminal, so the tool has not received the signal
-        stopping_ = true;
-        stop_signal_ = end.interrupt;
-        give_up_.request_stop();
-      }
+      if (const int signal = &command == command_ ? ending_signal(end) : 0; signal != 0) mark_stopping(signal);
       command.finish(end);
       break;
     case supervised_command::event::vanished:

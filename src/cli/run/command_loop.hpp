@@ -36,6 +36,7 @@ class command_loop {
     time_limit warn_before = std::nullopt;
     bool uses_output = false;     ///< The tool writes to standard output, and has to exit when the reader closes it.
     bool is_script_step = false;  ///< A script relies on COMMAND having run, so Ctrl-C during a wait must stop it too.
+    bool forwards_stop = true;    ///< COMMAND gets a termination request as it is, and may survive it.
     int cancelled_status = 0;     ///< The exit status after a signal that arrives before there is a connection.
     std::string awaited = {};     ///< What the first run waits for, as in "the lock on /jobs".
   };
@@ -117,6 +118,10 @@ class command_loop {
   void wait(time_point until);
   void on_signal(int number);
   void stop(int signal);
+  /// Starts no further work, and cancels a pending wait, whose handler then sets the status.
+  void mark_stopping(int signal);
+  /// Returns the signal that has ended a run without having stopped the tool, or 0.
+  [[nodiscard]] int ending_signal(const command_end& end);
   void take_connection();
   void on_session(const session_info& session);
   void take_reports(supervised_command& command);
@@ -132,9 +137,11 @@ class command_loop {
   std::optional<background_connect> connecting_;
   time_point deadline_ = no_deadline;
   std::optional<int> failure_;        ///< The status of the first failure.
-  bool is_wait_interrupted_ = false;  ///< The user has pressed Ctrl-C while no COMMAND was running.
-  bool continued_ = false;            ///< SIGCONT has arrived.
-  std::string last_warning_;          ///< It is printed again only after a minute without it.
+  bool is_wait_interrupted_ = false;  ///< The user has pressed Ctrl-C, and no COMMAND has received it.
+  int forwarded_ = 0;                 ///< The last SIGHUP or SIGQUIT that this run has received.
+  time_point forwarded_at_{};
+  bool continued_ = false;    ///< SIGCONT has arrived.
+  std::string last_warning_;  ///< It is printed again only after a minute without it.
   time_point warned_at_{};
   std::optional<bool> was_connected_;
   time_point explain_at_ = no_deadline;

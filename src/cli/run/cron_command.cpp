@@ -41,6 +41,7 @@ void add_cron_command(CLI::App& app, command_line& line) {
   command->add_option("SCHEDULE", given->job.expression, "When to run COMMAND, such as '30 2 * * *'")->required();
   add_job_options(*command, given->job);
   add_holder_options(*command, given->settings);
+  add_stop_signal(*command, line.signals);
   add_crash_options(*command, line.with);
   command->footer(cron_footer);
   line.on(command, [&line, given] {

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <signal.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -98,6 +99,12 @@ std::vector<process_info> walk_descendants(child_index& index) {
 }
 
 }  // namespace
+
+bool supports_subreapers() noexcept {
+  int current = 0;
+  prctl(PR_GET_CHILD_SUBREAPER, &current);
+  return prctl(PR_SET_CHILD_SUBREAPER, static_cast<unsigned long>(current)) == 0;
+}
 
 child_lookup best_child_lookup() {
   return ::access("/proc/thread-self/children", R_OK) == 0 ? child_lookup::children_files : child_lookup::scan;

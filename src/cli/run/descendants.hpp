@@ -19,6 +19,9 @@ enum class child_lookup {
   scan,            ///< Read the parent of every process in /proc, which takes longer.
 };
 
+/// Whether the kernel lets a process become a child subreaper. Some emulators and sandboxes do not.
+[[nodiscard]] bool supports_subreapers() noexcept;
+
 /// Returns `children_files` if the kernel supports it.
 [[nodiscard]] child_lookup best_child_lookup();
 

@@ -182,6 +182,7 @@ void add_elect_command(CLI::App& app, command_line& line) {
              "Serve /leader and /ready for load balancers on this address")
       ->type_name("HOST:PORT")
       ->excludes("--observe");
+  add_stop_signal(*command, line.signals);
   add_crash_options(*command, line.with);
   command->footer(elect_footer);
   line.on(command, [&line, given] {
@@ -189,6 +190,12 @@ void add_elect_command(CLI::App& app, command_line& line) {
     settings.command = line.command;
     if (const char* problem = find_elect_usage_error(*given))
       return exit_with(exit_status::usage, "elect: {}", problem);
+    if (given->observe) line.warn_of_no_effect({"--session-file", "--close-on-crash-delay"}, "with --observe");
+    if (settings.command.empty()) {
+      line.warn_of_no_effect({"--stop-signal"}, "without a COMMAND");
+      line.warn_of_no_effect({"--handoff-grace"}, "on the moment of a handoff without a COMMAND");
+    }
+    settings.reports_timeout = true;
     const auto kind = given->claim ? election_kind::claim : election_kind::queue;
     if (!given->observe) set_default_id(settings.id);
     settings.acquisition = leadership_acquisition(kind, settings, given->candidate);

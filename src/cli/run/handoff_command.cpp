@@ -76,7 +76,7 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
                      "{} is the znode of a claim election, which has no queue to choose a successor from",
                      printable(given.path));
   }
-  signal_source signals({SIGTERM, SIGINT, SIGHUP});
+  signal_source signals(activity::changing);
   leader_election election(*client, {.path = given.path, .extra_lock_patterns = others_than(recipes::latch_marker)});
   const auto session = client->session().id;
   const auto leader = await_handoff(election, given, with.timeout, signals);

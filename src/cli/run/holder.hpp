@@ -25,6 +25,8 @@ enum class after_loss_action { campaign_again, exit };
 struct holder_settings : contender_options {
   cli::acquisition acquisition = {};
   bool events = false;
+  /// Warn if the servers negotiate another session timeout. `lock` does not, because cron would mail the line each time.
+  bool reports_timeout = false;
   after_loss_action when_lost = after_loss_action::campaign_again;
   std::optional<duration> warn_before;
   health_check_settings check = {};
@@ -32,7 +34,7 @@ struct holder_settings : contender_options {
   /// For a scheduled job, where `acquisition` puts each run (job_arguments.hpp). Otherwise null.
   std::shared_ptr<job_run> job;
   bool repeats = false;  ///< After a run of the job, wait for the next one.
-  /// For `lock --schedule`: whether a firing after the given one was already due when the tool started.
+  /// For a job of `lock`: whether a firing after the given one was already due when the tool started.
   std::function<bool(job_time)> is_behind;
   bool may_give_up = false;  ///< The job's options can prevent a run although the firing has not succeeded.
   time_limit run_limit;      ///< The job's time limit, for messages.

@@ -112,6 +112,13 @@ int holder_loop::start_processes() {
 int holder_loop::begin() {
   const int status = check_acl(client_, settings_.acl, settings_.acquisition.access, request_wait());
   if (status != exit_status::ok) return status;
+  const auto requested =
+      std::chrono::floor<std::chrono::milliseconds>(make_client_options(connection_).session_timeout);
+  if (const auto session = client_.session();
+      settings_.reports_timeout && session.id != 0 && session.timeout != requested) {
+    print_message("warning: the server has negotiated a session timeout of {} instead of {}; see zkr doctor",
+                  format_duration(session.timeout), format_duration(requested));
+  }
   if (check_) health_ = watchdog(client_, duration::max(), watchdog_scope::always);
   has_begun_ = true;
   acquire();

@@ -57,9 +57,11 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
   options.acl = options.parent_acl = settings.acl;
   if (!settings.job) settings.job = std::make_shared<job_run>();
   settings.repeats = how == recipes::job_wait::for_firing;
-  if (!settings.repeats && !options.schedule.approximate_period()) {
+  if (!settings.repeats) {
     const job_time started{std::chrono::milliseconds(wall_clock_ms())};
     settings.is_behind = [firings = options.schedule, started](job_time done) {
+      // Only a requested retry runs a firing that is so old.
+      if (const auto period = firings.approximate_period()) return started - done >= *period / 2;
       return firings.next_after(done).value_or(job_time::max()) <= started;
     };
   }

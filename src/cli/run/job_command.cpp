@@ -1,4 +1,5 @@
 #include "cli/common/command_line.hpp"
+#include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/holder.hpp"
 #include "cli/status/znode_reads.hpp"
@@ -16,21 +17,25 @@ void add_job_command(CLI::App& app, command_line& line) {
   auto* job = app.add_subcommand("job", "Pause, resume or retry a scheduled job on all of its hosts");
   job->require_subcommand(1);
   const auto options = std::make_shared<scheduled_job_options>();
-  const auto add = [&](const char* name, result<void> (scheduled_job::*request)(call_options), const char* meaning) {
+  const auto add = [&](const char* name, result<void> (scheduled_job::*request)(call_options), const char* meaning,
+                       const char* effect) {
     auto* command = job->add_subcommand(name, meaning);
     add_path(*command, options->path)->description("Path of the job's lock, as given to zkr lock or zkr cron");
-    line.on(command, [&line, options, request] {
+    line.on(command, [&line, options, request, effect] {
       line.with.other.observer = std::make_shared<warning_printer>();
       const auto with = connect_or_complain(line.with);
       if (!with) return exit_status::failure;
       set_default_id(options->id);
       const auto stored = (scheduled_job(*with, *options).*request)(operation_wait(*with));
-      return stored ? exit_status::ok : complain(stored.error());
+      if (!stored) return complain(stored.error());
+      const auto done = fmt::format("{} {}", options->path, effect);
+      return print_after_change(done + "\n", done);
     });
   };
-  add("pause", &scheduled_job::pause, "Let a running firing finish, and start no further run");
-  add("resume", &scheduled_job::resume, "End a pause; the firings during it are skipped");
-  add("retry", &scheduled_job::retry, "Have the next host run a failed or missed firing once more");
+  add("pause", &scheduled_job::pause, "Let a running firing finish, and start no further run", "is paused");
+  add("resume", &scheduled_job::resume, "End a pause; the firings during it are skipped", "is not paused any more");
+  add("retry", &scheduled_job::retry, "Have the next host run a failed or missed firing once more",
+      "has a request to run its last firing again");
   job->footer(R"(These commands do not wait for a run; zkr history shows the request and its result.
 Hosts with zkr 0.2.0 or earlier ignore the requests, and erase them when they record a run.
 

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "cli/common/signals.hpp"
+
 namespace zkr::cli {
 namespace {
 
@@ -16,10 +18,6 @@ template <typename... Handlers>
 overloaded(Handlers...) -> overloaded<Handlers...>;
 
 }  // namespace
-
-bool is_termination_request(int signal) noexcept {
-  return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGQUIT;
-}
 
 std::vector<kill_policy::action> kill_policy::on(const event& what, time_point now) {
   actions out;
@@ -47,7 +45,11 @@ std::vector<kill_policy::action> kill_policy::on(const event& what, time_point n
                  },
                  [&](const forward& e) {
                    if (!alive) return;
-                   signalled_ = signalled_ || is_termination_request(e.signal);
+                   if (is_termination_request(e.signal)) {
+                     signalled_ = true;
+                     const bool may_reload = role_of(e.signal) == signal_role::stop_or_reload;
+                     survives_at_ = std::max(survives_at_, may_reload ? now + signal_survival_time : no_deadline);
+                   }
                    out.emplace_back(send_signal{e.signal});
                  },
                  [&](const terminate&) {
@@ -99,6 +101,7 @@ void kill_policy::while_waiting(const event& what, time_point now, actions& out)
 
 void kill_policy::begin(time_point valid_until, time_point now, actions& out) {
   signalled_ = false;
+  survives_at_ = {};
   has_deadline_ = false;
   wait_until_ = no_deadline;
   ended_by_us_ = false;
@@ -132,6 +135,7 @@ void kill_policy::kill(time_point now, actions& out) {
 void kill_policy::sweep(const command_ended& end, time_point now, actions& out) {
   const bool kill_at_once = phase_ == phase::killed;
   wait_status_ = end.wait_status;
+  if (!has_deadline_ && now >= survives_at_) signalled_ = false;
   if (!end.leftovers) {
     finish(out);
     return;

@@ -8,9 +8,6 @@
 
 namespace zkr::cli {
 
-/// Whether a signal asks a process to exit.
-[[nodiscard]] bool is_termination_request(int signal) noexcept;
-
 /// Decides when to start a command that must not outlive its lease, and when to signal it. It does no I/O: it takes
 /// events and returns actions.
 ///
@@ -109,6 +106,7 @@ class kill_policy {
   phase phase_ = phase::idle;
   time_point kill_at_{};
   time_point wait_until_{};
+  time_point survives_at_{};   ///< A command that runs until then was not ended by the forwarded signals.
   bool signalled_ = false;     ///< A termination request was forwarded.
   bool has_deadline_ = false;  ///< That request was `terminate`.
   bool ended_by_us_ = false;

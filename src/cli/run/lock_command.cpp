@@ -93,10 +93,21 @@ result<void> set_acquisition(lock_arguments& given, wait_mode mode) {
   return {};
 }
 
+/// --try, --wait and --timeout all limit the wait. A typed option beats a default, and otherwise the first of them wins.
+void resolve_wait_limit(lock_arguments& given, const command_line& line) {
+  auto& wait = given.settings.lock_wait;
+  if (given.only_try && (line.is_typed("--try") || !line.is_typed("--wait"))) {
+    if (wait > duration::zero()) line.warn_of_no_effect({"--wait"}, "with --try");
+    wait = duration::zero();
+  }
+  if (wait <= duration::zero()) return;  // Beside a limit of 0, --timeout limits the wait for the server.
+  if (line.is_typed("--wait")) return line.warn_of_no_effect({"--timeout"}, "with a --wait above 0");
+  if (line.is_typed("--timeout")) wait.reset();
+}
+
 /// Applies --try and --wait. They limit the wait for other holders, which is not the same as the wait for the server.
 result<void> set_waiting(lock_arguments& given, connection_settings& connection) {
   auto& settings = given.settings;
-  if (given.only_try) settings.lock_wait = duration::zero();
   if (settings.lock_wait == duration::zero()) {
     if (!connection.timeout) connection.timeout = default_timeout;
     return set_acquisition(given, wait_mode::try_once);
@@ -147,6 +158,7 @@ void add_lock_command(CLI::App& app, command_line& line) {
       ->excludes(schedule);
   add_job_options(*command, given->job);
   add_contender_options(*command, given->settings, given->restart);
+  add_stop_signal(*command, line.signals);
   add_crash_options(*command, line.with);
   command->footer(lock_footer);
   line.on(command, [&line, given] {
@@ -156,6 +168,8 @@ void add_lock_command(CLI::App& app, command_line& line) {
       return exit_with(exit_status::usage, "lock: {}", problem);
     if (!given->script.empty()) settings.command = {"/bin/sh", "-c", given->script};
     set_default_id(settings.id);
+    if (given->permits > 0) line.warn_of_no_effect({"--exclusive"}, "with --permits");
+    resolve_wait_limit(*given, line);
     if (const auto set = set_waiting(*given, line.with); !set) {
       return exit_with(exit_status::usage, "lock: {}: {}", given->job.once_per ? "--once-per" : "--schedule",
                        printable(set.error().detail()));

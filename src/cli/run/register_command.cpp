@@ -90,6 +90,7 @@ void add_register_command(CLI::App& app, command_line& line) {
       add_service_option("--payload", instance.payload, "Additional data of the service instance, as JSON", "JSON"));
   add_service_option("--uri-spec", instance.uri_spec,
                      "URI template of the service instance, such as '{scheme}://{address}:{port}'", "SPEC");
+  add_stop_signal(*command, line.signals);
   add_crash_options(*command, line.with);
   command->footer(register_footer);
   command->callback([&line, given, service, address, port, ssl_port] {
@@ -102,6 +103,7 @@ void add_register_command(CLI::App& app, command_line& line) {
       settings.command = line.command;
       if (const auto problem = check(settings); !problem.empty())
         return exit_with(exit_status::usage, "register: {}", problem);
+      if (settings.command.empty()) line.warn_of_no_effect({"--stop-signal"}, "without a COMMAND");
       return run_register(line.with, settings, line.signals);
     };
   });

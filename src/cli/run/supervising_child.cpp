@@ -10,6 +10,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "cli/common/signals.hpp"
+
 namespace zkr::cli {
 
 result<std::pair<descriptor, descriptor>> packet_socket_pair() {
@@ -31,6 +33,7 @@ result<supervising_child> supervising_child::start(const main_function& body) {
   const pid_t pid = fork();
   if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
   if (pid == 0) {
+    keep_exit_statuses();
     // Close what exec would close. With a copy of another child's socket, that child would not notice the tool's exit.
     for (int fd = STDERR_FILENO + 1; fd < writer.get(); ++fd) {
       if (fd != sockets->second.get() && fcntl(fd, F_GETFD) == FD_CLOEXEC) close(fd);

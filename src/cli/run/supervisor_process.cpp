@@ -110,6 +110,7 @@ class supervisor_loop {
     std::optional<kill_policy::report> result = {};         ///< Held back while descendants remain.
     std::optional<std::vector<process_info>> cut_off = {};  ///< The leftovers to report as terminated.
     bool group_terminated = false;                          ///< The command's process group has received SIGTERM.
+    bool got_stop_signal = false;  ///< It has received the signal of --stop-signal, which may look like Ctrl-C.
     bool stopped = false;
     bool paused = false;       ///< It is suspended together with the tool, which decides when it continues.
     bool spared = false;       ///< An editor has exited by itself, so the job does not wait for its leftovers.
@@ -200,7 +201,7 @@ class supervisor_loop {
                                  .has_status = status.has_value(),
                                  .exec_failed = ::read(exec_failures_.get(), &byte, 1) == 1,
                                  .ended_by_us = job_->result->ended_by_us,
-                                 .had_terminal = terminal_.lent(),
+                                 .had_terminal = terminal_.lent() && !job_->got_stop_signal,
                                  .cut_off = job_->cut_off.has_value()};
     terminal_.take_back(packet.ended_by_us || !status || WIFSIGNALED(*status));
     if (job_->cut_off) report_cut_off(*job_->cut_off);  // not earlier: a blocked write must not delay SIGKILL
@@ -209,6 +210,11 @@ class supervisor_loop {
   }
 
   void send_signal(int signal) {
+    const bool asks_to_exit = is_termination_request(signal);
+    if (signal == SIGTERM && !policy_.sweeping()) {
+      signal = command_.signals.stop_signal;
+      job_->got_stop_signal = signal != SIGTERM;
+    }
     const bool ends_leftovers = policy_.sweeping() && (signal == SIGTERM || signal == SIGKILL);
     if (ends_leftovers && command_.kind != command_kind::probe) note_cut_off(signal);
     if (signal == SIGKILL) {
@@ -236,7 +242,7 @@ class supervisor_loop {
       job_->late_stops_until = boot_clock::now() + late_stop_window;
     if (signal == SIGSTOP) job_->all_stopped = true;
     if (signal == SIGCONT || signal == SIGSTOP) job_->paused = signal == SIGSTOP;
-    if (job_->stopped && is_termination_request(signal)) send_signal(SIGCONT);  // a stopped process handles no signals
+    if (job_->stopped && asks_to_exit) send_signal(SIGCONT);  // a stopped process handles no signals
   }
 
   /// Remembers the leftovers that are about to be terminated. If a signal has ended the command, the user expects them

@@ -117,6 +117,7 @@ int serve(const backend::configuration& from, const server_request& asked) {
   if (printed != exit_status::ok) return printed;
   backend::event_log log(detail::write_log_line, asked.log_from);
   settings_in_force in_force(from);
+  accept_ctrl_c();
   const int signal = wait_for_stop_signal(awaited, [&] { in_force.reload(asked, *started, log); });
   if (!started->failure()) log.write(log_level::info, "signal", {{"name", fmt::format("SIG{}", sigabbrev_np(signal))}});
   faults->state.reset();
@@ -193,6 +194,17 @@ class setting_options {
 
 constexpr int largest = 0x7fff'ffff;
 
+void warn_of_unused_options(const command_line& line, const CLI::App& command) {
+  const auto has = [&command](const char* option) { return command.count(option) != 0; };
+  line.warn_of_no_effect(
+      {"--tls", "--cacert", "--cert", "--key", "--login", "--kerberos", "--auth", "--session-timeout"},
+      "on a server; see zkr server --help");
+  if (has("CONFIG") || has("--print-config")) return;
+  if (!has("--tls-port"))
+    line.warn_of_no_effect({"--tls-certificate", "--tls-clients", "--tls-client-auth"}, "without --tls-port");
+  if (!has("--data")) line.warn_of_no_effect({"--snap-count", "--snapshots-kept"}, "without --data");
+}
+
 }  // namespace
 
 void add_server_command(CLI::App& app, command_line& line) {
@@ -255,7 +267,7 @@ void add_server_command(CLI::App& app, command_line& line) {
   add.text("--super-digest", "DigestAuthenticationProvider.superDigest",
            "Digest ID of the superuser, who bypasses all ACL checks (default: none)", "USER:HASH");
   add.text("--sasl-users", "zkrecipes.saslUsers",
-           "Enable SASL DIGEST-MD5 for the users in FILE. Each line has the form\n"
+           "Enable SASL DIGEST-MD5 for the users in FILE: a JAAS file, or lines of the form\n"
            "user_NAME=\"PASSWORD\". Set the mode of the file to 0600",
            "FILE");
   add.flag("--require-sasl", "sessionRequireClientSASLAuth",
@@ -274,7 +286,10 @@ void add_server_command(CLI::App& app, command_line& line) {
       "Server to behave like: 3.5, 3.8, 3.8.4, 3.9, optimized-watches, keeper-25, keeper-26.1 or keeper (default: 3.8)",
       "PROFILE");
   command->footer(server_footer);
-  line.on(command, [asked] { return run(*asked); });
+  line.on(command, [&line, command, asked] {
+    warn_of_unused_options(line, *command);
+    return run(*asked);
+  });
 }
 
 }  // namespace zkr::cli

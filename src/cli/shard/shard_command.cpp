@@ -22,6 +22,7 @@ to 4096 bytes. zkr stores them after COMMAND has exited, and the next owner rece
 When a partition moves, its command gets SIGTERM, and SIGKILL after --drain-timeout. On SIGTERM or
 SIGINT, zkr hands all its partitions over in this way, and exits with status 0. The status is 1 if
 it could not store a checkpoint during this last handover. Earlier failures print only a warning.
+After Ctrl-C, zkr ends by SIGINT instead (status 130), which stops a calling script.
 
 If a command exits by itself, zkr hands the partitions over and exits with the command's status,
 unless you give --restart. If the group is deleted, and does not exist again one session timeout
@@ -78,6 +79,7 @@ void add_shard_command(CLI::App& app, command_line& line) {
   command->add_flag("--restart", given->restart, "If COMMAND exits by itself, run it again after 1 s");
   add_shard_times(*command, *given);
   add_acl(*command, group.acl);
+  add_stop_signal(*command, line.signals);
   add_crash_options(*command, line.with);
   command->footer(shard_footer);
   line.on(command, [&line, given] {

@@ -40,6 +40,8 @@ class shard_loop final : public command_loop {
       : command_loop(connection, {.command = {settings.command, signals, command_kind::detached},
                                   .default_wait = default_timeout,
                                   .warn_before = settings.warn_before,
+                                  .is_script_step = true,
+                                  .forwards_stop = false,
                                   .awaited = "a partition of " + printable(settings.group.path)}),
         settings_(settings),
         factory_(factory) {}
@@ -185,7 +187,8 @@ class shard_loop final : public command_loop {
     const int number = job.owned.number();
     job.status = end.status;
     if (end.terminated || leaving_) {  // the tool's own signals are not failures
-      if (end.has_run && end.status != 0 && end.status != 128 + SIGTERM && end.status != 128 + SIGKILL) {
+      if (end.has_run && end.status != 0 && end.status != 128 + options_.command.signals.stop_signal &&
+          end.status != 128 + SIGKILL) {
         print_message("warning: the command of partition {} exited with status {} while it was being terminated",
                       number, end.status);
       }

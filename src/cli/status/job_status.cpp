@@ -120,21 +120,30 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
   const auto closed = std::find_if(valid.begin(), valid.end(), [](const job_record& one) {
     return one.outcome == job_outcome::succeeded || one.outcome == job_outcome::missed;
   });
-  if (closed != valid.begin() && valid.end() - closed > 1 && closed->outcome == job_outcome::missed &&
-      recipes::is_unsuccessful_run(*std::next(closed))) {
-    say(level::critical, describe_record(*closed));
+  if (closed != valid.begin() && closed != valid.end() && closed->outcome == job_outcome::missed) {
+    const bool was_tried = closed + 1 != valid.end() && recipes::is_unsuccessful_run(closed[1]);
+    const bool was_retried =
+        std::any_of(valid.begin(), closed, [&](const job_record& one) { return one.scheduled <= closed->scheduled; });
+    if (was_tried || was_retried) say(level::critical, describe_record(*closed));
+  }
+  // A failure counts until another attempt has succeeded, and not only until one has started.
+  if (last.outcome == job_outcome::running && valid.size() > 1 && valid[1].scheduled == last.scheduled &&
+      recipes::is_unsuccessful_run(valid[1]) && !valid[1].given_back) {
+    say(level::warning, describe_record(valid[1]));
   }
 
   const auto schedule = job_schedule::parse(health.schedule);
   if (recipes::pending_retry(runs)) say(level::ok, "a retry has been requested");
   if (const auto* const pause = recipes::current_pause(runs)) {
     health.paused = pause->started;
-    health.state = level::ok;
     say(level::ok, fmt::format("paused by {} since {}", pause->id, job_time_text(pause->started)));
-  } else if (!schedule) {
+  }
+  // A pause excuses only the firings that come after it.
+  const auto excused_after = health.paused.value_or(job_time::max());
+  if (!schedule) {
     say(level::unknown, health.schedule.empty() ? "the schedule is unknown until a newer zkr has run the job"
                                                 : schedule.error().detail());
-  } else if (const auto due = next_due(valid, registrations, *schedule)) {
+  } else if (const auto due = next_due(valid, registrations, *schedule); due && *due <= excused_after) {
     health.due = due;
     const bool overdue = now - *due > std::chrono::ceil<std::chrono::milliseconds>(grace);
     health.is_overdue = overdue;
@@ -179,15 +188,18 @@ result<job_status> read_job(client& with, const std::string& path, duration grac
     if (one.outcome == job_outcome::running) one.took = std::max(now - one.started, std::chrono::milliseconds(0));
   }
   job.health = judge_job(job.runs, now, grace);
+  if (job.health.is_overdue && job.health.last->outcome != job_outcome::running && !job.lock.contenders.empty())
+    job.health.text += fmt::format("; its lock is held by {}", detail::payload_of(job.lock.contenders.front().node));
   return job;
 }
 
 recipe_findings findings_of_job(const std::string& path, const job_status& job) {
   const auto& health = job.health;
   const auto word = shell_word(path);
-  if (health.paused)
-    return {{recipe_level::warning, "job_paused", path, health.text, "to end the pause, run zkr job resume " + word}};
   recipe_findings found;
+  if (health.paused)
+    found.push_back(
+        {recipe_level::warning, "job_paused", path, health.text, "to end the pause, run zkr job resume " + word});
   if (const auto schedule = job_schedule::parse(health.schedule); !schedule) {
     found.push_back({recipe_level::unknown, "not_read", path,
                      "cannot tell whether the job is overdue: " +
@@ -207,7 +219,6 @@ recipe_findings findings_of_job(const std::string& path, const job_status& job) 
     one.advice =
         fmt::format("see zkr who {}; if the run hangs, stop its process, and give the job a --time-limit", word);
   } else if (health.is_overdue && !job.lock.contenders.empty()) {
-    one.what += fmt::format("; its lock is held by {}", detail::payload_of(job.lock.contenders.front().node));
     one.advice = fmt::format("see zkr who {}, and stop the holder if it should not be there", word);
   } else {
     one.advice = fmt::format(

@@ -205,14 +205,23 @@ void name_unread_znodes(std::map<std::string, error> unread, recipe_survey& surv
 
 }  // namespace
 
-void recipe_survey::expect(const std::string& path, std::size_t least) {
+void recipe_survey::expect(client& with, const std::string& path, std::size_t least) {
   const auto found = std::find_if(recipes.begin(), recipes.end(), [&](const auto& one) { return one.path == path; });
-  const auto members = found == recipes.end() ? ephemeral_children[path] : found->members().value_or(least);
+  auto members = found == recipes.end() ? ephemeral_children[path] : found->members().value_or(least);
+  if (members == 0 && !is_cut_short) {
+    if (const auto own = with.exists(path); own && own->ephemeral_owner != 0) members = 1;
+  }
   const bool is_hidden = std::any_of(unread.begin(), unread.end(), [&path](const auto& one) {
     return one.first == "/" || (path + '/').starts_with(one.first + '/');
   });
   if (members >= least || is_cut_short || is_hidden) return;
   auto& into = found == recipes.end() ? findings : found->findings;
+  if (found != recipes.end() && found->recipe == "claim_election" && members > 0) {
+    into.push_back({recipe_level::unknown, "not_read", path,
+                    "the waiting candidates of a claim election have no znodes, so they cannot be counted; give "
+                    "--expect no number"});
+    return;
+  }
   into.push_back({recipe_level::problem, "expected", path,
                   found == recipes.end() && members == 0
                       ? "is expected, but no recipe was found there"

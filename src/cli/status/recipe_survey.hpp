@@ -18,8 +18,8 @@ struct recipe_survey {
   std::map<std::string, std::size_t> ephemeral_children = {};  ///< Also of znodes that are no known recipe.
   bool is_cut_short = false;  ///< The connection has failed, so any recipe may be missing.
 
-  /// Adds a problem unless there is a recipe at `path` with that many members.
-  void expect(const std::string& path, std::size_t least);
+  /// Adds a problem unless there is a recipe at `path` with that many members. An ephemeral znode counts as one.
+  void expect(client& with, const std::string& path, std::size_t least);
   /// Whether everything could be read.
   [[nodiscard]] bool is_complete() const;
 };

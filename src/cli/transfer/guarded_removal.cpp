@@ -42,7 +42,7 @@ class guarded_remover {
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       by_depth[std::count(nodes_[i].path.begin(), nodes_[i].path.end(), '/')].push_back(i);
     }
-    signal_source signals({SIGTERM, SIGINT, SIGHUP});
+    signal_source signals(activity::changing);
     for (const auto& level : by_depth) {
       enqueue(level.second);
       while (!waiting_.empty() && !report_.failure) {

@@ -253,7 +253,7 @@ importer::plan_text importer::plan() const {
 
 result<void> importer::write() {
   if (recreated_) recreate_leaves(*recreated_);
-  signal_source signals({SIGTERM, SIGINT, SIGHUP});
+  signal_source signals(activity::changing);
   std::vector<std::size_t> wanted;
   for (std::size_t i = 0; i < states_.size(); ++i) {
     if (is_to_be_written(i)) wanted.push_back(i);

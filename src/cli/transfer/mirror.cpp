@@ -69,7 +69,7 @@ class signal_watch {
   [[nodiscard]] int fd() const noexcept { return come_.fd(); }
 
  private:
-  signal_source signals_{SIGTERM, SIGINT, SIGHUP, SIGQUIT};
+  signal_source signals_{activity::following};
   wakeup over_;
   wakeup come_;
   std::atomic<bool> has_come_ = false;
@@ -262,7 +262,9 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
     if (repeat) pause = std::min(2 * pause, longest_pause_ms);
   }
   if (follow.is_suspended()) return exit_status::failure;
-  return follow.is_behind() ? interrupted_before_complete(follow.to_go_on()) : exit_status::ok;
+  if (follow.is_behind()) return interrupted_before_complete(follow.to_go_on());
+  accept_ctrl_c();
+  return exit_status::ok;
 }
 
 }  // namespace

@@ -111,7 +111,7 @@ result<void> mirror_pass::write() {
   if (auto raised = raise_parent_counters(); !raised) return raised;
   if (auto remains = tree_->check_top_remains("mirror"); !remains) return remains;
   shown_.begin("removed", surplus_.size());
-  signal_source signals({SIGTERM, SIGINT, SIGHUP});
+  signal_source signals(activity::changing);
   znode_deleter deleter(to_.session, [&](std::size_t count) {
     shown_.add(count);
     return !signals.read();

@@ -48,7 +48,7 @@ result<void> raise_counters(operations on, std::vector<counter_goal> goals, prog
   if (auto read = read_counters(on, goals); !read) return read;
 
   request_window window(most_steps_in_flight, most_steps_in_flight);
-  signal_source signals({SIGTERM, SIGINT, SIGHUP});
+  signal_source signals(activity::changing);
   const std::string name = fmt::format("zkr-{:08x}", std::random_device()());
   for (const counter_goal& goal : goals) {
     const std::string child = join_path(goal.path, name);

@@ -77,7 +77,8 @@ class editor_loop final : public command_loop {
   editor_loop(const connection_settings& connection, std::string path, const inherited_signals& signals)
       : command_loop(connection, {.command = {{"/bin/sh", "-c", shell_line(), "sh"}, signals, command_kind::editor},
                                   .holds = false,
-                                  .default_wait = default_timeout}),
+                                  .default_wait = default_timeout,
+                                  .forwards_stop = false}),
         path_(std::move(path)) {}
 
   using command_loop::stop_signal_;

@@ -28,7 +28,9 @@ class watch_loop final : public command_loop {
       : command_loop(connection, {.command = {shell_words(asked.command), signals, command_kind::fed},
                                   .holds = false,
                                   .default_wait = default_timeout,
-                                  .uses_output = true}),
+                                  .uses_output = true,
+                                  .is_script_step = !asked.command.empty(),
+                                  .forwards_stop = false}),
         asked_(asked) {}
 
  private:

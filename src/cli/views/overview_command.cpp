@@ -54,7 +54,7 @@ struct overview_request {
   }
   [[nodiscard]] recipe_survey survey(client& with) const {
     auto found = survey_recipes(with, path);
-    for (const auto& [recipe, least] : expected) found.expect(recipe, least);
+    for (const auto& [recipe, least] : expected) found.expect(with, recipe, least);
     if (path != "/" && expected.empty() && found.recipes.empty() && found.findings.empty())
       found.findings.push_back(
           {recipe_level::warning, "unused", path, "no recipe is in use here", "if one should be, start its processes"});

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Writes a program that uses all that the public headers declare: every function with all of its arguments and with the fewest,
-every member of every structure in its order, every enumerator. It is compiled, never run. What is a template is left to the
-programs beside it.
+every member of every structure in its order, every enumerator. It also calls each function that has no overload through its address,
+and binds each structure that is not a set of options. It is compiled, never run. Templates other than those in INSTANCES are left to
+the programs beside it.
 
 usage: list_api.py INCLUDE_FOLDER FILE.cpp
 
@@ -17,6 +18,11 @@ import sys
 
 FUNCTIONS = ("prototype", "function")
 AFAR = re.compile("asio|prometheus")  # whose headers need other libraries
+# Programs only fill in these structures, so they may gain members at their end.
+OPTIONS = re.compile("_(options|handlers|limits)$")
+# The class templates that are recorded, each with an argument.
+INSTANCES = {"config_snapshot": "int", "config_value": "int", "config_value_options": "int", "settled": "int",
+             "snapshot_ptr": "node", "watch_stream": "node_change", "work_function": "partition"}
 
 
 def tags(folder):
@@ -72,7 +78,16 @@ def uses(own, name, one):
             yield f"use<decltype(a<{const}{own}{reference}>().{name}({call(arguments)}))>();"
 
 
-def lines_of(own, declared, nested):
+def use_by_address(own, name, one):
+    """As with std::thread, this call stops compiling if the function gains an overload or a parameter, even one with a default."""
+    given, qualifier = parameters(one["signature"])
+    function = f"address(&{own or one['scope']}::{name})"
+    if own and "static" not in one.get("properties", ""):
+        function = f"(a<{own}{'' if '&&' in qualifier else '&'}>().*{function})"
+    return f"use<decltype({function}({call(given)}))>();"
+
+
+def lines_of(own, declared, nested, overloads):
     """Of one namespace or class (`own`). `nested`: the types that stand in a class, and in those around it."""
     for name, place in nested.items():
         yield f"using {name} [[maybe_unused]] = {place};"
@@ -82,6 +97,8 @@ def lines_of(own, declared, nested):
         fields = [(one["name"], re.sub(r"decltype\((\w+)\)", rf"decltype({own}::\1)", one["typeref"].split(":", 1)[1]))
                   for one in members]
         yield f"use<decltype({own}{{{', '.join(f'.{name} = a<{kind}>()' for name, kind in fields)}}})>();"
+        if not OPTIONS.search(own):
+            yield f"{{ [[maybe_unused]] auto& [{', '.join(f'{name}_' for name, _ in fields)}] = a<{own}&>(); }}"
     for one in declared:
         if one["kind"] == "enumerator":
             yield f"(void){own}::{one['name']};"
@@ -90,6 +107,8 @@ def lines_of(own, declared, nested):
         constructs = own is not None and one["name"] == own.rsplit("::", 1)[-1]
         if not re.match("operator|~|PrintTo", one["name"]) and "delete" not in one.get("properties", "") and not (constructs and abstract):
             yield from uses(own, one["name"], one)
+            if not constructs and overloads[one["scope"], one["name"]] == 1:
+                yield use_by_address(own, one["name"], one)
 
 
 def read_program(text):
@@ -103,6 +122,7 @@ def write_program(file, headers, functions):
     lines = ["// Every declaration of every release. list_api.py adds to this file. No line is ever removed, and all must compile."]
     lines += ["// clang-format off", *(f"#include <{one}>" for one in sorted(headers))]
     lines += ["", "#include <type_traits>", "", "template <typename T>", "T&& a();", "template <typename T>", "void use() {}"]
+    lines += ["template <typename T>", "T address(T);"]
     for (space, name), statements in functions.items():
         # The aliases of nested types come first.
         ordered = sorted(dict.fromkeys(statements), key=lambda line: not line.startswith("using "))
@@ -114,10 +134,16 @@ def main(folder, file):
     scopes = collections.defaultdict(list)
     kinds = {}
     left_out = set()  # templates, and what is not public: with all that is in it
+    overloads = collections.Counter()
+    instances = {}  # the aliases that turn a class template into a class
     for one in tags(folder):
         whole = f"{one['scope']}::{one['name']}"
         kinds[one["scope"]] = one.get("scopeKind")
-        if "template" in one or one["scope"] in left_out or one.get("access") in ("private", "protected"):
+        overloads[one["scope"], one["name"]] += one["kind"] in FUNCTIONS
+        if "template" in one and one["kind"] in ("class", "struct") and one["name"] in INSTANCES:
+            parameter = re.match(r"<typename (\w+)", one["template"])[1]
+            instances[whole] = {parameter: INSTANCES[one["name"]], one["name"]: f"{whole}<{parameter}>"}
+        elif "template" in one or one["scope"] in left_out or one.get("scopeKind") == "function" or one.get("access") in ("private", "protected"):
             left_out.add(whole)
         elif "__anon" not in whole and "::detail" not in whole and one["scope"].startswith("zkr") and not AFAR.search(one["path"]):
             scopes[one["scope"]].append(one)
@@ -127,12 +153,12 @@ def main(folder, file):
     for scope, declared in scopes.items():
         parts = scope.split("::")
         depth = next((i for i in range(1, len(parts)) if kinds.get("::".join(parts[:i + 1])) != "namespace"), len(parts))
-        nested = {}
+        nested = dict(instances.get("::".join(parts[:depth + 1]), {}))
         for end in range(depth + 1, len(parts) + 1):
             nested |= {one["name"]: "::".join(parts[depth:end] + [one["name"]]) for one in scopes["::".join(parts[:end])]
                        if one["kind"] in ("typedef", "struct", "class", "enum")}
         statements = functions.setdefault(("::".join(parts[:depth]), f"use_{'_'.join(parts)}"), [])
-        statements += lines_of("::".join(parts[depth:]) or None, declared, nested)
+        statements += lines_of("::".join(parts[depth:]) or None, declared, nested, overloads)
     write_program(file, headers, functions)
 
 

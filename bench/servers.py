@@ -158,15 +158,19 @@ def bundled(data: str | None = None, more: str = "") -> Iterator[server]:
 
 
 @contextlib.contextmanager
-def apache(data: str | None = None) -> Iterator[server]:
-    """Apache ZooKeeper, with the heap that its own scripts give it (1000 MB)."""
+def apache(data: str | None = None, more: str = "", as_ensemble: bool = False) -> Iterator[server]:
+    """Apache ZooKeeper, with the heap that its own scripts give it (1000 MB). With `as_ensemble`, it leads an ensemble of one."""
     port = free_port()
     with tempfile.TemporaryDirectory(prefix="zkr-bench-") as folder:
         config = pathlib.Path(folder, "zoo.cfg")
-        config.write_text(CONFIGURATION.format(port=port) +
-                          (f"dataDir={data}\n" if data else f"dataDir={folder}/data\nforceSync=no\n"), encoding="ascii")
-        running = server("Apache", ["java", "-Xmx1000m", "-cp", ":".join(JARS),
-                                    "org.apache.zookeeper.server.ZooKeeperServerMain", str(config)], port)
+        main = "ZooKeeperServerMain"
+        if as_ensemble:
+            main = "quorum.QuorumPeerMain"
+            more += f"standaloneEnabled=false\ninitLimit=50\nsyncLimit=2\nserver.1=127.0.0.1:{free_port()}:{free_port()}\n"
+            pathlib.Path(data or folder, "myid").write_text("1", encoding="ascii")
+        config.write_text(CONFIGURATION.format(port=port) + more +
+                          (f"dataDir={data}\n" if data else f"dataDir={folder}\nforceSync=no\n"), encoding="ascii")
+        running = server("Apache", ["java", "-Xmx1000m", "-cp", ":".join(JARS), f"org.apache.zookeeper.server.{main}", str(config)], port)
         try:
             yield running
         finally:

@@ -14,6 +14,13 @@ fail() {
 # The comment at the head of the calling script, without its `#`: that is its help.
 usage() { sed -n '2,/^[^#]/ { s/^# \{0,1\}//p }' "$0"; }
 
+last_release() { awk '/^[0-9]/ { last = $1 } END { print last }' "$root/test/compatibility/releases.txt"; }
+
+# release_commit VERSION
+release_commit() { awk -v version="$1" '$1 "" == version { print $2 }' "$root/test/compatibility/releases.txt"; }
+
+build_jobs() { echo "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"; }
+
 # configure_and_build PRESET [TARGET…]
 configure_and_build() {
   local preset=$1
@@ -22,7 +29,7 @@ configure_and_build() {
   export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros
   export NINJA_STATUS=${NINJA_STATUS-'[%f/%t, %e s] '}
   cmake --preset "$preset" || return
-  cmake --build --preset "$preset" --parallel "$(nproc)" ${1:+--target "$@"}
+  cmake --build --preset "$preset" --parallel "$(build_jobs)" ${1:+--target "$@"}
 }
 
 # Prints the mirror from which this system gets the packages of its own Debian release.

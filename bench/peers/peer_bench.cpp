@@ -1,6 +1,6 @@
-// What bench/peers/run compares with the same work of other clients.
+// What bench/peers/run compares with the same work of other clients, and bench/compare with an earlier release.
 //
-//   zkr_peer_bench HOST:PORT PHASE N K HOLD_US
+//   zkr_peer_bench HOST:PORT PHASE N K HOLD_US SESSION_MS
 //
 // Prints MARK when all is warm, waits for one byte on its standard input, does the work of the phase, prints one line:
 //
@@ -10,11 +10,15 @@
 //   leader-handoff    K clients, a candidacy each; the leader resigns N times; from its call to the next leader
 //   lock-queue        N waiters of K clients queue for one lock; from a release's call to the next grant, at constant length
 //   get-pipelined     N reads of 100 bytes, 1,000 in flight
+//   set-pipelined     the same with writes
+//   connect-lock      connects a new client and acquires a lock, N times or for half a second
+//   cache-load        loads the whole tree into a tree_cache; append a chroot to HOST:PORT to choose a subtree
 //   wait              like lock-uncontended, but waits for each release's answer
 //   task              takes and finishes N tasks of a backlog, one at a time
 //   task-run          the same in work_queue::run()
 //
 // In the three handoff phases, each holder holds for HOLD_US, and a leader for at least 20 ms.
+// The session timeout is 10 s without SESSION_MS, and the library's default if SESSION_MS is 0.
 // This file also compiles against the headers of commit 5afbb5e, for bench/peers/run --older.
 
 #include <fmt/format.h>
@@ -40,6 +44,7 @@
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/shared_mutex.hpp"
+#include "zkrecipes/recipes/tree_cache.hpp"
 #include "zkrecipes/recipes/work_queue.hpp"
 
 namespace {
@@ -54,10 +59,13 @@ struct settings {
   std::size_t count = 0;
   std::size_t clients = 1;
   std::chrono::microseconds hold = {};
+  std::chrono::milliseconds session = {};
 };
 
 zkr::client connect(const settings& asked) {
-  return zkr::client::connect({.hosts = asked.hosts, .session_timeout = std::chrono::seconds(10)}).value();
+  zkr::client_options options{.hosts = asked.hosts};
+  if (asked.session.count() > 0) options.session_timeout = asked.session;
+  return zkr::client::connect(options).value();
 }
 
 /// Says that all is warm, and waits until the work may begin.
@@ -75,6 +83,28 @@ void show(std::string_view phase, std::vector<double> us, steady::duration all) 
 }
 
 double us_since(steady::time_point then) { return microseconds(steady::now() - then).count(); }
+
+void connect_and_lock(const settings& asked) {
+  mark();
+  std::vector<double> took;
+  const auto began = steady::now();
+  do {
+    const auto at = steady::now();
+    auto client = connect(asked);
+    const auto held = zkr::mutex(client, {.path = "/bench/zkr-lock"}).acquire().value();
+    took.push_back(us_since(at));
+  } while (took.size() < asked.count && steady::now() - began < std::chrono::milliseconds(500));
+  show(asked.phase, std::move(took), steady::now() - began);
+}
+
+void load_cache(const settings& asked) {
+  auto client = connect(asked);
+  mark();
+  const auto began = steady::now();
+  zkr::tree_cache cache(client, {.path = "/"});
+  cache.start({.timeout = std::chrono::minutes(10)}).value();
+  show(asked.phase, {us_since(began)}, steady::now() - began);
+}
 
 void lock_uncontended(const settings& asked) {
   auto client = connect(asked);
@@ -231,9 +261,11 @@ void leader_handoff(const settings& asked) {
   show(fmt::format("{}-{}", asked.phase, asked.clients), std::move(took), steady::now() - began);
 }
 
-void get_pipelined(const settings& asked) {
+void pipelined(const settings& asked) {
   auto client = connect(asked);
-  (void)client.create("/benchget", std::string(100, 'x'));
+  const bool writes = asked.phase == "set-pipelined";
+  const std::string data(100, 'x');
+  (void)client.create("/benchget", data);
   mark();
   std::mutex guard;
   std::condition_variable changed;
@@ -245,11 +277,16 @@ void get_pipelined(const settings& asked) {
       changed.wait(mine, [&] { return under_way < 1000; });
       ++under_way;
     }
-    client.async_get("/benchget", [&](const zkr::result<zkr::node>& got) {
+    const auto done = [&](const auto& got) {
       (void)got.value();
       const std::scoped_lock mine(guard);
       if (--under_way == 999 || under_way == 0) changed.notify_one();
-    });
+    };
+    if (writes) {
+      client.async_set("/benchget", data, zkr::any_version, done);
+    } else {
+      client.async_get("/benchget", done);
+    }
   }
   std::unique_lock mine(guard);
   changed.wait(mine, [&] { return under_way == 0; });
@@ -301,11 +338,15 @@ void tasks(const settings& asked) {
 
 int main(int count, char** words) {
   if (count < 4) {
-    fmt::print(stderr, "usage: zkr_peer_bench HOST:PORT PHASE N [K [HOLD_US]]\n");
+    fmt::print(stderr, "usage: zkr_peer_bench HOST:PORT PHASE N [K [HOLD_US [SESSION_MS]]]\n");
     return 2;
   }
-  const settings asked{words[1], words[2], std::stoul(words[3]), count > 4 ? std::stoul(words[4]) : 1,
-                       std::chrono::microseconds(count > 5 ? std::stol(words[5]) : 0)};
+  const settings asked{words[1],
+                       words[2],
+                       std::stoul(words[3]),
+                       count > 4 ? std::stoul(words[4]) : 1,
+                       std::chrono::microseconds(count > 5 ? std::stol(words[5]) : 0),
+                       std::chrono::milliseconds(count > 6 ? std::stol(words[6]) : 10'000)};
   if (asked.phase == "lock-uncontended" || asked.phase == "wait") {
     lock_uncontended(asked);
   } else if (asked.phase == "lock-handoff") {
@@ -318,8 +359,12 @@ int main(int count, char** words) {
     lock_queue(asked);
   } else if (asked.phase == "leader-handoff") {
     leader_handoff(asked);
-  } else if (asked.phase == "get-pipelined") {
-    get_pipelined(asked);
+  } else if (asked.phase == "get-pipelined" || asked.phase == "set-pipelined") {
+    pipelined(asked);
+  } else if (asked.phase == "connect-lock") {
+    connect_and_lock(asked);
+  } else if (asked.phase == "cache-load") {
+    load_cache(asked);
   } else {
     fmt::print(stderr, "zkr_peer_bench: no phase '{}'\n", asked.phase);
     return 2;

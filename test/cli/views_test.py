@@ -55,6 +55,19 @@ class views_test(tool_test):
         view = self.start(TOOL, "config", "watch", "/typo", env=self.env)
         wait_until(lambda: "/typo" in view.err(), "the message")
 
+    def test_two_releases_share_a_lock(self):
+        contenders = []
+        for tool in (OLDER, TOOL, OLDER, TOOL):
+            contenders.append(self.start(tool, "lock", "/l", "--", "sh", "-c", "echo $ZKR_FENCING_TOKEN; exec sleep 1000", env=self.env))
+            wait_until(lambda: contenders[0].out() and self.zkr("ls", "/l").stdout.count(b"lock-") == len(contenders), "the contender")
+        tokens = []
+        while contenders:
+            holder = contenders.pop(0)
+            tokens.append(int(wait_until(holder.out, "the holder")))
+            self.assertFalse([one for one in contenders if one.out()])
+            holder.send(signal.SIGTERM)
+        self.assertEqual(tokens, sorted(set(tokens)))
+
     def test_two_releases_share_an_election_and_a_configuration(self):
         observers = [self.start(tool, "elect", "/e", "--observe", env=self.env) for tool in (TOOL, OLDER)]
         readers = [self.start(tool, "config", "watch", "/c", env=self.env) for tool in (TOOL, OLDER)]

@@ -10,6 +10,9 @@ if(TARGET zkr)
   endforeach()
 endif()
 
+zkr_add_unittest(compatibility.slowdown slowdown_test.py)
+set_tests_properties(compatibility.slowdown PROPERTIES LABELS compatibility TIMEOUT 120)
+
 if(ZKRECIPES_INSTALL)
   zkr_add_unittest(compatibility.version version_test.py "${CMAKE_COMMAND}" "${PROJECT_BINARY_DIR}/zkrecipesConfigVersion.cmake")
   set_tests_properties(compatibility.version PROPERTIES LABELS compatibility TIMEOUT 120)

@@ -60,6 +60,35 @@ void client_core::perform(effects& todo) {
   if (observed_) tell_load();
 }
 
+void client_core::on_alarm(alarm which, time_point at) {
+  std::unique_lock lock(mutex_);
+  if (!alarms_.take(which, at)) return;
+  {
+    section held(*this, std::move(lock));
+    switch (which) {
+      case alarm::deadline: return on_deadline(held);
+      case alarm::retry: return repeat_throttled();
+      case alarm::session_loss: return session_over(held, errc::timed_out);
+      case alarm::reopen: break;
+      case alarm::attempt: return machine_.earlier() ? end_attempt(held) : void();
+      case alarm::chroot_check: held.todo.greeted = link_; return;
+      case alarm::stray_search: return search_for_strays();
+      case alarm::watch_poll: return look_after_watches();
+      case alarm::watch_cleanup: return drop_abandoned_watches();
+      case alarm::renewal:
+      case alarm::leave_server: return;
+      case alarm::lease_end: return keeper_.on_loss_alarm();
+    }
+  }
+  if (auto started = start(); !started) log(log_level::error, started.error().message());
+}
+
+void client_core::retire_link(section& held) {
+  held.todo.retire = std::move(link_);
+  alarms_.set(alarm::attempt, no_deadline);
+  alarms_.set(alarm::chroot_check, no_deadline);
+}
+
 void client_core::tell_load() {
   const std::scoped_lock one_by_one(telling_);
   load now;
@@ -86,24 +115,19 @@ client_core::client_core(client_options options, transport::factory make_transpo
       machine_({.loss_timeout = options_.loss_timeout}),
       hosts_(std::move(hosts)),
       auth_(options_.auth),
-      keeper_(
-          {.tick_time = options_.tick_time,
-           .follower_timeout = options_.follower_timeout,
-           .margin = options_.lease_margin,
-           .warn_before = options_.warn_before},
-          options_.runtime->clock(), options_.runtime->loss_clock(),
-          // An alarm may go off while the core ends on another thread: it refers to neither of the two.
-          [this](unique_function<void(lease_keeper&)> work) -> unique_function<void()> {
-            return [weak = weak_from_this(), work = std::move(work)]() mutable {
-              if (const auto self = weak.lock()) {
-                const section held(*self);
-                work(self->keeper_);
-              }
-            };
-          },
-          [this](unique_function<void()> work) {
-            if (inner_strand_->push(std::move(work))) kick_inner_ = true;
-          }) {
+      alarms_(runtime().clock(), runtime().loss_clock(),
+              [this](alarm which, time_point at) {
+                return [weak = weak_from_this(), which, at] {
+                  if (const auto self = weak.lock()) self->on_alarm(which, at);
+                };
+              }),
+      keeper_({.tick_time = options_.tick_time,
+               .follower_timeout = options_.follower_timeout,
+               .margin = options_.lease_margin,
+               .warn_before = options_.warn_before},
+              options_.runtime->clock(), options_.runtime->loss_clock(), alarms_, [this](unique_function<void()> work) {
+                if (inner_strand_->push(std::move(work))) todo_->kicks.push_back(inner_strand_);
+              }) {
   options_.runtime = without_threads(threads_);
   if (!options_.observer) options_.observer = std::make_shared<silent_observer>();
   inner_executor_ = std::make_shared<zkr::detail::inner_executor>(options_.runtime);
@@ -253,9 +277,7 @@ std::shared_ptr<gate> client_core::begin_close(unique_function<void()> then) noe
     fail_all(held, errc::closed, watch_event_type::closed);
     announce(held, errc::closed);
     if (inner_strand_->push([last = std::move(kept_)] {})) held.todo.kicks.push_back(inner_strand_);
-    for (auto* timer : {&loss_timer_, &reopen_timer_, &deadline_timer_}) {
-      if (*timer != 0) runtime().clock().cancel(std::exchange(*timer, 0));
-    }
+    alarms_.cancel_all();
   }
   if (guard_.record) guard_.record->release(was_connected);  // all grants have ended
   if (!link) {

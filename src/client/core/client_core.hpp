@@ -264,8 +264,11 @@ class client_core : public std::enable_shared_from_this<client_core> {
   void arm_look();
   void look_after_watches();
   void arm_loss_timer();
-  void arm_deadline(time_point at);
-  void on_deadline();
+  void on_alarm(alarm which, time_point at);
+  void on_deadline(section& held);
+  void retire_link(section& held);
+  void clean_up_watches_later();
+  void repeat_throttled();
   [[nodiscard]] bool has_to_send() const noexcept;
   [[nodiscard]] std::shared_ptr<call> next_to_send(std::vector<std::shared_ptr<call>>& dropped);
   void reject(const std::shared_ptr<call>& one, error why, std::unique_lock<spinning_mutex>& lock);
@@ -322,7 +325,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   const bool observed_;  ///< An observer was given: what costs something is told.
   std::shared_ptr<executor> inner_executor_;
   std::shared_ptr<strand> inner_strand_;
-  bool kick_inner_ = false;  // guarded by mutex_: before it is released
+  effects* todo_ = nullptr;  // guarded by mutex_: that of the current section
   std::shared_ptr<executor> step_executor_;
   std::shared_ptr<strand> step_strand_;
   std::shared_ptr<strand> own_strand_;  ///< Of handlers that were given no executor.
@@ -362,8 +365,6 @@ class client_core : public std::enable_shared_from_this<client_core> {
   } registering_;
   std::deque<std::string> to_look_at_;
   std::size_t looking_ = 0;  ///< Looks under way.
-  bool look_armed_ = false;
-  std::atomic<bool> forgetting_armed_ = false;
   bool adopted_ = false;
   std::vector<auth_entry> auth_;
   std::int64_t last_zxid_ = 0;
@@ -371,6 +372,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   bool creates_in_doubt_ = false;  ///< An ephemeral create whose reply was lost may still be applied.
   recipe_znodes recipe_znodes_;
   stray_search strays_{ephemerals_, recipe_znodes_};
+  alarm_table alarms_;
   lease_keeper keeper_;
   std::map<executor*, std::shared_ptr<strand>> strands_;
   std::map<const strand*, std::shared_ptr<relay>> relays_;
@@ -378,10 +380,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
   std::atomic<time_point> silent_at_ = no_deadline;  ///< When the pending request of has_fallen_silent() is overdue.
   std::vector<listening> listeners_;
   std::map<const void*, std::shared_ptr<void>> kept_;
-  scheduler::timer loss_timer_ = 0;
-  scheduler::timer reopen_timer_ = 0;
-  scheduler::timer deadline_timer_ = 0;
-  time_point deadline_at_ = no_deadline;
+  std::deque<std::pair<time_point, std::shared_ptr<inner_call>>> throttled_;
 };
 
 }  // namespace zkr::detail

@@ -61,7 +61,7 @@ void client_core::submit(const std::shared_ptr<call>& one, const call_options& w
       if (!one->internal || wait.timeout) {
         one->deadline = deadline_after(one->submitted, wait.timeout.value_or(options_.operation_timeout));
         if (one->deadline <= one->submitted) return fail(held, one, errc::timed_out);
-        arm_deadline(one->deadline);
+        alarms_.set_by(alarm::deadline, one->deadline);
       }
       queue_.add(one);
     }
@@ -199,20 +199,8 @@ void client_core::deliver(section& held, const std::shared_ptr<call>& one) {
   }
 }
 
-void client_core::arm_deadline(time_point at) {
-  if (at >= deadline_at_) return;
-  if (deadline_timer_ != 0) runtime().clock().cancel(deadline_timer_);
-  deadline_at_ = at;
-  deadline_timer_ = runtime().clock().schedule(at, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->on_deadline();
-  });
-}
-
-void client_core::on_deadline() {
-  section held(*this);
+void client_core::on_deadline(section& held) {
   const auto now = runtime().clock().now();
-  deadline_timer_ = 0;
-  deadline_at_ = no_deadline;
   auto next = no_deadline;
   std::vector<std::shared_ptr<call>> due;
   const auto look = [&](const std::shared_ptr<call>& one) {
@@ -226,7 +214,7 @@ void client_core::on_deadline() {
   in_flight_.for_each(look);
   queue_.for_each(look);
   for (const auto& one : due) fail(held, one, errc::timed_out);
-  if (next != no_deadline) arm_deadline(next);
+  alarms_.set_by(alarm::deadline, next);
 }
 
 // ---- replies and events ---------------------------------------------------------------------------------------------

@@ -87,14 +87,7 @@ void client_core::on_chroot_looked_for(section& held, errc code) {
 }
 
 void client_core::look_for_chroot_later() {
-  auto& clock = runtime().clock();
-  clock.schedule(clock.now() + pause_after_throttled_start, [weak = weak_from_this(), of = std::weak_ptr(link_)] {
-    const auto self = weak.lock();
-    const auto link = of.lock();
-    if (!self || !link) return;
-    section held(*self);
-    if (self->link_ == link && self->greeting_) held.todo.greeted = link;
-  });
+  alarms_.set(alarm::chroot_check, runtime().clock().now() + pause_after_throttled_start);
 }
 
 void client_core::make_chroot() {

@@ -18,17 +18,7 @@ void client_core::aim_at_earlier_session(transport::transport_options& how) {
 }
 
 // A transport keeps trying until a server answers, so an attempt has to be stopped from outside.
-void client_core::limit_attempt() {
-  auto& clock = runtime().clock();
-  if (loss_timer_ != 0) clock.cancel(loss_timer_);
-  loss_timer_ = clock.schedule(machine_.earlier()->period_ends(), [weak = weak_from_this(), of = std::weak_ptr(link_)] {
-    const auto self = weak.lock();
-    const auto link = of.lock();
-    if (!self || !link) return;
-    section held(*self);
-    if (self->link_ == link && self->machine_.earlier()) self->end_attempt(held);
-  });
-}
+void client_core::limit_attempt() { alarms_.set(alarm::attempt, machine_.earlier()->period_ends()); }
 
 // Returns false if the event concerns the session that the client is going to use.
 bool client_core::take_earlier_session_event(section& held, const transport::session_event& event) {
@@ -47,14 +37,14 @@ bool client_core::take_earlier_session_event(section& held, const transport::ses
   } else {
     earlier.reset();  // it is gone, or the servers do not let this client close it
   }
-  held.todo.retire = std::move(link_);
+  retire_link(held);
   go_on({});
   return true;
 }
 
 // Closes the transport, which closes the session if it is connected, and goes on afterwards.
 void client_core::end_attempt(section& held) {
-  held.todo.retire = std::move(link_);
+  retire_link(held);
   held.todo.retired = [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (!self) return;

@@ -51,17 +51,9 @@ void client_core::tell_missed(section& held, const stat_call& one) {
   for (auto& each : all) tell(held, std::move(each.watch), each.type, one.path, now);
 }
 
-void client_core::arm_look() {
-  if (std::exchange(look_armed_, true)) return;
-  auto& clock = runtime().clock();
-  clock.schedule(clock.now() + machine_.info().timeout, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->look_after_watches();
-  });
-}
+void client_core::arm_look() { alarms_.set_by(alarm::watch_poll, runtime().clock().now() + machine_.info().timeout); }
 
 void client_core::look_after_watches() {
-  const section held(*this);
-  look_armed_ = false;
   if (watches_.empty()) return;  // the next one begins anew
   if (machine_.info().state == session_state::connected) {
     const auto now = runtime().clock().now();

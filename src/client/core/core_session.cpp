@@ -94,6 +94,7 @@ void client_core::take_session_event(section& held, const transport::session_eve
       keeper_.disconnected();
       drop_trees(held);
       strays_.stop();
+      alarms_.set(alarm::stray_search, no_deadline);
       hold_queue_if_needed();
       cause = errc::connection_loss;
       break;
@@ -104,23 +105,11 @@ void client_core::take_session_event(section& held, const transport::session_eve
   announce(held, cause);
 }
 
-void client_core::arm_loss_timer() {
-  auto& clock = runtime().clock();
-  if (loss_timer_ != 0) clock.cancel(std::exchange(loss_timer_, 0));
-  const auto at = machine_.lost_at();
-  if (at == no_deadline) return;
-  loss_timer_ = clock.schedule(at, [weak = weak_from_this(), generation = machine_.info().generation, at] {
-    const auto self = weak.lock();
-    if (!self) return;
-    section held(*self);
-    if (self->machine_.info().generation != generation || self->machine_.lost_at() != at) return;
-    self->session_over(held, errc::timed_out);
-  });
-}
+void client_core::arm_loss_timer() { alarms_.set(alarm::session_loss, machine_.lost_at()); }
 
 void client_core::session_over(section& held, errc cause) {
   if (machine_.info().state == session_state::lost || machine_.info().state == session_state::closed) return;
-  held.todo.retire = std::move(link_);
+  retire_link(held);
   greeting_.reset();
   // What waits for a first session can wait for the next attempt, unless it was meant for one that was saved.
   const bool none_yet = machine_.info().id == 0 && cause != errc::auth_failed &&
@@ -134,6 +123,7 @@ void client_core::session_over(section& held, errc cause) {
   creates_in_doubt_ = false;
   recipe_znodes_.session_over();
   strays_.session_over();
+  alarms_.set(alarm::stray_search, no_deadline);
   queue_.hold(false);
   const auto code = cause == errc::auth_failed ? errc::auth_failed : errc::session_lost;
   // What was on its way or waiting belonged to this session. Nothing of it is repeated on the next.
@@ -150,11 +140,7 @@ void client_core::session_over(section& held, errc cause) {
 void client_core::go_on(duration after) {
   const bool first_is_pending = machine_.info().state == session_state::connecting;  // after a predecessor's session
   if (options_.on_session_loss == session_loss::stay_closed && !machine_.earlier() && !first_is_pending) return;
-  reopen_timer_ = runtime().clock().schedule(runtime().clock().now() + after, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) {
-      if (auto started = self->start(); !started) self->log(log_level::error, started.error().message());
-    }
-  });
+  alarms_.set(alarm::reopen, runtime().clock().now() + after);
 }
 
 // Ends the calls that were meant for this session and no other; none has been sent.

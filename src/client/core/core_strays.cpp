@@ -49,14 +49,7 @@ void client_core::on_stray_answer(const question_call& one) {
 }
 
 void client_core::search_for_strays_later() {
-  auto& clock = runtime().clock();
-  clock.schedule(clock.now() + machine_.info().timeout / 10, [weak = weak_from_this(), stopped = strays_.number()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    const section held(*self);
-    const bool connected = self->machine_.info().state == session_state::connected;
-    if (connected && self->strays_.number() == stopped) self->search_for_strays();
-  });
+  alarms_.set(alarm::stray_search, runtime().clock().now() + machine_.info().timeout / 10);
 }
 
 }  // namespace zkr::detail

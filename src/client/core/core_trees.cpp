@@ -74,7 +74,7 @@ void client_core::on_watch_restored(const stat_call& one) {
   if (one.generation == machine_.info().generation) tell_missed(held, one);
   // The watch that was to be restored may have fired or lost its owner meanwhile.
   watches_.abandon({one.path, one.type == wire::opcode::get_children2});
-  forget_watches_later();
+  clean_up_watches_later();
 }
 
 // ---- replies to addWatch and removeWatches ----------------------------------------------------------------------------

@@ -27,7 +27,7 @@ void client_core::keep_watch(section& held, call& of, errc code, const wire::rep
   watches_.add(kind, of.path, {std::move(of.watch), of.watch_where, std::move(of.watch_owner), since, children},
                runtime().clock().now());
   if (unwanted) drop_unwanted_watches(held, of.path);
-  if (watches_.has_abandoned()) forget_watches_later();
+  if (watches_.has_abandoned()) clean_up_watches_later();
   arm_look();
 }
 
@@ -100,16 +100,15 @@ void client_core::forget_watches(const std::string& path) {
 }
 
 void client_core::forget_watches_later() {
-  if (forgetting_armed_.exchange(true)) return;
-  auto& clock = runtime().clock();
-  clock.schedule(clock.now() + std::chrono::seconds(1), [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->drop_abandoned_watches();
-  });
+  const std::scoped_lock lock(mutex_);
+  clean_up_watches_later();
+}
+
+void client_core::clean_up_watches_later() {
+  alarms_.set_by(alarm::watch_cleanup, runtime().clock().now() + std::chrono::seconds(1));
 }
 
 void client_core::drop_abandoned_watches() {
-  forgetting_armed_ = false;
-  const section held(*this);
   auto abandoned = watches_.take_abandoned();
   // A server keeps watches only for a connection, but libzookeeper would set them again.
   if (abandoned.empty() || (machine_.info().state != session_state::connected && !can_.rearms_watches)) return;
@@ -121,7 +120,7 @@ void client_core::drop_abandoned_watches() {
   };
   in_flight_.for_each(spare);
   queue_.for_each(spare);
-  if (watches_.has_abandoned()) forget_watches_later();
+  if (watches_.has_abandoned()) clean_up_watches_later();
   for (const auto& [path, of_children] : abandoned) {
     if (has_tree_watch(path)) continue;
     using kind = remove_watches_call::kind;
@@ -151,7 +150,7 @@ void client_core::drop_unwanted_watches(section& held, const std::string& path) 
     if (!unwanted.nobody_left || has_tree_watch(path)) return;
     if (asked_for) {  // That request may fail, or set the other kind of watch.
       watches_.abandon({path, which == remove_watches_call::kind::children});
-      return forget_watches_later();
+      return clean_up_watches_later();
     }
     auto one = std::make_shared<remove_watches_call>(weak_from_this(), path, which);
     one->generation = machine_.info().generation;

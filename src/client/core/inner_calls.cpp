@@ -82,13 +82,16 @@ bool client_core::is_of_use(const inner_call& one) const noexcept {
 
 // A server that has too much to do is asked again when it may have less.
 void client_core::repeat_later(const std::shared_ptr<inner_call>& one) {
-  auto& clock = runtime().clock();
-  clock.schedule(clock.now() + session().timeout / 10, [weak = weak_from_this(), one] {
-    const auto self = weak.lock();
-    if (!self) return;
-    const section held(*self);
-    if (self->is_of_use(*one)) self->queue_.add(one);
-  });
+  const std::scoped_lock lock(mutex_);
+  throttled_.emplace_back(runtime().clock().now() + machine_.info().timeout / 10, one);
+  alarms_.set(alarm::retry, throttled_.front().first);
+}
+
+void client_core::repeat_throttled() {
+  for (; !throttled_.empty() && throttled_.front().first <= runtime().clock().now(); throttled_.pop_front()) {
+    if (is_of_use(*throttled_.front().second)) queue_.add(throttled_.front().second);
+  }
+  if (!throttled_.empty()) alarms_.set(alarm::retry, throttled_.front().first);
 }
 
 }  // namespace zkr::detail

@@ -189,7 +189,7 @@ void lease_keeper::end(holder& one, const error& why, time_point clean_up_at) {
 }
 
 // Decides when the next heartbeat (or read) is due, and sets the alarm for it.
-void lease_keeper::plan() {
+time_point lease_keeper::plan() {
   const auto now = clock_.now();
   if (now >= active_until_) active_until_ = time_point::min();
   auto due = no_deadline;
@@ -211,17 +211,12 @@ void lease_keeper::plan() {
     }
     if (repeat_at_ != no_deadline) due = repeat_at_;
   }
-  if (due == next_beat_) return;
-  next_beat_ = due;
-  if (beat_alarm_ != 0) clock_.cancel(std::exchange(beat_alarm_, 0));
-  if (due == no_deadline || due <= now) return;  // at once: the core asks after every call
-  beat_alarm_ = clock_.schedule(due, work_of_([](lease_keeper& self) { self.beat_alarm_ = 0; }));
+  alarms_.set(alarm::renewal, due <= now ? no_deadline : due);  // The core asks for due requests after every event.
+  return due;
 }
 
 std::optional<lease_keeper::heartbeat> lease_keeper::take_request() {
-  plan();
-  if (next_beat_ == no_deadline || next_beat_ > clock_.now()) return std::nullopt;
-  next_beat_ = no_deadline;
+  if (const auto due = plan(); due > clock_.now()) return std::nullopt;
   outstanding_ = true;
   again_ = false;
   repeat_at_ = no_deadline;
@@ -244,7 +239,8 @@ void lease_keeper::heartbeat_done(std::uint64_t number, const error* problem, co
     outstanding_ = false;
     checks_unanswered();
     repeat_at_ = clock_.now() + lease_.timeout() / 40;
-    return plan();
+    plan();
+    return;
   }
   if (beat_sent_ != no_deadline) stall_.answered(info.received - beat_sent_, lease_.timeout());
   checks_answered(problem);
@@ -286,13 +282,7 @@ time_point lease_keeper::leave_at(time_point now) const noexcept {
 
 // Sets the alarm for the moment at which the server has not answered for too long. One that stands is early at worst, and
 // sets itself anew.
-void lease_keeper::watch_server() {
-  const auto at = leave_at(clock_.now());
-  if (at == no_deadline || (leave_alarm_ != 0 && leave_alarm_at_ <= at)) return;
-  if (leave_alarm_ != 0) clock_.cancel(leave_alarm_);
-  leave_alarm_at_ = at;
-  leave_alarm_ = clock_.schedule(at, work_of_([](lease_keeper& self) { self.leave_alarm_ = 0; }));
-}
+void lease_keeper::watch_server() { alarms_.set_by(alarm::leave_server, leave_at(clock_.now())); }
 
 // Sets the alarm for the next warning or end of lease that a grant has to be told of.
 void lease_keeper::arm_loss() {
@@ -300,15 +290,10 @@ void lease_keeper::arm_loss() {
   const auto valid_until = cell_->valid_until.load();
   if (given() != 0) at = warned_ == given() ? valid_until : valid_until - warn_before();
   // A renewal only moves the time on: the alarm that stands is early, and sets itself anew.
-  if (loss_alarm_ != 0 && loss_at_ <= at && at != no_deadline) return;
-  if (loss_alarm_ != 0) loss_clock_.cancel(std::exchange(loss_alarm_, 0));
-  loss_at_ = at;
-  if (at == no_deadline) return;
-  loss_alarm_ = loss_clock_.schedule(at, work_of_([](lease_keeper& self) { self.on_loss_alarm(); }));
+  at == no_deadline ? alarms_.set(alarm::lease_end, at) : alarms_.set_by(alarm::lease_end, at);
 }
 
 void lease_keeper::on_loss_alarm() {
-  loss_alarm_ = 0;
   const auto now = clock_.now();
   end_lapsed(now);
   for (auto& one : holders_) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "client/dispatch/alarm_table.hpp"
 #include "client/lease/grant_state.hpp"
 #include "client/lease/lease.hpp"
 #include "client/lease/lease_premises.hpp"
@@ -34,24 +35,18 @@ class lease_keeper {
     std::optional<duration> margin;
     std::optional<duration> warn_before;
   };
-  /// Makes work for a scheduler of a function: it takes the core's lock, calls the function and sends what is to be sent,
-  /// or does nothing where the core is gone by then.
-  using later = std::function<unique_function<void()>(unique_function<void(lease_keeper&)>)>;
 
   /// Has work done as soon as the lock is released, among the client's inner work.
   using soon = std::function<void(unique_function<void()>)>;
 
-  lease_keeper(settings rules, scheduler& clock, scheduler& loss_clock, later work_of, soon inner_work)
-      : rules_(rules),
-        clock_(clock),
-        loss_clock_(loss_clock),
-        work_of_(std::move(work_of)),
-        inner_work_(std::move(inner_work)) {}
+  lease_keeper(settings rules, scheduler& clock, scheduler& loss_clock, alarm_table& alarms, soon inner_work)
+      : rules_(rules), clock_(clock), loss_clock_(loss_clock), alarms_(alarms), inner_work_(std::move(inner_work)) {}
 
   // What the core reports.
   void session_began(const transport::session_event& event);
   void reattached(const transport::session_event& event);
   void disconnected();
+  void on_loss_alarm();
   void session_over(const error& why);
   void acked(const transport::reply_info& info, bool transaction);
 
@@ -132,11 +127,10 @@ class lease_keeper {
   void remove(const holder& one);
   [[nodiscard]] std::size_t given() const noexcept { return holders_.size() - waiting_.size(); }
   void forget_beat();
-  void plan();
+  time_point plan();
   [[nodiscard]] time_point leave_at(time_point now) const noexcept;
   void watch_server();
   void arm_loss();
-  void on_loss_alarm();
 
   // lease_checks.cpp
   void add_checks(transaction& checks);
@@ -148,7 +142,7 @@ class lease_keeper {
   const settings rules_;
   scheduler& clock_;
   scheduler& loss_clock_;
-  const later work_of_;
+  alarm_table& alarms_;
   const soon inner_work_;
 
   lease lease_;
@@ -172,18 +166,12 @@ class lease_keeper {
   time_point last_beat_acked_ = time_point::min();
   time_point last_request_acked_ = time_point::min();
   bool again_ = false;  ///< The round of checks is not complete, so the next heartbeat is sent at once.
-  time_point next_beat_ = no_deadline;
-  scheduler::timer beat_alarm_ = 0;
   bool can_leave_ = false;
   stall_rule stall_;
   time_point beat_sent_ = no_deadline;  ///< When the first transaction was sent that has no answer; no_deadline: none.
   time_point repeat_at_ = no_deadline;  ///< When to repeat one that nobody has heard of.
   time_point lost_at_ = time_point::min();      ///< When the connection was lost,
   time_point tried_since_ = time_point::min();  ///< and since when the same server is tried.
-  time_point leave_alarm_at_ = no_deadline;
-  scheduler::timer leave_alarm_ = 0;
-  time_point loss_at_ = no_deadline;
-  scheduler::timer loss_alarm_ = 0;
 };
 
 }  // namespace zkr::detail

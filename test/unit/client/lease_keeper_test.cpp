@@ -42,11 +42,8 @@ struct keeper_in_session {
   static constexpr duration timeout = 10s;  // the handshake is good for nine seconds
 
   stopped_clock clock;
-  lease_keeper keeper{{},
-                      clock,
-                      clock,
-                      [](auto) { return unique_function<void()>(); },
-                      [this](unique_function<void()> work) { clock.post(std::move(work)); }};
+  alarm_table alarms{clock, clock, [](alarm, time_point) { return unique_function<void()>(); }};
+  lease_keeper keeper{{}, clock, clock, alarms, [this](unique_function<void()> work) { clock.post(std::move(work)); }};
   const time_point start = clock.at;
   std::shared_ptr<grant_state> grant;
   std::shared_ptr<told> watcher = std::make_shared<told>();

@@ -15,25 +15,14 @@ target_sources(
     tree.cpp
     turn.cpp
     watcher.cpp
-    core/call_queue.cpp
-    core/accepted_work.cpp
+    calls/call_pipeline.cpp
+    calls/call_queue.cpp
+    calls/create_fallback.cpp
+    calls/own_call.cpp
+    calls/server_support.cpp
+    core/chroot_maker.cpp
     core/client_core.cpp
-    core/core_calls.cpp
-    core/core_chroot.cpp
-    core/core_crash.cpp
-    core/core_earlier_session.cpp
-    core/core_ephemerals.cpp
-    core/core_lifetime.cpp
-    core/core_orderly_close.cpp
-    core/core_polls.cpp
-    core/core_session.cpp
-    core/core_strays.cpp
-    core/core_support.cpp
-    core/core_trees.cpp
-    core/core_watches.cpp
-    core/create_fallback.cpp
-    core/inner_calls.cpp
-    core/runtime.cpp
+    core/client_core_session.cpp
     core/server_follower.cpp
     crash/companion.cpp
     crash/companion_path.cpp
@@ -41,7 +30,9 @@ target_sources(
     crash/instructions.cpp
     crash/session_record.cpp
     dispatch/deferred_work.cpp
+    dispatch/dispatcher.cpp
     dispatch/relay.cpp
+    dispatch/runtime.cpp
     dispatch/strand.cpp
     lease/grant.cpp
     lease/lease.cpp
@@ -51,16 +42,19 @@ target_sources(
     lease/lease_proof.cpp
     lease/tick_probe.cpp
     session/ephemeral_budget.cpp
+    session/ephemeral_ledger.cpp
     session/followed_servers.cpp
     session/host_list.cpp
     session/recipe_znodes.cpp
-    session/server_support.cpp
+    session/session_course.cpp
     session/session_machine.cpp
     session/session_ticket.cpp
     session/stray_search.cpp
     watch/root_audit.cpp
     watch/subscription.cpp
     watch/watch_budget.cpp
+    watch/watch_registry.cpp
+    watch/watch_registry_trees.cpp
     watch/watch_table.cpp
     grant_limit.cpp
     grant_part.cpp

@@ -81,10 +81,11 @@ result<detail::crash_guard> make_crash_guard(const client_options& options,
 
 /// Turns the failure of a new client's first request into the result of connect().
 result<void> explain_first_failure(const detail::client_core& core, const error& why) {
-  if (auto problem = core.start_problem()) return *std::move(problem);
+  const auto problems = core.read(&detail::session_course::problems);
+  if (problems.fatal) return *problems.fatal;
   if (why.code() == errc::no_auth) return {};  // from 3.9.2 on exists needs READ: there is a root
   if (why.code() == errc::no_node && !core.chroot().empty()) {
-    return core.chroot_problem().value_or(error(errc::no_chroot, "connect", core.chroot()));
+    return problems.chroot.value_or(error(errc::no_chroot, "connect", core.chroot()));
   }
   // The server may have rejected the credentials before the request was even submitted.
   if (why.code() == errc::session_lost && core.session().cause == errc::auth_failed)
@@ -92,7 +93,7 @@ result<void> explain_first_failure(const detail::client_core& core, const error&
   std::string detail = why.code() == errc::auth_failed ? why.detail() : std::string();
   if (why.code() == errc::timed_out) {
     detail = "no server responded at " + core.options().hosts;
-    if (const auto last = core.trouble(); !last.empty()) detail += "; the last attempt: " + last;
+    if (!problems.last_attempt.empty()) detail += "; the last attempt: " + problems.last_attempt;
   }
   return error(why.code(), "connect", {}, std::move(detail));
 }
@@ -126,7 +127,7 @@ void await_first_session(const std::shared_ptr<detail::client_core>& core, handl
     await_first_session(core, std::move(done), {.timeout = deadline - core->runtime().clock().now(), .stop = stop},
                         true);
   };
-  operations(core, core->step_executor(), 0).async_exists("/", std::move(answered), {}, std::move(wait));
+  operations(core, core->dispatch().step_executor(), 0).async_exists("/", std::move(answered), {}, std::move(wait));
 }
 
 result<void> replace_servers(detail::client_core& core, const std::string& hosts) {
@@ -148,7 +149,7 @@ result<client> client_access::connect(client_options options, const transport::f
                  "start_mode::wait cannot be used in a simulation; use start_mode::background");
   }
   auto made = make(*core);
-  if (auto started = (*core)->start_guarded(std::move(guard)); !started) return started.error();
+  if (auto started = (*core)->start(std::move(guard)); !started) return started.error();
   if (!waits) return made;
   const auto connected = recipes::block_on<void>(
       made, "connect", [&](handler<void> done) { await_first_session(*core, std::move(done), wait); });
@@ -178,7 +179,7 @@ void client::async_connect(client_options options, handler<client> done, call_op
   const auto core = detail::client_core::create(std::move(options), *make_transport);
   if (!core) return done(core.error());
   auto made = client_access::make(*core);
-  if (auto started = (*core)->start_guarded(*std::move(guard)); !started) return done(started.error());
+  if (auto started = (*core)->start(*std::move(guard)); !started) return done(started.error());
   auto deliver = recipes::on_handlers(made, std::move(done));
   if ((*core)->options().start != start_mode::wait) return deliver(std::move(made));
   auto connected = [made = std::move(made), deliver = std::move(deliver)](const result<void>& how) mutable {
@@ -209,7 +210,7 @@ void operations::take_over(client&& owned) {
 client& client::operator=(client&& other) noexcept {
   if (this != &other) {
     close();
-    if (const auto& core = recipe_access::core(*this)) core->retire();
+    if (const auto& core = recipe_access::core(*this)) core->dispatch().retire();
     operations::operator=(static_cast<operations&&>(other));
   }
   return *this;
@@ -261,7 +262,7 @@ result<session_ticket> client::ticket() const {
     return error(errc::invalid_state, "ticket", {},
                  "close_on_crash closes the session when this process exits, so no other process could resume it");
   }
-  return core->ticket();
+  return core->read(&detail::session_course::ticket);
 }
 
 void client::adopt_session() noexcept {
@@ -270,7 +271,7 @@ void client::adopt_session() noexcept {
 
 client::~client() {
   close();
-  if (const auto& core = recipe_access::core(*this)) core->retire();
+  if (const auto& core = recipe_access::core(*this)) core->dispatch().retire();
 }
 
 void client::close() noexcept {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/core/inner_calls.hpp"
+#include "client/calls/reply.hpp"
 #include "client/core/typed_call.hpp"
 #include "client/request_rules.hpp"
 
@@ -94,7 +94,7 @@ class commit_call final : public typed_call<std::vector<transaction_result>, enc
 
   /// Says which operation failed, with its path; a failed only_while() is `ownership_lost`.
   void refine(error& why, const wire::reply& body) const override {
-    heartbeat_call::name_culprit(why, body);
+    name_failed_operation(why, body);
     const auto& all = encode_.writes.operations();
     if (!why.failed_operation()) return;
     const auto index = encode_.origin(*why.failed_operation());

@@ -22,7 +22,7 @@ class compound : public std::enable_shared_from_this<compound<T>> {
  public:
   compound(const operations& client, std::string_view name, std::string path, call_options wait)
       : core_(recipe_access::core(client)),
-        steps_(core_, core_->step_executor(), recipe_access::generation(client)),
+        steps_(core_, core_->dispatch().step_executor(), recipe_access::generation(client)),
         name_(name),
         path_(std::move(path)),
         wait_(std::move(wait)),
@@ -35,7 +35,7 @@ class compound : public std::enable_shared_from_this<compound<T>> {
   /// @param done  called on the core's step strand.
   void run(handler<T> done) {
     done_ = std::move(done);
-    core_->step_strand()->run([self = this->shared_from_this()] {
+    core_->dispatch().step_strand()->run([self = this->shared_from_this()] {
       self->begin();
       self->settle();
     });

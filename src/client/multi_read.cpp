@@ -73,7 +73,7 @@ void detail::async_read_all(const operations& from, std::vector<std::string> pat
                             call_options wait) {
   handled<nodes>(from, "get_all", std::move(done), [&](const auto& core, handler<nodes> handle, delivery to) {
     std::optional<error> refused;
-    if (!core->what_it_can().multi_read) refused.emplace(errc::unsupported, "get_all");
+    if (!core->read(&detail::session_course::capabilities).multi_read) refused.emplace(errc::unsupported, "get_all");
     const auto shared = std::make_shared<const std::vector<std::string>>(std::move(paths));
     auto one = make_call<nodes>(
         wire::opcode::multi_read, "get_all", {}, std::move(handle),

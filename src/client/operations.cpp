@@ -359,7 +359,7 @@ session_info operations::session() const {
 capabilities operations::capabilities() const {
   const auto& core = recipe_access::core(*this);
   if (!core) return {};
-  const auto can = core->what_it_can();
+  const auto can = core->read(&detail::session_course::capabilities);
   return {.extended_transactions = can.extended_multi,
           .persistent_watches = can.persistent_watches,
           .multi_read = can.multi_read,

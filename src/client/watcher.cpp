@@ -70,7 +70,7 @@ class node_watcher final : public subscription_state,
       : client_(client),
         reports_outages_(reports_outages),
         path_(std::move(path)),
-        user_strand_(client->strand_of(handlers)),
+        user_strand_(client->dispatch().strand_of(handlers)),
         handler_(std::move(handler)) {}
   node_watcher(const node_watcher&) = delete;
   node_watcher& operator=(const node_watcher&) = delete;
@@ -313,7 +313,7 @@ class session_watcher final : public subscription_state,
                               public std::enable_shared_from_this<session_watcher> {
  public:
   session_watcher(client_core& core, executor* handlers, unique_function<void(const session_info&)> handler)
-      : user_strand_(core.strand_of(handlers)), handler_(std::move(handler)) {}
+      : user_strand_(core.dispatch().strand_of(handlers)), handler_(std::move(handler)) {}
 
   void on_session(const session_info& info, errc) override {
     user_strand_->run([self = weak_from_this(), info] {

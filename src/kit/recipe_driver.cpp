@@ -82,7 +82,7 @@ class machine_driver final : public driver,
       case session_state::connecting: break;
       case session_state::connected: {
         const bool first = !started_;
-        if (first && info.resumed && !core_->session_adopted()) {
+        if (first && info.resumed && !core_->read(&detail::session_course::is_adopted)) {
           return end_wait(
               error(errc::invalid_state, "campaign", {},
                     "the session was resumed from a ticket; call client::adopt_session before using a recipe"));

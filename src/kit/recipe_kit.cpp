@@ -1,10 +1,10 @@
 #include <condition_variable>
 
 #include "client/core/access.hpp"
-#include "client/core/pending_waits.hpp"
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/deferred_work.hpp"
 #include "client/dispatch/gate.hpp"
+#include "client/dispatch/pending_waits.hpp"
 #include "client/dispatch/relay.hpp"
 #include "client/request_rules.hpp"
 #include "client/session/uuid.hpp"
@@ -26,16 +26,16 @@ void await_gate(gate& which, relay* steps) {
 
 operations on_relay(const operations& client) {
   const auto& core = recipe_access::core(client);
-  return core ? client.on(core->relay_to(recipe_access::handlers(client))) : client;
+  return core ? client.on(core->dispatch().relay_to(recipe_access::handlers(client))) : client;
 }
 
 std::shared_ptr<relay> relay_of(const operations& client) {
   const auto& core = recipe_access::core(client);
-  return core ? core->as_relay(recipe_access::handlers(client)) : nullptr;
+  return core ? core->dispatch().as_relay(recipe_access::handlers(client)) : nullptr;
 }
 
 void report_loudly(const operations& client, const error& problem) {
-  if (const auto& core = recipe_access::core(client)) core->report_loudly(problem);
+  if (const auto& core = recipe_access::core(client)) core->dispatch().report_loudly(problem);
 }
 
 bool has_fallen_silent(const operations& client) {
@@ -45,7 +45,8 @@ bool has_fallen_silent(const operations& client) {
 
 bool is_ahead_of_servers(const operations& client, std::int64_t zxid) {
   const auto& core = recipe_access::core(client);
-  const auto reached = core && core->what_it_can().exact_zxid ? core->last_zxid() : 0;
+  const auto reached =
+      core && core->read(&detail::session_course::capabilities).exact_zxid ? core->read(&session_course::last_zxid) : 0;
   return reached > 0 && reached < zxid;
 }
 
@@ -92,7 +93,7 @@ class limited final : public detail::pending_wait, public std::enable_shared_fro
       : core_(std::move(core)), what_(what), done_(std::move(done)) {}
 
   void arm(const call_options& wait) {
-    if (auto* const tracked = core_->tracked_waits()) tracked->add(weak_from_this());
+    if (auto* const tracked = core_->dispatch().tracked_waits()) tracked->add(weak_from_this());
     auto& clock = core_->runtime().clock();
     if (wait.timeout) {
       const std::scoped_lock lock(mutex_);  // it may go off before its number stands there
@@ -183,7 +184,7 @@ void run_machine(const operations& client, std::unique_ptr<settled_machine> algo
 void run_handler(const operations& client, unique_function<void()> work) {
   const auto& core = recipe_access::core(client);
   if (!core) return work();
-  core->strand_of(recipe_access::handlers(client))->run(std::move(work));
+  core->dispatch().strand_of(recipe_access::handlers(client))->run(std::move(work));
 }
 
 operations on_machine_thread(const operations& client) {

@@ -37,7 +37,7 @@ result<client> sim_process::connect(client_options options) {
                               world_.rules.load_balancer);
   });
   if (!made) return made;
-  recipe_access::core(*made)->track_waits(world_.waits);
+  recipe_access::core(*made)->dispatch().track_waits(world_.waits);
   if (!world_.rules.min_session_timeout) recipe_access::core(*made)->trust_servers();
   if (is_guarded) guarded_.emplace_back(recipe_access::core(*made));
   return made;
@@ -50,7 +50,7 @@ void sim_process::block_handlers(bool on) {
 
 /// The companion is a process on the same host, which resumes the session and closes it.
 void sim_process::start_companion(const detail::client_core& of) {
-  const auto ticket = of.ticket();
+  const auto ticket = of.read(&detail::session_course::ticket);
   if (!ticket) return;
   auto& companion = *companions_.emplace_back(std::make_unique<sim_process>(world_, network_, host_->cuts.size(), 0));
   companion.host_->cut = host_->cut;

@@ -4,7 +4,7 @@
 #include <random>
 #include <vector>
 
-#include "client/core/pending_waits.hpp"
+#include "client/dispatch/pending_waits.hpp"
 #include "core/virtual_scheduler.hpp"
 #include "server/requests/processor.hpp"
 #include "testing/sim_counters.hpp"

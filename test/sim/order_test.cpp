@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "client/core/call_queue.hpp"
+#include "client/calls/call_queue.hpp"
 #include "sim/one_client.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 

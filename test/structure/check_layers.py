@@ -65,12 +65,13 @@ PARTS = {
     },
     "src/client": {
         "dispatch": [],
-        "session": [],
-        "lease": ["dispatch"],
-        "watch": ["dispatch"],
+        "calls": ["dispatch"],
+        "session": ["calls"],
+        "lease": ["dispatch", "calls"],
+        "watch": ["dispatch", "calls"],
         "crash": ["session"],
-        "core": ["dispatch", "session", "lease", "watch", "crash"],
-        "": ["dispatch", "session", "lease", "watch", "crash", "core"],
+        "core": ["dispatch", "calls", "session", "lease", "watch", "crash"],
+        "": ["dispatch", "calls", "session", "lease", "watch", "crash", "core"],
     },
     "src/server": {
         "state": [],

@@ -236,7 +236,9 @@ std::vector<counter_goal> importer::counter_goals() const {
   return goals;
 }
 
-std::int64_t importer::target_zxid() const { return recipe_access::core(with_)->last_zxid(); }
+std::int64_t importer::target_zxid() const {
+  return recipe_access::core(with_)->read(&detail::session_course::last_zxid);
+}
 
 importer::plan_text importer::plan() const {
   plan_text text;

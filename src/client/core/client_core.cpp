@@ -1,360 +1,246 @@
 #include "client/core/client_core.hpp"
 
-#include <algorithm>
-#include <iterator>
-#include <system_error>
-
-#include "client/core/access.hpp"
-#include "client/core/core_section.hpp"
-#include "client/core/inner_calls.hpp"
-#include "client/core/runtime_here.hpp"
-#include "client/core/server_follower.hpp"
+#include "client/calls/create_fallback.hpp"
 #include "client/core/session_link.hpp"
-#include "client/crash/companion.hpp"
-#include "client/crash/session_record.hpp"
-#include "client/dispatch/call_context.hpp"
-#include "client/dispatch/deferred_work.hpp"
-#include "client/dispatch/gate.hpp"
-#include "core/thread.hpp"
-#include "transport/resolver.hpp"
-#include "zkrecipes/stderr_observer.hpp"
+#include "client/session/uuid.hpp"
 
 namespace zkr::detail {
-namespace {
 
-/// Says what would be lost for good: nobody else hears of an exception that a handler lets out.
-struct silent_observer final : zkr::observer {
-  void on_callback_exception(std::string_view what) override { stderr_observer().on_callback_exception(what); }
-};
+// ---- effects --------------------------------------------------------------------------------------------------------
 
-}  // namespace
+void client_core::end_section(core_lock lock) {
+  poll_parts();
+  const bool has_to_send = calls_.has_to_send();
+  if (pending_.empty() && !dispatcher_.is_observed()) return has_to_send ? pump(std::move(lock)) : void();
+  auto todo = std::exchange(pending_, {});
+  lock.unlock();
+  perform(todo);
+  if (has_to_send) pump(core_lock(mutex_));
+  if (dispatcher_.is_observed()) report_load();
+}
 
-void client_core::perform(effects& todo) {
+// Passes on the decisions that any event can change.
+void client_core::poll_parts() {
+  calls_.hold(ephemerals_.holds_queue());
+  if (watches_.events_name_root()) calls_.forbid_recursive_watches();
+  if (keeper_.idle()) return;
+  if (keeper_.take_leave() && link_) {
+    afterwards([link = link_](zkr::observer& to) {
+      if (!link->wire().leave_server()) return;
+      to.on_log(log_level::warning,
+                "the server did not confirm the lease renewal in time; switching to another server");
+    });
+  }
+  if (!is_connected()) return;
+  if (const auto timeout = keeper_.take_probe()) {
+    post(lane::scheduler, [weak = weak_from_this(), timeout = *timeout] {
+      if (const auto self = weak.lock()) self->check_tick(timeout);
+    });
+  }
+  keeper_.send_due_requests();
+}
+
+void client_core::perform(pending_effects& todo) {
   for (const auto& one : todo.failures) observer().on_operation(one.operation, one.latency, &one.why);
-  for (const auto& one : todo.direct) one->deliver();
+  for (const auto& one : todo.direct) deliver_here(*one);
   for (const auto& one : todo.kicks) one->kick();
-  for (const auto& info : todo.sessions) observer().on_session(info);
+  for (auto& one : todo.tasks) one(observer());
   if (todo.lease_left) observer().on_lease(*todo.lease_left, session().timeout);
-  const auto authenticate = [&todo](session_link& on) {
-    for (const auto& one : todo.credentials) {
-      (void)on.wire().submit(early_auth_id, wire::auth_request{.scheme = one.scheme, .credentials = one.credentials},
-                             transport::watch_mode::none);
-    }
-  };
-  if (todo.retire) {
-    authenticate(*todo.retire);
-    todo.retire->retire(runtime().reaper(), todo.retired ? std::move(todo.retired) : unique_function<void()>([] {}));
-  }
-  if (todo.greeted) {
-    authenticate(*todo.greeted);
-    (void)todo.greeted->wire().submit(0, wire::exists_request{.path = "/"}, transport::watch_mode::none);
-  }
-  if (todo.leave && todo.leave->wire().leave_server()) {
-    log(log_level::warning, "the server did not confirm the lease renewal in time; switching to another server");
-  }
-  if (!todo.unsupported.empty()) {
-    log(log_level::info,
-        "the server does not support " + std::string(todo.unsupported) + "; the client stops sending it");
-  }
-  if (todo.pump) pump(std::unique_lock(mutex_));
-  if (observed_) tell_load();
+}
+
+void client_core::report_load() {
+  const std::scoped_lock in_order(reporting_load_);
+  core_lock lock(mutex_);
+  const std::pair load(calls_.in_flight().users(), calls_.queued().users());
+  lock.unlock();
+  if (std::exchange(reported_load_, load) != load) observer().on_load(load.first, load.second);
+}
+
+void client_core::run_on(const std::shared_ptr<strand>& where, task work) {
+  if (where->push(std::move(work))) pending_.kicks.push_back(where);
+}
+
+void client_core::post(lane where, task work) {
+  if (where == lane::inner_strand) return run_on(inner_strand(), std::move(work));
+  (where == lane::loss_thread ? runtime().loss_clock() : runtime().clock()).post(std::move(work));
+}
+
+void client_core::for_each_in_flight(call_visitor visit) const {
+  calls_.in_flight().for_each([&](const auto& one) { visit(*one); });
+}
+
+void client_core::for_each_queued(call_visitor visit) const {
+  calls_.queued().for_each([&](const auto& one) { visit(*one); });
 }
 
 void client_core::on_alarm(alarm which, time_point at) {
-  std::unique_lock lock(mutex_);
+  core_lock lock(mutex_);
   if (!alarms_.take(which, at)) return;
-  {
-    section held(*this, std::move(lock));
-    switch (which) {
-      case alarm::deadline: return on_deadline(held);
-      case alarm::retry: return repeat_throttled();
-      case alarm::session_loss: return session_over(held, errc::timed_out);
-      case alarm::reopen: break;
-      case alarm::attempt: return machine_.earlier() ? end_attempt(held) : void();
-      case alarm::chroot_check: held.todo.greeted = link_; return;
-      case alarm::stray_search: return search_for_strays();
-      case alarm::watch_poll: return look_after_watches();
-      case alarm::watch_cleanup: return drop_abandoned_watches();
-      case alarm::renewal:
-      case alarm::leave_server: return;
-      case alarm::lease_end: return keeper_.on_loss_alarm();
-    }
-  }
-  if (auto started = start(); !started) log(log_level::error, started.error().message());
-}
-
-void client_core::retire_link(section& held) {
-  held.todo.retire = std::move(link_);
-  alarms_.set(alarm::attempt, no_deadline);
-  alarms_.set(alarm::chroot_check, no_deadline);
-}
-
-void client_core::tell_load() {
-  const std::scoped_lock one_by_one(telling_);
-  load now;
-  {
-    const std::scoped_lock lock(mutex_);
-    now = {in_flight_.users(), queue_.users()};
-  }
-  if (now == told_) return;
-  told_ = now;
-  observer().on_load(now.in_flight, now.waiting);
-}
-
-// ---- life -----------------------------------------------------------------------------------------------------------
-
-client_core::client_core(client_options options, transport::factory make_transport, std::string hosts,
-                         std::string chroot)
-    : threads_(options.runtime),
-      options_(std::move(options)),
-      make_transport_(std::move(make_transport)),
-      chroot_(std::move(chroot)),
-      process_(process_number()),
-      observed_(options_.observer != nullptr),
-      watched_(options_.max_watch_bytes, watch_budget::overhead_bytes + chroot_.size()),
-      machine_({.loss_timeout = options_.loss_timeout}),
-      hosts_(std::move(hosts)),
-      auth_(options_.auth),
-      alarms_(runtime().clock(), runtime().loss_clock(),
-              [this](alarm which, time_point at) {
-                return [weak = weak_from_this(), which, at] {
-                  if (const auto self = weak.lock()) self->on_alarm(which, at);
-                };
-              }),
-      keeper_({.tick_time = options_.tick_time,
-               .follower_timeout = options_.follower_timeout,
-               .margin = options_.lease_margin,
-               .warn_before = options_.warn_before},
-              options_.runtime->clock(), options_.runtime->loss_clock(), alarms_, [this](unique_function<void()> work) {
-                if (inner_strand_->push(std::move(work))) todo_->kicks.push_back(inner_strand_);
-              }) {
-  options_.runtime = without_threads(threads_);
-  if (!options_.observer) options_.observer = std::make_shared<silent_observer>();
-  inner_executor_ = std::make_shared<zkr::detail::inner_executor>(options_.runtime);
-  inner_strand_ = strand_of(inner_executor_.get());
-  step_executor_ = std::make_shared<zkr::detail::inner_executor>(options_.runtime);
-  step_strand_ = strand_of(step_executor_.get());
-  own_strand_ = strand_of(nullptr);
-  if (options_.resume) {
-    const session_identity saved{options_.resume->id(), client_access::secret(*options_.resume)};
-    machine_.earlier().emplace(saved, earlier_session::aim::resume);
-    machine_.earlier()->allow_attempts(runtime().clock().now(), options_.session_timeout);
-  }
-}
-
-client_core::~client_core() = default;
-
-result<std::shared_ptr<client_core>> client_core::create(client_options options, transport::factory make_transport) {
-  if (auto valid = options.validate(); !valid) return valid.error();
-  const auto slash = options.hosts.find('/');
-  auto hosts = options.hosts.substr(0, slash);
-  auto chroot = slash == std::string::npos ? std::string() : options.hosts.substr(slash);
-  if (chroot == "/") chroot.clear();
-  try {
-    options.runtime = runtime_here(std::move(options.runtime));
-    const bool follows = options.follow_servers;
-    const auto made = std::make_shared<client_core>(std::move(options), std::move(make_transport), std::move(hosts),
-                                                    std::move(chroot));
-    if (follows) follow_servers(made);
-    return made;
-  } catch (const std::system_error& problem) {
-    return error(errc::io_error, "connect", {}, std::string("cannot start the client's threads: ") + problem.what());
-  }
-}
-
-bool client_core::forked() const noexcept { return process_number() != process_; }
-
-// Asks for the next session; before that, for an earlier one that is to be closed or resumed.
-result<void> client_core::start() {
-  transport::transport_options how;
-  how.chroot = chroot_;
-  how.session_timeout = options_.session_timeout;
-  how.handshake_timeout = options_.handshake_timeout.value_or(std::clamp<duration>(
-      options_.session_timeout / 3, std::chrono::milliseconds(200), std::chrono::milliseconds(3300)));
-  how.largest_frame_bytes = options_.max_request_bytes;
-  how.close_timeout = options_.close_timeout;
-  how.tls = options_.tls;
-  how.login = options_.login;
-  how.kerberos = options_.kerberos;
-  bool ends_another = false;
-  {
-    const std::scoped_lock lock(mutex_);
-    how.hosts = hosts_;
-    if (machine_.earlier()) {
-      ends_another = !machine_.earlier()->is_to_resume();
-      aim_at_earlier_session(how);
-    }
-  }
-  if (ends_another && how.session_id != 0) {
-    log(log_level::info, "closing the abandoned session in case the servers still have it");
-  }
-  const auto link = std::make_shared<session_link>(shared_from_this(), make_transport_, how, runtime().clock());
-  {
-    section held(*this);
-    if (machine_.info().state == session_state::closed) return error(errc::closed, "connect");
-    if (hosts_ != how.hosts) {  // set_servers() came in between; start again with the new list
-      runtime().clock().post([weak = weak_from_this()] {
-        if (const auto self = weak.lock()) (void)self->start();
+  switch (which) {
+    case alarm::deadline: calls_.on_deadline_alarm(); break;
+    case alarm::retry: calls_.on_retry_alarm(); break;
+    case alarm::session_loss: course_.end(errc::timed_out); break;
+    case alarm::attempt: course_.on_attempt_alarm(); break;
+    case alarm::chroot_check: check_chroot({}); break;
+    case alarm::stray_search: ephemerals_.search_for_strays(); break;
+    case alarm::watch_poll: watches_.on_poll_alarm(); break;
+    case alarm::watch_cleanup: watches_.on_cleanup_alarm(course_.capabilities().rearms_watches); break;
+    case alarm::lease_end: keeper_.on_loss_alarm(); break;
+    case alarm::renewal:
+    case alarm::leave_server: break;  // poll_parts() asks the keeper.
+    case alarm::reopen:
+      afterwards([this](zkr::observer& to) {
+        if (const auto opened = open_transport(); !opened) to.on_log(log_level::error, opened.error().message());
       });
-      return {};
+  }
+  end_section(std::move(lock));
+}
+
+// ---- the path of a call ---------------------------------------------------------------------------------------------
+
+void call::stopper::operator()() const {
+  const auto to = core.lock();
+  const auto one = target.lock();
+  if (to && one) to->cancel(one);
+}
+
+void client_core::submit(const std::shared_ptr<call>& one, const call_options& wait) {
+  // From here on, another thread may cancel the call, even before the pipeline has it.
+  if (wait.stop.stop_possible()) one->on_stop.emplace(wait.stop, call::stopper{weak_from_this(), one});
+  const section held(*this);
+  calls_.submit(one, wait, shutdown_.delayed() != nullptr);
+}
+
+void client_core::cancel(const std::shared_ptr<call>& one) {
+  const section held(*this);
+  calls_.fail(one, errc::cancelled);
+}
+
+// Sends the queued calls. One thread does so at a time, and releases the lock for each request.
+void client_core::pump(core_lock from) {
+  call_queue::calls ended;  // Their destructors may be user code, so they outlive the lock.
+  core_lock lock(std::move(from));
+  if (!calls_.begin_pump()) return;
+  while (auto one = calls_.next(ended)) {
+    if (admit(one)) {
+      ZKRECIPES_EXPECT(link_);
+      auto link = link_;
+      const auto sent_as = one->sent_as;
+      const auto left = calls_.start_sending(one);
+      course_.on_request_sent();
+      const auto watch = watches_.on_sending(*one);
+      lock.unlock();
+      auto request = one->encode();
+      if (sent_as != one->type) replace_create(request, sent_as);
+      const auto taken = link->wire().submit(left.id, request, watch);
+      link.reset();
+      ended.clear();
+      if (taken == errc::ok) one.reset();
+      lock.lock();
+      if (taken == errc::ok) continue;
+      if (calls_.take_back(left, taken)) ephemerals_.release(*one);
     }
-    queue_.transport_changed();
-    link_ = link;
-    can_ = link->wire().what_it_can();
-    can_.largest_frame_bytes = std::min(can_.largest_frame_bytes, options_.max_request_bytes);
-    if (how.session_id != 0 && machine_.earlier()) limit_attempt();
-    const bool another_follows =
-        !ends_another || options_.on_session_loss == session_loss::reopen || machine_.info().generation == 0;
-    if (another_follows && machine_.begin()) announce(held, errc::ok);
+    ended.push_back(std::move(one));
+    end_section(std::move(lock));  // The call may have failed, or the ledger may now hold the queue.
+    lock = core_lock(mutex_);
   }
-  auto opened = link->wire().open();
-  if (!opened) {
-    section held(*this);
-    if (link_ == link) session_over(held, opened.error().code());
-  }
-  return opened;
+  calls_.end_pump();
 }
 
-result<session_ticket> client_core::ticket() const {
-  const std::scoped_lock lock(mutex_);
-  const auto& info = machine_.info();
-  if (info.state == session_state::closed) return error(errc::closed, "ticket");
-  if (info.state != session_state::connected && info.state != session_state::suspended) {
-    return error(errc::session_lost, "ticket");
-  }
-  return session_ticket(info.id, machine_.current().password);
+bool client_core::admit(std::shared_ptr<call>& one) {
+  if (!calls_.admit(one)) return false;
+  const auto admitted = ephemerals_.admit(*one);
+  if (admitted && *admitted == ephemeral_ledger::admission::send) return true;
+  admitted ? calls_.put_back(one) : calls_.fail(one, admitted.error());
+  return false;
 }
 
-void client_core::adopt_session() noexcept {
-  const std::scoped_lock lock(mutex_);
-  adopted_ = true;
-}
-
-bool client_core::session_adopted() const {
-  const std::scoped_lock lock(mutex_);
-  return adopted_;
-}
-
-result<void> client_core::set_servers(const std::string& hosts) {
-  const auto refused = [](const error& why) { return error(why.code(), "set_servers", {}, why.detail()); };
-  if (no_blocking::here()) return error(errc::would_deadlock, "set_servers");
-  if (hosts.find('/') != std::string::npos) {
-    return error(errc::invalid_argument, "set_servers", {},
-                 "hosts: must not include a chroot, because a client's chroot cannot be changed");
-  }
-  if (auto valid = transport::parse_hosts(hosts); !valid) return refused(valid.error());
-  const std::scoped_lock one_at_a_time(changing_servers_);
-  for (;;) {
-    std::shared_ptr<session_link> link;
-    {
-      const std::scoped_lock lock(mutex_);
-      if (machine_.info().state == session_state::closed) return error(errc::closed, "set_servers");
-      link = link_;
-    }
-    if (link) {
-      auto changed = link->wire().set_servers(hosts);
-      if (!changed && changed.error().code() != errc::closed) return refused(changed.error());
-    }
-    const std::scoped_lock lock(mutex_);
-    if (link_ != link) continue;  // another session meanwhile, with the list of before
-    hosts_ = hosts;
-    if (guard_.companion) guard_.companion->set_servers(hosts_);
-    break;
-  }
-  return {};
-}
-
-std::shared_ptr<gate> client_core::begin_close(unique_function<void()> then) noexcept {
-  std::shared_ptr<session_link> link;
-  bool was_connected = false;
+void client_core::on_reply(const session_link& from, std::uint64_t id, const call_reply& reply) {
+  std::shared_ptr<call> one;
+  std::int64_t session_id = 0;
   {
-    section held(*this);
-    if (machine_.info().state == session_state::closed) return nullptr;
-    was_connected = machine_.info().state == session_state::connected;
-    link = std::move(link_);
-    machine_.closed();
-    keeper_.session_over(error(errc::closed, "lease"));
-    fail_all(held, errc::closed, watch_event_type::closed);
-    announce(held, errc::closed);
-    if (inner_strand_->push([last = std::move(kept_)] {})) held.todo.kicks.push_back(inner_strand_);
-    alarms_.cancel_all();
+    const section held(*this);
+    if (&from != link_.get()) return;
+    one = calls_.take_sent(id);
+    if (reply.code == errc::session_expired) {
+      if (one) calls_.fail(one, errc::session_lost);
+      return course_.end(errc::session_lost);
+    }
+    if (id == session_link::credentials_id) return;  // If the server rejects them, the transport reports an event.
+    if (course_.awaits_chroot()) return course_.on_chroot_checked(reply.code);
+    if (!one || !take_reply(one, reply)) return;
+    one->at = call::stage::done;
+    session_id = course_.info().id;
   }
-  if (guard_.record) guard_.record->release(was_connected);  // all grants have ended
-  if (!link) {
-    if (guard_.companion) guard_.companion->dismiss();
-    return nullptr;
+  // The reply can be large, so the call copies it without the lock.
+  if (dispatcher_.is_observed() && !one->internal) {
+    observer().on_operation(one->name, reply.info.received - one->submitted, nullptr);
   }
-  auto ended = std::make_shared<gate>();
-  link->retire(runtime().reaper(), [ended, companion = guard_.companion, then = std::move(then)]() mutable {
-    if (companion) companion->dismiss();  // not earlier, because the process may die before its request is sent
-    ended->open();
-    then();
-  });
-  return ended;
-}
-
-void session_link::retire(executor& reaper, unique_function<void()> done) {
-  reaper.execute([self = shared_from_this(), done = std::move(done)]() mutable {
-    auto& wire = *self->transport_;
-    // The link lives until its transport has reported for the last time.
-    wire.close([self = std::move(self), done = std::move(done)]() mutable { done(); });
-  });
-}
-
-void session_link::on_log(int level, std::string_view line) {
-  const auto kind = level <= 3   ? log_level::error
-                    : level == 4 ? log_level::warning
-                    : level <= 6 ? log_level::info
-                                 : log_level::debug;
-  core_->log(kind, line);
-}
-
-// ---- what it has for others -----------------------------------------------------------------------------------------
-
-void client_core::report_loudly(const error& problem) const {
-  observed_ ? observer().on_background_error(problem) : stderr_observer().on_background_error(problem);
-}
-
-std::size_t client_core::largest_request_bytes() const noexcept { return options_.max_request_bytes - chroot_.size(); }
-
-transport::capabilities client_core::what_it_can() const {
-  const std::scoped_lock lock(mutex_);
-  return can_;
-}
-
-void client_core::log(log_level level, std::string_view line) const { observer().on_log(level, line); }
-
-// Goes out before everything that waits.
-void client_core::submit_auth(const auth_entry& entry) {
-  auto one = std::make_shared<auth_call>(weak_from_this(), entry);
-  one->generation = machine_.info().generation;
-  queue_.add(std::move(one));
-}
-
-void client_core::add_auth(const auth_entry& entry) {
-  const std::scoped_lock lock(mutex_);
-  auth_.push_back(entry);
-  if (guard_.companion) guard_.companion->set_auth(auth_);
-}
-
-void client_core::remove_auth(const auth_entry& entry) {
-  const std::scoped_lock lock(mutex_);
-  std::erase_if(
-      auth_, [&](const auth_entry& one) { return one.scheme == entry.scheme && one.credentials == entry.credentials; });
-  if (guard_.companion) guard_.companion->set_auth(auth_);
-}
-
-// ---- grants ---------------------------------------------------------------------------------------------------------
-
-void client_core::take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who) {
-  section held(*this);
-  if (grant->generation() != machine_.info().generation || machine_.info().state == session_state::lost ||
-      machine_.info().state == session_state::closed) {
-    grant->end();
-    runtime().clock().post([who = std::move(who)] { who->on_ended(error(errc::session_lost, "lease")); });
-    return;
+  if (one->sent_as == wire::opcode::create && one->type != wire::opcode::create) {
+    one->succeed(with_created_stat(*one, reply.body, reply.info.zxid, session_id));
+  } else {
+    one->succeed(reply.body);
   }
-  keeper_.take(std::move(grant), std::move(who));
+  one->where ? one->where->run([one] { one->deliver(); }) : deliver_here(*one);
+}
+
+// Shows a reply to every part. Returns true if the call has succeeded and its caller still waits.
+bool client_core::take_reply(const std::shared_ptr<call>& one, const call_reply& reply) {
+  const auto proof = reply.is_from_server() ? proof_of(one->type, reply.code, reply.body) : lease_proof::nothing;
+  ephemerals_.on_reply(*one, reply, course_.last_zxid());
+  if (proof == lease_proof::commit) ephemerals_.on_commit();
+  if (reply.is_from_server()) course_.on_reply(reply.info);
+  const auto lease_left = keeper_.on_reply(*one, reply, proof);
+  if (dispatcher_.is_observed()) pending_.lease_left = lease_left;
+  if (one->heartbeat != 0 || !calls_.learn_support(one, reply)) return false;
+  const auto code = watches_.on_reply(one, reply);
+  if (code != errc::ok) calls_.fail_or_retry(one, {code, reply.body, reply.info});
+  return code == errc::ok;
+}
+
+void client_core::call_failed(const std::shared_ptr<call>& one, error why) {
+  watches_.on_failed(*one);
+  if (one->heartbeat != 0) return keeper_.heartbeat_done(one->heartbeat, nullptr, {});
+  if (dispatcher_.is_observed() && !one->internal)
+    pending_.failures.push_back({one->name, now() - one->submitted, why});
+  one->fail(std::move(why));
+  one->where ? run_on(one->where, [one] { one->deliver(); }) : pending_.direct.push_back(one);
+}
+
+// A call without a strand either wakes a blocked thread, or is the next event of the part that has sent it.
+void client_core::deliver_here(call& one) {
+  if (!one.is_own) return one.deliver();
+  const section held(*this);
+  one.deliver();
+}
+
+// ---- watches and grants ---------------------------------------------------------------------------------------------
+
+void client_core::on_watch_event(const session_link& from, const transport::watch_event& event) {
+  const section held(*this);
+  if (&from == link_.get()) watches_.on_event(event);
+}
+
+void client_core::forget_watches(const std::string& path) {
+  const section held(*this);
+  watches_.clean_up(path);
+}
+
+void client_core::forget_watches_later() {
+  const std::scoped_lock lock(mutex_);
+  watches_.clean_up_later();
+}
+
+std::string client_core::make_recipe_uuid() {
+  auto made = make_uuid(runtime());
+  const std::scoped_lock lock(mutex_);
+  ephemerals_.mark(made);
+  return made;
+}
+
+void client_core::take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> watcher) {
+  const section held(*this);
+  keeper_.take(std::move(grant), std::move(watcher));
 }
 
 void client_core::check_tick(duration timeout) {
@@ -392,7 +278,7 @@ void client_core::keep_reading(int change) {
 
 std::shared_ptr<lease_cell> client_core::lease_of(std::uint64_t generation) const {
   const std::scoped_lock lock(mutex_);
-  return generation == machine_.info().generation ? keeper_.cell() : std::make_shared<lease_cell>();
+  return generation == course_.info().generation ? keeper_.cell() : std::make_shared<lease_cell>();
 }
 
 }  // namespace zkr::detail

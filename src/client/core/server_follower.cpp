@@ -89,8 +89,8 @@ class server_follower final : public session_listener, public std::enable_shared
     // replaced the list, the client could move from server to server forever.
     const bool may_remove = followed_.empty() || version_of(text) != version_of(followed_);
     // Name lookups and probes take time. The thread does not keep the client alive meanwhile.
-    auto change = [weak = weak_from_this(), to = client_, current = client->servers(), listed = *std::move(listed),
-                   text, may_remove] {
+    auto change = [weak = weak_from_this(), to = client_, current = client->read(&session_course::servers),
+                   listed = *std::move(listed), text, may_remove] {
       auto chosen = choose_followed_servers(current, listed, may_remove);
       const auto core = to.lock();
       if (!core) return;

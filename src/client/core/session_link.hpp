@@ -7,18 +7,32 @@
 
 namespace zkr::detail {
 
-/// A session's transport and the way back to its client: the sink that outlives both, so that the reports of a session
-/// that the client has given up find nobody.
+/// Owns the transport of one session, and passes its reports to the core. It keeps the core alive until the transport has ended.
 class session_link final : public transport::sink, public std::enable_shared_from_this<session_link> {
  public:
+  /// The ID of the requests of send_credentials(), for which no call waits.
+  static constexpr std::uint64_t credentials_id = ~std::uint64_t{0};
+
   session_link(std::shared_ptr<client_core> core, const transport::factory& make,
                const transport::transport_options& options, scheduler& clock)
       : core_(std::move(core)), transport_(make(options, *this, clock)) {}
 
   [[nodiscard]] transport::transport& wire() const noexcept { return *transport_; }
 
-  /// Ends the session on the reaper thread; then `done`.
-  void retire(executor& reaper, unique_function<void()> done);
+  /// Authenticates a session that the client does not use yet. A server may otherwise refuse to answer it or to close it.
+  void send_credentials(const std::vector<auth_entry>& all) {
+    for (const auto& one : all) {
+      (void)transport_->submit(credentials_id, wire::auth_request{.scheme = one.scheme, .credentials = one.credentials},
+                               transport::watch_mode::none);
+    }
+  }
+  /// Closes the transport on the reaper, and calls `done` after the transport's last report.
+  void close(unique_function<void()> done) {
+    core_->runtime().reaper().execute([self = shared_from_this(), done = std::move(done)]() mutable {
+      auto& closing = *self->transport_;
+      closing.close([self = std::move(self), done = std::move(done)]() mutable { done(); });
+    });
+  }
 
   void on_session_event(const transport::session_event& event) override {
     const deferred_work here;
@@ -30,9 +44,15 @@ class session_link final : public transport::sink, public std::enable_shared_fro
   }
   void on_reply(std::uint64_t id, errc code, const wire::reply& body, const transport::reply_info& info) override {
     const deferred_work here;
-    core_->on_reply(*this, id, code, body, info);
+    core_->on_reply(*this, id, {code, body, info});
   }
-  void on_log(int level, std::string_view line) override;
+  void on_log(int level, std::string_view line) override {
+    const auto kind = level <= 3   ? log_level::error
+                      : level == 4 ? log_level::warning
+                      : level <= 6 ? log_level::info
+                                   : log_level::debug;
+    core_->observer().on_log(kind, line);
+  }
   void on_trouble(std::string_view what) override { core_->on_trouble(*this, what); }
   void on_open_failed(const error& why) override {
     const deferred_work here;

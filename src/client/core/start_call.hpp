@@ -51,7 +51,7 @@ result<T> blocking(const operations& self, std::string_view what, Start start) {
   return recipes::block_on<T>(self, what, [&](handler<T> done) {
     const auto core = recipe_access::core(self);
     start(core, std::move(done),
-          delivery{.watches = core->strand_of(recipe_access::handlers(self)),
+          delivery{.watches = core->dispatch().strand_of(recipe_access::handlers(self)),
                    .generation = recipe_access::generation(self),
                    .blocking = true});
   });
@@ -66,9 +66,9 @@ void handled(const operations& self, std::string_view what, handler<T> done, Sta
     if (done) done(error(errc::closed, what));
     return;
   }
-  const auto where = core->strand_of(recipe_access::handlers(self));
+  const auto where = core->dispatch().strand_of(recipe_access::handlers(self));
   const bool internal = where == core->inner_strand();
-  const bool step = where == core->step_strand();
+  const bool step = where == core->dispatch().step_strand();
   start(core, std::move(done),
         delivery{.where = where,
                  .watches = where,

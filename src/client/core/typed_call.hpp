@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "client/core/call.hpp"
+#include "client/calls/call.hpp"
 #include "zkrecipes/operations.hpp"
 
 namespace zkr::detail {

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "client/calls/own_call.hpp"
 #include "client/lease/lease_keeper.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 
@@ -25,8 +26,8 @@ void lease_keeper::add_checks(transaction& checks) {
   const auto is_due = [](const holder& one) { return one.check == holder::stage::due; };
   bool in_round = std::any_of(holders_.begin(), holders_.end(), is_due);
   // A heartbeat that closely follows a round checks only as many znodes as fit into it.
-  if (!in_round && clock_.now() >= round_began_ + lease_.spacing()) {
-    round_began_ = clock_.now();
+  if (!in_round && out_.now() >= round_began_ + lease_.spacing()) {
+    round_began_ = out_.now();
     in_round = true;
     for (auto& one : holders_) {
       if (one.check == holder::stage::passed) one.check = holder::stage::due;
@@ -54,7 +55,8 @@ void lease_keeper::checks_unanswered() {
   }
 }
 
-void lease_keeper::checks_answered(const error* problem) {
+// Returns true if the round has grants left to check.
+bool lease_keeper::checks_answered(const error* problem) {
   const auto checked = std::exchange(checked_, {});
   if (problem != nullptr && problem->failed_operation() && *problem->failed_operation() < checked.size()) {
     auto unknown = checked.begin() + static_cast<std::ptrdiff_t>(*problem->failed_operation());
@@ -66,8 +68,8 @@ void lease_keeper::checks_answered(const error* problem) {
     }
     read_instead({unknown, checked.end()});
   }
-  again_ =
-      std::any_of(holders_.begin(), holders_.end(), [](const holder& one) { return one.check == holder::stage::due; });
+  return std::any_of(holders_.begin(), holders_.end(),
+                     [](const holder& one) { return one.check == holder::stage::due; });
 }
 
 void lease_keeper::read_instead(std::vector<std::shared_ptr<grant_state>> grants) {
@@ -79,15 +81,17 @@ void lease_keeper::read_instead(std::vector<std::shared_ptr<grant_state>> grants
   }
 }
 
-std::optional<lease_keeper::znode_read> lease_keeper::take_read() {
-  if (to_read_.empty() || reads_in_flight_ == most_reads_at_once) return std::nullopt;
-  ++reads_in_flight_;
-  auto next = std::move(to_read_.front());
-  to_read_.pop_front();
-  return next;
+void lease_keeper::send_reads() {
+  for (; !to_read_.empty() && reads_in_flight_ < most_reads_at_once; to_read_.pop_front()) {
+    ++reads_in_flight_;
+    const auto request = [](const call& self) -> wire::request { return wire::get_data_request{.path = self.path}; };
+    auto answered = [this, asked = to_read_.front()](const own_call& read) { read_done(asked, read.found()); };
+    out_.send(std::make_shared<own_call>("heartbeat", to_read_.front().path, request, std::move(answered)));
+  }
 }
 
 void lease_keeper::read_done(const znode_read& asked, const result<node>& found) {
+  ZKRECIPES_EXPECT(reads_in_flight_ != 0);
   --reads_in_flight_;
   auto* const one = holders_.find(asked.grant.get());
   if (one == nullptr) return;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "client/lease/heartbeat_call.hpp"
+
 namespace zkr::detail {
 
 lease::settings lease_keeper::rules_for(duration timeout) const noexcept {
@@ -24,7 +26,7 @@ void lease_keeper::session_began(const transport::session_event& event) {
   cell_->valid_until = lease_.valid_until();
   connected_ = true;
   forget_beat();
-  last_beat_acked_ = last_request_acked_ = event.at;
+  beats_.session_began(event.at);
   plan();
 }
 
@@ -34,7 +36,7 @@ void lease_keeper::reattached(const transport::session_event& event) {
     cell_->valid_until = lease_.valid_until();  // a shorter time-out
   connected_ = true;
   forget_beat();
-  last_beat_acked_ = time_point::min();  // the first transaction renews the lease: no reason to wait
+  beats_.reattached();
   plan();
   arm_loss();
 }
@@ -44,7 +46,7 @@ void lease_keeper::disconnected() {
   forget_beat();
   lease_.disconnected();
   premises_.disconnected();
-  lost_at_ = tried_since_ = clock_.now();
+  lost_at_ = tried_since_ = out_.now();
   plan();
   watch_server();
 }
@@ -65,15 +67,28 @@ void lease_keeper::session_over(const error& why) {
 // What is under way is of an earlier connection, or has been answered.
 void lease_keeper::forget_beat() {
   checks_unanswered();
-  outstanding_ = false;
+  beats_.forget();
   beat_sent_ = no_deadline;
-  repeat_at_ = no_deadline;
+}
+
+std::optional<duration> lease_keeper::on_reply(const call& one, const call_reply& reply, lease_proof proof) {
+  if (one.heartbeat != 0) {  // A failed check ends its grant before the same reply renews the lease.
+    std::optional<error> problem;
+    if (reply.code != errc::ok) name_failed_operation(problem.emplace(reply.code, one.name), reply.body);
+    heartbeat_done(one.heartbeat, problem ? &*problem : nullptr,
+                   proof == lease_proof::nothing ? transport::reply_info{} : reply.info);
+  }
+  if (proof == lease_proof::nothing) return std::nullopt;
+  const auto before = valid_until();
+  acked(reply.info, proof == lease_proof::commit);
+  if (!holds() || valid_until() <= before) return std::nullopt;
+  return std::max(before, reply.info.received) - reply.info.received;
 }
 
 void lease_keeper::acked(const transport::reply_info& info, bool transaction) {
   if (!connected_) return;
   premises_.saw_zxid(info.zxid);
-  last_request_acked_ = std::max(last_request_acked_, info.received);
+  beats_.request_acked(info.received);
   if (!transaction) {
     lease_.request_acked(info.submitted, info.received);
     return;
@@ -83,7 +98,14 @@ void lease_keeper::acked(const transport::reply_info& info, bool transaction) {
 }
 
 void lease_keeper::take(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who) {
-  active_until_ = deadline_after(clock_.now(), lease_.timeout());
+  const auto& session = out_.current_session();
+  if (grant->generation() != session.generation || session.state == session_state::lost ||
+      session.state == session_state::closed) {
+    grant->end();
+    return out_.post(lane::scheduler, [who = std::move(who)] { who->on_ended(error(errc::session_lost, "lease")); });
+  }
+  ZKRECIPES_EXPECT(holders_.find(grant.get()) == nullptr);
+  beats_.keep_warm_until(deadline_after(out_.now(), lease_.timeout()));
   premises_.saw_zxid(grant->from().fencing_token);
   const auto* const key = grant.get();
   waiting_.push_back(&holders_.push_back(key, {std::move(grant), std::move(who)}));
@@ -92,7 +114,7 @@ void lease_keeper::take(std::shared_ptr<grant_state> grant, std::shared_ptr<gran
 }
 
 void lease_keeper::drop(const grant_state& grant) {
-  active_until_ = deadline_after(clock_.now(), lease_.timeout());
+  beats_.keep_warm_until(deadline_after(out_.now(), lease_.timeout()));
   if (const auto* one = holders_.find(&grant)) remove(*one);
   plan();
   arm_loss();
@@ -105,18 +127,18 @@ void lease_keeper::remove(const holder& one) {
 }
 
 void lease_keeper::keep_warm(int change) {
-  warm_ += change;
-  active_until_ = deadline_after(clock_.now(), lease_.timeout());
+  beats_.keep_warm(change);
+  beats_.keep_warm_until(deadline_after(out_.now(), lease_.timeout()));
   plan();
 }
 
 void lease_keeper::keep_reading(int change) {
-  reading_ += change;
+  beats_.keep_reading(change);
   plan();
 }
 
 void lease_keeper::lease_may_have_grown() {
-  const auto now = clock_.now();
+  const auto now = out_.now();
   // Whatever ran out before this renewal stays ended, even though no alarm has told of it yet.
   end_lapsed(now);
   refuse_unsound_settings(now);
@@ -125,7 +147,7 @@ void lease_keeper::lease_may_have_grown() {
   for (auto* one : waiting_) {
     if (one->check == holder::stage::reading || one->grant->ended() || !is_long_enough(*one, now)) continue;
     one->given = true;
-    inner_work_([who = one->who] { who->on_given(); });
+    out_.post(lane::inner_strand, [who = one->who] { who->on_given(); });
   }
   std::erase_if(waiting_, [](const holder* one) { return one->given; });
   arm_loss();
@@ -137,21 +159,20 @@ void lease_keeper::refuse_unsound_settings(time_point now) {
   if (reason.empty()) return;
   for (auto* one : std::exchange(waiting_, {})) {
     one->grant->end();
-    clock_.post([who = one->who, why = error(errc::invalid_argument, "lease", one->grant->from().path, reason)] {
-      who->on_refused(why);
-    });
+    out_.post(lane::scheduler, [who = one->who, why = error(errc::invalid_argument, "lease", one->grant->from().path,
+                                                            reason)] { who->on_refused(why); });
     remove(*one);
   }
 }
 
 std::optional<duration> lease_keeper::take_probe() {
   const auto timeout = lease_.timeout();
-  if (!connected_ || premises_.hold(timeout) || !premises_.take_probe(clock_.now(), holds())) return std::nullopt;
+  if (!connected_ || premises_.hold(timeout) || !premises_.take_probe(out_.now(), holds())) return std::nullopt;
   return timeout;
 }
 
 void lease_keeper::probed(duration timeout, const tick_verdict& verdict) {
-  premises_.probed(timeout, verdict, clock_.now());
+  premises_.probed(timeout, verdict, out_.now());
   lease_may_have_grown();
   plan();
 }
@@ -161,8 +182,8 @@ void lease_keeper::probed(duration timeout, const tick_verdict& verdict) {
 bool lease_keeper::is_long_enough(holder& one, time_point now) const noexcept {
   const auto valid_until = cell_->valid_until.load();
   if (valid_until <= now) return false;
-  one.put_off = std::min(one.put_off, now + lease_.spacing() + comfortable());
-  return valid_until > one.put_off || lease_.can_keep(now, comfortable());
+  one.put_off = std::min(one.put_off, now + lease_.spacing() + renew_before());
+  return valid_until > one.put_off || lease_.can_keep(now, renew_before());
 }
 
 void lease_keeper::end_lapsed(time_point now) {
@@ -181,77 +202,62 @@ void lease_keeper::end_lapsed(time_point now) {
 void lease_keeper::end(holder& one, const error& why, time_point clean_up_at) {
   if (one.grant->released()) return;
   one.grant->end();
-  loss_clock_.post([grant = one.grant] { grant->lose(); });
-  if (clean_up_at <= clock_.now()) return clock_.post([who = one.who, why] { who->on_ended(why); });
-  clock_.schedule(clean_up_at, [weak = std::weak_ptr(one.who), why] {
+  out_.post(lane::loss_thread, [grant = one.grant] { grant->lose(); });
+  if (clean_up_at <= out_.now()) return out_.post(lane::scheduler, [who = one.who, why] { who->on_ended(why); });
+  out_.post_at(clean_up_at, [weak = std::weak_ptr(one.who), why] {
     if (const auto who = weak.lock()) who->on_ended(why);
   });
 }
 
 // Decides when the next heartbeat (or read) is due, and sets the alarm for it.
 time_point lease_keeper::plan() {
-  const auto now = clock_.now();
-  if (now >= active_until_) active_until_ = time_point::min();
-  auto due = no_deadline;
-  if (connected_ && !outstanding_) {
-    const bool waits = !waiting_.empty() && premises_.hold(lease_.timeout());
-    if (!holders_.empty() || warm_ > 0 || active_until_ != time_point::min()) {
-      due = last_beat_acked_ == time_point::min() ? now : last_beat_acked_ + lease_.spacing();
-      // Somebody waits for a certain lease, and a transaction sent now would give it, or bring it on.
-      if (again_ || (waits && lease_.link_ready(now, std::max(now, lease_.valid_until())))) due = now;
-      // Only k1 needs its distance, k2 does not: right behind it a second transaction makes the lease of those who hold
-      // longer by S. That is what a move to another server takes.
-      if (!holders_.empty() && lease_.transaction_extends(now, lease_.timeout() / 5)) due = now;
-      // The lease would come near its end before then, and can be extended now.
-      if (lease_.valid_until() - warn_before() < due && lease_.transaction_extends(now)) due = now;
-      if (!holders_.empty() && lease_.valid_until() - comfortable() < due)
-        due = std::min(due, lease_.renewable_at(now));
-    } else if (reading_ > 0) {
-      due = last_request_acked_ + lease_.timeout() / 4;
-    }
-    if (repeat_at_ != no_deadline) due = repeat_at_;
-  }
-  alarms_.set(alarm::renewal, due <= now ? no_deadline : due);  // The core asks for due requests after every event.
+  const auto now = out_.now();
+  const auto due = beats_.next_due(now, connected_, lease_,
+                                   {.has_grants = holds(),
+                                    .awaits_lease = !waiting_.empty() && premises_.hold(lease_.timeout()),
+                                    .warn_before = warn_before(),
+                                    .renew_before = renew_before()});
+  out_.set_alarm(alarm::renewal, due <= now ? no_deadline : due);  // The core asks for due requests after every event.
   return due;
 }
 
+void lease_keeper::send_due_requests() {
+  send_reads();
+  if (auto beat = take_request()) out_.send(std::make_shared<heartbeat_call>(*std::move(beat)));
+}
+
 std::optional<lease_keeper::heartbeat> lease_keeper::take_request() {
-  if (const auto due = plan(); due > clock_.now()) return std::nullopt;
-  outstanding_ = true;
-  again_ = false;
-  repeat_at_ = no_deadline;
+  if (const auto due = plan(); due > out_.now()) return std::nullopt;
   heartbeat beat;
-  beat.number = ++beats_;
-  if (holders_.empty() && warm_ == 0 && active_until_ == time_point::min()) {
+  beat.number = beats_.sent();
+  if (!holds() && !beats_.is_warm()) {
     beat.read = true;
     return beat;
   }
-  beat_sent_ = std::min(beat_sent_, clock_.now());  // of the first that has no answer
+  beat_sent_ = std::min(beat_sent_, out_.now());  // of the first that has no answer
   watch_server();
   add_checks(beat.checks);
   return beat;
 }
 
 void lease_keeper::heartbeat_done(std::uint64_t number, const error* problem, const transport::reply_info& info) {
-  if (number != beats_ || !outstanding_) return;  // of an earlier connection
+  if (!beats_.is_in_flight(number)) return;  // of an earlier connection
   if (info.connection == 0) {
-    // The server has answered perhaps, but nobody has heard of the heartbeat: it still owes us one.
-    outstanding_ = false;
+    // Any reply has proved nothing, so the server still counts as silent.
     checks_unanswered();
-    repeat_at_ = clock_.now() + lease_.timeout() / 40;
+    beats_.forget(out_.now() + lease_.timeout() / 40);
     plan();
     return;
   }
   if (beat_sent_ != no_deadline) stall_.answered(info.received - beat_sent_, lease_.timeout());
-  checks_answered(problem);
+  beats_.answered(info.received, checks_answered(problem));
   forget_beat();
-  last_beat_acked_ = info.received;
   plan();
   arm_loss();
 }
 
 bool lease_keeper::take_leave() {
-  const auto now = clock_.now();
+  const auto now = out_.now();
   const auto at = leave_at(now);
   if (at == no_deadline) return false;
   if (now < at) {
@@ -282,25 +288,26 @@ time_point lease_keeper::leave_at(time_point now) const noexcept {
 
 // Sets the alarm for the moment at which the server has not answered for too long. One that stands is early at worst, and
 // sets itself anew.
-void lease_keeper::watch_server() { alarms_.set_by(alarm::leave_server, leave_at(clock_.now())); }
+void lease_keeper::watch_server() { out_.set_alarm_by(alarm::leave_server, leave_at(out_.now())); }
 
 // Sets the alarm for the next warning or end of lease that a grant has to be told of.
 void lease_keeper::arm_loss() {
+  ZKRECIPES_EXPECT(waiting_.size() + warned_ <= holders_.size());
   auto at = no_deadline;
   const auto valid_until = cell_->valid_until.load();
   if (given() != 0) at = warned_ == given() ? valid_until : valid_until - warn_before();
   // A renewal only moves the time on: the alarm that stands is early, and sets itself anew.
-  at == no_deadline ? alarms_.set(alarm::lease_end, at) : alarms_.set_by(alarm::lease_end, at);
+  at == no_deadline ? out_.set_alarm(alarm::lease_end, at) : out_.set_alarm_by(alarm::lease_end, at);
 }
 
 void lease_keeper::on_loss_alarm() {
-  const auto now = clock_.now();
+  const auto now = out_.now();
   end_lapsed(now);
   for (auto& one : holders_) {
     if (one.given && !one.warned && now >= cell_->valid_until.load() - warn_before()) {
       one.warned = true;
       ++warned_;
-      loss_clock_.post([grant = one.grant] { grant->warn(); });
+      out_.post(lane::loss_thread, [grant = one.grant] { grant->warn(); });
     }
   }
   plan();

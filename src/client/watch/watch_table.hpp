@@ -16,6 +16,13 @@
 
 namespace zkr::detail {
 
+[[nodiscard]] constexpr watch_event_type public_type_of(wire::event_type type) noexcept {
+  return type == wire::event_type::created        ? watch_event_type::created
+         : type == wire::event_type::data_changed ? watch_event_type::data_changed
+         : type == wire::event_type::removed      ? watch_event_type::removed
+                                                  : watch_event_type::children_changed;
+}
+
 /// A one-shot watch that waits for its event, and where its handler runs.
 struct waiting_watch {
   watch_handler handler;
@@ -63,7 +70,7 @@ class watch_table {
   [[nodiscard]] std::vector<waiting_watch> take(wire::event_type type, std::string_view path);
   [[nodiscard]] bool watches(std::string_view path) const noexcept;
 
-  // ---- what servers do not tell: see core_polls.cpp
+  // ---- what servers do not tell: see watch_registry.cpp
 
   struct missed {
     wire::event_type type;

@@ -1,7 +1,9 @@
 zkr_add_test(
   unit_client
+  call_pipeline_test.cpp
   call_queue_test.cpp
   client_options_test.cpp
+  ephemeral_ledger_test.cpp
   lease_keeper_test.cpp
   lease_proof_test.cpp
   lease_test.cpp
@@ -10,12 +12,14 @@ zkr_add_test(
   refusal_test.cpp
   root_audit_test.cpp
   server_follower_test.cpp
+  session_course_test.cpp
   session_machine_test.cpp
   session_ticket_test.cpp
   stall_rule_test.cpp
   strand_test.cpp
   tick_probe_test.cpp
   turn_test.cpp
+  watch_registry_test.cpp
   watch_table_test.cpp
   request_rules_test.cpp
   LIBS

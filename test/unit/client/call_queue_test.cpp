@@ -1,4 +1,4 @@
-#include "client/core/call_queue.hpp"
+#include "client/calls/call_queue.hpp"
 
 #include <gtest/gtest.h>
 

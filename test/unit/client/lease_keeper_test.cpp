@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/lease/grant_state.hpp"
+#include "unit/client/recorded_effects.hpp"
 
 namespace zkr::detail {
 namespace {
@@ -17,14 +18,11 @@ class stopped_clock final : public scheduler {
   [[nodiscard]] time_point now() const noexcept override { return at; }
   timer schedule(time_point, unique_function<void()>) override { return ++last_; }
   bool cancel(timer) noexcept override { return true; }
-  void post(unique_function<void()> work) override { posted.push_back(std::move(work)); }
+  void post(unique_function<void()> work) override { out.post(lane::scheduler, std::move(work)); }
+  void run_posted() { out.run_posted(); }
 
-  void run_posted() {
-    for (auto& work : std::exchange(posted, {})) work();
-  }
-
-  time_point at{1h};
-  std::vector<unique_function<void()>> posted;
+  recorded_effects out;
+  time_point& at = out.at;
 
  private:
   timer last_ = 0;
@@ -42,8 +40,7 @@ struct keeper_in_session {
   static constexpr duration timeout = 10s;  // the handshake is good for nine seconds
 
   stopped_clock clock;
-  alarm_table alarms{clock, clock, [](alarm, time_point) { return unique_function<void()>(); }};
-  lease_keeper keeper{{}, clock, clock, alarms, [this](unique_function<void()> work) { clock.post(std::move(work)); }};
+  lease_keeper keeper{clock.out, {}};
   const time_point start = clock.at;
   std::shared_ptr<grant_state> grant;
   std::shared_ptr<told> watcher = std::make_shared<told>();

@@ -1,0 +1,257 @@
+#include "client/calls/call_pipeline.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/calls/own_call.hpp"
+#include "wire/keeper.hpp"
+#include "zkrecipes/expect.hpp"
+
+namespace zkr::detail {
+namespace {
+
+/// Whether a transport that refuses a request with this code may accept it after its next session event.
+bool is_temporary_refusal(errc code) noexcept {
+  return code == errc::invalid_state || code == errc::closing || code == errc::overloaded ||
+         code == errc::session_expired || code == errc::connection_loss;
+}
+
+/// Whether the client may send a request again if its reply is missing.
+bool repeatable(wire::opcode type) noexcept { return wire::is_read(type) || type == wire::opcode::auth; }
+
+/// Returns a request that changes nothing, and only shows what the server supports.
+wire::request support_question(const server_support::plan& plan) {
+  if (plan.role == support_role::check) return wire::exists_request{.path = "/"};
+  if (plan.role == support_role::flags) {
+    return wire::get_data_request{.path = wire::keeper_feature_flags_path, .beyond_chroot = true};
+  }
+  const auto flags = plan.type == wire::opcode::create_container ? wire::create_flags::container
+                     : plan.type == wire::opcode::create_ttl     ? wire::create_flags::persistent_ttl
+                                                                 : wire::create_flags::persistent;
+  // The parent does not exist, so a server that knows the type replies with an error.
+  return wire::create_request{.type = plan.type,
+                              .path = "/zookeeper/zkrecipes-no-such-parent/test",
+                              .data = std::string_view(""),
+                              .acl = open_acl(),
+                              .flags = static_cast<std::int32_t>(flags),
+                              .ttl_ms = 1};
+}
+
+}  // namespace
+
+void call_pipeline::submit(const call_ptr& one, const call_options& wait, bool is_closing) {
+  ZKRECIPES_EXPECT(one->at == call::stage::fresh);
+  one->at = call::stage::taken;
+  one->submitted = out_.now();
+  const auto& session = out_.current_session();
+  if (one->refused) return fail(one, *one->refused);
+  if (session.state == session_state::closed || (is_closing && !one->internal)) return fail(one, errc::closed);
+  const bool is_pinned = one->generation != 0;
+  const bool can_use_next_session = !is_pinned && options_.on_session_loss == session_loss::reopen;
+  if ((is_pinned && one->generation != session.generation) ||
+      (session.state == session_state::lost && !can_use_next_session)) {
+    return fail(one, errc::session_lost);
+  }
+  if (!one->internal && !one->blocking && in_flight_.users() + queue_.users() >= options_.max_in_flight) {
+    return fail(one, errc::overloaded);
+  }
+  if (!one->internal || wait.timeout) {
+    one->deadline = deadline_after(one->submitted, wait.timeout.value_or(options_.operation_timeout));
+    if (one->deadline <= one->submitted) return fail(one, errc::timed_out);
+    out_.set_alarm_by(alarm::deadline, one->deadline);
+  }
+  queue_.add(one);
+}
+
+void call_pipeline::add_own(call_ptr one) {
+  ZKRECIPES_EXPECT(one->internal && one->at == call::stage::fresh);
+  one->generation = out_.current_session().generation;
+  one->submitted = out_.now();
+  queue_.add(std::move(one));
+}
+
+void call_pipeline::add_own_later(call_ptr one) {
+  ZKRECIPES_EXPECT(one->is_own && one->at == call::stage::done);
+  throttled_.push_back({out_.now() + out_.current_session().timeout / 10, std::move(one)});
+  out_.set_alarm(alarm::retry, throttled_.front().retry_at);
+}
+
+void call_pipeline::on_retry_alarm() {
+  for (; !throttled_.empty() && throttled_.front().retry_at <= out_.now(); throttled_.pop_front()) {
+    const auto& one = throttled_.front().what;
+    if (one->belongs_to(out_.current_session())) queue_.add(one);
+  }
+  if (!throttled_.empty()) out_.set_alarm(alarm::retry, throttled_.front().retry_at);
+}
+
+void call_pipeline::connected(bool is_clickhouse_keeper, bool has_exact_zxid) noexcept {
+  queue_.transport_changed();
+  support_.connected(is_clickhouse_keeper, has_exact_zxid);
+}
+
+// ---- failures -------------------------------------------------------------------------------------------------------
+
+void call_pipeline::fail(const call_ptr& one, errc code, const std::string& detail) {
+  error why(code, one->name, one->path, detail);
+  if (one->sent) why.set_sent(repeatable(one->type) ? outcome::not_applied : outcome::unknown);
+  fail(one, std::move(why));
+}
+
+void call_pipeline::fail(const call_ptr& one, error why) {
+  if (one->at == call::stage::done) return;
+  if (one->at == call::stage::fresh) {
+    if (!one->refused) one->refused = std::move(why);
+    return;
+  }
+  if (one->at == call::stage::queued) queue_.ends(*one);
+  one->at = call::stage::done;
+  out_.call_failed(one, std::move(why));
+}
+
+void call_pipeline::fail_as_unsupported(const call_ptr& one) {
+  error why(errc::unsupported, one->name, one->path,
+            "the server does not support " + std::string(server_support::name_of(one->sent_as)) +
+                "; it is too old, or the feature is disabled in its configuration");
+  if (one->sent) why.set_sent(outcome::not_applied);
+  fail(one, std::move(why));
+}
+
+void call_pipeline::fail_all(errc code, const std::string& detail) {
+  auto all = in_flight_.take_all();
+  std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a->submitted < b->submitted; });
+  for (auto& one : queue_.take_if([](const call&) { return true; })) all.push_back(std::move(one));
+  for (const auto& one : all) fail(one, code, detail);
+  ZKRECIPES_EXPECT(queue_.users() == 0 && in_flight_.users() == 0 && in_flight_.load().all == 0);
+  out_.discard(std::move(all));
+}
+
+void call_pipeline::fail_pinned(errc code) {
+  auto pinned = queue_.take_if([](const call& one) { return one.generation != 0; });
+  for (const auto& one : pinned) fail(one, code);
+  out_.discard(std::move(pinned));
+}
+
+void call_pipeline::on_deadline_alarm() {
+  const auto now = out_.now();
+  auto next_deadline = no_deadline;
+  call_queue::calls overdue;
+  const auto check = [&](const call_ptr& one) {
+    if (one->at == call::stage::done) return;
+    if (one->deadline <= now) return overdue.push_back(one);
+    next_deadline = std::min(next_deadline, one->deadline);
+  };
+  in_flight_.for_each(check);
+  queue_.for_each(check);
+  for (const auto& one : overdue) fail(one, errc::timed_out);
+  out_.set_alarm_by(alarm::deadline, next_deadline);
+}
+
+// ---- sending --------------------------------------------------------------------------------------------------------
+
+call_pipeline::call_ptr call_pipeline::next(call_queue::calls& ended) {
+  auto one = out_.is_connected() ? queue_.next(in_flight_, options_.max_in_flight, ended) : nullptr;
+  if (one) one->at = call::stage::taken;
+  return one;
+}
+
+bool call_pipeline::admit(call_ptr& one) {
+  using step = server_support::plan::step;
+  if (one->only_connection != 0 && one->only_connection != out_.current_session().connection) {
+    one->at = call::stage::done;
+    return false;
+  }
+  const auto plan = one->urgent ? server_support::plan{step::send, one->type}
+                                : support_.next(one->type, in_flight_.load(), one->submitted);
+  if (plan.what == step::wait) {
+    queue_.put_back(one);
+    queue_.await_reply();
+    return false;
+  }
+  if (plan.what == step::ask_first) {
+    queue_.put_back(std::move(one));
+    one = std::make_shared<own_call>("check_support", std::string(),
+                                     [plan](const call&) { return support_question(plan); });
+    one->urgent = false;
+    one->asks_support = true;
+    one->at = call::stage::taken;
+  }
+  one->sent_as = plan.type;
+  one->role = plan.role;
+  if (plan.what == step::reject) fail_as_unsupported(one);
+  return plan.what != step::reject;
+}
+
+call_pipeline::departure call_pipeline::start_sending(const call_ptr& one) {
+  ZKRECIPES_EXPECT(one->at == call::stage::taken);
+  ZKRECIPES_EXPECT(!one->sent || one->is_own || repeatable(one->type));  // The client never sends a write twice.
+  one->at = call::stage::in_flight;
+  return {in_flight_.add(one), queue_.epoch(), std::exchange(one->sent, true)};
+}
+
+bool call_pipeline::take_back(const departure& left, errc code) {
+  const auto one = in_flight_.take(left.id);
+  if (!one || one->at == call::stage::done) return one != nullptr;
+  one->sent = left.was_sent_before;
+  if (is_temporary_refusal(code)) {
+    queue_.refused_in(left.epoch);
+    if (!one->asks_support) queue_.put_back(one);  // Such a question concerns only the connection that has just ended.
+  } else {
+    fail(one, code);
+  }
+  return true;
+}
+
+// ---- replies --------------------------------------------------------------------------------------------------------
+
+call_pipeline::call_ptr call_pipeline::take_sent(std::uint64_t id) {
+  queue_.replied();
+  auto one = in_flight_.take(id);
+  ZKRECIPES_EXPECT(!one || one->at == call::stage::in_flight || one->at == call::stage::done);
+  return one;
+}
+
+bool call_pipeline::learn_support(const call_ptr& one, const call_reply& reply) {
+  if (one->role == support_role::none) return one->at != call::stage::done;
+  bool lacks = false;
+  if (reply.is_from_server()) {
+    const auto* const read = reply.success<wire::get_data_reply>();
+    const auto data = read != nullptr ? read->data.value_or(std::string_view()) : std::string_view();
+    lacks = support_.answered(one->sent_as, one->role, reply.code, data, reply.info.received);
+  } else if (reply.code == errc::connection_loss) {
+    const bool promptly = reply.info.received - reply.info.submitted < out_.current_session().timeout / 4;
+    lacks = support_.lost(one->sent_as, one->role, promptly, reply.info.received);
+  }
+  if (lacks) {
+    out_.log(log_level::info, "the server does not support " + std::string(server_support::name_of(one->sent_as)) +
+                                  "; the client stops sending it");
+  }
+  if (one->asks_support || one->at == call::stage::done) return false;
+  if (!lacks || !reply.is_from_server()) return true;
+  // Another type may replace a write. If the server is about to close the connection, a read fails only on the next one.
+  // Otherwise a caller that closes the client at once would leave its session behind.
+  if (wire::is_transaction(one->type) || support_.expects_hang_up()) {
+    one->sent = false;
+    queue_.put_back(one);
+  } else {
+    fail_as_unsupported(one);
+  }
+  return false;
+}
+
+void call_pipeline::fail_or_retry(const call_ptr& one, const call_reply& reply) {
+  ZKRECIPES_EXPECT(reply.code != errc::ok && one->at == call::stage::in_flight);
+  const bool disconnected = lost_on_the_way(reply.code) && reply.code != errc::auth_failed;
+  if (disconnected && repeatable(one->type)) return one->urgent ? queue_.add(one) : queue_.put_back(one);
+  if (reply.code == errc::unimplemented) return fail_as_unsupported(one);
+  std::string detail;
+  if (lost_on_the_way(reply.code) && support_.may_lack(one->sent_as)) {
+    detail = "the connection was lost; if that happens every time, the request " +
+             std::string(server_support::name_of(one->sent_as)) + " is unsupported by this server";
+  }
+  error why(disconnected ? errc::connection_loss : reply.code, one->name, one->path, std::move(detail));
+  why.set_sent(reply.leaves_doubt() && !repeatable(one->type) ? outcome::unknown : outcome::not_applied);
+  one->refine(why, reply.body);
+  fail(one, std::move(why));
+}
+
+}  // namespace zkr::detail

@@ -1,0 +1,97 @@
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "client/calls/call_queue.hpp"
+#include "client/calls/effects.hpp"
+#include "client/calls/reply.hpp"
+#include "zkrecipes/client_options.hpp"
+
+namespace zkr::detail {
+
+/// The part of the core that takes each call from its submission to its one end. It decides which call is sent next, which is
+/// retried, and whether a failed write has an unknown outcome.
+///
+///   submit() -> next() -> admit() -> start_sending() -> take_sent() -> learn_support() -> success, or fail_or_retry()
+class call_pipeline {
+ public:
+  using call_ptr = std::shared_ptr<call>;
+  /// What the pipeline needs to take a call back if the transport does not accept it.
+  struct departure {
+    std::uint64_t id = 0;
+    std::uint64_t epoch = 0;
+    bool was_sent_before = false;
+  };
+
+  call_pipeline(effects& out, const client_options& options) noexcept : out_(out), options_(options) {}
+
+  /// Queues or fails a new call. While the client `is_closing`, the pipeline accepts only the library's calls.
+  void submit(const call_ptr& one, const call_options& wait, bool is_closing);
+  /// See effects::send() and effects::send_again_later().
+  void add_own(call_ptr one);
+  void add_own_later(call_ptr one);
+
+  /// Ends a call, unless it has ended already. A call that has not been submitted yet fails on its submission.
+  void fail(const call_ptr& one, errc code, const std::string& detail = {});
+  void fail(const call_ptr& one, error why);
+  void fail_all(errc code, const std::string& detail);
+  /// Ends the queued calls that are bound to the current session.
+  void fail_pinned(errc code);
+
+  /// The client has a new transport, or has lost its connection.
+  void transport_changed() noexcept { queue_.transport_changed(); }
+  void connected(bool is_clickhouse_keeper, bool has_exact_zxid) noexcept;
+  /// See call_queue::hold().
+  void hold(bool on) noexcept { queue_.hold(on); }
+  void on_deadline_alarm();
+  void on_retry_alarm();
+
+  [[nodiscard]] bool has_to_send() const noexcept {
+    return !is_pumping_ && queue_.has_to_send() && out_.is_connected();
+  }
+  /// Returns false if another thread is taking calls from the queue. Only one may, so that the calls keep their order.
+  [[nodiscard]] bool begin_pump() noexcept { return !std::exchange(is_pumping_, true); }
+  void end_pump() noexcept { is_pumping_ = false; }
+  /// Takes the next call from the queue, or returns null. The caller must send it, put it back or fail it.
+  /// @param ended Receives the calls that have ended in the queue, which the caller destroys without the core's lock.
+  [[nodiscard]] call_ptr next(call_queue::calls& ended);
+  /// Returns false if the call has ended or has gone back into the queue. If the client first has to ask what the server
+  /// supports, the call goes back and `one` becomes that question.
+  [[nodiscard]] bool admit(call_ptr& one);
+  void put_back(call_ptr one) { queue_.put_back(std::move(one)); }
+  [[nodiscard]] departure start_sending(const call_ptr& one);
+  /// The transport has not accepted the call. Returns false if the session has ended in the meantime.
+  bool take_back(const departure& left, errc code);
+
+  /// Returns the call that a reply belongs to, or null.
+  [[nodiscard]] call_ptr take_sent(std::uint64_t id);
+  /// Learns from a reply what the server supports. Returns false if the caller has nothing more to do for the call.
+  [[nodiscard]] bool learn_support(const call_ptr& one, const call_reply& reply);
+  void fail_or_retry(const call_ptr& one, const call_reply& reply);
+
+  [[nodiscard]] const call_queue& queued() const noexcept { return queue_; }
+  [[nodiscard]] const in_flight_table& in_flight() const noexcept { return in_flight_; }
+  /// From now on, the pipeline rejects recursive watches as unsupported.
+  void forbid_recursive_watches() noexcept { support_.saw_event_naming_root(); }
+
+ private:
+  struct throttled_call {
+    time_point retry_at;
+    call_ptr what;
+  };
+
+  void fail_as_unsupported(const call_ptr& one);
+
+  effects& out_;
+  const client_options& options_;
+  call_queue queue_;
+  in_flight_table in_flight_;
+  server_support support_;
+  std::deque<throttled_call> throttled_;
+  bool is_pumping_ = false;
+};
+
+}  // namespace zkr::detail

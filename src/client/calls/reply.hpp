@@ -1,0 +1,43 @@
+#pragma once
+
+#include <variant>
+
+#include "transport/transport.hpp"
+
+namespace zkr::detail {
+
+/// Whether a transport has made up the code, so that the request or its reply may have been lost at any point.
+[[nodiscard]] inline bool lost_on_the_way(errc code) noexcept {
+  return code == errc::connection_loss || code == errc::operation_timeout || code == errc::runtime_inconsistency ||
+         code == errc::session_expired || code == errc::closing || code == errc::auth_failed;
+}
+
+/// How a transport has ended a request. The references are valid only during that event.
+struct call_reply {
+  errc code;
+  const wire::reply& body;
+  const transport::reply_info& info;
+
+  [[nodiscard]] bool is_from_server() const noexcept { return info.connection != 0 && !lost_on_the_way(code); }
+  /// Whether a write may have been applied. With `request_timeout`, the server has stopped waiting for its quorum.
+  [[nodiscard]] bool leaves_doubt() const noexcept { return lost_on_the_way(code) || code == errc::request_timeout; }
+  /// Returns null if the request has failed.
+  template <typename Body>
+  [[nodiscard]] const Body* success() const noexcept {
+    return code == errc::ok ? std::get_if<Body>(&body) : nullptr;
+  }
+};
+
+/// Records which operation has failed a transaction. The server fills the other results with two fixed codes.
+inline void name_failed_operation(error& why, const wire::reply& body) {
+  const auto* reply = std::get_if<wire::multi_reply>(&body);
+  for (std::size_t i = 0; reply != nullptr && i < reply->results.size(); ++i) {
+    const auto* failed = std::get_if<wire::error_result>(&reply->results[i]);
+    if (failed != nullptr && failed->code != errc::ok && failed->code != errc::runtime_inconsistency) {
+      why.set_failed_operation(i);
+      return;
+    }
+  }
+}
+
+}  // namespace zkr::detail

@@ -1,0 +1,73 @@
+#include "client/core/chroot_maker.hpp"
+
+#include <algorithm>
+
+#include "client/core/client_core.hpp"
+
+namespace zkr::detail {
+namespace {
+
+/// Its pending requests keep it alive.
+class chroot_maker : public std::enable_shared_from_this<chroot_maker> {
+ public:
+  chroot_maker(std::shared_ptr<client_core> core, std::string chroot, handler<void> done)
+      : core_(std::move(core)), chroot_(std::move(chroot)), done_(std::move(done)) {}
+
+  void begin() {
+    if (auto started = core_->start(); !started) return end(started);
+    gives_up_at_ = deadline_after(core_->runtime().clock().now(), core_->options().operation_timeout);
+    create_all();
+  }
+
+ private:
+  void create_all() {
+    outcome_ = {};
+    operations steps(core_, core_->inner_executor(), 0);
+    // The first reply may arrive before the next request is sent.
+    waited_for_ = static_cast<std::size_t>(std::count(chroot_.begin(), chroot_.end(), '/'));
+    for (std::size_t to = 0; to != std::string::npos;) {
+      to = chroot_.find('/', to + 1);
+      steps.async_create(chroot_.substr(0, to), {}, {},
+                         [self = shared_from_this()](const result<created>& made) { self->on_made(made); },
+                         {.timeout = core_->options().operation_timeout});
+    }
+  }
+  void on_made(const result<created>& made) {
+    // A client may lack the permission to create an ancestor that exists, so a later success cancels an earlier error.
+    if (made || made.error().code() == errc::node_exists) {
+      outcome_ = {};
+    } else if (outcome_) {
+      outcome_ = made.error();
+    }
+    if (--waited_for_ != 0) return;
+    auto& clock = core_->runtime().clock();
+    if (outcome_ || outcome_.error().code() != errc::throttled || clock.now() >= gives_up_at_) return end(outcome_);
+    clock.schedule(clock.now() + pause_after_throttled_start, [self = shared_from_this()] { self->create_all(); });
+  }
+  void end(const result<void>& outcome) {
+    (void)core_->begin_close();
+    std::exchange(done_, nullptr)(outcome);
+  }
+
+  const std::shared_ptr<client_core> core_;
+  const std::string chroot_;
+  handler<void> done_;
+  std::size_t waited_for_ = 0;
+  time_point gives_up_at_;
+  result<void> outcome_;
+};
+
+}  // namespace
+
+void make_chroot(client_options options, const transport::factory& make_transport, std::string chroot,
+                 handler<void> done) {
+  options.observer = nullptr;
+  options.chroot = missing_chroot::fail;
+  options.start = start_mode::background;
+  options.resume.reset();  // The second client would otherwise close that session.
+  auto second = client_core::create(std::move(options), make_transport);
+  if (!second) return done(std::move(second).error());
+  std::make_shared<chroot_maker>(*std::move(second), std::move(chroot), std::move(done))->begin();
+}
+
+}  // namespace zkr::detail

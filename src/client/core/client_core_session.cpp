@@ -1,0 +1,402 @@
+#include <system_error>
+#include <utility>
+
+#include "client/core/access.hpp"
+#include "client/core/chroot_maker.hpp"
+#include "client/core/server_follower.hpp"
+#include "client/core/session_link.hpp"
+#include "client/crash/companion.hpp"
+#include "client/crash/session_record.hpp"
+#include "client/dispatch/call_context.hpp"
+#include "client/dispatch/runtime_here.hpp"
+#include "transport/resolver.hpp"
+
+namespace zkr::detail {
+namespace {
+
+watch_registry::handler_timer timer_for_observer(const client_options& options) {
+  return [&options](watch_handler handler, time_point noticed) -> watch_handler {
+    return [to = options.observer, threads = options.runtime, noticed,
+            handler = std::move(handler)](const watch_event& event) mutable {
+      to->on_watch(threads->clock().now() - noticed);
+      handler(event);
+    };
+  };
+}
+
+}  // namespace
+
+result<std::shared_ptr<client_core>> client_core::create(client_options options, transport::factory make_transport) {
+  if (auto valid = options.validate(); !valid) return valid.error();
+  try {
+    options.runtime = runtime_here(std::move(options.runtime));
+    auto made = std::make_shared<client_core>(std::move(options), std::move(make_transport));
+    if (made->options().follow_servers) follow_servers(made);
+    return made;
+  } catch (const std::system_error& problem) {
+    return error(errc::io_error, "connect", {}, std::string("cannot start the client's threads: ") + problem.what());
+  }
+}
+
+client_core::client_core(client_options options, transport::factory make_transport)
+    : options_(std::move(options)),
+      make_transport_(std::move(make_transport)),
+      dispatcher_(options_),
+      alarms_(runtime().clock(), runtime().loss_clock(),
+              [this](alarm which, time_point at) {
+                return [weak = weak_from_this(), which, at] {
+                  if (const auto self = weak.lock()) self->on_alarm(which, at);
+                };
+              }),
+      watches_(*this, *inner_strand(), chroot().size(),
+               dispatcher_.is_observed() ? timer_for_observer(options_) : nullptr),
+      keeper_(*this, {.tick_time = options_.tick_time,
+                      .follower_timeout = options_.follower_timeout,
+                      .margin = options_.lease_margin,
+                      .warn_before = options_.warn_before}) {
+  if (options_.resume) course_.resume_first({options_.resume->id(), client_access::secret(*options_.resume)});
+}
+
+// ---- transports -----------------------------------------------------------------------------------------------------
+
+result<void> client_core::start(crash_guard guard) {
+  guard_ = std::move(guard);
+  if (guard_.companion) guard_.companion->set_servers(read(&session_course::servers));
+  if (const auto predecessor = guard_.record ? guard_.record->predecessor() : std::nullopt) {
+    const section held(*this);
+    if (course_.close_first({predecessor->id(), client_access::secret(*predecessor)})) return {};
+  }
+  return open_transport();
+}
+
+result<void> client_core::open_transport() {
+  core_lock lock(mutex_);
+  const auto planned = course_.plan_transport();
+  lock.unlock();
+  const auto link = std::make_shared<session_link>(shared_from_this(), make_transport_, planned, runtime().clock());
+  {
+    const section held(*this);
+    if (course_.is_closed()) return error(errc::closed, "connect");
+    if (course_.servers() != planned.hosts) {  // Another thread has called set_servers() in the meantime.
+      alarms_.set(alarm::reopen, now());
+      return {};
+    }
+    ZKRECIPES_EXPECT(!link_);
+    link_ = link;
+    calls_.transport_changed();
+    course_.on_transport_made(planned, link->wire().what_it_can());
+  }
+  auto opened = link->wire().open();
+  if (!opened) {
+    const section held(*this);
+    if (link_ == link) course_.end(opened.error().code());
+  }
+  return opened;
+}
+
+void client_core::close_transport(credentials first, task then) {
+  if (!link_) return;
+  afterwards([this, link = std::move(link_), first = std::move(first), then = std::move(then)](zkr::observer&) mutable {
+    link->send_credentials(first);
+    link->close([this, then = std::move(then)]() mutable {  // The link keeps the core alive.
+      if (!then) return;
+      const section held(*this);
+      then();
+    });
+  });
+}
+
+void client_core::check_chroot(credentials first) {
+  afterwards([link = link_, first = std::move(first)](zkr::observer&) {
+    link->send_credentials(first);
+    (void)link->wire().submit(0, wire::exists_request{.path = "/"}, transport::watch_mode::none);
+  });
+}
+
+void client_core::create_chroot() {
+  auto without_chroot = options_;
+  without_chroot.hosts = course_.servers();
+  without_chroot.auth = course_.auth();
+  auto done = [weak = weak_from_this(), of = std::weak_ptr(link_)](const result<void>& outcome) {
+    const auto self = weak.lock();
+    const auto link = of.lock();
+    if (!self) return;
+    if (!outcome) self->observer().on_background_error(outcome.error());
+    const section held(*self);
+    if (link == self->link_ && self->course_.awaits_chroot()) self->course_.on_chroot_created(outcome);
+  };
+  runtime().reaper().execute([self = shared_from_this(), how = std::move(without_chroot), done] {
+    if (self->read(&session_course::awaits_chroot)) make_chroot(how, self->make_transport_, self->chroot(), done);
+  });
+}
+
+void client_core::on_session_event(const session_link& from, const transport::session_event& event) {
+  if (event.what == transport::session_event::kind::connected) record_session(from, event);
+  const section held(*this);
+  if (&from == link_.get()) course_.on_event(event);
+}
+
+// Runs before the client uses the connection, so that no znode can belong to a session that has not been recorded. See
+// docs/design/companion.md.
+void client_core::record_session(const session_link& from, const transport::session_event& connected) {
+  if (!guard_.companion && !guard_.record) return;
+  // A probe replaces the earlier session in the record. Otherwise a process that restarts again and again could keep that
+  // session alive.
+  if (const std::scoped_lock lock(mutex_); &from != link_.get() || course_.names_earlier_session()) return;
+  if (guard_.companion && !guard_.companion->set_session(connected)) {
+    observer().on_log(
+        log_level::warning,
+        "close_on_crash: the companion process does not respond; after a crash, the session ends with its timeout");
+  }
+  if (guard_.record && !guard_.record->write(connected.session_id, connected.password)) {
+    observer().on_log(log_level::warning,
+                      "session_file: " + options_.session_file +
+                          ": cannot be written; after a crash, the next client cannot close this session");
+  }
+}
+
+void client_core::on_trouble(const session_link& from, std::string_view what) {
+  const std::scoped_lock lock(mutex_);
+  if (&from == link_.get()) course_.on_attempt_failed(what);
+}
+
+void client_core::on_open_failed(const session_link& from, const error& why) {
+  if (const section held(*this); &from != link_.get() || !course_.on_open_failed(why)) return;
+  (void)begin_close();
+}
+
+// ---- changes of the session, for the other parts --------------------------------------------------------------------
+
+void client_core::session_connected(const transport::session_event& event, bool is_first) {
+  const auto& can = course_.capabilities();
+  calls_.connected(event.clickhouse_keeper, can.exact_zxid);
+  event.resumed ? keeper_.reattached(event) : keeper_.session_began(event);
+  // ClickHouse Keeper cannot resume a session, so leaving a slow server would lose all grants at once.
+  keeper_.can_leave_server(can.can_leave_server && !event.clickhouse_keeper);
+  if (!event.resumed) return;
+  if (is_first) ephemerals_.session_inherited();
+  if (!can.rearms_watches) watches_.set_again(course_.last_zxid());
+  ephemerals_.search_for_strays();
+}
+
+void client_core::session_suspended() {
+  calls_.transport_changed();
+  keeper_.disconnected();
+  watches_.disconnected();
+  ephemerals_.disconnected();
+}
+
+void client_core::session_ended(const error& why, bool calls_go_on) {
+  const bool is_closed = course_.is_closed();
+  keeper_.session_over(error(is_closed ? errc::closed : errc::session_lost, "lease"));
+  ephemerals_.session_over();
+  if (calls_go_on) return calls_.fail_pinned(why.code());
+  watches_.disconnected();  // Otherwise a failed addWatch could queue a removal for the session that has ended.
+  calls_.fail_all(why.code(), why.detail());
+  watches_.end_all(is_closed ? watch_event_type::closed : watch_event_type::session_lost);
+}
+
+void client_core::announce_session() {
+  afterwards([info = course_.info()](zkr::observer& to) { to.on_session(info); });
+  listeners_.announce(course_.info());
+}
+
+// ---- the session, for the handles -----------------------------------------------------------------------------------
+
+session_info client_core::session() const {
+  const std::scoped_lock lock(mutex_);
+  auto info = course_.info();
+  if (shutdown_.delayed()) info.state = session_state::closed;
+  return info;
+}
+
+void client_core::adopt_session() noexcept {
+  const std::scoped_lock lock(mutex_);
+  course_.adopt();
+}
+
+result<void> client_core::set_servers(const std::string& hosts) {
+  const auto refused = [](const error& why) { return error(why.code(), "set_servers", {}, why.detail()); };
+  if (no_blocking::here()) return error(errc::would_deadlock, "set_servers");
+  if (hosts.find('/') != std::string::npos) {
+    return error(errc::invalid_argument, "set_servers", {},
+                 "hosts: must not include a chroot, because a client's chroot cannot be changed");
+  }
+  if (auto valid = transport::parse_hosts(hosts); !valid) return refused(valid.error());
+  const std::scoped_lock one_at_a_time(changing_servers_);
+  for (;;) {
+    std::shared_ptr<session_link> link;
+    core_lock lock(mutex_);
+    if (course_.is_closed()) return error(errc::closed, "set_servers");
+    link = link_;
+    lock.unlock();
+    const auto changed = link ? link->wire().set_servers(hosts) : result<void>();
+    if (!changed && changed.error().code() != errc::closed) return refused(changed.error());
+    lock.lock();
+    if (link_ != link) continue;  // The client has opened another transport with the old list.
+    course_.set_servers(hosts);
+    if (guard_.companion) guard_.companion->set_servers(hosts);
+    return {};
+  }
+}
+
+void client_core::add_auth(const auth_entry& entry) {
+  const std::scoped_lock lock(mutex_);
+  course_.add_auth(entry);
+  if (guard_.companion) guard_.companion->set_auth(course_.auth());
+}
+
+void client_core::remove_auth(const auth_entry& entry) {
+  const std::scoped_lock lock(mutex_);
+  course_.remove_auth(entry);
+  if (guard_.companion) guard_.companion->set_auth(course_.auth());
+}
+
+void client_core::listen(const std::shared_ptr<session_listener>& listener, std::shared_ptr<void> owner) {
+  const section held(*this);
+  listeners_.add(listener, std::move(owner));
+}
+
+void client_core::stop_listening(const session_listener* listener) {
+  const std::scoped_lock lock(mutex_);
+  listeners_.remove(listener);
+}
+
+std::shared_ptr<void> client_core::let_go(const void* owner) {
+  const std::scoped_lock lock(mutex_);
+  return listeners_.release(owner);
+}
+
+// ---- closing --------------------------------------------------------------------------------------------------------
+
+/// Closes the core once: when it is told to, or when a simulation drops the timer that owns it.
+class client_core::delayed_close {
+ public:
+  delayed_close(std::shared_ptr<client_core> core, std::shared_ptr<gate> ended, unique_function<void()> then)
+      : core_(std::move(core)), ended_(std::move(ended)), then_(std::move(then)) {}
+  delayed_close(const delayed_close&) = delete;
+  delayed_close& operator=(const delayed_close&) = delete;
+  ~delayed_close() {
+    if (has_run_) return;
+    core_->options_.observer = std::make_shared<no_observer>();  // What the application's observer uses may be gone.
+    then_ = [] {};
+    run();
+  }
+
+  void run() noexcept {
+    if (has_run_.exchange(true)) return;
+    const auto finish = [ended = ended_, then = std::make_shared<unique_function<void()>>(std::move(then_))] {
+      ended->open();
+      (*then)();
+    };
+    if (!core_->begin_close(finish)) finish();
+  }
+
+ private:
+  struct no_observer final : zkr::observer {};
+
+  const std::shared_ptr<client_core> core_;
+  const std::shared_ptr<gate> ended_;
+  unique_function<void()> then_;
+  std::atomic<bool> has_run_ = false;
+};
+
+std::shared_ptr<void> client_core::keep_open(task hurry) {
+  const std::scoped_lock lock(mutex_);
+  return accept_work(std::move(hurry));
+}
+
+std::shared_ptr<void> client_core::accept_work(task hurry) {
+  const auto finish = [weak = weak_from_this(), ticket = shutdown_.add_work(std::move(hurry))](std::nullptr_t) {
+    const auto self = weak.lock();
+    if (!self || self->forked()) return;
+    core_lock lock(self->mutex_);
+    auto finished = self->shutdown_.finish_work(ticket);
+    lock.unlock();
+    finished.then();
+  };
+  return {nullptr, finish};
+}
+
+bool client_core::has_fallen_silent() {
+  core_lock lock(mutex_);
+  if (!shutdown_.expect_reply_by(deadline_after(now(), dispatcher_.shutdown_wait()))) return shutdown_.is_silent(now());
+  lock.unlock();
+  send_shutdown_barrier();
+  return false;
+}
+
+// Unlike a read, a write barrier also shows whether the servers still commit writes.
+void client_core::send_shutdown_barrier() {
+  transaction barrier;
+  barrier.check("/");
+  auto answered = [weak = weak_from_this()](const result<std::vector<transaction_result>>& how) {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (!how && how.error().code() == errc::connection_loss) return self->send_shutdown_barrier();
+    const std::scoped_lock lock(self->mutex_);
+    self->shutdown_.on_reply();
+  };
+  operations(shared_from_this(), inner_executor(), 0).async_commit(std::move(barrier), std::move(answered));
+}
+
+void client_core::close() noexcept {
+  auto ended = begin_orderly_close();
+  watched_.close();
+  if (!runtime().may_block()) return;
+  if (const std::scoped_lock lock(mutex_); !ended)
+    ended = shutdown_.delayed();  // An async_close() may have come first.
+  if (ended && !ended->wait_for(options_.close_timeout)) (void)begin_close();
+}
+
+std::shared_ptr<gate> client_core::begin_orderly_close(task then) noexcept {
+  core_lock lock(mutex_);
+  if (shutdown_.delayed()) return nullptr;
+  if (!course_.has_session() || !shutdown_.try_delay(now())) {
+    lock.unlock();
+    return begin_close(std::move(then));
+  }
+  auto ended = shutdown_.delayed();
+  const auto delayed = std::make_shared<delayed_close>(shared_from_this(), ended, std::move(then));
+  auto& clock = runtime().clock();
+  // The other half of the time is for the request that closes the session.
+  const auto timer = clock.schedule(deadline_after(now(), options_.close_timeout / 2), [delayed] { delayed->run(); });
+  auto hurries = shutdown_.await_work([&clock, timer, weak = std::weak_ptr(delayed)] {
+    clock.post([&clock, timer, one = weak.lock()] {
+      if (!one) return;
+      one->run();
+      clock.cancel(timer);
+    });
+  });
+  const auto hurrying = accept_work({});  // A hurry may finish its work before it accepts more.
+  lock.unlock();
+  for (auto& entry : hurries) entry.second();
+  return ended;
+}
+
+std::shared_ptr<gate> client_core::begin_close(task then) noexcept {
+  std::shared_ptr<session_link> link;
+  bool was_connected = false;
+  {
+    const section held(*this);
+    if (course_.is_closed()) return nullptr;
+    was_connected = is_connected();
+    link = std::move(link_);
+    course_.close();
+    alarms_.cancel_all();
+  }
+  if (guard_.record) guard_.record->release(was_connected);  // All grants have ended by now.
+  if (!link) {
+    if (guard_.companion) guard_.companion->dismiss();
+    return nullptr;
+  }
+  auto ended = std::make_shared<gate>();
+  link->close([ended, companion = guard_.companion, then = std::move(then)]() mutable {
+    if (companion) companion->dismiss();  // Until now, the process could have died before it had sent its request.
+    ended->open();
+    then();
+  });
+  return ended;
+}
+
+}  // namespace zkr::detail

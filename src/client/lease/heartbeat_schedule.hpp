@@ -1,0 +1,91 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "client/lease/lease.hpp"
+#include "zkrecipes/expect.hpp"
+
+namespace zkr::detail {
+
+/// Decides when the lease keeper sends its next heartbeat. At most one heartbeat is in flight.
+class heartbeat_schedule {
+ public:
+  /// What the session's grants need from the lease.
+  struct demand {
+    bool has_grants = false;    ///< The client holds or awaits a grant.
+    bool awaits_lease = false;  ///< A grant waits only for a longer lease.
+    duration warn_before{};     ///< Holders are warned when this much of the lease is left.
+    duration renew_before{};    ///< A renewal that begins with this much left finishes before the warning.
+  };
+
+  /// A contender has come near the front of its queue (+1), or has left it (-1).
+  void keep_warm(int change) noexcept {
+    warm_ += change;
+    ZKRECIPES_EXPECT(warm_ >= 0);
+  }
+  /// A recipe object that may acquire a grant was created (+1) or destroyed (-1).
+  void keep_reading(int change) noexcept {
+    reading_ += change;
+    ZKRECIPES_EXPECT(reading_ >= 0);
+  }
+  /// Renewals go on for a while after the last grant, because another one often follows.
+  void keep_warm_until(time_point until) noexcept { warm_until_ = until; }
+  /// Whether the client renews the lease even without a grant. Otherwise a heartbeat is only a read.
+  [[nodiscard]] bool is_warm() const noexcept { return warm_ > 0 || warm_until_ != time_point::min(); }
+  [[nodiscard]] bool is_idle() const noexcept { return !is_warm() && reading_ == 0; }
+
+  void session_began(time_point at) noexcept { beat_acked_ = request_acked_ = at; }
+  /// The first transaction on a new connection renews the lease, so it is due at once.
+  void reattached() noexcept { beat_acked_ = time_point::min(); }
+  void request_acked(time_point at) noexcept { request_acked_ = std::max(request_acked_, at); }
+
+  /// Returns the number of the heartbeat.
+  [[nodiscard]] std::uint64_t sent() noexcept {
+    ZKRECIPES_EXPECT(!in_flight_);
+    in_flight_ = true;
+    has_checks_left_ = false;
+    retry_at_ = no_deadline;
+    return ++last_number_;
+  }
+  [[nodiscard]] bool is_in_flight(std::uint64_t number) const noexcept { return in_flight_ && number == last_number_; }
+  /// @param has_checks_left Whether the round of checks is incomplete, so that the next heartbeat is due at once.
+  void answered(time_point at, bool has_checks_left) noexcept {
+    beat_acked_ = at;
+    has_checks_left_ = has_checks_left;
+  }
+  /// The schedule stops waiting for the heartbeat in flight.
+  void forget(time_point retry_at = no_deadline) noexcept {
+    in_flight_ = false;
+    retry_at_ = retry_at;
+  }
+
+  [[nodiscard]] time_point next_due(time_point now, bool connected, const lease& of, const demand& wanted) noexcept {
+    if (now >= warm_until_) warm_until_ = time_point::min();
+    if (!connected || in_flight_) return no_deadline;
+    if (retry_at_ != no_deadline) return retry_at_;
+    if (!wanted.has_grants && !is_warm()) return reading_ > 0 ? request_acked_ + of.timeout() / 4 : no_deadline;
+    if (has_checks_left_ || beat_acked_ == time_point::min()) return now;
+    // A transaction would give the waiting grant its lease, or bring that nearer.
+    if (wanted.awaits_lease && of.link_ready(now, std::max(now, of.valid_until()))) return now;
+    // A second transaction needs no distance from the first, and extends the lease by S. A move to another server takes that long.
+    if (wanted.has_grants && of.transaction_extends(now, of.timeout() / 5)) return now;
+    const auto regular = beat_acked_ + of.spacing();
+    if (of.valid_until() - wanted.warn_before < regular && of.transaction_extends(now)) return now;
+    const bool runs_low = wanted.has_grants && of.valid_until() - wanted.renew_before < regular;
+    return runs_low ? std::min(regular, of.renewable_at(now)) : regular;
+  }
+
+ private:
+  int warm_ = 0;
+  int reading_ = 0;
+  time_point warm_until_ = time_point::min();
+  std::uint64_t last_number_ = 0;
+  bool in_flight_ = false;
+  bool has_checks_left_ = false;
+  time_point beat_acked_ = time_point::min();
+  time_point request_acked_ = time_point::min();
+  time_point retry_at_ = no_deadline;
+};
+
+}  // namespace zkr::detail

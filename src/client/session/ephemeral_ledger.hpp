@@ -1,0 +1,67 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "client/calls/own_call.hpp"
+#include "client/calls/reply.hpp"
+#include "client/session/stray_search.hpp"
+#include "zkrecipes/client_options.hpp"
+
+namespace zkr::detail {
+
+/// The part of the core that follows which ephemeral znodes the session owns, from the requests and replies that pass.
+///
+/// It keeps their paths within `max_ephemeral_bytes`. Apache ZooKeeper 3.6 and later log the end of a session as one transaction
+/// with all of these paths, and cannot read that transaction if it is too large (ZOOKEEPER-4306). After a reconnect, the ledger
+/// also runs the stray_search. The only internal calls that create znodes are those of recipes.
+class ephemeral_ledger {
+ public:
+  enum class admission : std::uint8_t { send, wait };
+
+  ephemeral_ledger(effects& out, const client_options& options, std::size_t chroot_bytes);
+
+  /// Reserves room for the znodes that a call creates. The call may have to wait for a recount, or fail with `too_large`.
+  [[nodiscard]] result<admission> admit(call& one);
+  /// Frees the room that admit() has reserved, and returns its size.
+  std::size_t release(call& one) noexcept;
+  /// @param last_zxid The highest zxid of the replies before this one.
+  void on_reply(call& one, const call_reply& reply, std::int64_t last_zxid);
+  /// The servers have committed a transaction of this connection, so they can no longer apply an earlier create.
+  void on_commit() noexcept { creates_in_doubt_ = false; }
+  /// While this is true, the core sends only urgent calls. All others wait, because the server applies requests in order.
+  [[nodiscard]] bool holds_queue() const noexcept { return budget_.recounting() || strays_.needs_silence(); }
+
+  /// The session comes from another process, and may already own znodes.
+  void session_inherited() noexcept { budget_.session_resumed(); }
+  /// The core calls this after a reconnect, and for alarm::stray_search.
+  void search_for_strays();
+  void disconnected();
+  void session_over();
+
+  /// See recipe_znodes::mark().
+  void mark(std::string& uuid) { recipe_znodes_.mark(uuid); }
+
+ private:
+  using answer_receiver = unique_function<void(const ephemeral_question&, const ephemeral_answer&)>;
+
+  void count_create(const call& by, const wire::create_request& create, const wire::create_reply* made,
+                    std::int64_t last_zxid);
+  void count_deletion(const call& by, std::string_view path, errc code);
+  void count_read(const call& one, const call_reply& reply);
+  void learn_name(std::string_view path);
+
+  [[nodiscard]] std::shared_ptr<own_call> make_question(const ephemeral_question& asked, answer_receiver then);
+  void continue_recount();
+  void continue_stray_search();
+  void on_stray_answer(const ephemeral_question& asked, const ephemeral_answer& found);
+
+  effects& out_;
+  const std::size_t limit_;
+  ephemeral_budget budget_;
+  recipe_znodes recipe_znodes_;
+  stray_search strays_{budget_, recipe_znodes_};
+  bool creates_in_doubt_ = false;  ///< The server may still apply an ephemeral create whose reply was lost.
+};
+
+}  // namespace zkr::detail

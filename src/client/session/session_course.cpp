@@ -1,0 +1,248 @@
+#include "client/session/session_course.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/calls/own_call.hpp"
+#include "zkrecipes/expect.hpp"
+
+namespace zkr::detail {
+namespace {
+
+using session_event_kind = transport::session_event::kind;
+
+std::string chroot_in(const std::string& hosts) {
+  const auto slash = hosts.find('/');
+  return slash == std::string::npos || slash + 1 == hosts.size() ? std::string() : hosts.substr(slash);
+}
+
+}  // namespace
+
+session_course::session_course(session_effects& out, const client_options& options)
+    : out_(out),
+      options_(options),
+      chroot_(chroot_in(options.hosts)),
+      servers_(options.hosts.substr(0, options.hosts.find('/'))),
+      auth_(options.auth),
+      machine_({.loss_timeout = options.loss_timeout}) {}
+
+// ---- transports -----------------------------------------------------------------------------------------------------
+
+transport::transport_options session_course::plan_transport() {
+  using std::chrono::milliseconds;
+  transport::transport_options how;
+  how.hosts = servers_;
+  how.chroot = chroot_;
+  how.session_timeout = options_.session_timeout;
+  how.handshake_timeout = options_.handshake_timeout.value_or(
+      std::clamp<duration>(options_.session_timeout / 3, milliseconds(200), milliseconds(3300)));
+  how.largest_frame_bytes = options_.max_request_bytes;
+  how.close_timeout = options_.close_timeout;
+  how.tls = options_.tls;
+  auto& earlier = machine_.earlier();
+  if (earlier) earlier->begin_transport(out_.now());
+  if (!earlier || !earlier->anonymous()) {
+    how.login = options_.login;
+    how.kerberos = options_.kerberos;
+  }
+  if (names_earlier_session()) {
+    how.session_id = earlier->identity().id;
+    how.password = earlier->identity().password;
+  }
+  return how;
+}
+
+void session_course::on_transport_made(const transport::transport_options& planned,
+                                       const transport::capabilities& its_capabilities) {
+  ZKRECIPES_EXPECT(!has_session() && !is_closed() && !awaits_chroot());
+  capabilities_ = its_capabilities;
+  capabilities_.largest_frame_bytes = std::min(capabilities_.largest_frame_bytes, options_.max_request_bytes);
+  const auto& earlier = machine_.earlier();
+  const bool closes_earlier = earlier && !earlier->is_to_resume();
+  if (earlier && planned.session_id != 0) {
+    // A transport keeps trying until a server answers, so the course has to stop the attempt.
+    out_.set_alarm(alarm::attempt, earlier->period_ends());
+    if (closes_earlier) out_.log(log_level::info, "closing the abandoned session in case the servers still have it");
+  }
+  const bool session_follows = !closes_earlier || reopens() || info().generation == 0;
+  if (session_follows && machine_.begin()) announce(errc::ok);
+}
+
+bool session_course::on_open_failed(const error& why) {
+  if (options_.start == start_mode::wait && info().generation == 1 && info().state == session_state::connecting) {
+    problems_.fatal = why;
+    return true;
+  }
+  end(why.code());
+  out_.log(log_level::error, why.message());
+  return false;
+}
+
+void session_course::close_transport(session_effects::credentials first, effects::task then) {
+  out_.close_transport(std::move(first), std::move(then));
+  out_.set_alarm(alarm::attempt, no_deadline);
+  out_.set_alarm(alarm::chroot_check, no_deadline);
+  unused_session_.reset();
+}
+
+// Even a client that stays closed needs a transport to close an earlier session, and one for its first session after that.
+void session_course::reopen_after(duration pause) {
+  if (reopens() || machine_.earlier() || info().state == session_state::connecting) {
+    out_.set_alarm(alarm::reopen, out_.now() + pause);
+  }
+}
+
+// ---- an earlier session ---------------------------------------------------------------------------------------------
+
+void session_course::resume_first(const session_identity& saved) {
+  machine_.earlier().emplace(saved, earlier_session::aim::resume).allow_attempts(out_.now(), options_.session_timeout);
+}
+
+bool session_course::close_first(const session_identity& recorded) {
+  ZKRECIPES_EXPECT(info().generation == 0);
+  machine_.earlier().emplace(recorded, earlier_session::aim::close);
+  if (options_.close_on_crash_delay <= duration::zero()) return false;
+  if (machine_.begin()) announce(errc::ok);
+  reopen_after(
+      options_.close_on_crash_delay);  // The time of the process's death is unknown, so the whole delay applies.
+  return true;
+}
+
+// Returns false if the event concerns the session that the client is going to use.
+bool session_course::take_earlier_session_event(const transport::session_event& event) {
+  auto& earlier = machine_.earlier();
+  const bool connected = event.what == session_event_kind::connected;
+  if (connected && earlier->probing()) {
+    earlier->allow_attempts(event.at, event.session_timeout);
+  } else if (earlier->is_to_resume()) {
+    earlier.reset();
+    return false;
+  } else if (connected) {
+    end_attempt(earlier->anonymous() ? session_effects::credentials() : auth_);
+    earlier->close_requested();
+    return true;
+  } else {
+    earlier.reset();  // The session is gone, or the servers do not let this client close it.
+  }
+  close_transport();
+  reopen_after({});
+  return true;
+}
+
+void session_course::on_attempt_alarm() {
+  if (machine_.earlier()) end_attempt({});
+}
+
+void session_course::end_attempt(session_effects::credentials first) {
+  close_transport(std::move(first), [this] {
+    if (is_closed()) return;
+    if (auto& earlier = machine_.earlier(); earlier && earlier->exhausted(out_.now())) {
+      if (earlier->is_to_resume()) return end(errc::session_lost);
+      earlier.reset();
+    }
+    reopen_after({});
+  });
+}
+
+// ---- the current session --------------------------------------------------------------------------------------------
+
+void session_course::on_event(const transport::session_event& event) {
+  ZKRECIPES_EXPECT(!is_closed());
+  if (machine_.earlier() && take_earlier_session_event(event)) return;
+  switch (event.what) {
+    case session_event_kind::connected:
+      // Every new session checks the chroot, because the servers may have lost their data together with the last session.
+      if (options_.chroot != missing_chroot::create || chroot_.empty() || info().state != session_state::connecting) {
+        return use_connection(event);
+      }
+      unused_session_ = event;
+      return out_.check_chroot(auth_);
+    case session_event_kind::disconnected:
+      if (awaits_chroot()) return end(errc::connection_loss);
+      machine_.disconnected(event.at);
+      out_.session_suspended();
+      out_.set_alarm(alarm::session_loss, machine_.lost_at());
+      return announce(errc::connection_loss);
+    case session_event_kind::expired: return end(errc::session_lost);
+    case session_event_kind::auth_failed: return end(errc::auth_failed, event.reason);
+  }
+}
+
+void session_course::on_chroot_checked(errc code) {
+  ZKRECIPES_EXPECT(awaits_chroot());
+  if (code == errc::connection_loss || code == errc::closing) return;  // The transport also reports an event.
+  if (code == errc::throttled) return out_.set_alarm(alarm::chroot_check, out_.now() + pause_after_throttled_start);
+  code == errc::no_node ? out_.create_chroot() : use_connection(*std::exchange(unused_session_, std::nullopt));
+}
+
+void session_course::on_chroot_created(const result<void>& outcome) {
+  ZKRECIPES_EXPECT(awaits_chroot());
+  if (!outcome) problems_.chroot = outcome.error();
+  use_connection(*std::exchange(unused_session_, std::nullopt));
+}
+
+void session_course::use_connection(transport::session_event event) {
+  problems_.last_attempt.clear();
+  const bool is_first = info().id == 0;
+  // The transport resumes a new session before its first use if the connection was lost during authentication.
+  if (is_first && !uses_ticket()) event.resumed = false;
+  machine_.connected(event);
+  // Credentials go before the watches, because ZooKeeper 3.9.6 drops missed events that the client may not read.
+  if (is_first || !capabilities_.resends_auth) send_credentials();
+  out_.session_connected(event, is_first);
+  out_.set_alarm(alarm::session_loss, no_deadline);
+  announce(errc::ok);
+}
+
+void session_course::send_credentials() {
+  for (const auto& entry : auth_) {
+    auto request = [entry](const call&) -> wire::request {
+      return wire::auth_request{.scheme = entry.scheme, .credentials = entry.credentials};
+    };
+    out_.send(std::make_shared<own_call>("add_auth", std::string(), std::move(request),
+                                         [this](own_call& one) { one.retry_or_report(out_); }));
+  }
+}
+
+void session_course::remove_auth(const auth_entry& entry) {
+  std::erase_if(
+      auth_, [&](const auth_entry& one) { return one.scheme == entry.scheme && one.credentials == entry.credentials; });
+}
+
+void session_course::on_reply(const transport::reply_info& reply) noexcept {
+  machine_.reply_seen(reply.received);
+  last_zxid_ = std::max(last_zxid_, reply.zxid);
+}
+
+void session_course::end(errc cause, const std::string& detail) {
+  if (info().state == session_state::lost || is_closed()) return;
+  close_transport();
+  // No call moves from one session to the next. If the session has never begun, however, the calls can wait for the next attempt.
+  const bool calls_go_on = info().id == 0 && cause != errc::auth_failed && reopens() && !uses_ticket();
+  machine_.over(cause, out_.now());
+  out_.set_alarm(alarm::session_loss, no_deadline);
+  last_zxid_ = 0;
+  out_.session_ended(error(cause == errc::auth_failed ? cause : errc::session_lost, {}, {}, detail), calls_go_on);
+  announce(cause);
+  reopen_after(machine_.reopen_delay());
+}
+
+void session_course::close() {
+  ZKRECIPES_EXPECT(!is_closed());
+  machine_.closed();
+  unused_session_.reset();
+  out_.session_ended(error(errc::closed, {}), false);
+  announce(errc::closed);
+}
+
+void session_course::announce(errc cause) {
+  machine_.because(cause);
+  out_.announce_session();
+}
+
+result<session_ticket> session_course::ticket() const {
+  if (!has_session()) return error(is_closed() ? errc::closed : errc::session_lost, "ticket");
+  return session_ticket(info().id, machine_.current().password);
+}
+
+}  // namespace zkr::detail

@@ -16,7 +16,8 @@ namespace zkr {
 ///
 /// A runtime has a scheduler thread for timers and internal work, a loss thread that signals lost grants, a dispatch
 /// thread for callbacks (unless a client has its own executor), and a reaper thread that closes sessions. More clients
-/// on the same runtime add no threads, except that libzookeeper starts two for each client.
+/// on the same runtime add no threads, except that libzookeeper starts two for each client. While a callback or a close
+/// blocks its thread, the runtime starts another thread for the other clients.
 ///
 /// A callback that blocks delays the later callbacks of its own client, but not those of other clients: after a few
 /// milliseconds an additional dispatch thread takes over the waiting work, and exits when it is no longer needed.

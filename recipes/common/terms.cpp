@@ -73,16 +73,21 @@ class term_source : public std::enable_shared_from_this<term_source> {
 /// The state of async_run(). The pending campaign or the current leadership keeps it alive.
 struct term_loop {
   std::shared_ptr<term_source> terms;
-  unique_function<void(leadership)> lead;
-  handler<void> done;
+  /// It lives until the last term has ended and `done` has run, because a term may still use its captures.
+  std::shared_ptr<unique_function<void(leadership)>> lead;
+  handler<void> done;  ///< From on_handlers(), so that closing the client ends the loop even during a term.
 };
 
 void continue_term_loop(const std::shared_ptr<term_loop>& loop) {
-  handler<leadership> ended = [loop](result<leadership> won) {
-    if (!won) return loop->done(std::move(won).error());
-    loop->lead(*std::move(won));
+  auto ended = [loop](result<leadership> won) {
+    if (!won) {
+      loop->lead.reset();
+      return loop->done(std::move(won).error());
+    }
+    run_handler(loop->terms->client(),
+                [lead = loop->lead, term = *std::move(won)]() mutable { (*lead)(std::move(term)); });
   };
-  loop->terms->next(on_handlers(loop->terms->client(), std::move(ended)), [loop] { continue_term_loop(loop); });
+  loop->terms->next(std::move(ended), [loop] { continue_term_loop(loop); });
 }
 
 error empty_lead() { return error(errc::invalid_argument, "run", {}, "lead: the function must not be empty"); }
@@ -101,9 +106,14 @@ result<void> run_terms(term_settings settings, unique_function<void(leadership&)
 }
 
 void async_run_terms(term_settings settings, unique_function<void(leadership)> lead, handler<void> done) {
-  if (!lead) return on_handlers(settings.client, std::move(done))(empty_lead());
+  const auto shared_lead = std::make_shared<unique_function<void(leadership)>>(std::move(lead));
+  done = on_handlers<void>(settings.client, [shared_lead, done = std::move(done)](const result<void>& end) mutable {
+    done(end.error().code() == errc::closed ? error(errc::closed, "run")
+                                            : end.error());  // The loop leaves no write in doubt.
+  });
+  if (!*shared_lead) return done(empty_lead());
   auto terms = std::make_shared<term_source>(std::move(settings));
-  continue_term_loop(std::make_shared<term_loop>(term_loop{std::move(terms), std::move(lead), std::move(done)}));
+  continue_term_loop(std::make_shared<term_loop>(term_loop{std::move(terms), shared_lead, std::move(done)}));
 }
 
 }  // namespace zkr::recipes

@@ -92,9 +92,8 @@ result<node> versioned_node::update(change how, when_unknown policy, call_option
 }
 
 void versioned_node::async_update(change how, when_unknown policy, handler<node> done, call_options wait) {
-  if (auto refusal = why_refused()) {
-    return run_handler(client_, [done = std::move(done), why = *std::move(refusal)]() mutable { done(why); });
-  }
+  done = on_handlers(client_, std::move(done));
+  if (auto refusal = why_refused()) return done(*std::move(refusal));
   std::make_shared<update_loop>(shared_from_this(), std::move(how), policy, std::move(done))->run(std::move(wait));
 }
 

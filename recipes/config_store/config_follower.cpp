@@ -28,9 +28,9 @@ struct config_follower::observer {
   std::shared_ptr<const config_view> last = nullptr;
 };
 
-config_follower::config_follower(operations client, config_store_options options)
+config_follower::config_follower(operations client, operations steps, config_store_options options)
     : handlers_(std::move(client)),
-      client_(zkr::detail::on_relay(handlers_)),
+      client_(std::move(steps)),
       options_(std::move(options)),
       current_(std::make_shared<const config_view>()),
       gate_(client_, [this] { fail_waiting(); }),
@@ -293,7 +293,6 @@ void config_follower::publish() {
     if (!same) current_.store(std::make_shared<const config_view>(next));
     known_ = known_ || caught_up_ || next.problem;
     if (known_) answered.swap(waiting_);
-    std::erase_if(observers_, [](const std::weak_ptr<observer>& one) { return one.expired(); });
     for (const auto& one : observers_) {
       if (auto there = one.lock(); there && !same) told.push_back(std::move(there));
     }
@@ -317,7 +316,7 @@ subscription config_follower::observe(unique_function<void(const config_view&)> 
   *place = std::make_shared<observer>(observer{gate, std::move(handler)});
   if (!current_.inherited()) {
     const std::scoped_lock lock(mutex_);
-    observers_.push_back(*place);
+    observers_.add(*place);
   }
   tell(*place);
   return handle;

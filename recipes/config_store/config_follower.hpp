@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "core/weak_list.hpp"
 #include "recipes/config_store/last_known_good.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
@@ -14,10 +15,10 @@ namespace zkr::recipes {
 
 /// What a store shows: takes what its cache of the index reports, loads the generation that it names, checks it, keeps it.
 ///
-/// What is said to be on the strand happens on that of client(), which comes from on_relay().
+/// What is said to be on the strand happens on that of client(), which comes from with_own_strand().
 class config_follower : public std::enable_shared_from_this<config_follower> {
  public:
-  config_follower(operations client, config_store_options options);
+  config_follower(operations client, operations steps, config_store_options options);
 
   [[nodiscard]] const operations& client() const noexcept { return client_; }
   /// The handle on which the application's handlers run.
@@ -94,7 +95,7 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   bool begun_ = false;  // guarded by mutex_, as all below
   bool known_ = false;
   std::vector<handler<void>> waiting_;
-  std::vector<std::weak_ptr<observer>> observers_;
+  zkr::detail::weak_list<observer> observers_;
 
   const report_gate gate_;  // for the steps that call the validator
   subscription following_;  // of gate_

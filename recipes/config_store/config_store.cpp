@@ -15,7 +15,8 @@ using follower_pointer = std::shared_ptr<config_follower>;
 
 const follower_pointer& follower_of(const follower_pointer& own) {
   return recipes::unless_moved_from(own, [] {
-    return std::make_shared<config_follower>(operations(), config_store_options{recipes::moved_from_path});
+    return std::make_shared<config_follower>(operations(), operations(),
+                                             config_store_options{recipes::moved_from_path});
   });
 }
 
@@ -32,7 +33,7 @@ void begin_publication(const follower_pointer& of, config_order what, config_sto
 
 result<config_published> publish_and_wait(const follower_pointer& of, config_order what,
                                           config_store::expectation expected, call_options wait) {
-  return recipes::block_on<config_published>(of->client(), "publish", [&](handler<config_published> done) {
+  return detail::block_on_steps<config_published>(of->client(), "publish", [&](handler<config_published> done) {
     begin_publication(of, std::move(what), expected, std::move(done), std::move(wait));
   });
 }
@@ -105,8 +106,8 @@ void compare(const follower_pointer& of, config_store::generation before, config
 }  // namespace
 
 config_store::config_store(operations client, config_store_options options)
-    : client_(detail::on_relay(client)),
-      follower_(std::make_shared<config_follower>(std::move(client), std::move(options))),
+    : client_(detail::with_own_strand(client)),
+      follower_(std::make_shared<config_follower>(std::move(client), client_, std::move(options))),
       cache_(client_, {.path = follower_->options().path}) {
   watching_ = cache_.observe([follower = follower_](const node_snapshot& index) { follower->arrive(index); });
 }
@@ -153,8 +154,8 @@ void config_store::begin(handler<void> done, call_options wait) {
 }
 
 result<void> config_store::start(call_options wait) {
-  return recipes::block_on<void>(client_, "start",
-                                 [&](handler<void> done) { begin(std::move(done), std::move(wait)); });
+  return detail::block_on_steps<void>(client_, "start",
+                                      [&](handler<void> done) { begin(std::move(done), std::move(wait)); });
 }
 
 void config_store::async_start(handler<void> done, call_options wait) {
@@ -204,7 +205,7 @@ void config_store::async_rollback(generation to, expectation expected, handler<c
 // ---- reading --------------------------------------------------------------------------------------------------------
 
 result<std::vector<config_generation>> config_store::history(call_options wait) {
-  return recipes::block_on<std::vector<config_generation>>(
+  return detail::block_on_steps<std::vector<config_generation>>(
       client_, "history", [&](auto done) { read_history(follower_of(follower_), std::move(done), std::move(wait)); });
 }
 
@@ -213,7 +214,7 @@ void config_store::async_history(handler<std::vector<config_generation>> done, c
 }
 
 result<config_content> config_store::content(generation which, call_options wait) {
-  return recipes::block_on<config_content>(client_, "content", [&](auto done) {
+  return detail::block_on_steps<config_content>(client_, "content", [&](auto done) {
     read_content(follower_of(follower_), which, std::move(done), std::move(wait));
   });
 }
@@ -223,7 +224,7 @@ void config_store::async_content(generation which, handler<config_content> done,
 }
 
 result<std::vector<config_difference>> config_store::diff(generation before, generation after, call_options wait) {
-  return recipes::block_on<std::vector<config_difference>>(client_, "diff", [&](auto done) {
+  return detail::block_on_steps<std::vector<config_difference>>(client_, "diff", [&](auto done) {
     compare(follower_of(follower_), before, after, std::move(done), std::move(wait));
   });
 }

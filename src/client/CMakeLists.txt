@@ -4,6 +4,7 @@ target_sources(
     client.cpp
     client_options.cpp
     client_options_text.cpp
+    handler_places.cpp
     multi_read.cpp
     operations.cpp
     recursive_watch.cpp
@@ -31,7 +32,6 @@ target_sources(
     crash/session_record.cpp
     dispatch/deferred_work.cpp
     dispatch/dispatcher.cpp
-    dispatch/relay.cpp
     dispatch/runtime.cpp
     dispatch/strand.cpp
     lease/grant.cpp
@@ -90,6 +90,7 @@ zkr_public_headers(
   observer.hpp
   operations.hpp
   recipes/kit/actions.hpp
+  recipes/kit/completion.hpp
   recipes/kit/conditions.hpp
   recipes/kit/driver.hpp
   recipes/kit/contender_data.hpp

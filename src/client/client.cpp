@@ -9,6 +9,7 @@
 #include "client/crash/companion.hpp"
 #include "client/crash/session_record.hpp"
 #include "client/dispatch/call_context.hpp"
+#include "client/dispatch/runtime_here.hpp"
 #include "client/session/host_list.hpp"
 #include "core/thread.hpp"
 #include "transport/c_transport.hpp"
@@ -180,11 +181,11 @@ void client::async_connect(client_options options, handler<client> done, call_op
   if (!core) return done(core.error());
   auto made = client_access::make(*core);
   if (auto started = (*core)->start(*std::move(guard)); !started) return done(started.error());
-  auto deliver = recipes::on_handlers(made, std::move(done));
+  detail::completer<client> deliver(made, std::move(done), true);
   if ((*core)->options().start != start_mode::wait) return deliver(std::move(made));
   auto connected = [made = std::move(made), deliver = std::move(deliver)](const result<void>& how) mutable {
     if (how) return deliver(std::move(made));
-    made.async_close({});  // the destructor would block this strand
+    made.close();
     deliver(how.error());
   };
   await_first_session(*core, std::move(connected), std::move(wait));
@@ -202,15 +203,19 @@ void async_connect_natively(client_options options, handler<client> done, call_o
 
 void operations::take_over(client&& owned) {
   // The pointer to the core shares the ownership of the client, so every copy of this handle keeps the client open.
-  const auto owner = std::make_shared<client>(std::move(owned));
+  const std::shared_ptr<client> owner(new client(std::move(owned)), [](client* last) {
+    std::unique_ptr<client> ending(last);
+    const auto core = recipe_access::core(*ending);
+    // The destructor would make the loss thread wait for the servers and the client's handlers.
+    if (core && detail::on_loss_thread()) core->runtime().clock().post([ending = std::move(ending)] {});
+  });
   *this = static_cast<const operations&>(*owner);
   if (core_) core_ = std::shared_ptr<detail::client_core>(owner, core_.get());
 }
 
 client& client::operator=(client&& other) noexcept {
   if (this != &other) {
-    close();
-    if (const auto& core = recipe_access::core(*this)) core->dispatch().retire();
+    if (const auto& core = recipe_access::core(*this)) core->retire();
     operations::operator=(static_cast<operations&&>(other));
   }
   return *this;
@@ -270,12 +275,11 @@ void client::adopt_session() noexcept {
 }
 
 client::~client() {
-  close();
-  if (const auto& core = recipe_access::core(*this)) core->dispatch().retire();
+  if (const auto& core = recipe_access::core(*this)) core->retire();
 }
 
 void client::close() noexcept {
-  if (const auto& core = recipe_access::core(*this)) core->close();
+  if (const auto& core = recipe_access::core(*this)) core->close(!detail::on_loss_thread());
 }
 
 void client::async_close(handler<void> done, call_options wait) {
@@ -283,7 +287,7 @@ void client::async_close(handler<void> done, call_options wait) {
   if (!core) return done({});
   if (!wait.timeout) wait.timeout = core->options().close_timeout;
   // Without a handler, nothing may reach the executor later: it has to outlive only the client.
-  auto deliver = done ? handler<void>(recipes::on_handlers(*this, std::move(done))) : handler<void>();
+  auto deliver = done ? handler<void>(detail::completer<void>(*this, std::move(done), true)) : handler<void>();
   recipes::limit(*this, "close", std::move(deliver), wait, [&](handler<void> limited) {
     const auto finish = std::make_shared<handler<void>>(std::move(limited));
     const auto closing = core->begin_orderly_close([finish] { (*finish)({}); });

@@ -143,11 +143,7 @@ void start_compound(const operations& client, std::string_view name, handler<T> 
     if (done) done(error(errc::closed, name));
     return;
   }
-  make()->run([client, done = std::move(done)](result<T> answer) mutable {
-    if (!done) return;
-    recipes::run_handler(client,
-                         [done = std::move(done), answer = std::move(answer)]() mutable { done(std::move(answer)); });
-  });
+  make()->run(done ? handler<T>(recipes::on_handlers(client, std::move(done))) : handler<T>([](const result<T>&) {}));
 }
 
 }  // namespace zkr::detail

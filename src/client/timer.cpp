@@ -13,11 +13,6 @@ namespace detail {
 class timer_state final : public session_listener, public std::enable_shared_from_this<timer_state> {
  public:
   explicit timer_state(const operations& client) : client_(client), core_(recipe_access::core(client)) {}
-  timer_state(const timer_state&) = delete;
-  timer_state& operator=(const timer_state&) = delete;
-  ~timer_state() override {
-    if (core_ && !core_->forked()) core_->stop_listening(this);
-  }
 
   /// `done` runs on the inner strand, or inside this call if there is no client.
   void start(time_point at, handler<void> done, call_options wait) {

@@ -84,7 +84,6 @@ class node_watcher final : public subscription_state,
     if (!core || !there_is) return report_closed();
     if (!take_room()) return core->watched().give_back(path_);
     core->listen(this->shared_from_this());
-    if (!active()) core->stop_listening(this);  // it was cancelled before it listened
   }
 
   void on_session(const session_info& info, errc) override {
@@ -274,7 +273,6 @@ class node_watcher final : public subscription_state,
     }
     const auto core = this->core();
     if (!core || !had_room) return;
-    core->stop_listening(this);
     core->forget_watches(path_);
     core->watched().give_back(path_);
   }

@@ -509,7 +509,6 @@ class machine_driver final : public driver,
     leave_trees();
     leave_watches_if_finished();
     core_->keep_reading(-1);
-    core_->stop_listening(this);
     const auto verdict =
         releasing_ && releasing_->verdict ? *releasing_->verdict : result<void>(error(errc::ownership_lost, "release"));
     answer_holders(release_of::grant, verdict);

@@ -5,7 +5,6 @@
 #include "client/dispatch/deferred_work.hpp"
 #include "client/dispatch/gate.hpp"
 #include "client/dispatch/pending_waits.hpp"
-#include "client/dispatch/relay.hpp"
 #include "client/request_rules.hpp"
 #include "client/session/uuid.hpp"
 #include "client/watch/subscription_state.hpp"
@@ -18,21 +17,6 @@ namespace detail {
 std::shared_ptr<gate> make_gate() { return std::make_shared<gate>(); }
 void open_gate(gate& which) { which.open(); }
 void await_gate(gate& which) { which.wait(); }
-
-void await_gate(gate& which, relay* steps) {
-  if (steps == nullptr) return which.wait();
-  while (!which.wait_for(std::chrono::milliseconds(2))) steps->run_if_overdue();
-}
-
-operations on_relay(const operations& client) {
-  const auto& core = recipe_access::core(client);
-  return core ? client.on(core->dispatch().relay_to(recipe_access::handlers(client))) : client;
-}
-
-std::shared_ptr<relay> relay_of(const operations& client) {
-  const auto& core = recipe_access::core(client);
-  return core ? core->dispatch().as_relay(recipe_access::handlers(client)) : nullptr;
-}
 
 void report_loudly(const operations& client, const error& problem) {
   if (const auto& core = recipe_access::core(client)) core->dispatch().report_loudly(problem);
@@ -75,9 +59,17 @@ time_limit close_on_crash_delay(const operations& client) noexcept {
 namespace recipes {
 namespace {
 
+bool is_alive(const operations& client) noexcept {
+  const auto& core = recipe_access::core(client);
+  return core && !core->dispatch().is_retired();
+}
+
 class ending_state final : public detail::subscription_state {
  public:
-  explicit ending_state(unique_function<void()> on_end) : on_end_(std::move(on_end)) {}
+  ending_state(unique_function<void()> on_end, bool has_client)
+      : began_with_client(has_client), on_end_(std::move(on_end)) {}
+
+  const bool began_with_client;
 
  private:
   void on_cancel() noexcept override {
@@ -280,9 +272,15 @@ void limit_write(const operations& client, std::string_view what, handler<void> 
 }
 
 report_gate::report_gate(const operations& client, unique_function<void()> on_end)
-    : client_(client), state_(std::make_shared<ending_state>(std::move(on_end))) {}
+    : client_(client), state_(std::make_shared<ending_state>(std::move(on_end), is_alive(client))) {}
 
 void report_gate::run(unique_function<void()> report) const {
+  // Without an executor, the report would run inside its cause, which may be a destructor.
+  if (const auto& core = recipe_access::core(client_);
+      core && !is_alive(client_) && static_cast<const ending_state&>(*state_).began_with_client) {
+    const auto where = core->dispatch().strand_of(recipe_access::handlers(client_));
+    if (where != core->inner_strand() && !where->runs_here()) return;
+  }
   run_handler(client_, [state = state_, report = std::move(report)]() mutable { state->run(report); });
 }
 

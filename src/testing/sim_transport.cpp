@@ -87,8 +87,7 @@ std::string hosts_of(const std::vector<std::size_t>& servers) {
 class sim_transport final : public transport::native_transport {
  public:
   using native_transport::native_transport;
-  result<void> set_servers(const std::string&) override { return {}; }                     // they are the simulation's
-  void close(unique_function<void()> done) override { session().close(std::move(done)); }  // nobody can wait here
+  result<void> set_servers(const std::string&) override { return {}; }  // they are the simulation's
 };
 
 }  // namespace

@@ -1,6 +1,5 @@
 #include "transport/native_transport.hpp"
 
-#include <future>
 #include <new>
 #include <random>
 
@@ -49,12 +48,8 @@ result<void> native_transport::set_servers(const std::string& hosts) {
 }
 
 void native_transport::close(unique_function<void()> done) {
-  if (session_ && session_->is_own_process()) {
-    std::promise<void> over;
-    session_->close([&] { over.set_value(); });
-    over.get_future().wait();
-  }
-  done();  // may destroy this object
+  const auto session = session_;  // `done` may destroy this object.
+  session && session->is_own_process() ? session->close(std::move(done)) : done();
 }
 
 std::unique_ptr<transport> make_native_transport(const transport_options& options, sink& reports_to, scheduler& clock) {

@@ -24,9 +24,6 @@ class native_transport : public transport {
   result<void> set_servers(const std::string& hosts) override;
   void close(unique_function<void()> done) override;
 
- protected:
-  [[nodiscard]] native_session& session() const noexcept { return *session_; }
-
  private:
   std::shared_ptr<native_session> session_;
 };

@@ -142,7 +142,7 @@ class transport {
   virtual result<void> set_servers(const std::string& hosts) = 0;
 
   /// Ends the session where it is connected, and calls `done` once, last of all. Requests without a reply get `closing`
-  /// first. May block for as long as the library below does: called on the runtime's reaper thread only.
+  /// first. `done` may run later, on the scheduler. libzookeeper blocks instead, so the client calls this on the reaper.
   virtual void close(unique_function<void()> done) = 0;
 
  protected:

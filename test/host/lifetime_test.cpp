@@ -6,6 +6,10 @@
 
 #include "host/process_counts.hpp"
 #include "support/eventually.hpp"
+#include "support/transport_choice.hpp"
+#include "zkrecipes/pollable_executor.hpp"
+#include "zkrecipes/recipes/config_value.hpp"
+#include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/testing/server_fixture.hpp"
 
@@ -54,6 +58,87 @@ TEST_F(lifetime, a_handler_may_destroy_its_client_and_the_later_handlers_follow)
     EXPECT_EQ(completed++, 0);
   });
   EXPECT_TRUE(eventually([&] { return completed == 2; }));
+}
+
+TEST_F(lifetime, closing_ends_async_run_during_a_term) {
+  const auto loop = pollable_executor::create().value();
+  leadership term;
+  std::vector<errc> ends;
+  auto zk = connect({.callback_executor = loop.get()});
+  leader_election(zk, {.path = "/primary"})
+      .async_run([&](leadership won) { term = std::move(won); },
+                 [&](const result<void>& end) { ends.push_back(end.error().code()); });
+  ASSERT_TRUE(eventually([&] { return loop->run_pending() > 0 && term.valid(); }));
+  zk.close();
+  ASSERT_TRUE(eventually([&] { return loop->run_pending() > 0 && !ends.empty(); }));
+  zk = {};
+  term = {};
+  loop->run_pending();
+  EXPECT_EQ(ends, std::vector{errc::closed});
+}
+
+TEST_F(lifetime, a_success_that_waits_for_the_executor_survives_the_destructor) {
+  const auto loop = pollable_executor::create().value();
+  auto zk = connect({.callback_executor = loop.get()});
+  std::vector<result<int>> results;
+  const operations handle = zk;
+  auto complete = recipes::on_handlers<int>(zk, [&](const result<int>& got) { results.push_back(got); });
+  recipes::run_handler(handle, [&] { recipes::run_handler(handle, [&] { complete(1); }); });
+  zk = {};
+  loop->run_pending();
+  ASSERT_EQ(results.size(), 1U);
+  EXPECT_TRUE(results[0].has_value());
+}
+
+TEST_F(lifetime, a_custom_recipe_cannot_start_an_earlier_handler_after_the_destructor) {
+  auto zk = connect();
+  std::vector<result<int>> results;
+  auto complete = recipes::on_handlers<int>(zk, [&](const result<int>& got) { results.push_back(got); });
+  const recipes::report_gate gate(zk, {});
+  zk = {};
+  ASSERT_EQ(results.size(), 1U);
+  EXPECT_EQ(results[0].error().code(), errc::closed);
+  EXPECT_EQ(results[0].error().outcome(), outcome::unknown);
+  complete(1);
+  gate.run([&] { results.emplace_back(2); });
+  EXPECT_EQ(results.size(), 1U);
+}
+
+TEST_F(lifetime, a_blocking_call_runs_the_parser_of_its_own_configuration_and_no_other) {
+  const auto loop = pollable_executor::create().value();
+  std::string parsed;
+  auto zk = connect({.callback_executor = loop.get()});
+  const auto make = [&](const std::string& name) {
+    EXPECT_TRUE(zk.create("/" + name, name));
+    const auto parse = [&](const std::string& data) -> result<std::string> { return parsed += data; };
+    return config_value<std::string>(zk, {.path = "/" + name, .parse = parse});
+  };
+  auto on_the_loop = make("a");
+  on_the_loop.async_start({});
+  ASSERT_TRUE(make("b").start());
+  EXPECT_EQ(parsed, "b");
+  EXPECT_TRUE(eventually([&] { return loop->run_pending() > 0 && parsed == "ba"; }));
+}
+
+TEST_F(lifetime, no_shared_thread_waits_for_a_moved_client_whose_server_is_silent) {
+  for (const auto transport : client_transports()) {
+    for (const auto thread : {&runtime::clock, &runtime::loss_clock}) {
+      auto silent = zkr::server::start({}).value();
+      const auto threads = runtime::create();
+      client_options options{.hosts = silent.connect_string(), .close_timeout = 1h};
+      options.runtime = threads;
+      options.transport = transport;
+      operations zk = client::connect(options).value();
+      silent.pause();
+      std::promise<duration> took;
+      ((*threads).*thread)().post([&] {
+        const auto began = boot_clock::now();
+        zk = operations();
+        took.set_value(boot_clock::now() - began);
+      });
+      EXPECT_LT(took.get_future().get(), 1400ms) << "a transport waits 1.5 s for the server";
+    }
+  }
 }
 
 }  // namespace zkr::testing::lifetime_test

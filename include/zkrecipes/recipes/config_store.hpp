@@ -114,7 +114,8 @@ struct config_store_options {
   ///
   /// This store neither publishes nor exposes a configuration that the function rejects: it keeps the last valid one
   /// and notifies the client's observer. The error's detail is logged, so it should not quote values. The function runs
-  /// on the client's executor, and may be called until the store is destroyed and its calls have completed.
+  /// on the client's executor or inside a blocking call of this store, never twice at once. It may be called
+  /// until the store is destroyed and its calls have completed.
   unique_function<result<void>(const config_content&)> validate = {};
   /// An optional file that keeps the last valid configuration, so that the process can start while ZooKeeper is
   /// unavailable. Use a separate file for each store. The file is readable only by its owner. It is replaced atomically
@@ -173,8 +174,8 @@ class config_store {
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()).
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
-  /// The call blocks for at most `wait.timeout` plus 100 ms. If the client's executor is busy or not running, the
-  /// calling thread runs config_store_options::validate and accesses the file.
+  /// The call blocks for at most `wait.timeout` plus 100 ms. Meanwhile the calling thread, and not the client's executor,
+  /// runs config_store_options::validate and accesses the file, which can add to that time.
   result<void> start(call_options wait = {});
   /// Asynchronous form of start(). `done` runs on the client's executor.
   void async_start(handler<void> done, call_options wait = {});

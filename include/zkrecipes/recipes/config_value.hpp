@@ -25,7 +25,7 @@ struct config_value_options {
   std::string path;  ///< The znode that holds the value. It need not exist.
   /// Parses and validates the znode's data. This function is required. It runs on the client's executor, once for each
   /// version of the znode that the client sees. The detail of an error is logged, so it should say what is wrong
-  /// without quoting the data. See config_value::start() for the case that the executor is not running.
+  /// without quoting the data. While config_value::start() of this value blocks, it runs on that thread instead.
   unique_function<result<T>(const std::string& data)> parse = {};
   /// The value to use until a valid one has been read. Without a fallback, config_value::start() fails if the znode has
   /// no valid value.
@@ -88,7 +88,7 @@ class config_state {
   [[nodiscard]] const operations& client() const noexcept { return client_; }
   [[nodiscard]] bool has_parser() const noexcept { return static_cast<bool>(parse_); }
 
-  /// Runs on the strand of on_relay(). A repeated snapshot is ignored.
+  /// Runs on the strand of with_own_strand(). A repeated snapshot is ignored.
   void arrive(const node_snapshot& now) {
     if (current_.inherited()) return;
     const bool same_node = now.node == node_;
@@ -174,7 +174,7 @@ class config_state {
   latest<snapshot> current_;
   std::atomic<bool> started_ = false;
 
-  // Accessed only on the strand of on_relay():
+  // Accessed only on the strand of with_own_strand():
   unique_function<result<T>(const std::string&)> parse_;
   std::shared_ptr<const node> node_;
   freshness state_ = freshness::suspended;
@@ -203,7 +203,8 @@ class config_value {
  public:
   /// Creates the value. The constructor does not contact the server.
   config_value(operations client, config_value_options<T> options)
-      : cache_(detail::on_relay(client), {.path = options.path}),
+      : steps_(detail::with_own_strand(client)),
+        cache_(steps_, {.path = options.path}),
         state_(std::make_shared<detail::config_state<T>>(std::move(client), std::move(options))) {
     if (state_->has_parser()) {
       watching_ = cache_.observe([state = state_](const node_snapshot& now) { state->arrive(now); });
@@ -224,21 +225,15 @@ class config_value {
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()).
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
-  /// The call blocks for at most `wait.timeout` plus 100 ms. If the client's executor is busy or not running, the
-  /// parser runs on the calling thread.
+  /// The call blocks for at most `wait.timeout` plus 100 ms and the time of the parser, which runs on the calling thread
+  /// meanwhile. The call does not need the client's executor.
   result<void> start(call_options wait = {}) {
-    return recipes::block_on<void>(detail::on_relay(own_state()->client()), "start",
-                                   [&](handler<void> done) { begin(std::move(done), std::move(wait)); });
+    return detail::block_on_steps<void>(steps_, "start",
+                                        [&](handler<void> done) { begin(std::move(done), std::move(wait)); });
   }
   /// Asynchronous form of start(). `done` runs on the client's executor.
   void async_start(handler<void> done, call_options wait = {}) {
-    begin(
-        [client = own_state()->client(), done = std::move(done)](result<void> how) mutable {
-          if (!done) return;
-          recipes::run_handler(client,
-                               [done = std::move(done), how = std::move(how)]() mutable { done(std::move(how)); });
-        },
-        std::move(wait));
+    begin(recipes::on_handlers(own_state()->client(), std::move(done)), std::move(wait));
   }
 
   /// Returns the current value, or null if there is none yet. The value stays valid for as long as you keep the
@@ -309,6 +304,7 @@ class config_value {
     return static_cast<int>(why.code()) < static_cast<int>(errc::api_error);
   }
 
+  operations steps_;
   node_cache cache_;
   std::shared_ptr<detail::config_state<T>> state_;
   subscription stopping_;  // Stops state_ when this object is destroyed or assigned to.

@@ -133,8 +133,7 @@ subscription cache_hub::observe(snapshot_handler handler) {
   auto handle = one->begin(client_);
   if (!current_.inherited()) {
     const std::scoped_lock lock(mutex_);
-    std::erase_if(observations_, [](const std::weak_ptr<observation>& other) { return other.expired(); });
-    observations_.push_back(one);
+    observations_.add(one);
   }
   one->notify();
   return handle;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "core/weak_list.hpp"
 #include "recipes/common/cache/cache_machine.hpp"
 #include "recipes/common/moved_from.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
@@ -72,7 +73,7 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   std::int64_t confirmed_ = -1;  ///< The zxid of cache_view::reached, while the snapshot is fresh.
   std::optional<error> ended_;
   std::vector<waiting> waiting_;
-  std::vector<std::weak_ptr<observation>> observations_;
+  zkr::detail::weak_list<observation> observations_;
 
   const std::shared_ptr<cache_view> view_;  // on the client's inner strand
 };

@@ -94,11 +94,23 @@ subscription registration_keeper::observe(unique_function<void(const registratio
     if (handler) handler(status());
     return {};
   }
-  observer added{report_gate(client_, {}),
-                 std::make_shared<unique_function<void(const registration_status&)>>(std::move(handler))};
-  const std::scoped_lock lock(mutex_);
-  report(added, status_);
-  observers_.push_back(added);
+  std::unique_lock lock(mutex_);
+  const auto forget = [weak = weak_from_this(), id = ++last_observer_] {
+    const auto self = weak.lock();
+    if (!self) return;
+    std::unique_lock forgetting(self->mutex_);
+    const auto ended = self->observers_.extract(id);
+    forgetting.unlock();
+  };
+  const observer added{report_gate(client_, forget),
+                       std::make_shared<unique_function<void(const registration_status&)>>(std::move(handler))};
+  const auto now = status_;
+  if (now.presence == presence::ended) {
+    lock.unlock();  // No report follows, and this one runs inside this call if the client is gone.
+  } else {
+    observers_.emplace(last_observer_, added);
+  }
+  report(added, now);
   return added.gate.handle();
 }
 
@@ -153,6 +165,7 @@ void registration_keeper::on_finish() {
   std::map<std::int32_t, handler<void>> stores;
   std::vector<handler<void>> removals;
   std::shared_ptr<void> open;
+  std::map<std::uint64_t, observer> observers;
   {
     const std::scoped_lock lock(mutex_);
     ready = std::exchange(ready_, nullptr);
@@ -160,7 +173,7 @@ void registration_keeper::on_finish() {
     removals.swap(removals_);
     open.swap(open_);
     driver_.reset();
-    observers_.clear();
+    observers.swap(observers_);
   }
   judge_ = nullptr;
   on_present_ = nullptr;
@@ -202,8 +215,7 @@ void registration_keeper::change(const registration_status& now) {
   const bool same = now.presence == status_.presence && now.czxid == status_.czxid && code(now) == code(status_);
   status_ = now;
   if (same) return;
-  std::erase_if(observers_, [](const observer& one) { return !one.gate.active(); });
-  for (const auto& one : observers_) report(one, now);
+  for (const auto& one : observers_) report(one.second, now);
 }
 
 void registration_keeper::report(const observer& to, const registration_status& now) {

@@ -73,7 +73,8 @@ class registration_keeper final : public driver::listener, public std::enable_sh
   std::vector<handler<void>> removals_;
   bool leaving_ = false;
   std::shared_ptr<void> open_;  // while a persistent znode is being deleted, which would outlive the session
-  std::vector<observer> observers_;
+  std::map<std::uint64_t, observer> observers_;
+  std::uint64_t last_observer_ = 0;
 };
 
 /// `done` on the client's inner strand, or within this call: with the registration, or with the reason why there is none. Then

@@ -1,6 +1,7 @@
 #include "client/core/chroot_maker.hpp"
 
 #include <algorithm>
+#include <atomic>
 
 #include "client/core/client_core.hpp"
 
@@ -8,15 +9,20 @@ namespace zkr::detail {
 namespace {
 
 /// Its pending requests keep it alive.
-class chroot_maker : public std::enable_shared_from_this<chroot_maker> {
+class chroot_maker final : public session_listener, public std::enable_shared_from_this<chroot_maker> {
  public:
   chroot_maker(std::shared_ptr<client_core> core, std::string chroot, handler<void> done)
       : core_(std::move(core)), chroot_(std::move(chroot)), done_(std::move(done)) {}
 
-  void begin() {
+  void on_session(const session_info& of_first, errc) override {
+    if (of_first.state == session_state::closed) end({});
+  }
+
+  void begin(client_core& first) {
     if (auto started = core_->start(); !started) return end(started);
     gives_up_at_ = deadline_after(core_->runtime().clock().now(), core_->options().operation_timeout);
     create_all();
+    first.listen(shared_from_this());
   }
 
  private:
@@ -45,8 +51,9 @@ class chroot_maker : public std::enable_shared_from_this<chroot_maker> {
     clock.schedule(clock.now() + pause_after_throttled_start, [self = shared_from_this()] { self->create_all(); });
   }
   void end(const result<void>& outcome) {
-    (void)core_->begin_close();
-    std::exchange(done_, nullptr)(outcome);
+    if (has_ended_.exchange(true)) return;
+    const auto report = [self = shared_from_this(), outcome] { self->done_(outcome); };
+    if (!core_->begin_close(report)) report();
   }
 
   const std::shared_ptr<client_core> core_;
@@ -55,11 +62,12 @@ class chroot_maker : public std::enable_shared_from_this<chroot_maker> {
   std::size_t waited_for_ = 0;
   time_point gives_up_at_;
   result<void> outcome_;
+  std::atomic<bool> has_ended_ = false;
 };
 
 }  // namespace
 
-void make_chroot(client_options options, const transport::factory& make_transport, std::string chroot,
+void make_chroot(client_core& first, client_options options, const transport::factory& make_transport,
                  handler<void> done) {
   options.observer = nullptr;
   options.chroot = missing_chroot::fail;
@@ -67,7 +75,7 @@ void make_chroot(client_options options, const transport::factory& make_transpor
   options.resume.reset();  // The second client would otherwise close that session.
   auto second = client_core::create(std::move(options), make_transport);
   if (!second) return done(std::move(second).error());
-  std::make_shared<chroot_maker>(*std::move(second), std::move(chroot), std::move(done))->begin();
+  std::make_shared<chroot_maker>(*std::move(second), first.chroot(), std::move(done))->begin(first);
 }
 
 }  // namespace zkr::detail

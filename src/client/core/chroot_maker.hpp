@@ -1,15 +1,16 @@
 #pragma once
 
-#include <string>
-
 #include "transport/transport.hpp"
 #include "zkrecipes/client_options.hpp"
 #include "zkrecipes/operations.hpp"
 
 namespace zkr::detail {
 
-/// Creates the znodes of a chroot with a second client. `options.hosts` must have no chroot.
-void make_chroot(client_options options, const transport::factory& make_transport, std::string chroot,
+class client_core;
+
+/// Creates the chroot of `first` with a second client, whose `options.hosts` has no chroot. `done` is called once, when the second
+/// client has ended. That client ends early if `first` is closed.
+void make_chroot(client_core& first, client_options options, const transport::factory& make_transport,
                  handler<void> done);
 
 }  // namespace zkr::detail

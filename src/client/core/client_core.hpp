@@ -16,6 +16,7 @@
 #include "client/watch/watch_budget.hpp"
 #include "client/watch/watch_registry.hpp"
 #include "core/spinning_mutex.hpp"
+#include "zkrecipes/process_local.hpp"
 
 namespace zkr::detail {
 
@@ -33,8 +34,10 @@ class client_core final : private session_effects, public std::enable_shared_fro
 
   /// Asks for the first session, once `close_on_crash_delay` allows it.
   result<void> start(crash_guard guard = {});
-  /// Closes the client. If this thread may wait, it waits for the end of the session for at most `close_timeout`.
-  void close() noexcept;
+  /// Closes the client. Outside internal work, it can wait for the end of the session for at most `close_timeout`.
+  void close(bool waits) noexcept;
+  /// Does the work of client::~client().
+  void retire() noexcept;
   /// Closes the client without waiting. If it returns a gate, it opens the gate and calls `then` when the session has ended.
   std::shared_ptr<gate> begin_close(task then = {}) noexcept;
   /// Like begin_close(), but recipes first get some time for their accepted work. Meanwhile the client counts as closed for
@@ -64,7 +67,6 @@ class client_core final : private session_effects, public std::enable_shared_fro
 
   // The session_listeners.
   void listen(const std::shared_ptr<session_listener>& listener, std::shared_ptr<void> owner = nullptr);
-  void stop_listening(const session_listener* listener);
   std::shared_ptr<void> let_go(const void* owner);
 
   // The watch_registry, and the limit for the paths that subscriptions watch.
@@ -93,7 +95,7 @@ class client_core final : private session_effects, public std::enable_shared_fro
   [[nodiscard]] std::size_t largest_request_bytes() const noexcept {
     return options_.max_request_bytes - chroot().size();
   }
-  [[nodiscard]] bool forked() const noexcept { return process_number() != process_; }
+  [[nodiscard]] bool forked() const noexcept { return origin_.inherited(); }
 
   // The reports of a transport. The core ignores those of a transport that it has closed.
   void on_session_event(const session_link& from, const transport::session_event& event);
@@ -160,6 +162,7 @@ class client_core final : private session_effects, public std::enable_shared_fro
   // These functions need the lock.
   void end_section(core_lock lock);
   void poll_parts();
+  [[nodiscard]] std::shared_ptr<session_link> take_link();
   [[nodiscard]] std::shared_ptr<void> accept_work(task hurry);
   void pump(core_lock from);
   [[nodiscard]] bool admit(std::shared_ptr<call>& one);
@@ -177,7 +180,7 @@ class client_core final : private session_effects, public std::enable_shared_fro
 
   client_options options_;
   const transport::factory make_transport_;
-  const unsigned process_ = process_number();
+  const process_origin origin_;
   dispatcher dispatcher_;
   crash_guard guard_;            ///< It is constant once the client has started.
   std::mutex changing_servers_;  ///< Threads take it before mutex_.

@@ -94,9 +94,15 @@ result<void> client_core::open_transport() {
   return opened;
 }
 
+// The caller must call session_link::close(), unless the result is null.
+std::shared_ptr<session_link> client_core::take_link() {
+  if (link_) dispatcher_.count_closing_transport(+1);
+  return std::move(link_);
+}
+
 void client_core::close_transport(credentials first, task then) {
   if (!link_) return;
-  afterwards([this, link = std::move(link_), first = std::move(first), then = std::move(then)](zkr::observer&) mutable {
+  afterwards([this, link = take_link(), first = std::move(first), then = std::move(then)](zkr::observer&) mutable {
     link->send_credentials(first);
     link->close([this, then = std::move(then)]() mutable {  // The link keeps the core alive.
       if (!then) return;
@@ -117,17 +123,16 @@ void client_core::create_chroot() {
   auto without_chroot = options_;
   without_chroot.hosts = course_.servers();
   without_chroot.auth = course_.auth();
-  auto done = [weak = weak_from_this(), of = std::weak_ptr(link_)](const result<void>& outcome) {
-    const auto self = weak.lock();
+  auto done = [self = shared_from_this(), of = std::weak_ptr(link_)](const result<void>& outcome) {
     const auto link = of.lock();
-    if (!self) return;
     if (!outcome) self->observer().on_background_error(outcome.error());
-    const section held(*self);
-    if (link == self->link_ && self->course_.awaits_chroot()) self->course_.on_chroot_created(outcome);
+    if (const section held(*self); link == self->link_ && self->course_.awaits_chroot())
+      self->course_.on_chroot_created(outcome);
+    self->dispatcher_.count_closing_transport(-1);
   };
-  runtime().reaper().execute([self = shared_from_this(), how = std::move(without_chroot), done] {
-    if (self->read(&session_course::awaits_chroot)) make_chroot(how, self->make_transport_, self->chroot(), done);
-  });
+  dispatcher_.count_closing_transport(+1);  // The second client needs the threads of this one.
+  runtime().reaper().execute(
+      [this, how = std::move(without_chroot), done] { make_chroot(*this, how, make_transport_, done); });
 }
 
 void client_core::on_session_event(const session_link& from, const transport::session_event& event) {
@@ -257,11 +262,6 @@ void client_core::listen(const std::shared_ptr<session_listener>& listener, std:
   listeners_.add(listener, std::move(owner));
 }
 
-void client_core::stop_listening(const session_listener* listener) {
-  const std::scoped_lock lock(mutex_);
-  listeners_.remove(listener);
-}
-
 std::shared_ptr<void> client_core::let_go(const void* owner) {
   const std::scoped_lock lock(mutex_);
   return listeners_.release(owner);
@@ -340,10 +340,15 @@ void client_core::send_shutdown_barrier() {
   operations(shared_from_this(), inner_executor(), 0).async_commit(std::move(barrier), std::move(answered));
 }
 
-void client_core::close() noexcept {
+void client_core::retire() noexcept {
+  close(true);
+  dispatcher_.retire();
+}
+
+void client_core::close(bool waits) noexcept {
   auto ended = begin_orderly_close();
   watched_.close();
-  if (!runtime().may_block()) return;
+  if (!waits || dispatcher_.in_internal_work()) return;
   if (const std::scoped_lock lock(mutex_); !ended)
     ended = shutdown_.delayed();  // An async_close() may have come first.
   if (ended && !ended->wait_for(options_.close_timeout)) (void)begin_close();
@@ -381,10 +386,11 @@ std::shared_ptr<gate> client_core::begin_close(task then) noexcept {
     const section held(*this);
     if (course_.is_closed()) return nullptr;
     was_connected = is_connected();
-    link = std::move(link_);
+    link = take_link();
     course_.close();
     alarms_.cancel_all();
   }
+  dispatcher_.complete_open_soon(shared_from_this());
   if (guard_.record) guard_.record->release(was_connected);  // All grants have ended by now.
   if (!link) {
     if (guard_.companion) guard_.companion->dismiss();

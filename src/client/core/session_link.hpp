@@ -30,7 +30,10 @@ class session_link final : public transport::sink, public std::enable_shared_fro
   void close(unique_function<void()> done) {
     core_->runtime().reaper().execute([self = shared_from_this(), done = std::move(done)]() mutable {
       auto& closing = *self->transport_;
-      closing.close([self = std::move(self), done = std::move(done)]() mutable { done(); });
+      closing.close([self = std::move(self), done = std::move(done)]() mutable {
+        done();
+        self->core_->dispatch().count_closing_transport(-1);
+      });
     });
   }
 

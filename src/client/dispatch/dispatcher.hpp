@@ -1,19 +1,23 @@
 #pragma once
 
+#include <atomic>
+#include <condition_variable>
 #include <map>
 #include <memory>
 #include <mutex>
 
 #include "client/dispatch/strand.hpp"
+#include "core/weak_list.hpp"
 #include "zkrecipes/client_options.hpp"
+#include "zkrecipes/recipes/kit/completion.hpp"
 
 namespace zkr::detail {
 
 class pending_waits;
-class relay;
 
-/// Decides where a client's handlers run. It owns the client's strands and its share of the threads, and separates the strands
-/// from their executors when the client is destroyed. docs/client/process.md states the rule. All members are thread-safe.
+/// Enforces the rule for a client's handlers, which docs/client/process.md states. The dispatcher owns the client's strands and
+/// its share of the threads. It knows every open completion, and completes them when the client closes. When the client is
+/// destroyed, it separates the strands from their executors. All members are thread-safe.
 class dispatcher {
  public:
   /// Takes the ownership of the threads out of `options`, and gives the options an observer if they have none.
@@ -21,10 +25,9 @@ class dispatcher {
 
   /// Returns the strand of an executor on this client. Null stands for the client's own executor.
   [[nodiscard]] std::shared_ptr<strand> strand_of(executor* where);
-  /// The relay to strand_of(where).
-  [[nodiscard]] executor& relay_to(executor* where);
-  /// Returns null unless relay_to() has returned `where`.
-  [[nodiscard]] std::shared_ptr<relay> as_relay(const executor* where) const;
+  /// Creates a strand that runs inside strand_of(where). Until it is removed, strand_of() returns it for the result.
+  [[nodiscard]] executor& add_nested_strand(executor* where);
+  void remove_nested_strand(executor& nested);
   /// The strand of recipes and subscriptions (deferred_work.hpp). Their calls do not count against `max_in_flight`.
   [[nodiscard]] const std::shared_ptr<strand>& inner_strand() const noexcept { return inner_strand_; }
   [[nodiscard]] executor* inner_executor() const noexcept { return inner_executor_.get(); }
@@ -32,8 +35,18 @@ class dispatcher {
   [[nodiscard]] const std::shared_ptr<strand>& step_strand() const noexcept { return step_strand_; }
   [[nodiscard]] executor* step_executor() const noexcept { return step_executor_.get(); }
 
-  /// Enforces the rule of client::~client(). Call it after the client has been closed.
+  void open(const std::shared_ptr<completion>& one, executor* where);
+  /// The client is closed. Once its recipes have reported their own errors, the dispatcher completes what is still open.
+  /// @param owner Keeps the dispatcher alive until then.
+  void complete_open_soon(std::shared_ptr<void> owner);
+  /// A transport has begun to close (+1), or has ended (-1). retire() waits for it.
+  void count_closing_transport(int change);
+  /// Ends the use of the threads and executors, for client::~client(). Call it after the client has been closed.
   void retire() noexcept;
+  [[nodiscard]] bool is_retired() const noexcept { return retired_; }
+
+  /// Whether this thread is doing the internal work of any client, and so must not wait for one.
+  [[nodiscard]] bool in_internal_work() const noexcept;
   /// How long a shutdown waits for servers or handlers that do not respond.
   [[nodiscard]] duration shutdown_wait() const noexcept;
 
@@ -50,18 +63,23 @@ class dispatcher {
   [[nodiscard]] zkr::runtime& runtime() const noexcept { return *options_.runtime; }
   [[nodiscard]] std::shared_ptr<strand> make_strand(std::shared_ptr<executor> where, bool needs_threads) const;
   [[nodiscard]] bool is_own(const executor* where) const noexcept;
-  [[nodiscard]] bool await_quiet(time_point deadline, bool on_loss_thread);
+  void complete_open_when_idle(const std::shared_ptr<void>& owner);
+  void complete_open(bool including_close);
+  [[nodiscard]] bool await_transports(time_point deadline);
+  [[nodiscard]] bool await_handlers(time_point deadline);
 
   const client_options& options_;
   const bool is_observed_;
   std::shared_ptr<pending_waits> waits_;
 
-  mutable std::mutex mutex_;
+  std::mutex mutex_;
+  std::condition_variable transport_ended_;
   // Guarded by mutex_:
   std::shared_ptr<zkr::runtime> threads_;  ///< Keeps the threads running until retire().
   std::map<executor*, std::shared_ptr<strand>> strands_;
-  std::map<const strand*, std::shared_ptr<relay>> relays_;
-  bool retired_ = false;
+  weak_list<completion> open_;
+  int closing_transports_ = 0;
+  std::atomic<bool> retired_ = false;  ///< Readers need no lock.
 
   // Constant after the construction:
   std::shared_ptr<executor> inner_executor_;

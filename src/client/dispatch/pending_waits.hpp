@@ -2,7 +2,8 @@
 
 #include <memory>
 #include <utility>
-#include <vector>
+
+#include "core/weak_list.hpp"
 
 namespace zkr::detail {
 
@@ -18,13 +19,7 @@ class pending_wait {
 /// simulation frees them with this list. It is not thread-safe.
 class pending_waits {
  public:
-  void add(std::weak_ptr<pending_wait> one) {
-    if (all_.size() == all_.capacity()) {
-      std::erase_if(all_, [](const auto& known) { return known.expired(); });
-      all_.reserve(2 * all_.size());
-    }
-    all_.push_back(std::move(one));
-  }
+  void add(std::weak_ptr<pending_wait> one) { all_.add(std::move(one)); }
   [[nodiscard]] bool empty() const noexcept { return all_.empty(); }
   /// The destructors of the handlers may add further waits.
   void drop_handlers() noexcept {
@@ -34,7 +29,7 @@ class pending_waits {
   }
 
  private:
-  std::vector<std::weak_ptr<pending_wait>> all_;
+  weak_list<pending_wait> all_;
 };
 
 }  // namespace zkr::detail

@@ -14,12 +14,18 @@
 namespace zkr {
 namespace {
 
+using detail::thread_role;
+
+thread_role& role_of_this_thread() noexcept {
+  thread_local detail::per_thread<thread_role> role;
+  return role.get();
+}
+
 class threaded_runtime final : public runtime, public std::enable_shared_from_this<threaded_runtime> {
  public:
   threaded_runtime() {
-    // Whoever runs on these threads must not wait for a client: the client may need them.
-    for (auto* one : {&clock_, &loss_clock_}) one->post(mark);
-    reaper_.execute(mark);
+    clock_.post(mark<thread_role::internal>);
+    loss_clock_.post(mark<thread_role::loss>);
   }
 
   scheduler& clock() noexcept override { return clock_; }
@@ -37,7 +43,6 @@ class threaded_runtime final : public runtime, public std::enable_shared_from_th
   [[nodiscard]] bool on_own_thread() const noexcept {
     return clock_.on_thread() || loss_clock_.on_thread() || dispatch_.on_thread() || reaper_.on_thread();
   }
-  [[nodiscard]] bool on_loss_thread() const noexcept { return loss_clock_.on_thread(); }
 
   void end_threads() {
     reaper_.end();
@@ -47,15 +52,21 @@ class threaded_runtime final : public runtime, public std::enable_shared_from_th
   }
 
  private:
-  static void mark() { thread_local const detail::no_blocking while_it_lives; }
+  /// Blocking calls fail on the runtime's threads, because the client may need them.
+  template <thread_role Role>
+  static void mark() {
+    thread_local const detail::no_blocking while_it_lives;
+    role_of_this_thread() = Role;
+  }
 
   const unsigned process_ = detail::process_number();
   std::mutex random_mutex_;
   std::mt19937_64 random_{(std::uint64_t{std::random_device{}()} << 32U) ^ std::random_device{}()};
   detail::boot_scheduler clock_{"zkr-clock"};
   detail::boot_scheduler loss_clock_{"zkr-loss"};
-  detail::dispatch_threads dispatch_{clock_, "zkr-dispatch", mark};
-  detail::thread_executor reaper_{"zkr-reaper"};
+  detail::dispatch_threads dispatch_{clock_, "zkr-dispatch", mark<thread_role::application>};
+  detail::dispatch_threads reaper_{clock_, "zkr-reaper",
+                                   mark<thread_role::internal>};  // libzookeeper blocks one thread for each close.
 };
 
 /// Keeps the threads of a runtime running. The runtime itself lives on while a handle of a destroyed client refers to it.
@@ -95,10 +106,7 @@ std::shared_ptr<runtime> detail::without_threads(const std::shared_ptr<runtime>&
   return threads != nullptr ? threads->shared_from_this() : given;
 }
 
-bool detail::on_loss_thread(const runtime& of) noexcept {
-  const auto* const threads = dynamic_cast<const threaded_runtime*>(&of);
-  return threads != nullptr && threads->on_loss_thread();
-}
+thread_role detail::thread_role_here() noexcept { return role_of_this_thread(); }
 
 std::shared_ptr<runtime> runtime::shared_default() {
   struct shared_runtime {

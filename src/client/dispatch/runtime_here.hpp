@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "zkrecipes/runtime.hpp"
@@ -13,6 +14,13 @@ namespace zkr::detail {
 /// Returns a pointer that keeps the runtime valid, but does not keep its threads running.
 [[nodiscard]] std::shared_ptr<runtime> without_threads(const std::shared_ptr<runtime>& given);
 
-[[nodiscard]] bool on_loss_thread(const runtime& of) noexcept;
+/// What a thread does for the clients of any runtime.
+enum class thread_role : std::uint8_t {
+  application,  ///< It is the application's, or it runs handlers and is replaced if one of them blocks.
+  internal,     ///< It is a scheduler or a reaper.
+  loss,
+};
+[[nodiscard]] thread_role thread_role_here() noexcept;
+[[nodiscard]] inline bool on_loss_thread() noexcept { return thread_role_here() == thread_role::loss; }
 
 }  // namespace zkr::detail

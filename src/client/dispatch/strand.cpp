@@ -7,6 +7,7 @@
 #include "client/dispatch/call_context.hpp"
 #include "core/batch.hpp"
 #include "core/per_process.hpp"
+#include "zkrecipes/expect.hpp"
 
 namespace zkr::detail {
 
@@ -19,7 +20,44 @@ bool strand::push(unique_function<void()> work) {
   const std::scoped_lock lock(mutex_);
   waiting_.push_back(std::move(work));
   ++pushed_;
-  return !std::exchange(active_, true);
+  if (serving_ != 0) changed_.notify_all();
+  return claim_visit();
+}
+
+// Returns true if work is waiting and no thread is going to run it. The caller must then call kick().
+bool strand::claim_visit() noexcept {
+  return !waiting_.empty() && !is_running_ && serving_ == 0 && !std::exchange(has_visit_, true);
+}
+
+/// Keeps the executor away from the strand's work while it exists.
+class strand::service {
+ public:
+  explicit service(strand& of) : of_(of) {
+    const std::scoped_lock lock(of_.mutex_);
+    ++of_.serving_;
+  }
+  ~service() {
+    std::unique_lock lock(of_.mutex_);
+    --of_.serving_;
+    if (!of_.claim_visit()) return;
+    lock.unlock();
+    of_.kick();
+  }
+
+ private:
+  strand& of_;
+};
+
+void strand::serve(unique_function<void(unique_function<void()>)> start) {
+  const service here(*this);
+  bool is_finished = false;  // guarded by mutex_
+  start([self = shared_from_this(), &is_finished] {
+    const std::scoped_lock lock(self->mutex_);
+    is_finished = true;
+    self->changed_.notify_all();
+  });
+  std::unique_lock lock(mutex_);
+  while (!is_finished) is_running_ || waiting_.empty() ? changed_.wait(lock) : run_batch(lock);
 }
 
 /// What the executor is given: it drains the strand, or tells it that it never will.
@@ -59,18 +97,19 @@ bool strand::runs_here() const noexcept {
   return one != nullptr;
 }
 
-const executor* strand::executor_here() noexcept {
-  return frame::innermost() != nullptr ? frame::innermost()->of.where_.get() : nullptr;
-}
-
 std::uint64_t strand::pushed() {
   const std::scoped_lock lock(mutex_);
   return pushed_;
 }
 
+bool strand::is_idle() {
+  const std::scoped_lock lock(mutex_);
+  return !has_work();
+}
+
 bool strand::await_idle(time_point deadline) {
   std::unique_lock lock(mutex_);
-  return idle_.wait_for(lock, deadline - boot_clock::now(), [this] { return !active_; });
+  return changed_.wait_for(lock, deadline - boot_clock::now(), [this] { return !has_work(); });
 }
 
 bool strand::detach(time_point deadline) {
@@ -81,7 +120,7 @@ bool strand::detach(time_point deadline) {
   }
   std::shared_ptr<void> released;
   const std::scoped_lock lock(mutex_);
-  if (!active_) released.swap(needs_);
+  if (!has_work()) released.swap(needs_);
   return true;
 }
 
@@ -98,19 +137,24 @@ void strand::kick() {
   if (!hand_to_executor()) drain();
 }
 
+// The destructors of the work may push more, which is dropped too. It would otherwise run inside them, if the strand is detached.
 void strand::drop() {
-  std::vector<unique_function<void()>> dropped;  // destroyed without the lock: it may push
-  const std::scoped_lock lock(mutex_);
-  dropped.swap(waiting_);
-  active_ = false;
+  std::unique_lock lock(mutex_);
+  while (serving_ == 0 && !waiting_.empty()) {
+    auto dropped = std::exchange(waiting_, {});
+    lock.unlock();
+    dropped.clear();
+    lock.lock();
+  }
+  has_visit_ = false;
 }
 
-void strand::run_batch() {
+void strand::run_batch(std::unique_lock<std::mutex>& lock) {
   constexpr std::size_t few_handlers = 4;  // what these ask for goes at once
-  {
-    const std::scoped_lock lock(mutex_);
-    running_.swap(waiting_);
-  }
+  ZKRECIPES_EXPECT(!is_running_ && running_.empty());
+  is_running_ = true;
+  running_.swap(waiting_);
+  lock.unlock();
   {
     const no_blocking here;
     const frame running(*this);
@@ -129,19 +173,19 @@ void strand::run_batch() {
   }
   running_.clear();
   if (running_.capacity() > most_room_kept) std::vector<unique_function<void()>>().swap(running_);
+  lock.lock();
+  is_running_ = false;
+  changed_.notify_all();
 }
 
 void strand::drain() {
   do {
-    run_batch();
     std::shared_ptr<void> released;
-    const std::scoped_lock lock(mutex_);
-    if (waiting_.empty()) {
-      active_ = false;
-      if (detached_) released.swap(needs_);
-      idle_.notify_all();
-      return;
-    }
+    std::unique_lock lock(mutex_);
+    has_visit_ = false;
+    if (serving_ == 0) run_batch(lock);
+    if (detached_ && !has_work()) released.swap(needs_);
+    if (!claim_visit()) return;
   } while (!hand_to_executor());  // Other work on the executor comes in between.
 }
 

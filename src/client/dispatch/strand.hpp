@@ -18,7 +18,7 @@ namespace zkr::detail {
 ///
 /// push() calls nothing, so it may be called under a lock; whoever pushed calls kick() later, without one. Where the
 /// executor drops what it was given, the work that waits is dropped too, and with it all that it holds.
-class strand : public std::enable_shared_from_this<strand> {
+class strand final : public executor, public std::enable_shared_from_this<strand> {
  public:
   using report = std::function<void(std::string_view what)>;
 
@@ -35,13 +35,17 @@ class strand : public std::enable_shared_from_this<strand> {
   void run(unique_function<void()> work) {
     if (push(std::move(work))) kick();
   }
+  /// A strand can be the executor of another strand.
+  void execute(unique_function<void()> work) override { run(std::move(work)); }
+  /// Calls `start`, and runs the strand's work on this thread until the function that `start` has received is called, on any
+  /// thread. Meanwhile the executor starts none of the work.
+  void serve(unique_function<void(unique_function<void()>)> start);
 
   /// Returns true if this thread is running the strand's work.
   [[nodiscard]] bool runs_here() const noexcept;
-  /// Returns the executor of the innermost strand whose work this thread is running, or null.
-  [[nodiscard]] static const executor* executor_here() noexcept;
   /// Returns how much work was pushed so far.
   [[nodiscard]] std::uint64_t pushed();
+  [[nodiscard]] bool is_idle();
   /// Waits until no work is left. Returns false if the deadline comes first.
   [[nodiscard]] bool await_idle(time_point deadline);
   /// Stops using the executor. A task that the executor already has runs all the work that waits by then. Without such a
@@ -50,8 +54,11 @@ class strand : public std::enable_shared_from_this<strand> {
 
  private:
   class visit;
+  class service;
   struct frame;
-  void run_batch();
+  void run_batch(std::unique_lock<std::mutex>& lock);
+  [[nodiscard]] bool claim_visit() noexcept;
+  [[nodiscard]] bool has_work() const noexcept { return is_running_ || !waiting_.empty(); }
   [[nodiscard]] bool hand_to_executor();
   void drain();
   void drop();
@@ -62,12 +69,14 @@ class strand : public std::enable_shared_from_this<strand> {
   std::atomic<bool> detached_ = false;
   std::atomic<int> kicking_ = 0;  // threads that may be calling the executor
   std::mutex mutex_;
-  std::condition_variable idle_;
+  std::condition_variable changed_;
   std::shared_ptr<void> needs_;                   // guarded by mutex_
   std::uint64_t pushed_ = 0;                      // guarded by mutex_
   std::vector<unique_function<void()>> waiting_;  // guarded by mutex_
-  bool active_ = false;                           // guarded by mutex_: a drain() is scheduled or running
-  std::vector<unique_function<void()>> running_;  // of the drain() alone; a member, to keep its room for the next one
+  bool has_visit_ = false;   // guarded by mutex_: the executor has a visit that has not begun, or is about to get one
+  bool is_running_ = false;  // guarded by mutex_
+  int serving_ = 0;          // guarded by mutex_: the threads in serve()
+  std::vector<unique_function<void()>> running_;  // of run_batch() alone; a member, to keep its room for the next one
 };
 
 }  // namespace zkr::detail

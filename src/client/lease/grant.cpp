@@ -112,9 +112,7 @@ void detail::async_release(grant& held, handler<void> done, call_options wait) {
 
 void grant::async_release(unique_function<void(result<void>)> done) {
   if (!state_) return done(error(errc::ownership_lost, "release"));
-  (void)state_->release([client = state_->client(), done = std::move(done)](result<void> verdict) mutable {
-    recipes::run_handler(client, [done = std::move(done), verdict = std::move(verdict)]() mutable { done(verdict); });
-  });
+  (void)state_->release(recipes::on_handlers(state_->client(), std::move(done)));
 }
 
 }  // namespace zkr

@@ -3,9 +3,9 @@
 #include <map>
 #include <memory>
 #include <utility>
-#include <vector>
 
 #include "client/calls/effects.hpp"
+#include "core/weak_list.hpp"
 
 namespace zkr::detail {
 
@@ -20,10 +20,10 @@ class session_listeners {
  public:
   explicit session_listeners(effects& out) noexcept : out_(out) {}
 
-  /// Adds a listener, which first receives the current state.
+  /// Adds a listener, which receives the current state, and then every change for as long as it exists.
   /// @param owner If it is not null, it lives until release() is called for it, or until the listener has received `closed`.
   void add(const std::shared_ptr<session_listener>& listener, std::shared_ptr<void> owner) {
-    listeners_.push_back({listener.get(), listener});
+    listeners_.add(listener);
     const auto& now = out_.current_session();
     if (const auto* const key = owner.get(); key != nullptr && now.state != session_state::closed) {
       owners_.emplace(key, std::exchange(owner, nullptr));
@@ -32,9 +32,6 @@ class session_listeners {
       if (const auto one = weak.lock()) one->on_session(now, errc::ok);
     });
   }
-  void remove(const session_listener* listener) {
-    std::erase_if(listeners_, [listener](const entry& one) { return one.address == listener; });
-  }
   /// Returns the owner, so that the caller destroys it without the core's lock.
   [[nodiscard]] std::shared_ptr<void> release(const void* owner) {
     const auto found = owners_.extract(owner);
@@ -42,9 +39,9 @@ class session_listeners {
   }
 
   void announce(const session_info& info) {
-    std::erase_if(listeners_, [](const entry& one) { return one.listener.expired(); });
     for (const auto& one : listeners_) {
-      out_.post(lane::inner_strand, [weak = one.listener, info = info] {
+      if (one.expired()) continue;
+      out_.post(lane::inner_strand, [weak = one, info = info] {
         if (const auto listener = weak.lock()) listener->on_session(info, info.cause);
       });
     }
@@ -52,13 +49,8 @@ class session_listeners {
   }
 
  private:
-  struct entry {
-    const session_listener* address;
-    std::weak_ptr<session_listener> listener;
-  };
-
   effects& out_;
-  std::vector<entry> listeners_;
+  weak_list<session_listener> listeners_;
   std::map<const void*, std::shared_ptr<void>> owners_;
 };
 

@@ -33,6 +33,7 @@ errc watch_registry::on_reply(const std::shared_ptr<call>& one, const call_reply
   one_shot_.add(kind, one->path,
                 {std::move(one->watch), one->watch_where, std::move(one->watch_owner), reply.info.zxid, children},
                 out_.now());
+  out_.discard(one_shot_.take_dropped());
   if (is_unwanted) drop_unwanted(one->path);
   if (one_shot_.has_abandoned()) clean_up_later();
   out_.set_alarm_by(alarm::watch_poll, out_.now() + out_.current_session().timeout);
@@ -112,6 +113,7 @@ void watch_registry::clean_up_later() { out_.set_alarm_by(alarm::watch_cleanup, 
 
 void watch_registry::on_cleanup_alarm(bool transport_sets_watches_again) {
   auto abandoned = one_shot_.take_abandoned();
+  out_.discard(one_shot_.take_dropped());
   // A server keeps watches only for a connection.
   if (abandoned.empty() || (!out_.is_connected() && !transport_sets_watches_again)) return;
   const auto spare = [&](const call& one) {

@@ -21,6 +21,19 @@ std::string_view to_string(watch_event_type type) noexcept {
 }
 
 namespace detail {
+namespace {
+
+/// Moves the watches whose owners are gone, and returns their number.
+std::size_t move_unwanted(std::vector<waiting_watch>& from, std::vector<waiting_watch>& to) {
+  const auto is_wanted = [](const waiting_watch& one) { return !one.owner || !one.owner->expired(); };
+  const auto end = std::stable_partition(from.begin(), from.end(), is_wanted);
+  const auto count = static_cast<std::size_t>(from.end() - end);
+  std::move(end, from.end(), std::back_inserter(to));
+  from.erase(end, from.end());
+  return count;
+}
+
+}  // namespace
 
 void watch_table::add(watch_kind kind, std::string_view path, waiting_watch one, time_point now) {
   if (size_ >= sweep_at_) sweep();
@@ -35,7 +48,7 @@ void watch_table::sweep() {
   for (auto& paths : kinds_) {
     for (auto at = paths.begin(); at != paths.end();) {
       auto& waiting = at->second.waiting;
-      size_ -= std::erase_if(waiting, [](const auto& one) { return one.owner && one.owner->expired(); });
+      size_ -= move_unwanted(waiting, dropped_);
       if (waiting.empty())
         abandoned_.emplace(at->first, &paths == &kinds_[static_cast<std::size_t>(watch_kind::child)]);
       at = waiting.empty() ? paths.erase(at) : std::next(at);
@@ -66,10 +79,7 @@ watch_table::unwanted watch_table::take_unwanted(std::initializer_list<watch_kin
     const auto found = paths.find(path);
     if (found == paths.end()) continue;
     auto& waiting = found->second.waiting;
-    const auto end = std::stable_partition(waiting.begin(), waiting.end(),
-                                           [](const auto& one) { return !one.owner || !one.owner->expired(); });
-    std::move(end, waiting.end(), std::back_inserter(all.watches));
-    waiting.erase(end, waiting.end());
+    move_unwanted(waiting, all.watches);
     anybody = anybody || !waiting.empty();
     if (waiting.empty()) paths.erase(found);
   }

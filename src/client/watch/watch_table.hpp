@@ -63,6 +63,8 @@ class watch_table {
   using server_watch = std::pair<std::string, bool>;
   /// Drops the watches whose owner is gone, and returns those that the server may still have although none is left here.
   [[nodiscard]] std::set<server_watch> take_abandoned();
+  /// Returns the watches that add() and take_abandoned() have dropped, so that the caller chooses where they are destroyed.
+  [[nodiscard]] std::vector<waiting_watch> take_dropped() noexcept { return std::move(dropped_); }
   /// Leaves a watch to the next call of take_abandoned().
   void abandon(server_watch which) { abandoned_.insert(std::move(which)); }
   [[nodiscard]] bool has_abandoned() const noexcept { return !abandoned_.empty(); }
@@ -115,6 +117,7 @@ class watch_table {
   using by_path = std::unordered_map<std::string, place, text_hash, std::equal_to<>>;
   std::array<by_path, 3> kinds_;
   std::set<server_watch> abandoned_;
+  std::vector<waiting_watch> dropped_;
   std::size_t size_ = 0;
   std::size_t sweep_at_ = least_sweep;
 };

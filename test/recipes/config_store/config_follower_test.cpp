@@ -37,7 +37,8 @@ class ConfigFollower : public ::testing::Test {
 
   simulation world;
   client zk = world.add_process().connect().value();
-  std::shared_ptr<config_follower> follower = std::make_shared<config_follower>(zk, config_store_options{.path = "/s"});
+  std::shared_ptr<config_follower> follower =
+      std::make_shared<config_follower>(zk, zk, config_store_options{.path = "/s"});
   std::vector<std::string> problems;
   subscription watching = follower->observe([this](const config_view& now) {
     if (now.problem) problems.push_back(now.problem->message());
@@ -86,7 +87,7 @@ TEST_F(ConfigFollower, becomes_fresh_if_it_reads_its_file_during_the_load) {
   const auto index = publish("1", 1);
   const auto file = ::testing::TempDir() + "zkr-follower-" + std::to_string(::getpid());
   for (int start = 0; start < 2; ++start) {
-    follower = std::make_shared<config_follower>(zk, config_store_options{.path = "/s", .last_known_good = file});
+    follower = std::make_shared<config_follower>(zk, zk, config_store_options{.path = "/s", .last_known_good = file});
     report(index);
     follower->begin();
     world.run_for(1s);

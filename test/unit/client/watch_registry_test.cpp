@@ -85,13 +85,16 @@ TEST_F(registered_watches, a_recursive_watch_serves_only_the_data_watches_of_its
 }
 
 TEST_F(registered_watches, a_watch_without_an_owner_is_removed_and_destroyed_outside_the_lock) {
-  watch();
-  owner.reset();
-  watches.clean_up("/a");
-  EXPECT_EQ(out.sent.at(0)->type, wire::opcode::remove_watches);
-  EXPECT_EQ(captured.use_count(), 2);
-  EXPECT_EQ(delivered(), events{});
-  EXPECT_EQ(captured.use_count(), 1);
+  for (const bool at_once : {true, false}) {
+    watch();
+    owner = std::make_shared<int>();
+    at_once ? watches.clean_up("/a") : watches.on_cleanup_alarm(false);
+    EXPECT_EQ(out.sent.at(0)->type, wire::opcode::remove_watches);
+    out.answer(errc::ok);
+    EXPECT_EQ(captured.use_count(), 2);
+    EXPECT_EQ(delivered(), events{});
+    EXPECT_EQ(captured.use_count(), 1);
+  }
 }
 
 }  // namespace zkr::detail::watch_registry_test

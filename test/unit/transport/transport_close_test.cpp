@@ -73,8 +73,8 @@ TEST_P(any_transport_close, twice_and_from_two_threads) {
   ASSERT_TRUE(sink.wait_connected());
   ASSERT_EQ(tested->submit(1, wire::exists_request{"/a"}, watch_mode::none), errc::ok);
   std::atomic<int> done{0};
-  std::thread other([&] { tested->close([&] { ++done; }); });
-  tested->close([&] { ++done; });
+  std::thread other([&] { close_and_wait(*tested, [&] { ++done; }); });
+  close_and_wait(*tested, [&] { ++done; });
   other.join();
   close();
   EXPECT_EQ(done, 2);
@@ -85,7 +85,7 @@ TEST_P(any_transport_close, done_may_destroy_the_transport) {
   scripted_server server;
   ASSERT_TRUE(open(server.address()));
   ASSERT_TRUE(sink.wait_connected());
-  tested->close([this] { tested.reset(); });
+  close_and_wait(*tested, [this] { tested.reset(); });
   EXPECT_EQ(tested, nullptr);
 }
 
@@ -120,7 +120,7 @@ TEST_P(any_transport_close, while_others_submit) {
       });
     }
     ASSERT_TRUE(here.wait([](auto& all) { return all.reply_count() > 100; }));
-    transport->close([] {});
+    close_and_wait(*transport);
     for (auto& thread : threads) thread.join();
     EXPECT_EQ(here.reply_count(), accepted);
     EXPECT_FALSE(here.overlapped());
@@ -142,7 +142,7 @@ TEST_P(any_transport_close, while_credentials_are_answered) {
       if (transport->submit(id, of, watch_mode::none) == errc::ok) ++accepted;
     }
     if (round % 2 == 0) server.cut();
-    transport->close([] {});
+    close_and_wait(*transport);
     EXPECT_EQ(here.reply_count(), accepted);
     EXPECT_FALSE(here.overlapped());
   }
@@ -156,7 +156,7 @@ TEST_P(any_transport_close, a_forked_child_touches_nothing) {
   if (child == 0) {
     bool done = false;
     const bool refused = tested->submit(1, wire::exists_request{"/a"}, watch_mode::none) == errc::closed;
-    tested->close([&] { done = true; });
+    close_and_wait(*tested, [&] { done = true; });
     tested.reset();
     _exit(refused && done ? 0 : 1);
   }

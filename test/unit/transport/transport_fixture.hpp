@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <future>
 #include <ostream>
 #include <string>
 #include <vector>
@@ -12,6 +13,16 @@
 #include "unit/transport/recording_sink.hpp"
 
 namespace zkr::transport {
+
+inline void close_and_wait(transport& which, unique_function<void()> done = {}) {
+  std::promise<void> ended;
+  const auto end = ended.get_future();
+  which.close([&done, ended = std::move(ended)]() mutable {
+    done();
+    ended.set_value();
+  });
+  end.wait();
+}
 
 using namespace std::chrono_literals;
 
@@ -54,7 +65,7 @@ class transport_test : public ::testing::Test {
 
   void close() {
     bool done = false;
-    tested->close([&] { done = true; });
+    close_and_wait(*tested, [&] { done = true; });
     EXPECT_TRUE(done);
   }
 

@@ -262,7 +262,7 @@ TEST_P(any_transport_request, a_chroot_is_put_before_and_taken_away) {
                 .path,
             "/m/n");
   EXPECT_EQ(say(wire::sync_request{"/"}).as<wire::sync_reply>().path, "/");
-  chrooted->close([] {});
+  close_and_wait(*chrooted);
   ASSERT_EQ(inside.watches().size(), 1U);
   EXPECT_EQ(inside.watches()[0].path, "/");
   EXPECT_THAT(ask(wire::get_children_request{opcode::get_children2, "/root"}).as<wire::get_children_reply>().children,
@@ -296,7 +296,7 @@ TEST_P(any_transport_request, a_server_that_falls_silent_is_left_after_two_third
   ASSERT_TRUE(here.wait([](auto& all) {
     return all.count(session_event::kind::connected) > 1 || all.count(session_event::kind::expired) > 0;
   }));
-  other->close([] {});
+  close_and_wait(*other);
   EXPECT_EQ(here.sessions()[1].what, session_event::kind::disconnected);
 }
 

@@ -132,7 +132,7 @@ TEST_P(any_transport_session, finds_the_server_that_lives_and_finds_it_again) {
       ASSERT_TRUE(here.wait_connected(times)) << hosts << ", connection " << times;
       server.cut();
     }
-    transport->close([] {});
+    close_and_wait(*transport);
   }
 }
 

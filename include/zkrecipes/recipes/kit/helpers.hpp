@@ -17,11 +17,11 @@
 #include "zkrecipes/call_options.hpp"
 #include "zkrecipes/grant.hpp"
 #include "zkrecipes/operations.hpp"
+#include "zkrecipes/recipes/kit/completion.hpp"
 #include "zkrecipes/subscription.hpp"
 
 namespace zkr::detail {
 class gate;
-class relay;
 [[nodiscard]] std::shared_ptr<gate> make_gate();
 void open_gate(gate& which);
 void await_gate(gate& which);
@@ -41,13 +41,11 @@ void report_loudly(const operations& client, const error& problem);
 [[nodiscard]] bool is_ahead_of_servers(const operations& client, std::int64_t zxid);
 /// Like grant::async_release(), but `done` does not wait for the client's executor.
 void start_release(const grant& held, handler<void> done);
-/// Returns a handle for steps that call the application, and that a blocking call waits for. They run on the client's executor.
-/// If that does not get to them, they run inside recipes::block_on() of this handle.
-[[nodiscard]] operations on_relay(const operations& client);
-/// Returns null unless the handle comes from on_relay().
-[[nodiscard]] std::shared_ptr<relay> relay_of(const operations& client);
-/// Like await_gate(), and runs the overdue steps of `steps` meanwhile, unless it is null.
-void await_gate(gate& which, relay* steps);
+/// Returns a handle with a new strand, for the steps of one object that call the application. While a block_on_steps() of this
+/// handle waits, it runs the steps. At all other times the client's executor does.
+[[nodiscard]] operations with_own_strand(const operations& client);
+/// Calls `start`, and runs the handle's steps until the function that `start` has received is called.
+void serve_own_strand(const operations& steps, unique_function<void(unique_function<void()>)> start);
 /// Like operations::watch(), but also reports the problem `connection_loss` for each outage, and the state after it.
 [[nodiscard]] subscription watch_with_outages(const operations& client, std::string path,
                                               unique_function<void(const node_change&)> handler);
@@ -58,15 +56,15 @@ void await_gate(gate& which, relay* steps);
 
 namespace zkr::recipes {
 
-/// Runs `work` on the client's executor, in order with its other handlers and never inside this call.
+/// Runs `work` on the client's executor, in order with its other handlers. It runs inside this call only if the client has
+/// been destroyed, so use on_handlers() for the handler of an operation.
 void run_handler(const operations& client, unique_function<void()> work);
 
-/// Wraps `done` so that it runs on the client's executor.
+/// Wraps `done` so that it runs once, on the client's executor. If the client closes and the operation does not complete
+/// because of that, `done` receives `closed` with outcome::unknown, and a later result is discarded.
 template <typename T>
 [[nodiscard]] auto on_handlers(const operations& client, handler<T> done) {
-  return [client = client, done = std::move(done)](result<T> outcome) mutable {
-    run_handler(client, [done = std::move(done), outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
-  };
+  return zkr::detail::completer<T>(client, std::move(done));
 }
 
 /// Returns a handle whose handlers run on the same thread as the client's machines, and so must not block. Use it for every
@@ -121,7 +119,8 @@ class report_gate {
  public:
   /// Creates an active gate. `on_end` is called once when the subscription ends, on the thread that ends it.
   report_gate(const operations& client, unique_function<void()> on_end);
-  /// Runs `report` on the client's executor, unless the subscription has ended by then.
+  /// Runs `report` on the client's executor, unless the subscription has ended by then. After the destruction of its
+  /// client, a gate passes only the reports that result from handlers that were already waiting.
   void run(unique_function<void()> report) const;
   /// Returns true until the subscription ends.
   [[nodiscard]] bool active() const noexcept;
@@ -154,15 +153,32 @@ result<T> block_on(const operations& client, std::string_view what, Start start)
   if (auto why = why_not_block(client, what)) return *std::move(why);
   std::optional<result<T>> outcome;
   auto done = zkr::detail::make_gate();
-  const auto relay = zkr::detail::relay_of(client);
   zkr::detail::start_here([&] {
     start(handler<T>([&outcome, done](result<T> value) {
       outcome.emplace(std::move(value));
       zkr::detail::open_gate(*done);
     }));
   });
-  zkr::detail::await_gate(*done, relay.get());
+  zkr::detail::await_gate(*done);
   return *std::move(outcome);
 }
 
 }  // namespace zkr::recipes
+
+namespace zkr::detail {
+
+/// Like recipes::block_on(), for a handle from with_own_strand().
+template <typename T, typename Start>
+result<T> block_on_steps(const operations& steps, std::string_view what, Start start) {
+  if (auto why = recipes::why_not_block(steps, what)) return *std::move(why);
+  std::optional<result<T>> outcome;
+  serve_own_strand(steps, [&](unique_function<void()> finish) {
+    start(handler<T>([&outcome, finish = std::move(finish)](result<T> value) mutable {
+      outcome.emplace(std::move(value));
+      finish();
+    }));
+  });
+  return *std::move(outcome);
+}
+
+}  // namespace zkr::detail

@@ -109,6 +109,11 @@ class limited final : public detail::pending_wait, public std::enable_shared_fro
     done(std::move(outcome));
   }
 
+  /// Not here: the handler may share with what runs on the strand, and whoever stops may hold locks that it needs.
+  void end_on_strand(errc why) {
+    core_->inner_strand()->run([self = shared_from_this(), why] { self->end(error(why, self->what_)); });
+  }
+
   void drop_handler() noexcept override {
     handler<void> dropped;  // Its destructor runs without the lock, because it may call end().
     const std::scoped_lock lock(mutex_);
@@ -122,11 +127,6 @@ class limited final : public detail::pending_wait, public std::enable_shared_fro
       if (const auto self = target.lock()) self->end_on_strand(errc::cancelled);
     }
   };
-
-  /// Not here: the handler may share with what runs on the strand, and whoever stops may hold locks that it needs.
-  void end_on_strand(errc why) {
-    core_->inner_strand()->run([self = shared_from_this(), why] { self->end(error(why, self->what_)); });
-  }
 
   const std::shared_ptr<detail::client_core> core_;
   const std::string_view what_;
@@ -258,8 +258,10 @@ void limit(const operations& client, std::string_view what, handler<void> done, 
   const auto& core = recipe_access::core(client);
   if (!core) return done(error(errc::closed, what));
   const auto race = std::make_shared<limited>(core, what, std::move(done));
-  race->arm(wait);
+  const bool can_wait = is_alive(client);  // A destroyed client has no thread on which a later end could run.
+  if (can_wait) race->arm(wait);
   start([race](result<void> outcome) { race->end(std::move(outcome)); });
+  if (!can_wait) race->end_on_strand(errc::closed);
 }
 
 void limit_write(const operations& client, std::string_view what, handler<void> done, const call_options& wait,

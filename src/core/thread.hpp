@@ -1,11 +1,10 @@
 #pragma once
 
-#include <memory>
 #include <string_view>
 #include <thread>
 
-#include "zkrecipes/executor.hpp"
 #include "zkrecipes/process_local.hpp"
+#include "zkrecipes/unique_function.hpp"
 
 namespace zkr::detail {
 
@@ -22,25 +21,6 @@ class signals_blocked {
 
  private:
   alignas(8) unsigned char saved_[128];
-};
-
-/// One named thread that runs work in the order of its arrival. Destroying it runs what waits, then ends the thread;
-/// never destroy it from its own thread. In a forked child it drops what it is given; there it must not be destroyed.
-class thread_executor final : public executor {
- public:
-  explicit thread_executor(std::string_view thread_name);
-  ~thread_executor() override;
-  thread_executor(const thread_executor&) = delete;
-  thread_executor& operator=(const thread_executor&) = delete;
-
-  void execute(unique_function<void()> work) override;
-  /// Ends the thread ahead of the destructor.
-  void end();
-  [[nodiscard]] bool on_thread() const noexcept;
-
- private:
-  struct impl;
-  std::unique_ptr<impl> impl_;
 };
 
 }  // namespace zkr::detail

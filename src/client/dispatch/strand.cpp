@@ -17,6 +17,7 @@ int& no_blocking::depth() noexcept {
 }
 
 bool strand::push(unique_function<void()> work) {
+  if (origin_.inherited()) return false;
   const std::scoped_lock lock(mutex_);
   waiting_.push_back(std::move(work));
   ++pushed_;
@@ -67,9 +68,11 @@ class strand::visit {
   visit(visit&& other) noexcept = default;
   visit& operator=(visit&&) = delete;
   ~visit() {
-    if (of_) of_->drop();
+    if (of_ && !of_->origin_.inherited()) of_->drop();
   }
-  void operator()() { std::exchange(of_, nullptr)->drain(); }
+  void operator()() {
+    if (!of_->origin_.inherited()) std::exchange(of_, nullptr)->drain();
+  }
 
  private:
   std::shared_ptr<strand> of_;

@@ -11,13 +11,15 @@
 
 #include "zkrecipes/clock.hpp"
 #include "zkrecipes/executor.hpp"
+#include "zkrecipes/process_local.hpp"
 
 namespace zkr::detail {
 
 /// Runs work one piece at a time, in the order in which it was pushed, on an executor that may be concurrent.
 ///
 /// push() calls nothing, so it may be called under a lock; whoever pushed calls kick() later, without one. Where the
-/// executor drops what it was given, the work that waits is dropped too, and with it all that it holds.
+/// executor drops what it was given, the work that waits is dropped too, and with it all that it holds. In a forked child,
+/// the strand takes no work, and the tasks that an executor has inherited do nothing.
 class strand final : public executor, public std::enable_shared_from_this<strand> {
  public:
   using report = std::function<void(std::string_view what)>;
@@ -66,6 +68,7 @@ class strand final : public executor, public std::enable_shared_from_this<strand
   static constexpr std::size_t most_room_kept = 1024;  // pieces of work; more is given back after a flood
   const std::shared_ptr<executor> where_;
   const report on_exception_;
+  const process_origin origin_;
   std::atomic<bool> detached_ = false;
   std::atomic<int> kicking_ = 0;  // threads that may be calling the executor
   std::mutex mutex_;

@@ -8,10 +8,20 @@
 
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/gate.hpp"
-#include "core/thread.hpp"
+#include "core/event_loop.hpp"
+#include "support/in_child.hpp"
 
 namespace zkr::detail {
 namespace {
+
+class thread_executor final : public executor {
+ public:
+  explicit thread_executor(std::string_view name) : thread_(name) {}
+  void execute(unique_function<void()> work) override { thread_.post(std::move(work)); }
+
+ private:
+  boot_scheduler thread_;
+};
 
 /// Runs work on several threads at once, as a user's executor may.
 class pool final : public executor {
@@ -79,6 +89,30 @@ TEST(strand, drops_its_work_where_the_executor_drops_what_it_was_given) {
   EXPECT_FALSE(ran);
   EXPECT_EQ(held.use_count(), 1);
   EXPECT_EQ(one.use_count(), 1) << "nothing keeps the strand";
+}
+
+struct one_task_executor final : executor {
+  void execute(unique_function<void()> work) override { task = std::move(work); }
+  unique_function<void()> task;
+};
+
+TEST(strand, a_destructor_of_dropped_work_starts_nothing) {
+  one_task_executor loop;
+  const auto one = std::make_shared<strand>(outliving(loop), nullptr);
+  bool ran = false;
+  one->run([pushes = std::shared_ptr<void>(nullptr, [&](std::nullptr_t) { one->run([&] { ran = true; }); })] {});
+  ASSERT_TRUE(one->detach(no_deadline));
+  loop.task = nullptr;
+  EXPECT_FALSE(ran);
+}
+
+TEST(strand, a_forked_child_does_not_run_an_inherited_task) {
+  one_task_executor loop;
+  int runs = 0;
+  std::make_shared<strand>(outliving(loop), nullptr)->run([&] { ++runs; });
+  EXPECT_EQ(testing::in_child([&] { return loop.task(), runs; }), 0);
+  loop.task();
+  EXPECT_EQ(runs, 1);
 }
 
 TEST(strand, executor_lives_until_the_last_piece_of_work_is_done) {

@@ -3,7 +3,8 @@
 
 if(ZKRECIPES_SANITIZE STREQUAL "thread")
   # Real clients, servers and recipes on several threads.
-  set(quick_programs faults_client faults_leases faults_watches host_programs recipes_any_server recipes_bundled_server recipes_samples)
+  set(quick_programs faults_client faults_leases faults_watches host_programs host_random_programs recipes_any_server
+                     recipes_bundled_server recipes_samples)
 else()
   # Code that parses bytes from outside, and objects that end while callbacks are pending.
   set(quick_programs
@@ -18,6 +19,7 @@ else()
       fuzz_snapshot
       fuzz_zoo_cfg
       host_programs
+      host_random_programs
       recipes_any_server
       recipes_bundled_server
       recipes_parsers

@@ -12,6 +12,11 @@ zkr_add_test(
   zkrecipes_server
   asio::asio)
 
+zkr_add_test(host_random_programs handler_rule.cpp random_program.cpp random_programs_test.cpp
+             LIBS zkr_test_objects zkrecipes zkrecipes_server TIMEOUT 300)
+string(COMPARE NOTEQUAL "${ZKRECIPES_SANITIZE}" "" is_sanitized)
+target_compile_definitions(host_random_programs PRIVATE ZKR_TEST_SANITIZED=${is_sanitized})
+
 add_executable(host_global_client global_client.cpp)
 target_link_libraries(host_global_client PRIVATE zkrecipes zkrecipes_server)
 add_test(NAME host.global_client COMMAND host_global_client)

@@ -32,7 +32,7 @@ class client : public operations {
   /// - `unsupported`: TLS was requested, but the program is not linked with it. Or `close_on_crash` is set, and the
   ///   companion process cannot run; see docs/operating/failover.md.
   /// - `invalid_state`: another client has locked `session_file`.
-  /// - `io_error`: `session_file` cannot be used, or the system lacks the resources for the client or its companion process.
+  /// - `io_error`: `session_file` cannot be used, or the system lacks resources. libzookeeper can abort instead; see docs/client/transports.md.
   /// @par Blocking
   /// The call blocks until there is a session, unless client_options::start is start_mode::background.
   [[nodiscard]] static result<client> connect(client_options options, call_options wait = {});

@@ -85,7 +85,6 @@ class limited final : public detail::pending_wait, public std::enable_shared_fro
       : core_(std::move(core)), what_(what), done_(std::move(done)) {}
 
   void arm(const call_options& wait) {
-    if (auto* const tracked = core_->dispatch().tracked_waits()) tracked->add(weak_from_this());
     auto& clock = core_->runtime().clock();
     if (wait.timeout) {
       const std::scoped_lock lock(mutex_);  // it may go off before its number stands there
@@ -109,10 +108,7 @@ class limited final : public detail::pending_wait, public std::enable_shared_fro
     done(std::move(outcome));
   }
 
-  /// Not here: the handler may share with what runs on the strand, and whoever stops may hold locks that it needs.
-  void end_on_strand(errc why) {
-    core_->inner_strand()->run([self = shared_from_this(), why] { self->end(error(why, self->what_)); });
-  }
+  void end_with_client() override { end_on_strand(errc::closed); }
 
   void drop_handler() noexcept override {
     handler<void> dropped;  // Its destructor runs without the lock, because it may call end().
@@ -127,6 +123,11 @@ class limited final : public detail::pending_wait, public std::enable_shared_fro
       if (const auto self = target.lock()) self->end_on_strand(errc::cancelled);
     }
   };
+
+  /// Not here: the handler may share with what runs on the strand, and whoever stops may hold locks that it needs.
+  void end_on_strand(errc why) {
+    core_->inner_strand()->run([self = shared_from_this(), why] { self->end(error(why, self->what_)); });
+  }
 
   const std::shared_ptr<detail::client_core> core_;
   const std::string_view what_;
@@ -258,10 +259,10 @@ void limit(const operations& client, std::string_view what, handler<void> done, 
   const auto& core = recipe_access::core(client);
   if (!core) return done(error(errc::closed, what));
   const auto race = std::make_shared<limited>(core, what, std::move(done));
-  const bool can_wait = is_alive(client);  // A destroyed client has no thread on which a later end could run.
+  const bool can_wait = core->dispatch().add_wait(race);
   if (can_wait) race->arm(wait);
   start([race](result<void> outcome) { race->end(std::move(outcome)); });
-  if (!can_wait) race->end_on_strand(errc::closed);
+  if (!can_wait) race->end_with_client();
 }
 
 void limit_write(const operations& client, std::string_view what, handler<void> done, const call_options& wait,

@@ -9,6 +9,7 @@
 #include "support/transport_choice.hpp"
 #include "zkrecipes/pollable_executor.hpp"
 #include "zkrecipes/recipes/config_value.hpp"
+#include "zkrecipes/recipes/counter.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/testing/server_fixture.hpp"
@@ -88,6 +89,17 @@ TEST_F(lifetime, a_success_that_waits_for_the_executor_survives_the_destructor) 
   loop->run_pending();
   ASSERT_EQ(results.size(), 1U);
   EXPECT_TRUE(results[0].has_value());
+}
+
+TEST_F(lifetime, no_timeout_keeps_a_handler_after_its_client_and_its_executor) {
+  const auto threads = runtime::shared_default();
+  const auto captured = std::make_shared<int>();
+  {
+    const auto loop = pollable_executor::create().value();
+    const auto zk = connect({.callback_executor = loop.get()});
+    counter(zk, {.path = "/count"}).async_add(1, [captured](const auto&) { ADD_FAILURE(); }, {.timeout = 1h});
+  }
+  EXPECT_EQ(captured.use_count(), 1);
 }
 
 TEST_F(lifetime, a_custom_recipe_cannot_start_an_earlier_handler_after_the_destructor) {

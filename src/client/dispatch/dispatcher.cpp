@@ -69,14 +69,12 @@ bool dispatcher::is_own(const executor* where) const noexcept {
   return where == inner_executor_.get() || where == step_executor_.get() || where == &runtime().dispatch();
 }
 
-std::shared_ptr<strand> dispatcher::make_strand(std::shared_ptr<executor> where, bool needs_threads) const {
+std::shared_ptr<strand> dispatcher::make_strand(std::shared_ptr<executor> where, std::shared_ptr<void> needs) const {
   auto report = [weak = std::weak_ptr(options_.observer)](std::string_view what) {
     const auto to = weak.lock();
     to ? to->on_callback_exception(what) : stderr_observer().on_callback_exception(what);
   };
-  using needs = std::pair<std::shared_ptr<void>, std::shared_ptr<void>>;
-  return std::make_shared<strand>(std::move(where), std::move(report),
-                                  std::make_shared<needs>(needs_threads ? threads_ : nullptr, options_.observer));
+  return std::make_shared<strand>(std::move(where), std::move(report), std::move(needs));
 }
 
 std::shared_ptr<strand> dispatcher::strand_of(executor* where) {
@@ -90,14 +88,16 @@ std::shared_ptr<strand> dispatcher::strand_of(executor* where) {
     auto owner = where == inner_executor_.get()  ? inner_executor_
                  : where == step_executor_.get() ? step_executor_
                                                  : std::shared_ptr<executor>(std::shared_ptr<void>(), where);
-    found = make_strand(std::move(owner), is_own(where));
+    const std::array<std::shared_ptr<void>, 3> needs{is_own(where) ? threads_ : nullptr, options_.observer,
+                                                     last_waits_};
+    found = make_strand(std::move(owner), std::make_shared<std::array<std::shared_ptr<void>, 3>>(needs));
     if (retired_) (void)found->detach(no_deadline);
   }
   return found;
 }
 
 executor& dispatcher::add_nested_strand(executor* where) {
-  const auto nested = make_strand(strand_of(where), false);
+  const auto nested = make_strand(strand_of(where), nullptr);
   const std::scoped_lock lock(mutex_);
   return *(strands_[nested.get()] = nested);
 }
@@ -115,6 +115,13 @@ void dispatcher::open(const std::shared_ptr<completion>& one, executor* where) {
   one->where = strand_of(where);
   const std::scoped_lock lock(mutex_);
   open_.add(one);
+}
+
+bool dispatcher::add_wait(const std::weak_ptr<pending_wait>& one) {
+  const std::scoped_lock lock(mutex_);
+  if (waits_) waits_->add(one);
+  if (last_waits_) last_waits_->all.add(one);
+  return last_waits_ != nullptr;
 }
 
 // The task passes the loss thread first, so that the grants' tokens have fired.
@@ -210,6 +217,7 @@ void dispatcher::retire() noexcept {
   std::unique_lock lock(mutex_);
   retired_ = true;
   if (transports_ended && handlers_ended) threads.swap(threads_);
+  const auto waits = std::move(last_waits_);
   const auto all = strands_;
   lock.unlock();
   for (const auto& [where, one] : all) {

@@ -6,14 +6,13 @@
 #include <memory>
 #include <mutex>
 
+#include "client/dispatch/pending_waits.hpp"
 #include "client/dispatch/strand.hpp"
 #include "core/weak_list.hpp"
 #include "zkrecipes/client_options.hpp"
 #include "zkrecipes/recipes/kit/completion.hpp"
 
 namespace zkr::detail {
-
-class pending_waits;
 
 /// Enforces the rule for a client's handlers, which docs/client/process.md states. The dispatcher owns the client's strands and
 /// its share of the threads. It knows every open completion, and completes them when the client closes. When the client is
@@ -36,6 +35,8 @@ class dispatcher {
   [[nodiscard]] executor* step_executor() const noexcept { return step_executor_.get(); }
 
   void open(const std::shared_ptr<completion>& one, executor* where);
+  /// Returns false if the client has been destroyed, and so has no thread on which the wait could end later.
+  [[nodiscard]] bool add_wait(const std::weak_ptr<pending_wait>& one);
   /// The client is closed. Once its recipes have reported their own errors, the dispatcher completes what is still open.
   /// @param owner Keeps the dispatcher alive until then.
   void complete_open_soon(std::shared_ptr<void> owner);
@@ -57,11 +58,10 @@ class dispatcher {
 
   /// Only the simulation tracks waits. It calls this before it returns the client.
   void track_waits(std::shared_ptr<pending_waits> in) noexcept { waits_ = std::move(in); }
-  [[nodiscard]] pending_waits* tracked_waits() const noexcept { return waits_.get(); }
 
  private:
   [[nodiscard]] zkr::runtime& runtime() const noexcept { return *options_.runtime; }
-  [[nodiscard]] std::shared_ptr<strand> make_strand(std::shared_ptr<executor> where, bool needs_threads) const;
+  [[nodiscard]] std::shared_ptr<strand> make_strand(std::shared_ptr<executor> where, std::shared_ptr<void> needs) const;
   [[nodiscard]] bool is_own(const executor* where) const noexcept;
   void complete_open_when_idle(const std::shared_ptr<void>& owner);
   void complete_open(bool including_close);
@@ -78,6 +78,7 @@ class dispatcher {
   std::shared_ptr<zkr::runtime> threads_;  ///< Keeps the threads running until retire().
   std::map<executor*, std::shared_ptr<strand>> strands_;
   weak_list<completion> open_;
+  std::shared_ptr<last_waits> last_waits_ = std::make_shared<last_waits>();
   int closing_transports_ = 0;
   std::atomic<bool> retired_ = false;  ///< Readers need no lock.
 

@@ -13,6 +13,19 @@ class pending_wait {
   virtual ~pending_wait() = default;
   /// Destroys the handler without calling it.
   virtual void drop_handler() noexcept = 0;
+  /// Ends the wait with `closed`, unless it has ended.
+  virtual void end_with_client() = 0;
+};
+
+/// Ends the remaining waits of a client in its destructor. The dispatcher and its strands share this object, so that happens when
+/// the client is destroyed and the application's executors have run or dropped its last tasks. No timeout fires after that.
+struct last_waits {
+  ~last_waits() {
+    for (const auto& known : all) {
+      if (const auto one = known.lock()) one->end_with_client();
+    }
+  }
+  weak_list<pending_wait> all;
 };
 
 /// The waits of a simulation's clients. A wait never ends if its process crashes or the simulation ends first, so the

@@ -143,10 +143,12 @@ void strand::kick() {
 // The destructors of the work may push more, which is dropped too. It would otherwise run inside them, if the strand is detached.
 void strand::drop() {
   std::unique_lock lock(mutex_);
-  while (serving_ == 0 && !waiting_.empty()) {
+  while (serving_ == 0 && (!waiting_.empty() || (detached_ && needs_))) {
+    auto released = detached_ ? std::move(needs_) : nullptr;
     auto dropped = std::exchange(waiting_, {});
     lock.unlock();
     dropped.clear();
+    released.reset();
     lock.lock();
   }
   has_visit_ = false;

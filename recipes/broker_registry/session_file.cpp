@@ -41,7 +41,7 @@ result<std::shared_ptr<session_file>> session_file::lock(const std::string& file
   auto opened =
       detail::local_descriptor::from([&] { return ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600); });
   if (!opened) return file_failed("cannot be opened", file);
-  if (::flock(opened.get(), LOCK_EX | LOCK_NB) != 0) {
+  if (!zkr::detail::try_lock_file(opened.get())) {
     if (errno != EWOULDBLOCK) return file_failed("cannot be locked", file);
     return error(errc::invalid_state, "session_file", {},
                  file +

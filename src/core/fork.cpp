@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -116,6 +117,14 @@ void local_descriptor::closer::operator()(descriptor_entry* entry) const noexcep
   const std::scoped_lock lock(held_during_fork);
   (entry->previous != nullptr ? entry->previous->next : first_entry) = entry->next;
   if (entry->next != nullptr) entry->next->previous = entry->previous;
+}
+
+bool try_lock_file(int file) noexcept {
+  for (int retries = process_number() != 0 ? 200 : 0; ::flock(file, LOCK_EX | LOCK_NB) != 0; --retries) {
+    if (errno != EWOULDBLOCK || retries == 0) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+  return true;
 }
 
 }  // namespace zkr::detail

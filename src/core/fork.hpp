@@ -49,4 +49,8 @@ class local_descriptor {
   std::unique_ptr<descriptor_entry, closer> entry_;
 };
 
+/// Takes an exclusive `flock`, or returns false with `errno` set. A forked child tries for a second, because after daemon() its
+/// parent holds the lock until its exit is complete.
+[[nodiscard]] bool try_lock_file(int file) noexcept;
+
 }  // namespace zkr::detail

@@ -1,6 +1,7 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <poll.h>
+#include <sys/inotify.h>
 
 #include <array>
 #include <csignal>
@@ -9,6 +10,7 @@
 #include <set>
 #include <thread>
 
+#include "core/descriptor.hpp"
 #include "support/in_child.hpp"
 #include "support/public_objects.hpp"
 #include "zkrecipes/pollable_executor.hpp"
@@ -224,6 +226,23 @@ TEST(forked_daemon, takes_over_the_port_and_the_locked_files_of_its_parent) {
   ::close(report[0]);
   EXPECT_EQ(answer, 'y');
   std::filesystem::remove_all(directory);
+}
+
+TEST(forked_successor, waits_for_the_session_file_of_a_parent_that_is_ending) {
+  const auto zookeeper = server::start().value();
+  const std::string file = std::filesystem::temp_directory_path() / ("zkr-successor-" + std::to_string(::getpid()));
+  const client_options options{.hosts = zookeeper.connect_string(), .session_file = file};
+  auto zk = client::connect(options).value();
+  const zkr::detail::descriptor opens(::inotify_init1(IN_CLOEXEC));
+  ASSERT_GE(::inotify_add_watch(opens.get(), file.c_str(), IN_OPEN), 0);
+  const std::jthread ending([&] {
+    inotify_event event{};
+    EXPECT_GT(::read(opens.get(), &event, sizeof event), 0);
+    EXPECT_TRUE(zk.exists("/"));  // Meanwhile the child finds the file locked.
+    zk.close();
+  });
+  expect_in_child([&] { ASSERT_TRUE(client::connect(options)); });
+  std::filesystem::remove(file);
 }
 
 }  // namespace zkr::testing::fork_rule

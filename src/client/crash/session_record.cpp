@@ -38,7 +38,7 @@ result<std::shared_ptr<session_record>> session_record::lock(const std::string& 
   struct stat status {};
   if (!file || ::fstat(file.get(), &status) != 0) return session_file_failure(path, "cannot be opened");
   if (!S_ISREG(status.st_mode)) return session_file_error(errc::invalid_argument, path, "must be a regular file");
-  if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0) {
+  if (!try_lock_file(file.get())) {
     if (errno != EWOULDBLOCK) return session_file_failure(path, "cannot be locked");
     return session_file_error(
         errc::invalid_state, path,

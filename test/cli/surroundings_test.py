@@ -266,7 +266,7 @@ class signals(tool_test):
         one.has_run_once_at_no_cost()
 
     @for_each_command()
-    def test_signals_that_the_command_survives_change_nothing(self, one):
+    def test_signals_that_the_command_survives_stop_no_service_and_finish_no_task(self, one):
         if one.command.name in ("shard", "watch"):  # they do not forward these signals
             return
         one.start(f"trap '' HUP QUIT USR1 USR2; {AWAITS_GO}; sleep {10 + 2 * FACTOR}")  # longer than signal_survival_time
@@ -274,13 +274,11 @@ class signals(tool_test):
         for number in (signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2):
             one.process.send_signal(number)
         one.go()
-        if one.command.name == "queue":
-            self.succeeds("queue", "put", one.path, "next")
-        if one.command.repeats:
-            wait_until(lambda: len(one.read("runs").split()) == 2, "the next run", 40)
+        one.exits_with(0)
+        if one.command.repeats:  # Status 0 may come from a slow handler, so it does not finish a job or a task.
+            one.has_run_once_at_no_cost()
         else:
-            one.exits_with(0)
-        self.assertNotRegex(one.said(), "failed|stopped")
+            self.assertNotRegex(one.said(), "failed|stopped")
 
     @for_each_command()
     def test_orphans_that_the_tool_adopts_are_reaped(self, one):

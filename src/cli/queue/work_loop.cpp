@@ -23,6 +23,7 @@ class work_loop final : public command_loop {
   work_loop(const connection_settings& connection, const work_settings& settings, const inherited_signals& signals)
       : command_loop(connection, {.command = {settings.command, signals, command_kind::fed},
                                   .is_script_step = settings.until_empty || settings.most_tasks,
+                                  .records_success = true,
                                   .awaited = "a task of " + printable(settings.queue.path)}),
         settings_(settings) {}
 

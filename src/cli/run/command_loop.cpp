@@ -225,7 +225,7 @@ void command_loop::on_signal(int number) {
     }
     const bool is_forwarded = options_.forwards_stop && command_runs();
     if (number == SIGINT && signals_.typed() && !is_forwarded) is_wait_interrupted_ = true;
-    if (!is_forwarded || role_of(number) == signal_role::stop) return stop(number);
+    if (!is_forwarded || options_.records_success || role_of(number) == signal_role::stop) return stop(number);
     forwarded_ = number;
     forwarded_at_ = boot_clock::now();
     command_->forward(number, signals_.typed());

@@ -37,8 +37,10 @@ class command_loop {
     bool uses_output = false;     ///< The tool writes to standard output, and has to exit when the reader closes it.
     bool is_script_step = false;  ///< A script relies on COMMAND having run, so Ctrl-C during a wait must stop it too.
     bool forwards_stop = true;    ///< COMMAND gets a termination request as it is, and may survive it.
-    int cancelled_status = 0;     ///< The exit status after a signal that arrives before there is a connection.
-    std::string awaited = {};     ///< What the first run waits for, as in "the lock on /jobs".
+    /// Status 0 marks a job or task as done. After a termination request, the tool cannot know whether that is true.
+    bool records_success = false;
+    int cancelled_status = 0;  ///< The exit status after a signal that arrives before there is a connection.
+    std::string awaited = {};  ///< What the first run waits for, as in "the lock on /jobs".
   };
   /// A failure of a run that is due to this host, and not to the task.
   struct host_fault {

@@ -36,6 +36,7 @@ struct holder_settings : contender_options {
   bool repeats = false;  ///< After a run of the job, wait for the next one.
   /// For a job of `lock`: whether a firing after the given one was already due when the tool started.
   std::function<bool(job_time)> is_behind;
+  bool has_period = false;   ///< With --once-per, only a requested retry is behind, whatever the host's clock says.
   bool may_give_up = false;  ///< The job's options can prevent a run although the firing has not succeeded.
   time_limit run_limit;      ///< The job's time limit, for messages.
   /// The value of --wait, or zero for --try. `connection_settings::timeout` then limits the wait for the server.

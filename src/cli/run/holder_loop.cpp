@@ -85,6 +85,7 @@ holder_loop::holder_loop(const connection_settings& connection, const holder_set
                                 .warn_before = settings.warn_before,
                                 .uses_output = settings.command.empty() || settings.events,
                                 .is_script_step = !settings.command.empty() && !settings.repeats,
+                                .records_success = settings.job != nullptr,
                                 .cancelled_status = settings.not_acquired_status,
                                 .awaited = settings.command.empty() ? ""
                                            : settings.repeats       ? "the next firing of " + printable(settings.path)
@@ -341,7 +342,8 @@ void holder_loop::on_command_end(const command_end& end) {
     acquire();
   } else if (timed_out) {
     status_ = recipes::job_status::timed_out;
-  } else if (settings_.is_behind && status == 0 && settings_.is_behind(settings_.job->scheduled())) {
+  } else if (settings_.is_behind && status == 0 &&
+             (settings_.has_period ? has_retried_earlier_firing() : settings_.is_behind(settings_.job->scheduled()))) {
     if (!recorded) {  // the same firing would run again at once
       status_ = exit_status::failure;
       return;

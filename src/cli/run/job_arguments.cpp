@@ -57,6 +57,7 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
   options.acl = options.parent_acl = settings.acl;
   if (!settings.job) settings.job = std::make_shared<job_run>();
   settings.repeats = how == recipes::job_wait::for_firing;
+  settings.has_period = options.schedule.approximate_period().has_value();
   if (!settings.repeats) {
     const job_time started{std::chrono::milliseconds(wall_clock_ms())};
     settings.is_behind = [firings = options.schedule, started](job_time done) {

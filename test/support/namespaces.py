@@ -12,10 +12,10 @@ OWN_ADDRESS = "10.0.0.254"
 UNSHARE = ["unshare", *["--map-root-user"] * (os.geteuid() != 0), "--net", "--pid", "--mount-proc", "--kill-child"]
 TUTORIAL = Path(__file__).resolve().parents[2] / "docs/getting_started/tutorial_load_balancer.md"
 BACKEND = """
-import socket, sys
+import contextlib, socket, sys
 listener = socket.create_server(("", 8080))
 while True:
-    with listener.accept()[0] as caller:
+    with contextlib.suppress(ConnectionError), listener.accept()[0] as caller:
         caller.sendall(sys.argv[1].encode())
 """
 

@@ -26,11 +26,11 @@ std::string long_path(int number) {
 }
 
 struct watch_budget : ::testing::Test {
-  server zookeeper = server::start({.tick_time = 200ms}).value();
+  server zookeeper = server::start({.tick_time = 200ms * time_factor()}).value();
 
   client connect(client_options options = {}) {
     options.hosts = zookeeper.connect_string();
-    options.session_timeout = 4s;
+    options.session_timeout = 4s * time_factor();
     return client::connect(std::move(options)).value();
   }
 };

@@ -3,6 +3,7 @@
 /// @file
 /// The function of a `run` loop, and what it returns.
 
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -37,7 +38,7 @@ class work_function {
   /// Creates an empty wrapper.
   work_function(std::nullptr_t) noexcept {}
 
-  /// Wraps a callable. A result of another type than work_outcome is discarded.
+  /// Wraps a callable. A result that is neither a work_outcome nor an optional one is discarded.
   template <typename F>
   requires(!std::is_base_of_v<work_function, std::decay_t<F>> && std::is_invocable_v<std::decay_t<F>&, Grant&>)
       work_function(F&& work) {
@@ -45,7 +46,8 @@ class work_function {
       if (!static_cast<bool>(work)) return;
     }
     work_ = [work = std::forward<F>(work)](Grant& given) mutable -> std::optional<work_outcome> {
-      if constexpr (std::is_same_v<std::decay_t<std::invoke_result_t<std::decay_t<F>&, Grant&>>, work_outcome>) {
+      using returned = std::decay_t<std::invoke_result_t<std::decay_t<F>&, Grant&>>;
+      if constexpr (std::is_same_v<returned, work_outcome> || std::is_same_v<returned, std::optional<work_outcome>>) {
         return std::invoke(work, given);
       } else {
         (void)std::invoke(work, given);
@@ -59,8 +61,8 @@ class work_function {
 
   /// Calls the callable, if there is one, and returns its outcome, if it has one.
   [[nodiscard]] std::optional<work_outcome> call(Grant& given) { return work_ ? work_(given) : std::nullopt; }
-  /// Like call(), but discards the outcome.
-  void operator()(Grant& given) { (void)call(given); }
+  /// The same as call(), so that the outcome passes through `std::ref` and through another wrapper.
+  std::optional<work_outcome> operator()(Grant& given) { return call(given); }
 
  private:
   wrapper work_;
@@ -75,11 +77,19 @@ template <>
 class unique_function<void(claimed_task&)> : public work_function<claimed_task> {
  public:
   using work_function::work_function;
+  unique_function() noexcept = default;
+  template <std::same_as<work_function> Base>
+  unique_function(Base work) noexcept : work_function(std::move(work)) {}
+  void operator()(claimed_task& given) { (void)call(given); }
 };
 template <>
 class unique_function<void(job_run&)> : public work_function<job_run> {
  public:
   using work_function::work_function;
+  unique_function() noexcept = default;
+  template <std::same_as<work_function> Base>
+  unique_function(Base work) noexcept : work_function(std::move(work)) {}
+  void operator()(job_run& given) { (void)call(given); }
 };
 /// @endcond
 

@@ -425,5 +425,17 @@ TEST_F(run_loops, close_stores_the_checkpoints_of_released_and_of_held_partition
   }
 }
 
+TEST(work_function, keeps_the_outcome_through_other_wrappers) {
+  const auto fails = [](grant&) { return work_outcome::failed; };
+  const auto outcome_of = [](unique_function<void(claimed_task&)> work) {
+    claimed_task task;
+    return work.call(task);
+  };
+  work_function<claimed_task> stored = fails;
+  EXPECT_EQ(outcome_of(work_function<grant>(fails)), work_outcome::failed);
+  EXPECT_EQ(outcome_of(std::ref(stored)), work_outcome::failed);
+  EXPECT_EQ(outcome_of(std::move(stored)), work_outcome::failed);
+}
+
 }  // namespace
 }  // namespace zkr::testing::run_loops_test

@@ -166,6 +166,7 @@ void strand::run_batch(std::unique_lock<std::mutex>& lock) {
     std::optional<batch> together;
     if (running_.size() > few_handlers) together.emplace();
     for (auto& work : running_) {
+      if (origin_.inherited()) break;  // A handler has forked, and the rest of the batch belongs to the parent.
       try {
         work();
       } catch (const std::exception& thrown) {

@@ -115,6 +115,21 @@ TEST(strand, a_forked_child_does_not_run_an_inherited_task) {
   EXPECT_EQ(runs, 1);
 }
 
+TEST(strand, a_child_that_a_handler_has_forked_does_not_run_the_later_handlers) {
+  one_task_executor loop;
+  const auto one = std::make_shared<strand>(outliving(loop), nullptr);
+  pid_t child = -1;
+  int runs = 0;
+  one->run([&] { child = ::fork(); });
+  one->run([&] { ++runs; });
+  loop.task();
+  if (child == 0) ::_exit(runs);
+  int status = -1;
+  ASSERT_EQ(::waitpid(child, &status, 0), child);
+  EXPECT_EQ(status, 0);
+  EXPECT_EQ(runs, 1);
+}
+
 TEST(strand, executor_lives_until_the_last_piece_of_work_is_done) {
   struct listed final : executor {
     explicit listed(std::vector<unique_function<void()>>& there) : to(there) {}

@@ -220,6 +220,12 @@ void dispatcher::retire() noexcept {
   const auto waits = std::move(last_waits_);
   const auto all = strands_;
   lock.unlock();
+  if (handlers_ended) {
+    // Another thread may just have made a call. Its work must leave the scheduler while its handler still has an executor.
+    for (const auto& one : {inner_strand_, step_strand_}) (void)one->detach(fresh_deadline());
+    for (const auto& one : {inner_strand_, step_strand_}) (void)one->await_idle(fresh_deadline());
+    complete_open(true);
+  }
   for (const auto& [where, one] : all) {
     const bool is_nested = where == one.get();
     if (is_nested || (is_own(where) && !handlers_ended) || one->detach(fresh_deadline())) continue;

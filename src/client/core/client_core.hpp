@@ -23,7 +23,7 @@ namespace zkr::detail {
 class session_link;
 
 /// The client behind its handles. The core owns one lock, the alarms and the transport. It passes each event to its parts, which
-/// own the state and make the decisions, and it performs their effects. docs/design/README.md has the layout.
+/// own the state and make the decisions, and it performs their effects. docs/design/core.md has the layout.
 ///
 /// client_core.cpp has the path of a call, and client_core_session.cpp has the life of the transports and of the client.
 class client_core final : private session_effects, public std::enable_shared_from_this<client_core> {

@@ -24,10 +24,11 @@ add_test(NAME structure.asio_forms COMMAND Python3::Interpreter -B "${CMAKE_CURR
                                            "${PROJECT_SOURCE_DIR}" "${CMAKE_CXX_COMPILER}")
 set_tests_properties(structure.asio_forms PROPERTIES LABELS structure TIMEOUT 300)
 zkr_add_unittest(structure.links_self_test check_links_test.py)
+zkr_add_unittest(structure.option_tables option_tables_test.py)
 zkr_add_unittest(structure.run_ctest run_ctest_test.py)
 add_test(NAME structure.pictures COMMAND Python3::Interpreter -B "${PROJECT_SOURCE_DIR}/scripts/pictures" --check)
 set_tests_properties(structure.layers structure.layers_self_test structure.differences structure.mutants
                      structure.test_tables structure.coverage structure.samples structure.links
                      structure.pictures structure.parts_self_test
-                     structure.links_self_test structure.run_ctest
+                     structure.links_self_test structure.run_ctest structure.option_tables
                      PROPERTIES LABELS structure TIMEOUT 60)

@@ -3,7 +3,9 @@ target_sources(zkrecipes_testing PRIVATE $<TARGET_OBJECTS:zkr_ensembles>)
 target_sources(
   zkrecipes_testing
   PRIVATE
+    exploration/bulk_loads.cpp
     exploration/contender.cpp
+    exploration/disturbances.cpp
     exploration/elections.cpp
     exploration/ranked_election.cpp
     exploration/locks.cpp
@@ -45,6 +47,7 @@ target_sources(
     sim_leader.cpp
     sim_lone_server.cpp
     sim_member.cpp
+    sim_narrow_link.cpp
     sim_network.cpp
     sim_process.cpp
     sim_runtime.cpp

@@ -13,6 +13,7 @@ sim_process::sim_process(sim_world& world, sim_network& network, std::size_t ser
   host_->servers.resize(servers);
   std::iota(host_->servers.begin(), host_->servers.end(), std::size_t{0});
   host_->cuts.resize(servers);
+  host_->bytes_per_second = world.rules.bytes_per_second;
 }
 
 // Fisher and Yates': what std::shuffle makes of a seed is the library's choice.
@@ -86,6 +87,7 @@ void sim_process::restart() {
   auto fresh = std::make_shared<sim_host>();
   fresh->cut = host_->cut;
   fresh->cuts = host_->cuts;
+  fresh->bytes_per_second = host_->bytes_per_second;
   fresh->deaf = host_->deaf;
   fresh->logins = host_->logins;
   fresh->wall_offset = host_->wall_offset;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "testing/sim_narrow_link.hpp"
 #include "transport/native_transport.hpp"
 #include "wire/writer.hpp"
 
@@ -102,7 +103,7 @@ std::unique_ptr<transport::transport> make_sim_transport(transport::transport_op
                         load_balancer](const transport::server_address& to) {
     auto made = std::make_shared<sim_stream>(network, clock);
     made->connect(host, load_balancer ? servers[random() % servers.size()] : to.port - first_port);
-    return made;
+    return with_bandwidth(made, clock, host->bytes_per_second);
   };
   return std::make_unique<sim_transport>(std::make_shared<transport::native_session>(
       options, reports_to,

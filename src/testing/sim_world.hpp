@@ -27,6 +27,7 @@ struct sim_world {
     std::string super_user = {};
     std::optional<duration> min_session_timeout = std::nullopt;
     std::optional<duration> max_session_timeout = std::nullopt;
+    std::size_t bytes_per_second = 0;
   };
 
   detail::virtual_scheduler clock = detail::virtual_scheduler();

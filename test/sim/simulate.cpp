@@ -56,9 +56,12 @@ std::vector<exploration_subject> known_subjects() {
 
 /// The seeds that test/mutants/README.md and the regression tests name are not among these.
 constexpr bool has_rare_events(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 0; }
+/// Every recipe must survive the events of a real network.
+constexpr bool has_real_network(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 3; }
 
 std::vector<step_kind> events_for(const exploration_subject& recipe, std::uint64_t seed, std::string_view wanted) {
   if (wanted == "all" || (wanted.empty() && has_rare_events(seed))) return recipe.rare_events;
+  if (wanted.empty() && has_real_network(seed)) return {step_kind::load};
   auto named = all_rare_events();
   std::erase_if(named, [wanted](step_kind one) { return to_string(one) != wanted; });
   return named;
@@ -318,7 +321,7 @@ int run(int argc, char** argv) {
   for (const auto one : all_rare_events()) events.emplace_back(to_string(one));
   app.add_option("--events", what.events,
                  "Rare events in every run: all that the recipe asks for, none, or this one kind (default: all, in the "
-                 "seeds above 10000 that are multiples of 7)")
+                 "seeds above 10000 that are multiples of 7, and those of the network three seeds later)")
       ->check(CLI::IsMember(events));
   app.add_option("--threads", what.threads, "Number of threads (default: 2)")->check(CLI::Range(1, 1024));
   app.add_option("--failures", what.failures, "Stop after this many failures (default: 20)")

@@ -126,9 +126,12 @@ enum class step_kind : std::uint8_t {
   server_clock,
   /// Rare event: for `span`, the first of exploration_subject::trees has a hard quota, with room for `count` more znodes.
   quota,
+  /// Rare event: the contender loads a tree into a cache (`count` is 0), reads all its znodes at once (1), or writes as
+  /// much data at once (2). The seed chooses the sizes. It needs simulation_options::bytes_per_second.
+  load,
 };
 /// The number of values of step_kind.
-inline constexpr std::size_t step_kinds = 30;
+inline constexpr std::size_t step_kinds = 31;
 /// Returns the name of a kind of step.
 [[nodiscard]] std::string_view to_string(step_kind which) noexcept;
 /// Returns true for a fault, and false for a contender's own action.

@@ -68,6 +68,8 @@ struct simulation_options {
   time_limit max_session_timeout = std::nullopt;
   /// How many of the `servers` are observers, which do not vote. They are the last ones. At least one server must vote.
   std::size_t observers = 0;
+  /// The bandwidth of each connection of a client, in each direction. If it is 0, there is no limit.
+  std::size_t bytes_per_second = 0;
 };
 
 /// How the SASL logins of a simulated process fail. The handshake comes first, and has already renewed the session.

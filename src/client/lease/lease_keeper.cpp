@@ -192,8 +192,7 @@ void lease_keeper::end_lapsed(time_point now) {
   for (auto next = holders_.begin(); next != holders_.end();) {
     auto& one = *next++;
     if (!one.given || !(lapsed || one.grant->ended())) continue;
-    end(one,
-        error(errc::ownership_lost, "lease", one.grant->from().path, "the lease expired before it could be renewed"));
+    end(one, error(errc::ownership_lost, "lease", one.grant->from().path, std::string(lapsed_message)));
     remove(one);
   }
 }

@@ -37,6 +37,8 @@ class lease_keeper {
     std::optional<duration> warn_before;
   };
 
+  static constexpr std::string_view lapsed_message = "the lease expired before it could be renewed";
+
   lease_keeper(effects& out, const settings& rules) : out_(out), rules_(rules) {}
 
   // What the core reports.

@@ -4,6 +4,7 @@
 
 #include "client/core/access.hpp"
 #include "testing/exploration/step_words.hpp"
+#include "testing/exploration/words.hpp"
 
 namespace zkr::testing {
 
@@ -16,8 +17,13 @@ class participant::listener final : public zkr::observer {
     if (of_.session_ != session_state::closed) of_.into_.transitions.add(in_words(of_.session_, session));
     of_.session_ = session.state;
     of_.into_.note(history_entry::kind::session, of_.number_, static_cast<std::int64_t>(session.state));
+    if (session.state == session_state::lost) of_.demand_cause("session");
   }
-  void on_machine_step(const recipes::machine_step& step) override { of_.into_.transitions.add(in_words(step)); }
+  void on_machine_step(const recipes::machine_step& step) override {
+    of_.into_.transitions.add(in_words(step));
+    const auto* const ended = std::get_if<recipes::grant_ended>(&step.what);
+    if (ended != nullptr && ended->why.detail() == detail::lease_keeper::lapsed_message) of_.demand_cause("lease");
+  }
 
  private:
   participant& of_;
@@ -33,6 +39,12 @@ participant::participant(const exploration_schedule& schedule, simulation& world
   const auto rate = clock_rate(schedule, number);
   if (rate != 1.0) process_.set_clock_rate(rate);
   (void)open();
+}
+
+void participant::demand_cause(const std::string& lost) {
+  if (into_.faults.explain_loss(number_, into_.elapsed())) return;
+  into_.judge().broken("every loss has a cause",
+                       name_of(number_) + " lost its " + lost + ", and no fault explains that");
 }
 
 std::size_t participant::begin() {

@@ -21,6 +21,7 @@ class participant {
   [[nodiscard]] session_state session() const noexcept { return session_; }
   [[nodiscard]] simulation::process& process() noexcept { return process_; }
   [[nodiscard]] operations& client() noexcept { return client_; }
+  [[nodiscard]] bool able() const noexcept { return !dead_ && !closed_ && pauses_ == 0; }
 
   // Steps; each says whether it did something.
   bool close();
@@ -51,11 +52,13 @@ class participant {
   [[nodiscard]] bool dead() const noexcept { return dead_; }
   [[nodiscard]] bool closed() const noexcept { return closed_; }
   [[nodiscard]] bool paused() const noexcept { return pauses_ > 0; }
-  [[nodiscard]] bool able() const noexcept { return !dead_ && !closed_ && pauses_ == 0; }
   [[nodiscard]] recorder& into() noexcept { return into_; }
 
  private:
   class listener;
+
+  /// Reports a violation unless the faults of the run explain the loss.
+  void demand_cause(const std::string& lost);
 
   const exploration_schedule& schedule_;
   simulation& world_;

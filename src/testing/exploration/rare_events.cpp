@@ -22,6 +22,7 @@ bool rare_events::start(std::size_t place) {
 
 bool rare_events::start(std::size_t place, participant& whom) {
   const auto& one = schedule_.steps[place];
+  if (one.kind == step_kind::load) return loads_.start(one, whom);
   auto& process = whom.process();
   auto& errors = into_.judge().aftermath().errors;
   if (one.kind == step_kind::throttle) {

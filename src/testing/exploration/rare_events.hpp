@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "testing/exploration/bulk_loads.hpp"
 #include "testing/exploration/participant.hpp"
 #include "testing/exploration/quota_keeper.hpp"
 
@@ -31,9 +32,10 @@ class rare_events {
   void look() {
     if (world_.now() >= leases_pass_at_) end_excuse();
     if (quota_) quota_->look();
+    if (loads_.is_busy()) loads_.look();
   }
-  /// Whether the operator is still deleting znodes or lifting a quota.
-  [[nodiscard]] bool is_busy() const { return deleting_ || (quota_ && !quota_->is_done()); }
+  /// Whether a load is running, or the operator is still deleting znodes or lifting a quota.
+  [[nodiscard]] bool is_busy() const { return loads_.is_busy() || deleting_ || (quota_ && !quota_->is_done()); }
 
  private:
   /// A process that cannot log in or gets no replies.
@@ -66,6 +68,7 @@ class rare_events {
   std::optional<std::size_t> deleting_;           ///< The place of the step that the operator is carrying out.
   client operator_;
   std::optional<quota_keeper> quota_;
+  bulk_loads loads_{schedule_, world_, into_};
   time_point leases_pass_at_ = no_deadline;
 };
 

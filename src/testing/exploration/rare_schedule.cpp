@@ -98,6 +98,7 @@ class event_author {
         one.span = random_.one_in(2) ? random_.until(2 * timeout_) : 9 * timeout_ / 2 + random_.until(timeout_);
         into_.steps.push_back(one);
         return;
+      case step_kind::load: return load();
       case step_kind::throttle: return throttle();
       case step_kind::rewrite: return rewrite(one.at);
       case step_kind::host_clock:
@@ -106,6 +107,18 @@ class event_author {
     }
     into_.steps.push_back(one);
     go_on_after(one.at + one.span);
+  }
+
+  /// The network gets a bandwidth and a steady latency, and the contenders fill it.
+  void load() {
+    auto& world = into_.world;
+    world.bytes_per_second = random_.one_in(3) ? 100'000'000 : 200'000 + random_.below(300'000);
+    world.most_latency = milliseconds(1) + random_.until(timeout_ / (world.servers == 1 ? 80 : 240));
+    world.least_latency = world.most_latency * 3 / 4;
+    for (auto left = 1 + random_.below(3); left > 0; --left) {
+      into_.steps.push_back(
+          {.at = some_time(), .kind = step_kind::load, .whom = somebody(), .count = random_.below(4) % 3});
+    }
   }
 
   void throttle() {

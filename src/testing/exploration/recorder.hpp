@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "testing/exploration/disturbances.hpp"
 #include "testing/exploration/referee.hpp"
 
 namespace zkr::testing {
@@ -9,7 +10,8 @@ namespace zkr::testing {
 /// What a run writes down, and how late it is.
 class recorder {
  public:
-  recorder(simulation& world, referee& judge) : world_(world), began_(world.now()), judge_(judge) {}
+  recorder(simulation& world, referee& judge, const exploration_schedule& schedule)
+      : faults(schedule), world_(world), began_(world.now()), judge_(judge) {}
 
   void note(history_entry::kind what, std::size_t whom, std::int64_t number = 0, std::int64_t value = 0,
             std::string_view word = {}) {
@@ -22,6 +24,7 @@ class recorder {
   std::vector<history_entry> history;
   transition_set transitions;
   std::size_t grants = 0;
+  disturbances faults;
 
  private:
   simulation& world_;

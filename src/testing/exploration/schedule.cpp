@@ -192,6 +192,7 @@ std::string_view to_string(step_kind which) noexcept {
     case step_kind::host_clock: return "host_clock";
     case step_kind::server_clock: return "server_clock";
     case step_kind::quota: return "quota";
+    case step_kind::load: return "load";
   }
   return "?";
 }

@@ -23,7 +23,10 @@ exploration_schedule shrink(const exploration_subject& recipe, exploration_sched
   simplify([](exploration_schedule& one) { one.world.old_servers = false; });
   simplify([](exploration_schedule& one) { one.world.compatibility = server_compatibility::apache_3_8; });
   simplify([](exploration_schedule& one) { one.clock_rates.clear(); });
-  simplify([](exploration_schedule& one) { one.world.most_latency = simulation_options{}.most_latency; });
+  simplify([](exploration_schedule& one) {
+    one.world.least_latency = simulation_options{}.least_latency;
+    one.world.most_latency = simulation_options{}.most_latency;
+  });
   simplify([](exploration_schedule& one) { one.world.first_server_id = 1; });
   simplify([](exploration_schedule& one) { one.world.first_sequence = 0; });
   simplify([](exploration_schedule& one) { one.longest_sessions.clear(); });

@@ -70,7 +70,10 @@ void stage::play_steps() {
     } else {
       const auto& one = schedule_.steps[i];
       const auto whom = target(one, i);
-      if (start(one, i, whom) && lasts(one.kind)) ends.emplace(at + one.span, lasting{i, whom});
+      if (start(one, i, whom)) {
+        record_.faults.add(one, whom);
+        if (lasts(one.kind)) ends.emplace(at + one.span, lasting{i, whom});
+      }
       ++i;
     }
     look();

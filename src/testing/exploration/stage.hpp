@@ -66,7 +66,7 @@ class stage {
   const exploration_bounds& bounds_;
   referee judge_;
   simulation world_;
-  recorder record_{world_, judge_};
+  recorder record_{world_, judge_, schedule_};
   exploration_run run_;
   /// A server whose lag has ended still applies what it had queued until this time. calm_down() sets it.
   time_point caught_up_;

@@ -57,6 +57,8 @@ std::string describe(const step& one) {
     case step_kind::age_versions: return fmt::format("versions jump to {} writes before -1", one.count);
     case step_kind::rewrite: return "rewrite the znode of the grant";
     case step_kind::quota: return fmt::format("a hard quota has room for {} more znodes for {}", one.count, span);
+    case step_kind::load:
+      return one.count == 0 ? "load a cache" : one.count == 1 ? "read a whole tree" : "write a lot of data";
     case step_kind::host_clock: return fmt::format("the wall clock steps by {} s for {}", in_seconds(one.offset), span);
     case step_kind::server_clock:
       return fmt::format("the wall clock of {} steps by {} s for {}", server_name(one.whom), in_seconds(one.offset),
@@ -107,6 +109,10 @@ std::string timeline(const exploration_run& of) {
   if (const auto id = of.schedule.world.first_server_id; id != 1) text += fmt::format("server 0 has myid {}\n", id);
   if (const auto first = of.schedule.world.first_sequence; first != 0) {
     text += fmt::format("sequence counters start at {}\n", first);
+  }
+  if (const auto bandwidth = of.schedule.world.bytes_per_second; bandwidth != 0) {
+    text += fmt::format("a connection carries {} bytes per second, and a message takes up to {} s\n", bandwidth,
+                        in_seconds(of.schedule.world.most_latency));
   }
   if (!of.schedule.world.super_user.empty()) text += "the contenders are super users\n";
   for (std::size_t i = 0; i < of.schedule.longest_sessions.size(); ++i) {

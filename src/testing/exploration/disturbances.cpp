@@ -1,0 +1,68 @@
+#include "testing/exploration/disturbances.hpp"
+
+#include <algorithm>
+
+#include "testing/exploration/participant.hpp"
+
+namespace zkr::testing {
+
+void disturbances::add(step one, std::size_t whom) {
+  one.whom = one.kind == step_kind::wipe ? history_entry::nobody : whom;
+  if (is_fault(one.kind)) faults_.push_back(one);
+}
+
+bool disturbances::explain_loss(std::size_t whom, duration now) const {
+  const auto timeout = schedule_.session_timeout;
+  // A client notices a lost session at most 5/3 T after its last reply.
+  return !settings_allow_lease(whom) || outage_since(whom, now - 2 * timeout, timeout / 20) > timeout / 10;
+}
+
+bool disturbances::explain_delay(std::size_t whom, duration from) const {
+  return !settings_allow_lease(whom) || outage_since(whom, from, duration::zero()) > duration::zero();
+}
+
+bool disturbances::settings_allow_lease(std::size_t whom) const {
+  const exploration_bounds bounds;
+  const auto rate = participant::clock_rate(schedule_, whom);
+  auto timeout =
+      std::min(schedule_.session_timeout, schedule_.world.max_session_timeout.value_or(20 * schedule_.world.tick_time));
+  for (const auto longest : schedule_.longest_sessions) timeout = std::min(timeout, longest);
+  // A write takes up to six messages in an ensemble, and five writes must fit the reserve of a lease.
+  const auto write = (schedule_.world.servers == 1 ? 2 : 6) * schedule_.world.most_latency;
+  return rate >= bounds.slowest_clock && rate <= bounds.fastest_clock && timeout == schedule_.session_timeout &&
+         write <= timeout / 20 && !schedule_.clients.lease_margin && !schedule_.world.min_session_timeout;
+}
+
+duration disturbances::outage_since(std::size_t whom, duration from, duration reconnect) const {
+  const auto& world = schedule_.world;
+  const auto timeout = schedule_.session_timeout;
+  const auto election = static_cast<int>(world.sync_limit + 1) * world.tick_time + exploration_bounds().election;
+  // ClickHouse Keeper cannot resume a session.
+  if (world.compatibility >= server_compatibility::keeper || !world.mixed_versions.empty()) reconnect = timeout;
+  duration sum{};
+  for (const auto& one : faults_) {
+    if (one.whom != whom && one.whom != history_entry::nobody) continue;
+    const auto count = [&](duration until, duration length) { sum += until >= from ? length : duration::zero(); };
+    switch (one.kind) {
+      case step_kind::load:
+      case step_kind::rewrite:
+      case step_kind::host_clock:
+      case step_kind::server_clock:
+      case step_kind::quota:
+      case step_kind::age_versions:
+      case step_kind::delete_tree:
+      case step_kind::crash: break;
+      case step_kind::cut:
+      case step_kind::pause: count(one.at + one.span, one.span); break;
+      case step_kind::drop: count(one.at, reconnect); break;
+      // These faults wait for a later request, and an idle client pings every T/3.
+      case step_kind::lose_request:
+      case step_kind::lose_reply: count(duration::max(), reconnect); break;
+      case step_kind::throttle: count(duration::max(), timeout / 20); break;
+      default: count(one.at + one.span + election + std::chrono::milliseconds(one.count), timeout);
+    }
+  }
+  return sum;
+}
+
+}  // namespace zkr::testing

@@ -27,6 +27,7 @@ class claim_election_machine final : public settled_machine {
   claim_election_machine(claim_election_options options, claim_patience patience,
                          std::shared_ptr<claim_register> claims);
   ~claim_election_machine() override;
+  [[nodiscard]] bool seeks_grant() const noexcept final { return true; }
 
  private:
   /// The epoch node as the last read saw it.

@@ -38,6 +38,7 @@ struct leave_request {
 class member_machine final : public group_machine {
  public:
   member_machine(partition_group_options options, std::shared_ptr<member_events> events);
+  [[nodiscard]] bool seeks_grant() const noexcept final { return true; }
 
  private:
   /// The most partitions in one transaction, and the size of checkpoints at which it is full.

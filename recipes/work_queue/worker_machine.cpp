@@ -13,6 +13,7 @@ class worker_machine final : public serving_machine {
  public:
   worker_machine(std::shared_ptr<const queue_setup> setup, std::shared_ptr<call_inbox> inbox)
       : serving_machine(std::move(setup), std::move(inbox)) {}
+  [[nodiscard]] bool seeks_grant() const noexcept final { return true; }
 
  private:
   /// After this many lost races in a row, the worker joins the line, which bounds the number of racers.

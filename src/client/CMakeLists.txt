@@ -20,6 +20,7 @@ target_sources(
     calls/call_queue.cpp
     calls/create_fallback.cpp
     calls/own_call.cpp
+    calls/send_window.cpp
     calls/server_support.cpp
     core/chroot_maker.cpp
     core/client_core.cpp

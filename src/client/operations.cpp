@@ -39,6 +39,7 @@ void start_create(client_core& core, std::string path, std::optional<std::string
                   handler<created> done, delivery to, const call_options& wait) {
   auto refused =
       detail::why_refuse_create("create", path, data ? data->size() : 0, options, core.largest_request_bytes());
+  const auto bytes = data ? data->size() : 0;
   const auto mode = detail::wire_mode(options.mode);
   const auto ttl = std::chrono::duration_cast<std::chrono::milliseconds>(options.ttl).count();
   auto one = make_call<created>(
@@ -55,6 +56,7 @@ void start_create(client_core& core, std::string path, std::optional<std::string
         const auto& reply = std::get<wire::create_reply>(body);
         return created{std::string(reply.path), reply.stat.value_or(stat_t{})};
       });
+  one->payload.bytes = bytes;
   one->creates_ephemeral =
       mode.flags == wire::create_flags::ephemeral || mode.flags == wire::create_flags::ephemeral_sequential;
   send(core, one, std::move(refused), std::move(to), wait);
@@ -112,13 +114,15 @@ void start_children(client_core& core, std::string path, read_options options, h
 
 void start_set(client_core& core, std::string path, std::optional<std::string> data, std::int32_t version,
                handler<stat_t> done, delivery to, const call_options& wait) {
-  auto refused = detail::why_refuse_write("set", path, data ? data->size() : 0, core.largest_request_bytes());
+  const auto bytes = data ? data->size() : 0;
+  auto refused = detail::why_refuse_write("set", path, bytes, core.largest_request_bytes());
   auto one = make_call<stat_t>(
       wire::opcode::set_data, "set", std::move(path), std::move(done),
       [data = std::move(data), version](const call& self) -> wire::request {
         return wire::set_data_request{.path = self.path, .data = buffer_of(data), .version = version};
       },
       stat_of);
+  one->payload.bytes = bytes;
   send(core, one, std::move(refused), std::move(to), wait);
 }
 
@@ -169,7 +173,10 @@ void start_commit(client_core& core, transaction writes, handler<std::vector<tra
                   const call_options& wait) {
   auto refused = detail::why_refuse_transaction(writes, core.largest_request_bytes());
   if (!refused) refused = detail::grant_access::why_refuse_conditions(writes, core.chroot());
+  std::size_t bytes = 0;
+  for (const auto& operation : writes.operations()) bytes += detail::bytes_in_transaction(operation);
   auto one = std::make_shared<detail::commit_call>(std::move(writes), std::move(done));
+  one->payload.bytes = bytes;
   send(core, one, std::move(refused), std::move(to), wait);
 }
 

@@ -1,5 +1,6 @@
 #include "kit/read_batcher.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -18,11 +19,14 @@ bool read_batcher::may_be_overtaken_by(const request& other) const noexcept {
   return list != nullptr && !list->watch && !step_has_reads_;
 }
 
-read_batcher::batch read_batcher::take(urgency when, std::size_t chroot_bytes) {
-  const bool may_wait = when == urgency::may_wait;
-  if (queue_.empty() || (may_wait && replying_)) return {};
+read_batcher::batch read_batcher::take(urgency when, std::size_t chroot_bytes, std::size_t window) {
+  if (!has_due(when)) return {};
   if (!shares_requests_) return queue_.take_all();
-  auto taken = may_wait ? queue_.take(chroot_bytes) : queue_.take_at_once(chroot_bytes);
+  // Two batches share a wide window, so that the connection carries one while the next one is requested.
+  const auto most = window <= 16 ? window : window / 2;
+  const auto room = window - std::min(window, batched_in_flight_);
+  auto taken = when == urgency::may_wait ? queue_.take(chroot_bytes, std::min(most, room))
+                                         : queue_.take_at_once(chroot_bytes, most);
   batched_in_flight_ += taken.size();
   ZKRECIPES_EXPECT(batched_in_flight_ > 0);  // Otherwise no reply would ever make room for the waiting reads.
   return taken;

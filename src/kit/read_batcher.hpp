@@ -14,7 +14,7 @@ class read_batcher {
  public:
   using batch = read_queue::batch;
   enum class urgency : std::uint8_t {
-    may_wait,  ///< Reads wait for room in the budget, and until the machine has all replies of a batch.
+    may_wait,  ///< Reads wait for room in the budget and the window, and until the machine has all replies of a batch.
     at_once    ///< Another request is about to follow the reads.
   };
 
@@ -26,8 +26,12 @@ class read_batcher {
   /// Replies arrive in the order of the requests. Only a list without a watch may overtake the reads of earlier steps.
   [[nodiscard]] bool may_be_overtaken_by(const request& other) const noexcept;
 
+  [[nodiscard]] bool has_due(urgency when) const noexcept {
+    return !queue_.empty() && (when == urgency::at_once || !replying_);
+  }
   /// Takes the next reads to send. The result is empty if no read is due.
-  [[nodiscard]] batch take(urgency when, std::size_t chroot_bytes);
+  /// @param window How many reads the connection's send window admits at once.
+  [[nodiscard]] batch take(urgency when, std::size_t chroot_bytes, std::size_t window);
   /// If this is false, the driver sends each taken read in a request of its own, and does not call begin_replies().
   [[nodiscard]] bool shares_requests() const noexcept { return shares_requests_; }
 

@@ -11,9 +11,6 @@ std::size_t depth_of_path(std::string_view path) noexcept {
   return static_cast<std::size_t>(std::count(path.begin(), path.end(), '/'));
 }
 
-/// After n samples, the chance that the next znode is unlike all of them is about 1 / (n + 1).
-std::size_t allowance_for_surprise(std::size_t samples) noexcept { return read_budget::largest_znode / (samples + 1); }
-
 }  // namespace
 
 read_budget::group& read_budget::siblings_of(std::string_view path) {
@@ -31,25 +28,17 @@ bool read_budget::admit(std::string_view path) {
   const auto depth = depth_of_path(path);
   if (by_depth_.size() <= depth) by_depth_.resize(depth + 1);
   auto& siblings = siblings_of(path);
-  const auto typical = [](const group& level) {
-    const auto mean = level.bytes / std::max<std::size_t>(level.samples, 1);
-    return std::max(mean, level.recent) + allowance_for_surprise(level.samples);
-  };
   std::size_t others = 0;
-  for (const auto& level : by_depth_) others += level.in_flight * typical(level);
-  const auto with_siblings = (siblings.in_flight + 1) * (siblings.bytes + allowance_for_surprise(siblings.samples));
+  for (const auto& level : by_depth_) others += level.in_flight * level.size.expected();
+  const auto with_siblings = (siblings.in_flight + 1) * siblings.size.expected();
   const bool alone = std::all_of(by_depth_.begin(), by_depth_.end(), [](const group& of) { return of.in_flight == 0; });
-  if (!alone && (with_siblings > most_bytes || others + typical(by_depth_[depth]) > most_bytes)) return false;
+  if (!alone && (with_siblings > most_bytes || others + by_depth_[depth].size.expected() > most_bytes)) return false;
   ++siblings.in_flight;
   ++by_depth_[depth].in_flight;
   return true;
 }
 
-void read_budget::note_write(std::string_view path) {
-  auto& siblings = siblings_of(path);
-  ++siblings.samples;
-  siblings.bytes -= siblings.bytes / 32;
-}
+void read_budget::note_write(std::string_view path) { siblings_of(path).size.add(0); }
 
 void read_budget::overdraw() noexcept {
   for (auto& [path, siblings] : by_parent_) siblings.in_flight = 0;
@@ -59,25 +48,15 @@ void read_budget::overdraw() noexcept {
 void read_budget::settle(std::string_view path, std::optional<std::size_t> bytes) {
   const auto count = [bytes](group& in) {
     if (in.in_flight > 0) --in.in_flight;
-    if (bytes) ++in.samples;
+    if (bytes) in.size.add(*bytes);
   };
-  if (const auto depth = depth_of_path(path); depth < by_depth_.size()) {
-    auto& level = by_depth_[depth];
-    count(level);
-    if (bytes) {
-      level.bytes += *bytes;
-      level.recent = std::max(*bytes, level.recent - level.recent / 4);
-    }
-  }
-  if (const auto parent = by_parent_.find(parent_path(path)); parent != by_parent_.end()) {
-    count(parent->second);
-    if (bytes) parent->second.bytes = std::max(parent->second.bytes, *bytes);
-  }
+  if (const auto depth = depth_of_path(path); depth < by_depth_.size()) count(by_depth_[depth]);
+  if (const auto parent = by_parent_.find(parent_path(path)); parent != by_parent_.end()) count(parent->second);
 }
 
 void read_budget::forget_sizes() noexcept {
-  for (auto& [path, siblings] : by_parent_) siblings = {.in_flight = siblings.in_flight};
-  for (auto& level : by_depth_) level = {.in_flight = level.in_flight};
+  for (auto& [path, siblings] : by_parent_) siblings.size = {};
+  for (auto& level : by_depth_) level.size = {};
 }
 
 }  // namespace zkr::recipes

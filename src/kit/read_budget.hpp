@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "kit/size_estimate.hpp"
+
 namespace zkr::recipes {
 
 /// Limits the size of the replies to batched reads.
@@ -21,15 +23,13 @@ class read_budget {
  public:
   /// The most data that the reads in one request, or all reads in flight, are expected to return.
   static constexpr std::size_t most_bytes = std::size_t{4} << 20U;
-  /// The default of `jute.maxbuffer`.
-  static constexpr std::size_t largest_znode = std::size_t{1} << 20U;
 
   /// Counts a read as in flight, unless the reads in flight would then exceed the budget. A single read always fits.
   ///
   /// @return False if the read does not fit.
   [[nodiscard]] bool admit(std::string_view path);
-  /// Records that a znode has just been written. This makes room for its read, and slowly forgets the largest sibling.
-  /// Otherwise a reader could not keep up with the writers in a new directory, or in one that has once had a large znode.
+  /// Records that a znode has just been written. This makes room for its read. Otherwise a reader could not keep up
+  /// with the writers in a new directory.
   void note_write(std::string_view path);
   /// Starts counting from zero, for reads that cannot wait for the earlier ones and go in a request of their own.
   void overdraw() noexcept;
@@ -41,9 +41,7 @@ class read_budget {
  private:
   /// Znodes that are expected to have similar sizes.
   struct group {
-    std::size_t samples = 0;
-    std::size_t bytes = 0;   ///< The largest sample among siblings, or the sum of the samples at a depth.
-    std::size_t recent = 0;  ///< At a depth: the largest sample, less a quarter for each later one.
+    size_estimate size;
     std::size_t in_flight = 0;
   };
   static constexpr std::size_t most_parents = 1024;

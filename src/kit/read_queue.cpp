@@ -14,10 +14,11 @@ constexpr std::size_t bytes_per_batched_read = 14;
 
 }  // namespace
 
-read_queue::batch read_queue::take(std::size_t chroot_bytes) {
+read_queue::batch read_queue::take(std::size_t chroot_bytes, std::size_t most) {
   std::size_t request_bytes = 0;
   auto end = waiting_.begin();
-  for (; end != waiting_.end() && request_bytes < most_batch_request_bytes && budget_.admit(end->path); ++end) {
+  for (; end != waiting_.end() && most-- > 0 && request_bytes < most_batch_request_bytes && budget_.admit(end->path);
+       ++end) {
     request_bytes += chroot_bytes + end->path.size() + bytes_per_batched_read;
   }
   batch taken(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(end));
@@ -25,10 +26,10 @@ read_queue::batch read_queue::take(std::size_t chroot_bytes) {
   return taken;
 }
 
-read_queue::batch read_queue::take_at_once(std::size_t chroot_bytes) {
-  if (auto taken = take(chroot_bytes); !taken.empty()) return taken;
+read_queue::batch read_queue::take_at_once(std::size_t chroot_bytes, std::size_t most) {
+  if (auto taken = take(chroot_bytes, most); !taken.empty()) return taken;
   budget_.overdraw();
-  return take(chroot_bytes);
+  return take(chroot_bytes, most);
 }
 
 read_queue::batch read_queue::take_all() noexcept { return std::exchange(waiting_, {}); }

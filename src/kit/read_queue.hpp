@@ -26,10 +26,10 @@ class read_queue {
   void add(read one) { waiting_.push_back(std::move(one)); }
   [[nodiscard]] bool empty() const noexcept { return waiting_.empty(); }
 
-  /// Takes the first reads that fit the budget. The result is empty if not even one fits.
-  [[nodiscard]] batch take(std::size_t chroot_bytes);
+  /// Takes the first reads that fit the budget, up to `most`. The result is empty if not even one fits.
+  [[nodiscard]] batch take(std::size_t chroot_bytes, std::size_t most);
   /// Like take(), for reads that cannot wait for the replies to earlier ones. The result has at least one read.
-  [[nodiscard]] batch take_at_once(std::size_t chroot_bytes);
+  [[nodiscard]] batch take_at_once(std::size_t chroot_bytes, std::size_t most);
   /// Takes all reads, regardless of the budget, to send each in a request of its own.
   [[nodiscard]] batch take_all() noexcept;
 

@@ -50,7 +50,7 @@ class machine_driver final : public driver,
         listener_(std::move(listens)) {}
 
   void begin(const call_options& wait) {
-    core_->keep_reading(+1);
+    core_->keep_reading(+1, machine_->seeks_grant() ? +1 : 0);
     core_->listen(shared_from_this(), shared_from_this());
     auto& clock = core_->runtime().clock();
     if (wait.timeout) {
@@ -301,8 +301,8 @@ class machine_driver final : public driver,
   }
 
   void send_reads(read_batcher::urgency when) {
-    for (;;) {
-      auto batch = reading_->reads.take(when, core_->chroot().size());
+    while (reading_->reads.has_due(when)) {
+      auto batch = reading_->reads.take(when, core_->chroot().size(), core_->read_window());
       if (batch.empty()) return;
       if (reading_->reads.shares_requests()) {
         send_batch(std::move(batch));
@@ -508,7 +508,7 @@ class machine_driver final : public driver,
     if (grant_) forget_grant();
     leave_trees();
     leave_watches_if_finished();
-    core_->keep_reading(-1);
+    core_->keep_reading(-1, machine_->seeks_grant() ? -1 : 0);
     const auto verdict =
         releasing_ && releasing_->verdict ? *releasing_->verdict : result<void>(error(errc::ownership_lost, "release"));
     answer_holders(release_of::grant, verdict);

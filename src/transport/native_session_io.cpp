@@ -152,7 +152,11 @@ void native_session::read() {
   } else {
     received_.erase(0, received_.size() - bytes.size());
   }
-  flush(on, std::unique_lock(mutex_));
+  std::unique_lock lock(mutex_);
+  const auto partial =
+      got.bytes == 0 || received_.empty() ? std::nullopt : protocol_.take_partial(received_, here_.clock.now());
+  flush(on, std::move(lock));
+  if (partial) to_sink([&](sink& to) { to.on_partial_reply(*partial); });
   wait_readable();
 }
 

@@ -121,6 +121,14 @@ protocol::arrival protocol::take(std::string_view frame, time_point now) {
   return what;
 }
 
+std::optional<reply_info> protocol::take_partial(std::string_view start, time_point now) {
+  start.remove_prefix(std::min(start.size(), wire::frame_length_bytes));
+  const auto header = wire::decode_reply_header(start);
+  if (!header || asked_.empty() || header->xid != asked_.front().xid) return std::nullopt;
+  last_answer_ = now;
+  return reply_info{connection_, asked_.front().submitted, now};
+}
+
 std::optional<protocol::arrival> protocol::take_refusal() {
   if (asked_.empty() || asked_.front().refused == errc::ok) return std::nullopt;
   const auto of = asked_.front();

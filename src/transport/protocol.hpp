@@ -65,6 +65,8 @@ class protocol {
            watch_mode watch = watch_mode::none);
   /// Takes any frame behind the handshake's answer.
   [[nodiscard]] arrival take(std::string_view frame, time_point now);
+  /// Takes the start of a frame, with its length. If that is a reply, the server is not silent.
+  [[nodiscard]] std::optional<reply_info> take_partial(std::string_view start, time_point now);
   /// Returns the next refusal that has come early and is due now, so that callers see all replies in order.
   [[nodiscard]] std::optional<arrival> take_refusal();
 

@@ -85,6 +85,8 @@ class sink {
   /// Exactly once for each accepted submit(). `body` is valid during the call, and meaningful where code is ok; of a
   /// failed transaction too: then it is a multi_reply.
   virtual void on_reply(std::uint64_t id, errc code, const wire::reply& body, const reply_info& info) = 0;
+  /// More of a large reply has arrived. Not every transport can report this.
+  virtual void on_partial_reply(const reply_info& /*info*/) {}
   /// A line of diagnosis; `level` as in syslog (3 error, 4 warning, 6 info, 7 debug).
   virtual void on_log(int level, std::string_view line) = 0;
   /// There is no connection yet, and `what` is the best explanation so far.

@@ -26,6 +26,7 @@ zkr_add_test(
   sim_leases
   ONE_THREAD
   lease_faults_test.cpp
+  narrow_link_test.cpp
   stalled_server_test.cpp
   LIBS
   zkrecipes_testing)

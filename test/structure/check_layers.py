@@ -41,7 +41,8 @@ MAY_INCLUDE["examples"] = {layer: PUBLIC_ONLY for layer in EVERYTHING} | {"examp
 MAY_INCLUDE["bench"] = {layer: "" for layer in [*EVERYTHING, "bench"]}
 # The only private headers that a recipe may include from another layer: utilities that know nothing of ZooKeeper.
 RECIPE_UTILITIES = {"core/ascii.hpp", "core/atomic_file.hpp", "core/descriptor.hpp", "core/duration_text.hpp",
-                    "core/either_stop.hpp", "core/fork.hpp", "core/per_process.hpp", "core/weak_list.hpp"}
+                    "core/either_stop.hpp", "core/fork.hpp", "core/per_process.hpp", "core/weak_list.hpp",
+                    "kit/size_estimate.hpp"}
 
 # The subdirectories of a layer, and which of their siblings each may include. "" is the layer's own directory.
 PARTS = {

@@ -257,7 +257,7 @@ struct history_entry {
 
 /// A violated invariant.
 struct violation {
-  std::string_view invariant;  ///< The invariant's name, as listed in docs/client/simulation.md.
+  std::string_view invariant;  ///< The invariant's name, as listed in src/testing/exploration/README.md.
   std::string text;            ///< A description of what happened.
 };
 

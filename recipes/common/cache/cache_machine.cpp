@@ -1,6 +1,7 @@
 #include "recipes/common/cache/cache_machine.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "zkrecipes/path.hpp"
@@ -18,19 +19,14 @@ bool take_off(std::unordered_map<std::string, tag>& watches, const watch_fired& 
   return true;
 }
 
-/// Calls `visit` for every name, starting with a few that are spread evenly over the list, and then filling the gaps ever
-/// more finely. The driver estimates the size of a batch of reads from the earlier replies. In this order, it meets a few
-/// znodes of a run of large ones before it batches the rest.
+/// Calls `visit` for every name, in steps of the golden ratio. Any run of visits is then spread evenly over the list, so each
+/// batch of reads resembles the earlier ones, even if the large znodes have neighbouring names.
 template <typename Visitor>
-void visit_samples_first(const std::vector<std::string>& names, Visitor visit) {
-  constexpr std::size_t spacing = 11;  // a prime, so that the samples do not follow a pattern in the names
-  std::size_t widest = 1;
-  while (widest * spacing < names.size()) widest *= spacing;
-  for (auto stride = widest; stride > 0; stride /= spacing) {
-    for (std::size_t i = 0; i < names.size(); i += stride) {
-      if (stride == widest || i % (stride * spacing) != 0) visit(names[i]);
-    }
-  }
+void visit_scattered(const std::vector<std::string>& names, Visitor visit) {
+  if (names.empty()) return;
+  auto stride = names.size() * 6'180'340 / 10'000'000;
+  while (std::gcd(stride, names.size()) != 1) ++stride;
+  for (std::size_t i = 0; i < names.size(); ++i) visit(names[i * stride % names.size()]);
 }
 
 }  // namespace
@@ -110,13 +106,10 @@ void cache_machine::follow(actions& out) {
   stage_ = stage::following;
   wanted_.clear();
   told_.clear();
-  waves_.restart(asked_.size());
+  asked_.clear();  // A late listing would start a second comparison of everything below it.
+  waves_.restart();
   cause_ = waves_.open();
   batches_ = root_lists_ = 0;
-  for (const auto& [which, one] : asked_) {
-    if (one.ends_batch) ++batches_;
-    if (one.what == kind::list && is_root(one.path)) ++root_lists_;
-  }
   watch_stands_ = watch_by_ != cache_watch::whole_tree;
   if (!watch_stands_) {
     out.emplace_back(request{watch_ = ++last_tag_, check_exists{.path = settings_.path, .whole_tree = true}});
@@ -199,13 +192,11 @@ void cache_machine::take_turns(std::size_t siblings) {
   }
 }
 
-/// Returns how many reads may be in flight. A server keeps all replies in memory until it has sent them. After n reads,
-/// the chance that the next znode is larger than all of them, and as large as servers allow, is at most 1 / (n + 1).
+/// Returns how many reads may be in flight. A server keeps all replies in memory until it has sent them.
 std::size_t cache_machine::window() const {
   const auto requests = settings_.max_in_flight;
   if (watch_by_ == cache_watch::nothing) return requests;
-  constexpr std::size_t largest_znode = std::size_t{1} << 20U;
-  const auto expected = std::max({largest_read_, largest_znode / (reads_ + 1), std::size_t{1}});
+  const auto expected = sizes_.expected();
   if (watch_by_ == cache_watch::one_shots) return std::clamp<std::size_t>(most_watched_bytes / expected, 1, requests);
   constexpr std::size_t reads_per_request = 64;
   return std::max(requests, std::min(most_watched_bytes / expected, requests * std::min(requests, reads_per_request)));
@@ -255,7 +246,7 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   display_.replied();
   waves_.answered(cause_ = asked.wave);
   if (asked.ends_batch) --batches_;
-  if (asked.what == kind::read && (answer.value || answer.value.error().code() == errc::no_node)) ++reads_;
+  if (asked.what == kind::read && !answer.value && answer.value.error().code() == errc::no_node) sizes_.add(0);
   if (asked.what == kind::list && is_root(asked.path)) --root_lists_;
   const bool asks_whether = asked.what == kind::exists || asked.what == kind::bare;
   const bool leaves_watch = answer.value || (asks_whether && answer.value.error().code() == errc::no_node);
@@ -285,7 +276,7 @@ void cache_machine::on_failure(const question& asked, const error& why, actions&
 }
 
 void cache_machine::on_read(const question& asked, const node& now, actions& out) {
-  largest_read_ = std::max(largest_read_, now.data.size());
+  sizes_.add(now.data.size());
   const auto* const before = known_.find(asked.path);
   const bool same = before != nullptr && before->node->stat.czxid == now.stat.czxid;
   refused_.erase(asked.path);
@@ -319,7 +310,7 @@ void cache_machine::on_listed(const question& asked, const child_list& now, acti
   std::sort(names.begin(), names.end());
   known_.keep_children(asked.path, names);
   const auto queued = wanted_.size();
-  visit_samples_first(names, [&](const std::string& name) {
+  visit_scattered(names, [&](const std::string& name) {
     auto path = join_path(asked.path, name);
     if (asked.how == reach::everything) {
       compare(path);

@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "kit/size_estimate.hpp"
 #include "recipes/common/cache/cache_display.hpp"
 #include "recipes/common/cache/known_tree.hpp"
 #include "zkrecipes/recipes/reaction.hpp"
@@ -139,8 +140,7 @@ class cache_machine final : public machine {
   std::size_t root_lists_ = 0;    ///< Queued or in flight.
   bool skipped_round_ = false;
   std::unordered_map<tag, question> asked_;
-  std::size_t reads_ = 0;
-  std::size_t largest_read_ = 0;  ///< In bytes.
+  size_estimate sizes_;
   std::map<std::string, error> refused_;
   std::string looked_at_;  ///< The last.
 };

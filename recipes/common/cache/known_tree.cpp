@@ -17,7 +17,7 @@ auto place_of(std::vector<std::shared_ptr<const cached_node>>& among, std::strin
 }
 
 std::size_t count(const cached_node& tree) {
-  std::size_t all = 1;
+  std::size_t all = tree.node ? 1 : 0;
   for (const auto& one : tree.children) all += count(*one);
   return all;
 }
@@ -25,7 +25,7 @@ std::size_t count(const cached_node& tree) {
 /// @param behind  where below `at` it begins; nullptr: with `at` itself.
 void collect(const cached_node& at, const std::string& path, const std::string_view* behind, std::size_t most,
              std::vector<std::string>& into) {
-  if (into.size() == most) return;
+  if (into.size() == most || !at.node) return;
   if (behind == nullptr) into.push_back(path);
   auto rest = behind == nullptr ? std::string_view() : *behind;
   if (rest.starts_with('/')) rest.remove_prefix(1);
@@ -48,6 +48,9 @@ std::vector<std::string> known_tree::some(std::string_view behind, std::size_t m
 }
 
 std::shared_ptr<const cached_node> known_tree::share() {
+  for (const auto& path : std::exchange(with_placeholders_, {})) {
+    if (find(path) != nullptr) std::erase_if(edit(path).children, [](const auto& one) { return !one->node; });
+  }
   if (tree_.root) own_.emplace();
   return tree_.root;
 }
@@ -75,10 +78,11 @@ cached_node& known_tree::edit(std::string_view path) {
 }
 
 void known_tree::put(const std::string& path, node now) {
-  const auto* const before = find(path);
-  const bool same = before != nullptr && before->node->stat.czxid == now.stat.czxid;
+  const auto* const before = tree_.find(path);
+  const bool same = before != nullptr && (!before->node || before->node->stat.czxid == now.stat.czxid);
   auto value = std::make_shared<const node>(std::move(now));
   if (same) {
+    if (!before->node) ++size_;
     edit(path).node = std::move(value);
     return;
   }
@@ -124,6 +128,13 @@ void known_tree::keep_children(std::string_view path, const std::vector<std::str
     return true;
   });
   children.reserve(sorted_names.size());
+  if (!children.empty() || sorted_names.size() < 2) return;
+  with_placeholders_.emplace_back(path);
+  for (const auto& name : sorted_names) {
+    auto placeholder = std::make_shared<cached_node>();
+    placeholder->name = name;
+    children.push_back(std::move(placeholder));
+  }
 }
 
 }  // namespace zkr::recipes

@@ -14,7 +14,10 @@ class known_tree {
  public:
   explicit known_tree(std::string path) { tree_.path = std::move(path); }
 
-  [[nodiscard]] const cached_node* find(std::string_view path) const noexcept { return tree_.find(path); }
+  [[nodiscard]] const cached_node* find(std::string_view path) const noexcept {
+    const auto* const found = tree_.find(path);
+    return found != nullptr && found->node ? found : nullptr;
+  }
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
   /// Paths of nodes in their order, `most` at most: the next behind `behind`, which may be gone.
   [[nodiscard]] std::vector<std::string> some(std::string_view behind, std::size_t most) const;
@@ -34,6 +37,9 @@ class known_tree {
 
   tree_snapshot tree_;
   std::size_t size_ = 0;
+  /// The znodes whose children may include placeholders without a `node`. Reads arrive in any order, and filling a placeholder does
+  /// not move its siblings. share() removes the placeholders.
+  std::vector<std::string> with_placeholders_;
   /// Nodes that nobody else has seen. Unset: nobody has seen any.
   std::optional<std::unordered_set<const cached_node*>> own_;
 };

@@ -24,10 +24,10 @@ class read_waves {
   [[nodiscard]] number open() const noexcept { return is_closed_ ? number_ + 1 : number_; }
   [[nodiscard]] bool is_idle() const noexcept { return current_.requests == 0 && next_.requests == 0; }
 
-  /// Starts a comparison of the whole tree. The requests in flight join it, and earlier progress no longer counts.
-  void restart(std::size_t in_flight) noexcept {
+  /// Starts a comparison of the whole tree. Earlier requests and progress no longer count.
+  void restart() noexcept {
     number_ += 2;
-    current_ = {.requests = in_flight};
+    current_ = {};
     next_ = {};
     is_closed_ = false;
     previous_.reset();

@@ -65,6 +65,7 @@ class queue_machine : public settled_machine {
 
   /// @param named  the path in errors; empty: the directory.
   explicit queue_machine(queue_settings settings, const std::string& named = {});
+  [[nodiscard]] bool seeks_grant() const noexcept final { return true; }
 
  protected:
   struct own_node {

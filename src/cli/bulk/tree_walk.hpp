@@ -17,6 +17,8 @@ struct tree_visitor {
   /// A request costs a server far more than a little data does, and only reads of data can share one. So the walk reads
   /// znodes in batches while their average size is at most this, and otherwise lists each.
   std::size_t small_bytes = 128;
+  /// A znode with children takes a second round trip after its read, so the walk lists up to this many znodes instead.
+  std::size_t most_listed = 200;
   bool skips_oversized = false;  ///< A reply that is too large counts as unread, as a denied one does.
   call_options wait = {.timeout = duration::max()};  ///< For each request.
 };

@@ -31,6 +31,7 @@ class recipe_search {
     const tree_visitor visitor{.visit = [this](const tree_node& one, const error* why) { take(one, why); },
                                .descend = [this](const std::string& path, auto& names) { descend(path, names); },
                                .small_bytes = 4096,
+                               .most_listed = 0,
                                .skips_oversized = true,
                                .wait = {}};
     if (auto walked = walk_trees(with_, {root}, visitor); !walked) return walked;

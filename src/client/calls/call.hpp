@@ -5,6 +5,7 @@
 #include <stop_token>
 #include <string>
 
+#include "client/calls/send_window.hpp"
 #include "client/calls/server_support.hpp"
 #include "client/dispatch/strand.hpp"
 #include "transport/transport.hpp"
@@ -38,11 +39,19 @@ class call : public std::enable_shared_from_this<call> {
            (only_connection == 0 || only_connection == now.connection);
   }
 
+  [[nodiscard]] request_weight weight() const noexcept {
+    using wire::opcode;
+    const bool reads = type == opcode::get_data || type == opcode::get_children || type == opcode::get_children2;
+    constexpr std::size_t overhead = 80;  // the headers, and a stat in the reply
+    return {reads ? 1 : payload.reads, overhead + path.size() + payload.bytes};
+  }
+
   // What is asked; set before the call is submitted, constant afterwards.
   wire::opcode type = wire::opcode::notification;
   std::string_view name;  ///< "create", ...; static storage.
   std::string path;
-  watch_handler watch;  ///< One-shot; moves to the watch table with the reply.
+  request_weight payload;  ///< What the request carries apart from its path: data, or several operations.
+  watch_handler watch;     ///< One-shot; moves to the watch table with the reply.
   std::optional<std::weak_ptr<const void>> watch_owner;
   bool has_watch = false;
   bool creates_ephemeral = false;  ///< A create in an ephemeral mode. Transactions do not set it.
@@ -71,6 +80,7 @@ class call : public std::enable_shared_from_this<call> {
   support_role role = support_role::none;             ///< In the latest attempt.
   wire::opcode sent_as = wire::opcode::notification;  ///< `type`, or its replacement if the server lacks that.
   std::size_t ephemeral_bytes = 0;  ///< What the request has reserved in the session's ephemeral_budget.
+  send_window::stamp stamp;         ///< Of the latest attempt.
 
   struct stopper {
     std::weak_ptr<client_core> core;

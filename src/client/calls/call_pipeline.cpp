@@ -1,6 +1,7 @@
 #include "client/calls/call_pipeline.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "client/calls/own_call.hpp"
@@ -87,6 +88,16 @@ void call_pipeline::on_retry_alarm() {
 void call_pipeline::connected(bool is_clickhouse_keeper, bool has_exact_zxid) noexcept {
   queue_.transport_changed();
   support_.connected(is_clickhouse_keeper, has_exact_zxid);
+  window_ = {};
+}
+
+void call_pipeline::drop_window() noexcept {
+  is_closing_ = true;
+  queue_.replied();
+}
+
+std::size_t call_pipeline::read_window() const noexcept {
+  return has_window() ? window_.size(in_flight_.weight(), out_.now()).reads : std::numeric_limits<std::size_t>::max();
 }
 
 // ---- failures -------------------------------------------------------------------------------------------------------
@@ -160,8 +171,12 @@ bool call_pipeline::admit(call_ptr& one) {
     one->at = call::stage::done;
     return false;
   }
-  const auto plan = one->urgent ? server_support::plan{step::send, one->type}
-                                : support_.next(one->type, in_flight_.load(), one->submitted);
+  server_support::plan plan{step::send, one->type};
+  if (!one->urgent) {
+    const bool fits = !has_window() || window_.admits(one->weight(), in_flight_.weight());
+    plan = fits ? support_.next(one->type, in_flight_.load(), one->submitted)
+                : server_support::plan{step::wait, one->type};
+  }
   if (plan.what == step::wait) {
     queue_.put_back(one);
     queue_.await_reply();
@@ -185,6 +200,8 @@ call_pipeline::departure call_pipeline::start_sending(const call_ptr& one) {
   ZKRECIPES_EXPECT(one->at == call::stage::taken);
   ZKRECIPES_EXPECT(!one->sent || one->is_own || repeatable(one->type));  // The client never sends a write twice.
   one->at = call::stage::in_flight;
+  one->stamp = has_window() && !one->urgent ? window_.on_sending(one->weight(), in_flight_.weight(), out_.now())
+                                            : send_window::stamp{};
   return {in_flight_.add(one), queue_.epoch(), std::exchange(one->sent, true)};
 }
 
@@ -208,6 +225,15 @@ call_pipeline::call_ptr call_pipeline::take_sent(std::uint64_t id) {
   auto one = in_flight_.take(id);
   ZKRECIPES_EXPECT(!one || one->at == call::stage::in_flight || one->at == call::stage::done);
   return one;
+}
+
+void call_pipeline::measure(const call& one, const call_reply& reply) noexcept {
+  if (reply.code == errc::ok && wire::is_transaction(one.type))
+    window_.on_write(reply.info.received - reply.info.submitted);
+  if (one.stamp.in_flight.bytes != 0) {
+    window_.on_reply(one.weight(), one.stamp, size_on_wire(reply.body), reply.info.received,
+                     out_.current_session().timeout);
+  }
 }
 
 bool call_pipeline::learn_support(const call_ptr& one, const call_reply& reply) {

@@ -46,6 +46,13 @@ class call_pipeline {
   void connected(bool is_clickhouse_keeper, bool has_exact_zxid) noexcept;
   /// See call_queue::hold().
   void hold(bool on) noexcept { queue_.hold(on); }
+  /// The send window applies only while the client has a lease to lose: while it holds a grant, or a contender seeks one.
+  void count_contenders(int change) noexcept { contenders_ += change; }
+  void set_has_grants(bool has) noexcept { has_grants_ = has; }
+  /// The client is about to close, so the calls that wait only for the send window leave now.
+  void drop_window() noexcept;
+  /// Returns how many reads the send window admits at once.
+  [[nodiscard]] std::size_t read_window() const noexcept;
   void on_deadline_alarm();
   void on_retry_alarm();
 
@@ -68,6 +75,8 @@ class call_pipeline {
 
   /// Returns the call that a reply belongs to, or null.
   [[nodiscard]] call_ptr take_sent(std::uint64_t id);
+  /// Shows the send window a reply that the server has sent.
+  void measure(const call& one, const call_reply& reply) noexcept;
   /// Learns from a reply what the server supports. Returns false if the caller has nothing more to do for the call.
   [[nodiscard]] bool learn_support(const call_ptr& one, const call_reply& reply);
   void fail_or_retry(const call_ptr& one, const call_reply& reply);
@@ -83,6 +92,7 @@ class call_pipeline {
     call_ptr what;
   };
 
+  [[nodiscard]] bool has_window() const noexcept { return (has_grants_ || contenders_ > 0) && !is_closing_; }
   void fail_as_unsupported(const call_ptr& one);
 
   effects& out_;
@@ -91,6 +101,10 @@ class call_pipeline {
   in_flight_table in_flight_;
   server_support support_;
   std::deque<throttled_call> throttled_;
+  send_window window_;
+  int contenders_ = 0;
+  bool has_grants_ = false;
+  bool is_closing_ = false;
   bool is_pumping_ = false;
 };
 

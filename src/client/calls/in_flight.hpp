@@ -64,11 +64,18 @@ class in_flight_table {
   [[nodiscard]] std::size_t users() const noexcept { return users_; }
   [[nodiscard]] std::size_t internal() const noexcept { return internal_; }
   [[nodiscard]] const traffic& load() const noexcept { return load_; }
+  /// Urgent calls do not count.
+  [[nodiscard]] request_weight weight() const noexcept { return weight_; }
 
  private:
   void count(const call& one, bool added) noexcept {
     if (one.urgent) return;
-    const auto change = [added](std::size_t& number) { number = added ? number + 1 : number - 1; };
+    const auto change = [added](std::size_t& number, std::size_t by = 1) {
+      number = added ? number + by : number - by;
+    };
+    const auto weight = one.weight();
+    change(weight_.reads, weight.reads);
+    change(weight_.bytes, weight.bytes);
     change(load_.all);
     if (wire::is_transaction(one.type)) change(load_.writes);
     if (one.role == support_role::trial) change(load_.trials);
@@ -86,6 +93,7 @@ class in_flight_table {
   std::size_t users_ = 0;
   std::size_t internal_ = 0;
   traffic load_;
+  request_weight weight_;
 };
 
 }  // namespace zkr::detail

@@ -22,6 +22,7 @@ void client_core::end_section(core_lock lock) {
 // Passes on the decisions that any event can change.
 void client_core::poll_parts() {
   calls_.hold(ephemerals_.holds_queue());
+  calls_.set_has_grants(keeper_.holds());
   if (watches_.events_name_root()) calls_.forbid_recursive_watches();
   if (keeper_.idle()) return;
   if (keeper_.take_leave() && link_) {
@@ -116,6 +117,11 @@ void client_core::cancel(const std::shared_ptr<call>& one) {
   calls_.fail(one, errc::cancelled);
 }
 
+std::size_t client_core::read_window() const {
+  const std::scoped_lock lock(mutex_);
+  return calls_.read_window();
+}
+
 // Sends the queued calls. One thread does so at a time, and releases the lock for each request.
 void client_core::pump(core_lock from) {
   call_queue::calls ended;  // Their destructors may be user code, so they outlive the lock.
@@ -155,6 +161,11 @@ bool client_core::admit(std::shared_ptr<call>& one) {
   return false;
 }
 
+void client_core::on_partial_reply(const session_link& from, const transport::reply_info& info) {
+  const std::scoped_lock lock(mutex_);
+  if (&from == link_.get()) keeper_.on_receiving(info);
+}
+
 void client_core::on_reply(const session_link& from, std::uint64_t id, const call_reply& reply) {
   std::shared_ptr<call> one;
   std::int64_t session_id = 0;
@@ -189,7 +200,10 @@ bool client_core::take_reply(const std::shared_ptr<call>& one, const call_reply&
   const auto proof = reply.is_from_server() ? proof_of(one->type, reply.code, reply.body) : lease_proof::nothing;
   ephemerals_.on_reply(*one, reply, course_.last_zxid());
   if (proof == lease_proof::commit) ephemerals_.on_commit();
-  if (reply.is_from_server()) course_.on_reply(reply.info);
+  if (reply.is_from_server()) {
+    course_.on_reply(reply.info);
+    calls_.measure(*one, reply);
+  }
   const auto lease_left = keeper_.on_reply(*one, reply, proof);
   if (dispatcher_.is_observed()) pending_.lease_left = lease_left;
   if (one->heartbeat != 0 || !calls_.learn_support(one, reply)) return false;
@@ -271,8 +285,9 @@ void client_core::keep_warm(int change) {
   keeper_.keep_warm(change);
 }
 
-void client_core::keep_reading(int change) {
+void client_core::keep_reading(int change, int contenders) {
   const section held(*this);
+  calls_.count_contenders(contenders);
   keeper_.keep_reading(change);
 }
 

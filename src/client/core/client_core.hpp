@@ -50,6 +50,8 @@ class client_core final : private session_effects, public std::enable_shared_fro
 
   void submit(const std::shared_ptr<call>& one, const call_options& wait);
   void cancel(const std::shared_ptr<call>& one);
+  /// See call_pipeline::read_window().
+  [[nodiscard]] std::size_t read_window() const;
 
   // The session_course.
   [[nodiscard]] session_info session() const;
@@ -82,7 +84,8 @@ class client_core final : private session_effects, public std::enable_shared_fro
   void drop_grant(const grant_state& grant);
   void trust_servers();
   void keep_warm(int change);
-  void keep_reading(int change);
+  /// @param contenders How the number of machines that seek a grant changes.
+  void keep_reading(int change, int contenders = 0);
   [[nodiscard]] std::shared_ptr<lease_cell> lease_of(std::uint64_t generation) const;
 
   [[nodiscard]] dispatcher& dispatch() noexcept { return dispatcher_; }
@@ -102,6 +105,7 @@ class client_core final : private session_effects, public std::enable_shared_fro
   void on_trouble(const session_link& from, std::string_view what);
   void on_open_failed(const session_link& from, const error& why);
   void on_watch_event(const session_link& from, const transport::watch_event& event);
+  void on_partial_reply(const session_link& from, const transport::reply_info& info);
   void on_reply(const session_link& from, std::uint64_t id, const call_reply& reply);
 
  private:

@@ -382,6 +382,7 @@ std::shared_ptr<gate> client_core::begin_orderly_close(task then) noexcept {
 std::shared_ptr<gate> client_core::begin_close(task then) noexcept {
   std::shared_ptr<session_link> link;
   bool was_connected = false;
+  if (const section held(*this); is_connected()) calls_.drop_window();
   {
     const section held(*this);
     if (course_.is_closed()) return nullptr;

@@ -49,6 +49,7 @@ class session_link final : public transport::sink, public std::enable_shared_fro
     const deferred_work here;
     core_->on_reply(*this, id, {code, body, info});
   }
+  void on_partial_reply(const transport::reply_info& info) override { core_->on_partial_reply(*this, info); }
   void on_log(int level, std::string_view line) override {
     const auto kind = level <= 3   ? log_level::error
                       : level == 4 ? log_level::warning

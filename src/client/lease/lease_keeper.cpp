@@ -88,6 +88,7 @@ std::optional<duration> lease_keeper::on_reply(const call& one, const call_reply
 void lease_keeper::acked(const transport::reply_info& info, bool transaction) {
   if (!connected_) return;
   premises_.saw_zxid(info.zxid);
+  on_receiving(info);
   beats_.request_acked(info.received);
   if (!transaction) {
     lease_.request_acked(info.submitted, info.received);

@@ -50,6 +50,10 @@ class lease_keeper {
   /// Returns how much of the lease was left, if the reply has extended it for a holder.
   std::optional<duration> on_reply(const call& one, const call_reply& reply, lease_proof proof);
   void acked(const transport::reply_info& info, bool transaction);
+  /// The server is sending a reply. If the heartbeat has to wait for that reply, the server is not stalled.
+  void on_receiving(const transport::reply_info& info) noexcept {
+    if (info.submitted <= beat_sent_) stall_.heard(info.received);
+  }
 
   /// Whether the transport can go to another server by itself; until then it cannot.
   void can_leave_server(bool can) noexcept { can_leave_ = can; }

@@ -19,12 +19,16 @@ class stall_rule {
   /// @param warn   how long before that their holders are warned.
   /// @return       when to leave; may have passed.
   [[nodiscard]] time_point leave_at(time_point sent, duration timeout, time_point lease, duration warn) const noexcept {
+    sent = std::max(sent, heard_);
     auto at = sent + timeout / 3;
     if (lease >= sent + timeout / 10) {
       at = std::min(at, std::max(lease - warn - timeout * 3 / 20, sent + timeout / 20));
     }
     return std::max(at, not_before_);
   }
+
+  /// The server has sent bytes that the heartbeat has to wait for. Its time to answer starts again.
+  void heard(time_point now) noexcept { heard_ = now; }
 
   /// The server was left.
   void left(time_point now, duration timeout) noexcept {
@@ -49,6 +53,7 @@ class stall_rule {
 
  private:
   duration interval_ = duration::zero();
+  time_point heard_ = time_point::min();
   time_point not_before_ = time_point::min();
 };
 

@@ -94,8 +94,12 @@ void bulk_loads::look() {
   std::erase_if(running_,
                 [](const load& one) { return *one.open_calls == 0 || one.whom->now() == participant::state::dead; });
   for (auto& one : running_) {
-    if (one.whom->session() != session_state::connected) one.began = into_.elapsed();
-    if (into_.elapsed() <= one.began + one.allowed || into_.faults.explain_delay(one.whom->number(), one.began))
+    if (one.whom->session() != session_state::connected) {
+      one.began = into_.elapsed();
+      one.passes = one.cache ? 2 : 1;
+    }
+    if (into_.elapsed() <= one.began + one.passes * one.allowed ||
+        into_.faults.explain_delay(one.whom->number(), one.began))
       continue;
     into_.judge().broken("loads end in time", "a load of " + std::to_string(sizes_.size()) +
                                                   " znodes took longer than " + in_seconds(one.allowed) + " s");

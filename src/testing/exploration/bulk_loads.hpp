@@ -25,10 +25,11 @@ class bulk_loads {
  private:
   struct load {
     participant* whom;
-    duration began;    ///< A cache starts again on each connection, so a reconnect resets this time.
+    duration began;    ///< A reconnect resets this time.
     duration allowed;  ///< For how long the load may run if nothing disturbs it.
     std::shared_ptr<std::size_t> open_calls;
     std::optional<tree_cache> cache = std::nullopt;
+    int passes = 1;  ///< After a reconnect, a cache finishes the reads that it has asked for, and then starts again.
   };
 
   void draw_sizes();

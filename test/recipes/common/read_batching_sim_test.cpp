@@ -200,7 +200,7 @@ TEST_F(read_batching, missing_znodes_say_nothing_about_sizes_unless_the_recipe_l
     for (std::size_t i = 0; i < 2000; ++i) reads.add({0, child("/t", i), is_small});
     std::size_t largest = 0;
     while (!reads.empty()) {
-      const auto batch = reads.take(0);
+      const auto batch = reads.take(0, 2000);
       reads.settle(batch, std::vector<result<node>>(batch.size(), error(errc::no_node)));
       largest = std::max(largest, batch.size());
     }

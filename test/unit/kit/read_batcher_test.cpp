@@ -12,13 +12,13 @@ namespace {
 using urgency = read_batcher::urgency;
 
 /// How many reads fit the budget while no size is known.
-constexpr std::size_t first_batch = read_budget::most_bytes / read_budget::largest_znode;
+constexpr std::size_t first_batch = read_budget::most_bytes / size_estimate::largest;
 
 struct batched_reads : ::testing::Test {
   void add(std::size_t count) {
     for (; count > 0; --count, ++added) reads.add(added, {.path = "/t/" + std::to_string(added)});
   }
-  read_batcher::batch take(urgency when = urgency::may_wait) { return reads.take(when, 0); }
+  read_batcher::batch take(urgency when = urgency::may_wait) { return reads.take(when, 0, window); }
   void reply_to(const read_batcher::batch& sent, std::size_t bytes = 1) {
     node found;
     found.data.resize(bytes);
@@ -28,6 +28,7 @@ struct batched_reads : ::testing::Test {
   }
 
   read_batcher reads;
+  std::size_t window = 1'000'000;
   tag added = 0;
 };
 
@@ -64,6 +65,16 @@ TEST_F(batched_reads, grow_with_small_replies_and_shrink_after_a_reconnect) {
   EXPECT_EQ(take().size(), first_batch);
 }
 
+TEST_F(batched_reads, fill_the_send_window_in_two_halves) {
+  add(1000);
+  for (int i = 0; i < 3; ++i) reply_to(take());
+  window = 100;
+  EXPECT_EQ(take().size(), 50U);
+  EXPECT_EQ(take().size(), 50U);
+  EXPECT_TRUE(take().empty());
+  EXPECT_EQ(take(urgency::at_once).size(), 50U);
+}
+
 TEST_F(batched_reads, end_with_their_session) {
   add(100);
   const auto sent = take();
@@ -93,6 +104,7 @@ TEST_F(batched_reads, are_sent_once_and_in_order_under_random_events) {
   tag sent = 0;
   for (int step = 0; step < 2000 || !in_flight.empty(); ++step) {
     if (step < 2000) add(random() % 5);
+    window = 1 + random() % 40;
     if (random() % 10 == 0) reads.on_connected(false);
     if (random() % 2 == 0 && !in_flight.empty()) {
       reply_to(in_flight.front(), random() % 20 == 0 ? 500'000 : 10);

@@ -49,6 +49,9 @@ class machine {
   virtual void on_message(const std::any& /*what*/, context& /*with*/, actions& /*out*/) {}
   /// Returns the name of the current state as a string literal, for traces and tests. The default is empty.
   [[nodiscard]] virtual std::string_view state_name() const noexcept { return {}; }
+  /// Returns true if the machine contends for a grant; the result must never change. The client then limits its requests in
+  /// flight from the machine's start, and not only from the grant on, so that they cannot delay the first lease renewal.
+  [[nodiscard]] virtual bool seeks_grant() const noexcept { return false; }
 
  protected:
   machine() = default;

@@ -1,0 +1,84 @@
+#include "client/calls/send_window.hpp"
+
+#include <algorithm>
+#include <variant>
+
+namespace zkr::detail {
+namespace {
+
+/// The next znodes may be larger than the measured ones, so one round trip widens the window by at most this factor.
+constexpr double most_window_growth = 4;
+
+std::size_t scaled(std::size_t amount, double factor) noexcept {
+  return static_cast<std::size_t>(static_cast<double>(amount) * std::min(factor, most_window_growth));
+}
+
+template <typename Reply>
+std::size_t size_of_result(const Reply& one) noexcept {
+  std::size_t bytes = 88;  // the header and the stat
+  if (const auto* read = std::get_if<wire::get_data_reply>(&one)) bytes += read->data.value_or("").size();
+  if (const auto* list = std::get_if<wire::get_children_reply>(&one)) {
+    for (const auto name : list->children) bytes += name.size() + 4;
+  }
+  return bytes;
+}
+
+}  // namespace
+
+request_weight send_window::size(request_weight in_flight, time_point now) const noexcept {
+  return in_flight.bytes == 0 && now >= stale_at_ ? initial : size_;
+}
+
+bool send_window::admits(request_weight one, request_weight in_flight) const noexcept {
+  return in_flight.bytes < size_.bytes &&
+         (one.reads == 0 || in_flight.reads == 0 || in_flight.reads + one.reads <= size_.reads);
+}
+
+send_window::stamp send_window::on_sending(request_weight one, request_weight in_flight, time_point now) noexcept {
+  size_ = size(in_flight, now);
+  if (in_flight.bytes == 0) progress_at_ = now;
+  return {{in_flight.reads + one.reads, in_flight.bytes + one.bytes}, received_bytes_, progress_at_};
+}
+
+void send_window::on_write(duration took) noexcept {
+  if (quickest_write_ == duration::zero() || took < quickest_write_) quickest_write_ = took;
+}
+
+void send_window::on_reply(request_weight one, const stamp& sent, std::size_t reply_bytes, time_point now,
+                           duration session_timeout) noexcept {
+  const auto target = quickest_write_ + std::min(quickest_write_, session_timeout / 40) + session_timeout / 100;
+  const auto in_target = [target](std::size_t amount, duration took) {
+    return scaled(amount, std::chrono::duration<double>(target) / std::max(took, duration(1)));
+  };
+  received_bytes_ += reply_bytes;
+  reads_since_long_reply_ += one.reads;
+  if (reply_bytes > initial.bytes && now - progress_at_ > quickest_write_ + session_timeout / 20) {
+    long_reply_ = now - progress_at_;
+    reads_since_long_reply_ = 0;
+  }
+  progress_at_ = now;
+  stale_at_ = now + target;
+
+  size_.bytes = std::max(initial.bytes, in_target(sent.in_flight.bytes, now - sent.began));
+  if (sent.in_flight.reads == 0) {
+    size_.reads = std::min(size_.reads, initial.reads);
+    return;
+  }
+  // Where one znode was huge, others may be. The window expects another one within as many reads as it has seen since.
+  const auto measured =
+      std::min(in_target(sent.in_flight.reads, now - sent.began), in_target(reads_since_long_reply_, long_reply_));
+  // If replies are late although they are small, the server is slow, and a narrower window would not help.
+  const auto small = scaled(sent.in_flight.reads, static_cast<double>(initial.bytes) /
+                                                      static_cast<double>(received_bytes_ - sent.received_bytes));
+  size_.reads = std::max({std::size_t{1}, measured, small});
+}
+
+std::size_t size_on_wire(const wire::reply& body) noexcept {
+  auto bytes = size_of_result(body);
+  if (const auto* multi = std::get_if<wire::multi_reply>(&body)) {
+    for (const auto& one : multi->results) bytes += size_of_result(one);
+  }
+  return bytes;
+}
+
+}  // namespace zkr::detail

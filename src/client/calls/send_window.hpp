@@ -1,0 +1,52 @@
+#pragma once
+
+#include <cstddef>
+
+#include "wire/messages.hpp"
+#include "zkrecipes/clock.hpp"
+
+namespace zkr::detail {
+
+/// How much one or more requests ask of a connection. The client cannot know the size of a reply, so it counts reads instead.
+struct request_weight {
+  std::size_t reads = 0;  ///< The znodes whose data or children the replies carry.
+  std::size_t bytes = 0;  ///< The size of the requests.
+};
+
+/// The flow control of a connection. A lease renewal cannot overtake earlier requests, so the window admits only as much as the
+/// connection has just shown that it delivers within a target delay. docs/design/core.md explains the rule.
+class send_window {
+ public:
+  /// This much fits while the window has no recent measurement.
+  static constexpr request_weight initial{.reads = 4, .bytes = std::size_t{32} << 10U};
+
+  /// The state of the connection when a request left.
+  struct stamp {
+    request_weight in_flight;  ///< It includes the request itself.
+    std::size_t received_bytes = 0;
+    time_point began;  ///< The connection had delivered none of these requests before this time.
+  };
+
+  [[nodiscard]] request_weight size(request_weight in_flight, time_point now) const noexcept;
+  /// A request always fits if no other one is in flight.
+  [[nodiscard]] bool admits(request_weight one, request_weight in_flight) const noexcept;
+  [[nodiscard]] stamp on_sending(request_weight one, request_weight in_flight, time_point now) noexcept;
+  void on_reply(request_weight one, const stamp& sent, std::size_t reply_bytes, time_point now,
+                duration session_timeout) noexcept;
+  /// Records the round trip of a write. A renewal is a write, so it cannot be quicker than the quickest one.
+  void on_write(duration took) noexcept;
+
+ private:
+  request_weight size_ = initial;
+  std::size_t received_bytes_ = 0;
+  duration long_reply_{};  ///< How long the latest reply took that held up the connection for more than T/20.
+  std::size_t reads_since_long_reply_ = 0;
+  duration quickest_write_{};  ///< It is zero before the first write.
+  time_point progress_at_;     ///< The time of the last reply, or of a later request to an idle connection.
+  time_point stale_at_;        ///< From this time on, an idle connection starts with the initial window again.
+};
+
+/// Returns about how many bytes a reply had on the wire.
+[[nodiscard]] std::size_t size_on_wire(const wire::reply& body) noexcept;
+
+}  // namespace zkr::detail

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+
+namespace zkr::recipes {
+
+/// Estimates the next of a series of sizes, for the limits that protect a server's memory. One outlier is soon forgotten.
+class size_estimate {
+ public:
+  /// The estimate without any sample. It is the default of `jute.maxbuffer`.
+  static constexpr std::size_t largest = std::size_t{1} << 20U;
+
+  void add(std::size_t bytes) noexcept {
+    ++samples_;
+    sum_ += bytes;
+    recent_ = std::max(bytes, recent_ - recent_ / 4);
+  }
+  /// After n samples, the chance that the next size is unlike all of them is about 1 / (n + 1). The result is never zero.
+  [[nodiscard]] std::size_t expected() const noexcept {
+    const auto mean = sum_ / std::max<std::size_t>(samples_, 1);
+    return std::max(mean, recent_) + std::max<std::size_t>(1, largest / (samples_ + 1));
+  }
+
+ private:
+  std::size_t samples_ = 0;
+  std::size_t sum_ = 0;
+  std::size_t recent_ = 0;  ///< The largest sample, less a quarter for each later one.
+};
+
+}  // namespace zkr::recipes

@@ -1,0 +1,155 @@
+#include <gtest/gtest.h>
+
+#include <random>
+#include <string>
+#include <vector>
+
+#include "testing/exploration/subjects.hpp"
+#include "testing/sim_process.hpp"
+#include "zkrecipes/recipes/mutex.hpp"
+#include "zkrecipes/recipes/tree_cache.hpp"
+
+// The limits in docs/recipes/leases.md, at the default session timeout: how much a holder may move over its connection.
+namespace zkr::testing::narrow_link_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t four_megabits = 500'000;
+constexpr auto round_trip = 80ms;
+
+struct narrow_link : ::testing::Test {
+  static std::string path_of(std::size_t number) { return "/t/" + std::to_string(10'000 + number); }
+
+  /// Creates the znodes, and returns the time within which a client must have read them.
+  duration fill(const std::vector<std::size_t>& sizes) {
+    auto& process = world.add_process();
+    static_cast<sim_process&>(process).host().bytes_per_second = 0;
+    writer = process.connect().value();
+    writer.async_create("/t", {}, {}, {});
+    std::size_t bytes = 0;
+    for (const auto size : sizes) {
+      writer.async_create(path_of(znodes++), std::string(size, 'x'), {}, {});
+      bytes += size + 100;
+    }
+    world.run_for(1s);
+    return static_cast<int>(2 * bytes * 1000 / four_megabits) * 1ms + 30 * round_trip;
+  }
+  void acquire() {
+    lock.async_acquire([this](result<held_lock> got) { held = std::move(got).value(); });
+    ASSERT_TRUE(world.run_until([this] { return held.held(); }));
+  }
+  /// Returns how long it takes to read all znodes with one request for each.
+  duration read_all() {
+    const auto began = world.now();
+    const auto left = std::make_shared<std::size_t>(znodes);
+    for (std::size_t i = 0; i < znodes; ++i) {
+      holder.async_get(path_of(i), [left](const result<node>& got) { *left -= got ? 1 : 0; }, {}, {.timeout = 10min});
+    }
+    EXPECT_TRUE(world.run_until([&] { return *left == 0; }, 10min));
+    return world.now() - began;
+  }
+  duration load_cache() {
+    const auto began = world.now();
+    tree_cache cache(holder, {.path = "/t"});
+    cache.async_start({});
+    EXPECT_TRUE(world.run_until([&] { return cache.snapshot()->state == freshness::fresh; }, 10min));
+    return world.now() - began;
+  }
+  void expect_undisturbed() {
+    EXPECT_TRUE(held.held());
+    EXPECT_EQ(holder.session().connection, 1U);
+  }
+
+  simulation world{{.tick_time = 2s,
+                    .least_latency = round_trip / 2,
+                    .most_latency = round_trip / 2,
+                    .bytes_per_second = four_megabits}};
+  client holder = world.add_process().connect().value();
+  client writer;
+  mutex lock{holder, {.path = "/lock"}};
+  held_lock held;
+  std::size_t znodes = 0;
+};
+
+struct tree_shape {
+  std::size_t count;
+  std::size_t bytes;
+  std::size_t large = 0;  ///< So many of the znodes, at random places, have 900 kB instead.
+};
+
+struct narrow_link_trees : narrow_link, ::testing::WithParamInterface<tree_shape> {};
+
+TEST_P(narrow_link_trees, are_loaded_in_time_by_a_holder_that_keeps_its_lock_and_its_server) {
+  std::vector<std::size_t> sizes(GetParam().count, GetParam().bytes);
+  std::minstd_rand random(1);
+  for (std::size_t i = 0; i < GetParam().large; ++i) sizes[random() % sizes.size()] = 900'000;
+  const auto allowed = fill(sizes);
+  acquire();
+  EXPECT_LE(load_cache(), allowed);
+  EXPECT_LE(read_all(), allowed);
+  expect_undisturbed();
+}
+
+INSTANTIATE_TEST_SUITE_P(shapes, narrow_link_trees,
+                         ::testing::Values(tree_shape{6000, 2000}, tree_shape{300, 40'000}, tree_shape{30, 500'000},
+                                           tree_shape{3000, 100, 1}, tree_shape{8000, 100, 10}));
+
+TEST_F(narrow_link, a_server_that_sends_one_long_reply_is_not_left) {
+  (void)fill({600'000, 600'000, 600'000, 600'000});
+  acquire();
+  for (auto pause = 10s; pause < 16s; ++pause) {  // The reply meets each phase of the renewals.
+    holder.async_get_all({path_of(0), path_of(1), path_of(2), path_of(3)}, {});
+    world.run_for(6s + pause);
+  }
+  expect_undisturbed();
+}
+
+TEST_F(narrow_link, a_reply_may_take_longer_than_a_server_may_be_silent) {
+  (void)fill({1'000'000});
+  bool succeeded = false;
+  holder.async_get_all(std::vector(9, path_of(0)), [&](const auto& got) { succeeded = got.has_value(); },
+                       {.timeout = 30s});
+  world.run_for(31s);
+  EXPECT_TRUE(succeeded);
+}
+
+TEST_F(narrow_link, a_flood_that_begins_during_the_acquisition_does_not_cost_the_lock) {
+  (void)fill(std::vector<std::size_t>(300, 50'000));
+  acquire();
+  lock.async_acquire([this](result<held_lock> got) { held = std::move(got).value(); });
+  held = {};
+  world.run_for(round_trip / 2);
+  (void)read_all();
+  world.run_for(1s);
+  expect_undisturbed();
+}
+
+TEST_F(narrow_link, only_a_client_that_holds_or_awaits_a_grant_has_a_send_window) {
+  (void)fill(std::vector<std::size_t>(100, 10));
+  EXPECT_LT(read_all(), 2 * round_trip);
+  acquire();
+  EXPECT_GT(read_all(), 3 * round_trip);
+  held = {};
+  world.run_for(1s);
+  EXPECT_LT(read_all(), 2 * round_trip);
+}
+
+TEST_F(narrow_link, closing_sends_the_writes_that_wait_for_the_window) {
+  (void)fill({0});
+  acquire();
+  for (int i = 0; i < 100; ++i) holder.async_set(path_of(0), std::string(1000, 'x'), any_version, {});
+  holder.close();
+  world.run_for(5s);
+  EXPECT_EQ(world.find(path_of(0))->stat.version, 100);
+}
+
+TEST(random_loads, cost_no_holder_its_lease) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+    const auto run = play(mutex_subject(), draw_schedule(seed, {.rare_events = {step_kind::load}}));
+    ASSERT_FALSE(run.violated) << timeline(run);
+  }
+}
+
+}  // namespace
+}  // namespace zkr::testing::narrow_link_test

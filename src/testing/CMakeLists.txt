@@ -3,9 +3,9 @@ target_sources(zkrecipes_testing PRIVATE $<TARGET_OBJECTS:zkr_ensembles>)
 target_sources(
   zkrecipes_testing
   PRIVATE
-    exploration/bulk_loads.cpp
+    exploration/network/bulk_loads.cpp
     exploration/contender.cpp
-    exploration/disturbances.cpp
+    exploration/network/disturbances.cpp
     exploration/elections.cpp
     exploration/ranked_election.cpp
     exploration/locks.cpp

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "testing/exploration/bulk_loads.hpp"
+#include "testing/exploration/network/bulk_loads.hpp"
 #include "testing/exploration/participant.hpp"
 #include "testing/exploration/quota_keeper.hpp"
 

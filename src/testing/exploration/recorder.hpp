@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "testing/exploration/disturbances.hpp"
+#include "testing/exploration/network/disturbances.hpp"
 #include "testing/exploration/referee.hpp"
 
 namespace zkr::testing {

@@ -1,4 +1,4 @@
-#include "testing/exploration/bulk_loads.hpp"
+#include "testing/exploration/network/bulk_loads.hpp"
 
 #include <algorithm>
 #include <numeric>

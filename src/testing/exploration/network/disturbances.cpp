@@ -1,4 +1,4 @@
-#include "testing/exploration/disturbances.hpp"
+#include "testing/exploration/network/disturbances.hpp"
 
 #include <algorithm>
 

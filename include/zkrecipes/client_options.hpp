@@ -123,7 +123,7 @@ struct client_options {
   /// of that timeout on, no lease could be renewed, and acquisitions fail with errc::invalid_argument.
   time_limit lease_margin = std::nullopt;
   /// How long before the lease ends grant::at_risk() fires. The default is a tenth of the session timeout. The client
-  /// limits it to about 0.35 of that timeout, so that a healthy holder is never at risk.
+  /// limits it to about 0.35 of that timeout (0.58 if `tick_time` is at most a quarter of it), so that a healthy holder is never at risk.
   /// If the lease would fall below this time before it can be renewed, the client waits for that renewal before it
   /// returns a newly acquired lock or leadership.
   time_limit warn_before = std::nullopt;

@@ -42,6 +42,7 @@ class read_batcher {
 
   /// Forgets the sizes of znodes. In a new session, it also forgets all reads.
   void on_connected(bool is_new_session);
+  void drop_unsent() noexcept { (void)queue_.take_all(); }
   /// See read_budget::note_write().
   void note_write(std::string_view path) { queue_.note_write(path); }
 

@@ -93,6 +93,7 @@ class machine_driver final : public driver,
           over_ = false;
         }
         if (reading_) reading_->reads.on_connected(!same);
+        if (reading_ && machine_->restarts_reads()) reading_->reads.drop_unsent();
         session_id_ = info.id;
         started_ = true;
         if (first) {

@@ -82,6 +82,23 @@ TEST(leases, are_not_renewed_by_throttled_heartbeats) {
   EXPECT_LE(lock.valid_until(), std::max(until, boot_clock::now()));
 }
 
+/// The thread that reads the replies is sending the next writes when close() is called.
+TEST(leases, a_holder_that_closes_its_client_still_sends_the_writes_behind_the_send_window) {
+  const server zookeeper = server::start({.tick_time = 50ms, .max_session_timeout = 60s}).value();
+  client reader = connect_to(zookeeper, 60s);
+  (void)reader.create("/count", "").value();
+  for (int round = 1; round <= 10; ++round) {
+    client_options options{.hosts = zookeeper.connect_string(), .session_timeout = 60s};
+    options.transport = client_transport::native;
+    options.close_timeout = 60s;
+    client zk = client::connect(options).value();
+    const auto lock = mutex(zk, {.path = "/lock"}).acquire().value();
+    for (int i = 0; i < 200; ++i) zk.async_set("/count", std::string(2000, 'x'), any_version, {});
+    zk.close();
+    ASSERT_TRUE(eventually([&] { return reader.get("/count").value().stat.version == 200 * round; })) << round;
+  }
+}
+
 TEST(leases, survive_a_throttled_heartbeat) {
   const server zookeeper = server::start({.tick_time = 50ms}).value();
   client zk = connect_to(zookeeper, 4s);

@@ -65,7 +65,8 @@ struct narrow_link : ::testing::Test {
                     .least_latency = round_trip / 2,
                     .most_latency = round_trip / 2,
                     .bytes_per_second = four_megabits}};
-  client holder = world.add_process().connect().value();
+  simulation::process& host = world.add_process();
+  client holder = host.connect().value();
   client writer;
   mutex lock{holder, {.path = "/lock"}};
   held_lock held;
@@ -133,6 +134,29 @@ TEST_F(narrow_link, only_a_client_that_holds_or_awaits_a_grant_has_a_send_window
   held = {};
   world.run_for(1s);
   EXPECT_LT(read_all(), 2 * round_trip);
+}
+
+TEST_F(narrow_link, single_calls_between_two_bursts_leave_the_window_open) {
+  (void)fill(std::vector<std::size_t>(100, 10));
+  acquire();
+  (void)read_all();
+  holder.async_set(path_of(0), "x", any_version, {});
+  holder.async_get(path_of(0), {});
+  world.run_for(2 * round_trip);
+  EXPECT_LT(read_all(), 2 * round_trip);
+}
+
+TEST_F(narrow_link, a_reconnect_during_a_load_does_not_delay_other_calls) {
+  const auto allowed = fill(std::vector<std::size_t>(3000, 2000));
+  acquire();
+  tree_cache cache(holder, {.path = "/t"});
+  cache.async_start({});
+  world.run_for(3s);
+  world.drop_connections(host);
+  world.run_for(2s);
+  held = {};
+  EXPECT_TRUE(world.run_until([&] { return world.nodes("/lock/").empty(); }, 1s));
+  EXPECT_TRUE(world.run_until([&] { return cache.snapshot()->state == freshness::fresh; }, allowed / 2));
 }
 
 TEST_F(narrow_link, closing_sends_the_writes_that_wait_for_the_window) {

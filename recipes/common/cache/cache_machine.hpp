@@ -56,6 +56,7 @@ class cache_machine final : public machine {
   cache_machine(cache_settings settings, std::shared_ptr<cache_view> view);
 
   void on(const event& what, context& with, actions& out) override;
+  [[nodiscard]] bool restarts_reads() const noexcept override { return true; }
 
  private:
   enum class stage : std::uint8_t { idle, fencing, following, ended };

@@ -18,7 +18,8 @@ class tree_walker {
   result<void> run() {
     for (bool are_small = false; window_.ok() && !(todo_.empty() && to_list_.empty());) {
       list_from(to_list_);
-      are_small&& todo_.size() > visitor_.most_listed ? read_batches() : list_from(todo_);
+      const bool reads = are_small && todo_.size() > visitor_.most_listed;
+      reads ? read_batches() : list_from(todo_);
       visited_ = visited_bytes_ = 0;
       if (window_.finish() && visited_ > 0) are_small = visited_bytes_ <= visited_ * visitor_.small_bytes;
     }

@@ -97,7 +97,7 @@ void call_pipeline::drop_window() noexcept {
 }
 
 std::size_t call_pipeline::read_window() const noexcept {
-  return has_window() ? window_.size(in_flight_.weight(), out_.now()).reads : std::numeric_limits<std::size_t>::max();
+  return has_window() ? window_.most_reads(in_flight_.weight(), out_.now()) : std::numeric_limits<std::size_t>::max();
 }
 
 // ---- failures -------------------------------------------------------------------------------------------------------
@@ -173,7 +173,7 @@ bool call_pipeline::admit(call_ptr& one) {
   }
   server_support::plan plan{step::send, one->type};
   if (!one->urgent) {
-    const bool fits = !has_window() || window_.admits(one->weight(), in_flight_.weight());
+    const bool fits = !has_window() || window_.admits(one->weight(), in_flight_.weight(), out_.now());
     plan = fits ? support_.next(one->type, in_flight_.load(), one->submitted)
                 : server_support::plan{step::wait, one->type};
   }
@@ -233,6 +233,8 @@ void call_pipeline::measure(const call& one, const call_reply& reply) noexcept {
   if (one.stamp.in_flight.bytes != 0) {
     window_.on_reply(one.weight(), one.stamp, size_on_wire(reply.body), reply.info.received,
                      out_.current_session().timeout);
+  } else {
+    window_.on_other_reply(reply.info.received);
   }
 }
 

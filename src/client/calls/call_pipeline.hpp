@@ -61,7 +61,16 @@ class call_pipeline {
   }
   /// Returns false if another thread is taking calls from the queue. Only one may, so that the calls keep their order.
   [[nodiscard]] bool begin_pump() noexcept { return !std::exchange(is_pumping_, true); }
-  void end_pump() noexcept { is_pumping_ = false; }
+  /// Returns the work of await_pump(), which the caller destroys without the core's lock.
+  std::shared_ptr<void> end_pump() noexcept {
+    is_pumping_ = false;
+    return std::move(awaits_pump_);
+  }
+  /// Whether a close would overtake calls that a thread is about to send. It must then pass accepted work to await_pump().
+  [[nodiscard]] bool needs_time_to_pump() const noexcept {
+    return is_pumping_ && queue_.has_to_send() && awaits_pump_.use_count() == 0;
+  }
+  void await_pump(std::shared_ptr<void> work) noexcept { awaits_pump_ = std::move(work); }
   /// Takes the next call from the queue, or returns null. The caller must send it, put it back or fail it.
   /// @param ended Receives the calls that have ended in the queue, which the caller destroys without the core's lock.
   [[nodiscard]] call_ptr next(call_queue::calls& ended);
@@ -106,6 +115,7 @@ class call_pipeline {
   bool has_grants_ = false;
   bool is_closing_ = false;
   bool is_pumping_ = false;
+  std::shared_ptr<void> awaits_pump_;
 };
 
 }  // namespace zkr::detail

@@ -25,17 +25,18 @@ std::size_t size_of_result(const Reply& one) noexcept {
 
 }  // namespace
 
-request_weight send_window::size(request_weight in_flight, time_point now) const noexcept {
-  return in_flight.bytes == 0 && now >= stale_at_ ? initial : size_;
+std::size_t send_window::most_reads(request_weight in_flight, time_point now) const noexcept {
+  if (now < stale_at_) return size_.reads;
+  return in_flight.reads == 0 ? initial.reads : std::min(size_.reads, initial.reads);
 }
 
-bool send_window::admits(request_weight one, request_weight in_flight) const noexcept {
+bool send_window::admits(request_weight one, request_weight in_flight, time_point now) const noexcept {
   return in_flight.bytes < size_.bytes &&
-         (one.reads == 0 || in_flight.reads == 0 || in_flight.reads + one.reads <= size_.reads);
+         (one.reads == 0 || in_flight.reads == 0 || in_flight.reads + one.reads <= most_reads(in_flight, now));
 }
 
 send_window::stamp send_window::on_sending(request_weight one, request_weight in_flight, time_point now) noexcept {
-  size_ = size(in_flight, now);
+  size_.reads = most_reads(in_flight, now);
   if (in_flight.bytes == 0) progress_at_ = now;
   return {{in_flight.reads + one.reads, in_flight.bytes + one.bytes}, received_bytes_, progress_at_};
 }
@@ -57,20 +58,20 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
     reads_since_long_reply_ = 0;
   }
   progress_at_ = now;
-  stale_at_ = now + target;
 
   size_.bytes = std::max(initial.bytes, in_target(sent.in_flight.bytes, now - sent.began));
-  if (sent.in_flight.reads == 0) {
-    size_.reads = std::min(size_.reads, initial.reads);
-    return;
-  }
+  if (sent.in_flight.reads == 0) return;
   // Where one znode was huge, others may be. The window expects another one within as many reads as it has seen since.
   const auto measured =
       std::min(in_target(sent.in_flight.reads, now - sent.began), in_target(reads_since_long_reply_, long_reply_));
   // If replies are late although they are small, the server is slow, and a narrower window would not help.
   const auto small = scaled(sent.in_flight.reads, static_cast<double>(initial.bytes) /
                                                       static_cast<double>(received_bytes_ - sent.received_bytes));
-  size_.reads = std::max({std::size_t{1}, measured, small});
+  const auto reads = std::max({std::size_t{1}, measured, small});
+  // A few prompt replies do not refute a wide window. A worker that alternates between batches and single calls keeps it.
+  if (now - sent.began <= target && 2 * reads < most_reads(sent.in_flight, now)) return;
+  size_.reads = reads;
+  stale_at_ = now + target + session_timeout / 20;
 }
 
 std::size_t size_on_wire(const wire::reply& body) noexcept {

@@ -27,23 +27,25 @@ class send_window {
     time_point began;  ///< The connection had delivered none of these requests before this time.
   };
 
-  [[nodiscard]] request_weight size(request_weight in_flight, time_point now) const noexcept;
+  [[nodiscard]] std::size_t most_reads(request_weight in_flight, time_point now) const noexcept;
   /// A request always fits if no other one is in flight.
-  [[nodiscard]] bool admits(request_weight one, request_weight in_flight) const noexcept;
+  [[nodiscard]] bool admits(request_weight one, request_weight in_flight, time_point now) const noexcept;
   [[nodiscard]] stamp on_sending(request_weight one, request_weight in_flight, time_point now) noexcept;
   void on_reply(request_weight one, const stamp& sent, std::size_t reply_bytes, time_point now,
                 duration session_timeout) noexcept;
+  /// Records the reply to a request that left while the window did not apply.
+  void on_other_reply(time_point now) noexcept { progress_at_ = now; }
   /// Records the round trip of a write. A renewal is a write, so it cannot be quicker than the quickest one.
   void on_write(duration took) noexcept;
 
  private:
   request_weight size_ = initial;
   std::size_t received_bytes_ = 0;
-  duration long_reply_{};  ///< How long the latest reply took that held up the connection for more than T/20.
+  duration long_reply_{};  ///< The duration of the latest reply that blocked the connection for more than T/20.
   std::size_t reads_since_long_reply_ = 0;
   duration quickest_write_{};  ///< It is zero before the first write.
   time_point progress_at_;     ///< The time of the last reply, or of a later request to an idle connection.
-  time_point stale_at_;        ///< From this time on, an idle connection starts with the initial window again.
+  time_point stale_at_;        ///< From this time on, the measurement behind `size_.reads` no longer counts.
 };
 
 /// Returns about how many bytes a reply had on the wire.

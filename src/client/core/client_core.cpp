@@ -125,6 +125,7 @@ std::size_t client_core::read_window() const {
 // Sends the queued calls. One thread does so at a time, and releases the lock for each request.
 void client_core::pump(core_lock from) {
   call_queue::calls ended;  // Their destructors may be user code, so they outlive the lock.
+  std::shared_ptr<void> delays_close;
   core_lock lock(std::move(from));
   if (!calls_.begin_pump()) return;
   while (auto one = calls_.next(ended)) {
@@ -150,7 +151,7 @@ void client_core::pump(core_lock from) {
     end_section(std::move(lock));  // The call may have failed, or the ledger may now hold the queue.
     lock = core_lock(mutex_);
   }
-  calls_.end_pump();
+  delays_close = calls_.end_pump();
 }
 
 bool client_core::admit(std::shared_ptr<call>& one) {

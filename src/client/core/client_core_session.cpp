@@ -355,8 +355,10 @@ void client_core::close(bool waits) noexcept {
 }
 
 std::shared_ptr<gate> client_core::begin_orderly_close(task then) noexcept {
+  if (const section held(*this); course_.has_session()) calls_.drop_window();
   core_lock lock(mutex_);
   if (shutdown_.delayed()) return nullptr;
+  if (calls_.needs_time_to_pump()) calls_.await_pump(accept_work({}));
   if (!course_.has_session() || !shutdown_.try_delay(now())) {
     lock.unlock();
     return begin_close(std::move(then));
@@ -382,7 +384,6 @@ std::shared_ptr<gate> client_core::begin_orderly_close(task then) noexcept {
 std::shared_ptr<gate> client_core::begin_close(task then) noexcept {
   std::shared_ptr<session_link> link;
   bool was_connected = false;
-  if (const section held(*this); is_connected()) calls_.drop_window();
   {
     const section held(*this);
     if (course_.is_closed()) return nullptr;

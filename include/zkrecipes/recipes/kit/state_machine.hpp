@@ -52,6 +52,9 @@ class machine {
   /// Returns true if the machine contends for a grant; the result must never change. The client then limits its requests in
   /// flight from the machine's start, and not only from the grant on, so that they cannot delay the first lease renewal.
   [[nodiscard]] virtual bool seeks_grant() const noexcept { return false; }
+  /// Returns true if the machine reads everything again after a `reconnected` event. The driver then drops the reads that it has
+  /// not sent by that time, and the machine gets no reply to them.
+  [[nodiscard]] virtual bool restarts_reads() const noexcept { return false; }
 
  protected:
   machine() = default;

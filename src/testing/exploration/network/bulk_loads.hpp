@@ -29,7 +29,7 @@ class bulk_loads {
     duration allowed;  ///< For how long the load may run if nothing disturbs it.
     std::shared_ptr<std::size_t> open_calls;
     std::optional<tree_cache> cache = std::nullopt;
-    int passes = 1;  ///< After a reconnect, a cache finishes the reads that it has asked for, and then starts again.
+    int passes = 1;  ///< After a reconnect, a cache finishes the reads that it has sent, and then starts again.
   };
 
   void draw_sizes();

@@ -21,7 +21,7 @@ endif()
 add_executable(zkr_peer_bench peers/peer_bench.cpp)
 target_link_libraries(zkr_peer_bench PRIVATE zkrecipes fmt::fmt)
 
-# The proxy that delays each round trip for bench/peers/run.
+# The proxy that delays each round trip, and can limit the bandwidth.
 add_executable(bench_delay delay.cpp)
 target_compile_features(bench_delay PRIVATE cxx_std_20)
 
@@ -46,6 +46,12 @@ endif()
 # The other clients of the ensemble in bench/host-failure.
 add_executable(bench_bystanders bystanders.cpp)
 target_link_libraries(bench_bystanders PRIVATE zkrecipes)
+
+# The clients of bench/slow-link and bench/server-restart.
+foreach(program loading_leader holders)
+  add_executable(bench_${program} ${program}.cpp)
+  target_link_libraries(bench_${program} PRIVATE zkrecipes fmt::fmt)
+endforeach()
 
 # Everything that bench/all runs.
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)

@@ -1,8 +1,9 @@
-// The proxy that puts a server at a distance for bench/peers/run. Usage: bench_delay SERVER_PORT DELAY_US
+// The proxy that puts a server at a distance. Usage: bench_delay SERVER_PORT DELAY_US [MBIT_PER_SECOND]
 //
 // It listens on a free port of 127.0.0.1, prints that port, and forwards connections until its standard input is closed.
 // Requests pass at once, and all that the server sends is held for the whole delay. Clients cannot tell that from half the
-// delay in each direction, and it needs half as many timers.
+// delay in each direction, and it needs half as many timers. The bandwidth applies to each direction of each
+// connection, and 0 means no limit.
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -18,6 +19,7 @@
 #include <deque>
 #include <iostream>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <vector>
 
@@ -35,6 +37,8 @@ struct direction {
   int from = -1;
   int to = -1;
   steady::duration delay = {};
+  std::size_t mbit = 0;
+  steady::time_point busy_until = {};  ///< When the link has carried all that was received so far.
   std::deque<chunk> held = {};
   bool reading = true;
   bool blocked = false;  ///< The receiver's buffer is full.
@@ -44,7 +48,15 @@ struct direction {
     const auto count = ::recv(from, buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (count < 0 && errno == EAGAIN) return;
     reading = count > 0;
-    held.push_back({steady::now() + delay, std::string(buffer.data(), reading ? static_cast<std::size_t>(count) : 0)});
+    std::string_view left(buffer.data(), reading ? static_cast<std::size_t>(count) : 0);
+    busy_until = std::max(busy_until, steady::now());
+    do {
+      // A large reply arrives gradually, in pieces that take the link 4 ms each.
+      const auto piece = mbit == 0 ? left : left.substr(0, mbit * 500);
+      if (mbit != 0) busy_until += std::chrono::nanoseconds(piece.size() * 8000 / mbit);
+      held.push_back({busy_until + delay, std::string(piece)});
+      left.remove_prefix(piece.size());
+    } while (!left.empty());
   }
 
   /// Sends the chunks that are due. Returns false when the connection has ended.
@@ -84,7 +96,7 @@ sockaddr_in loopback(std::uint16_t port) {
 
 sockaddr* generic(sockaddr_in& address) { return reinterpret_cast<sockaddr*>(&address); }
 
-void forward(int listener, sockaddr_in server, steady::duration delay) {
+void forward(int listener, sockaddr_in server, steady::duration delay, std::size_t mbit) {
   std::vector<connection> connections;
   std::vector<pollfd> polled;
   for (;;) {
@@ -121,7 +133,8 @@ void forward(int listener, sockaddr_in server, steady::duration delay) {
       const int client = checked(::accept(listener, nullptr, nullptr), "accept");
       const int upstream = tcp_socket();
       checked(::connect(upstream, generic(server), sizeof server), "connect");
-      connections.push_back({{{.from = client, .to = upstream}, {.from = upstream, .to = client, .delay = delay}}});
+      connections.push_back({{{.from = client, .to = upstream, .mbit = mbit},
+                              {.from = upstream, .to = client, .delay = delay, .mbit = mbit}}});
     }
   }
 }
@@ -129,8 +142,8 @@ void forward(int listener, sockaddr_in server, steady::duration delay) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-  if (argc != 3) {
-    std::cerr << "usage: bench_delay SERVER_PORT DELAY_US\n";
+  if (argc != 3 && argc != 4) {
+    std::cerr << "usage: bench_delay SERVER_PORT DELAY_US [MBIT_PER_SECOND]\n";
     return 2;
   }
   checked(::prctl(PR_SET_TIMERSLACK, 1UL), "prctl");  // By default, a timer may be 50 us late.
@@ -142,7 +155,7 @@ int main(int argc, char** argv) try {
   checked(::getsockname(listener, generic(address), &size), "getsockname");
   std::cout << ntohs(address.sin_port) << '\n' << std::flush;
   forward(listener, loopback(static_cast<std::uint16_t>(std::stoi(argv[1]))),
-          std::chrono::microseconds(std::stol(argv[2])));
+          std::chrono::microseconds(std::stol(argv[2])), argc == 4 ? std::stoul(argv[3]) : 0);
 } catch (const std::exception& why) {
   std::cerr << "bench_delay: " << why.what() << '\n';
   return 1;

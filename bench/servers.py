@@ -3,6 +3,7 @@
 import contextlib
 import json
 import pathlib
+import re
 import resource
 import shutil
 import socket
@@ -57,6 +58,13 @@ def is_alive(session_socket: socket.socket) -> bool:
         return False
 
 
+def version(address: str, port: int) -> str:
+    with socket.create_connection((address, port), PATIENCE_S) as to, to.makefile() as reply:
+        to.sendall(b"srvr")
+        found = re.search(r"version: ([\d.]+)", reply.read())
+    return found[1] if found else sys.exit(f"the server on port {port} does not report its version")
+
+
 def round_trip_us(port: int, pings: int = 50) -> float:
     """Measures the median time of a ping."""
     times = []
@@ -70,8 +78,8 @@ def round_trip_us(port: int, pings: int = 50) -> float:
 
 
 @contextlib.contextmanager
-def proxy(port: int, delay_us: float) -> Iterator[int]:
-    with subprocess.Popen([str(BUILD / "bench/bench_delay"), str(port), str(round(delay_us))],
+def proxy(port: int, delay_us: float, mbit: int = 0) -> Iterator[int]:
+    with subprocess.Popen([str(BUILD / "bench/bench_delay"), str(port), str(round(delay_us)), str(mbit)],
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) as running:
         assert running.stdout
         yield int(running.stdout.readline())

@@ -61,17 +61,17 @@ def cases() -> Iterator[Case]:
         yield Case(operation, tree, distance, short, not short)
 
 
-def create_requests(root: str, tree: str) -> list[bytes]:
+def create_requests(root: str, tree: list[tuple[str, int]]) -> list[bytes]:
     def sized(data: bytes) -> bytes:
         return struct.pack(">i", len(data)) + data
 
     header = struct.pack(">ii", 1, 1)  # the request's number, and the operation `create`
     open_acl_and_flags = struct.pack(">ii", 1, 31) + sized(b"world") + sized(b"anyone") + struct.pack(">i", 0)
-    znodes = [(root, 0), *((f"{root}/{path}", size) for path, size in TREES[tree])]
+    znodes = [(root, 0), *((f"{root}/{path}", size) for path, size in tree)]
     return [sized(header + sized(path.encode()) + sized(b"x" * size) + open_acl_and_flags) for path, size in znodes]
 
 
-def create_tree(port: int, root: str, tree: str) -> None:
+def create_tree(port: int, root: str, tree: list[tuple[str, int]]) -> None:
     """Uses neither of the compared clients, and is fast enough to precede each `rm -r`."""
     requests, window = create_requests(root, tree), 500
     with servers.session(port) or sys.exit(f"no server responds on port {port}") as session, session.makefile("rb") as replies:
@@ -100,7 +100,7 @@ class Testbed(contextlib.ExitStack):
             more = f"tickTime={TICK_MS}\n4lw.commands.whitelist={'*' if case.conf else 'srvr'}\n"
             port = self.enter_context(servers.apache(more=more, as_ensemble=True) if on_ensemble else servers.bundled(more=more)).port
             for tree in () if on_ensemble else TREES:
-                create_tree(port, f"/{tree}", tree)
+                create_tree(port, f"/{tree}", TREES[tree])
             self.started[on_ensemble, case.conf] = {ms: self.enter_context(servers.proxy(port, ms * 1000)) if ms else port
                                                     for ms in DISTANCES_MS}
         return self.started[on_ensemble, case.conf]
@@ -125,7 +125,7 @@ class Testbed(contextlib.ExitStack):
         if case.operation == "rm -r":
             self.copies += 1
             root += f"-{self.copies}"
-            create_tree(ports[0], root, case.tree)
+            create_tree(ports[0], root, TREES[case.tree])
         began = time.perf_counter()
         run("zkr", *([f"--session-timeout={SHORT_SESSION_MS}ms"] if case.short_session else []), *case.operation.split(), root)
         return time.perf_counter() - began

@@ -1,4 +1,4 @@
-"""The processes of bench/host-failure. Each server and each candidate has a network namespace of its own."""
+"""The processes of bench/host-failure and bench/server-restart. Each server and each candidate has a network namespace of its own."""
 
 import dataclasses
 import itertools
@@ -53,11 +53,19 @@ class ZooKeeper:
             file = directory / f"member-{number}/zoo.cfg"
             text = re.sub(r"server\.(\d)=[\d.]+", lambda line: f"server.{line[1]}={self.hosts[int(line[1]) - 1].address}", file.read_text())
             file.write_text(text.replace("127.0.0.1", host.address) + "\n".join(settings))
-        starts = [subprocess.Popen([*host.prefix, TOOL, "ensemble", "start", "--dir", str(directory), "--member", str(number)],
-                                   env=ENVIRONMENT, stdout=subprocess.DEVNULL) for number, host in enumerate(self.hosts, 1)]
+        starts = [self.control("start", host) for host in self.hosts]
         if any(one.wait() for one in starts):
             sys.exit("the servers did not start")
         wait_until(self.leader, "a ZooKeeper leader")
+
+    def control(self, action: str, host: Host) -> subprocess.Popen[bytes]:
+        return subprocess.Popen([*host.prefix, TOOL, "--timeout", "120s", "ensemble", action, "--dir", str(self.directory),
+                                 "--member", str(self.hosts.index(host) + 1)], env=ENVIRONMENT, stdout=subprocess.DEVNULL)
+
+    def restart(self, host: Host) -> None:
+        if self.control("stop", host).wait() or self.control("start", host).wait():
+            sys.exit(f"the server {host.address} did not restart")
+        wait_until(self.leader, "a ZooKeeper leader", 0.2)
 
     def addresses(self, without: Host | None = None) -> str:
         return ",".join(f"{host.address}:{port}" for host, port in self.ports.items() if host is not without)

@@ -26,8 +26,9 @@ int main() try {
     const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
     if (!loaded && loaded.error().code() != zkr::errc::timed_out) loaded.value();
 
+    const auto snapshot = cache.snapshot();
     fmt::print("{{\"seconds\": {:.3f}, \"znodes\": {}, \"interrupted\": {}, \"leads\": {}, \"connections\": {}}}\n",
-               took.count(), loaded ? cache.snapshot()->root->children.size() + 1 : 0, at_risk.stop_requested(),
+               took.count(), loaded ? snapshot->root->children.size() + 1 : 0, at_risk.stop_requested(),
                leadership.held(), client.session().connection);
     std::fflush(stdout);
   }

@@ -33,9 +33,9 @@ class LoadingLeader {
                 CountDownLatch complete = new CountDownLatch(1);
                 cache.listenable().addListener(CuratorCacheListener.builder().forInitialized(complete::countDown).build());
                 cache.start();
-                complete.await(limitSeconds, TimeUnit.SECONDS);
+                boolean loaded = complete.await(limitSeconds, TimeUnit.SECONDS);
                 System.out.printf(Locale.ROOT, "{\"seconds\": %.3f, \"znodes\": %d, \"interrupted\": %b, \"leads\": %b}%n",
-                                  (System.nanoTime() - began) / 1e9, cache.size(), interrupted.get(), latch.hasLeadership());
+                                  (System.nanoTime() - began) / 1e9, loaded ? cache.size() : 0, interrupted.get(), latch.hasLeadership());
             }
         }
     }

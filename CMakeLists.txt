@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.24)
+cmake_minimum_required(VERSION 3.22...3.24)
 
 # The version stands where programs see it.
 set(version_file "${CMAKE_CURRENT_LIST_DIR}/include/zkrecipes/version.hpp")
@@ -7,6 +7,7 @@ file(STRINGS "${version_file}" version REGEX "VERSION_(MAJOR|MINOR|PATCH) [0-9]+
 list(TRANSFORM version REPLACE "^.* " "")
 list(JOIN version "." version)
 
+get_property(host_cache_entries DIRECTORY PROPERTY CACHE_VARIABLES)  # for cmake/subproject.cmake
 project(
   zkrecipes
   VERSION ${version}
@@ -24,28 +25,17 @@ set(ZKRECIPES_WITH_LIBZOOKEEPER AUTO CACHE STRING "Build the libzookeeper transp
 set_property(CACHE ZKRECIPES_WITH_LIBZOOKEEPER PROPERTY STRINGS AUTO ON OFF)
 
 list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
+include(GNUInstallDirs)
 include(zkr_precompile_headers)
 
 # Compiler flags, sanitizers, ccache and mold: for work on this project only, never for a project that includes it.
 if(PROJECT_IS_TOP_LEVEL)
   include(developer)
+else()
+  include(subproject)
 endif()
 
-# GLOBAL: a project that adds this folder sees what the libraries link.
-set(THREADS_PREFER_PTHREAD_FLAG ON)
-find_package(Threads REQUIRED GLOBAL)
-find_package(Nettle REQUIRED GLOBAL)
-find_package(ZLIB REQUIRED GLOBAL)
-include(libzookeeper)
-find_package(OpenSSL 3 QUIET GLOBAL)
-find_package(GSSAPI QUIET GLOBAL)
-find_package(cctz QUIET GLOBAL)
-find_package(prometheus-cpp CONFIG QUIET GLOBAL COMPONENTS core)
-# Headers only, and for us alone: such a project may have its own.
-find_package(fmt REQUIRED)
-find_package(asio REQUIRED)
-find_package(nlohmann_json REQUIRED)
-
+include(dependencies)
 include(zkr_library)
 
 add_subdirectory(src)

@@ -8,8 +8,10 @@ find_library(ZooKeeperMT_LIBRARY zookeeper_mt)
 mark_as_advanced(ZooKeeperMT_INCLUDE_DIR ZooKeeperMT_LIBRARY)
 
 if(ZooKeeperMT_INCLUDE_DIR AND EXISTS "${ZooKeeperMT_INCLUDE_DIR}/zookeeper/zookeeper_version.h")
-  file(STRINGS "${ZooKeeperMT_INCLUDE_DIR}/zookeeper/zookeeper_version.h" zookeeper_version REGEX "ZOO_VERSION ")
-  string(REGEX REPLACE ".*\"([0-9.]+).*" "\\1" ZooKeeperMT_VERSION "${zookeeper_version}")
+  # Older releases have one macro for each of the three numbers.
+  file(STRINGS "${ZooKeeperMT_INCLUDE_DIR}/zookeeper/zookeeper_version.h" zookeeper_version REGEX "define ZOO_[A-Z_]*VERSION ")
+  string(REGEX MATCHALL "[0-9]+" zookeeper_version "${zookeeper_version}")
+  list(JOIN zookeeper_version "." ZooKeeperMT_VERSION)
 endif()
 
 include(FindPackageHandleStandardArgs)

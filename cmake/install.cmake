@@ -4,7 +4,6 @@
 # The install components are those of the packages: libraries, development, companion, tool, server, documentation.
 
 include(CMakePackageConfigHelpers)
-include(GNUInstallDirs)
 
 set(config_dir "${CMAKE_INSTALL_LIBDIR}/cmake/zkrecipes")
 set(kind static)
@@ -26,7 +25,12 @@ function(install_library target about)
     EXPORT zkrecipes-${component}
     LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}" COMPONENT libraries NAMELINK_COMPONENT development
     ARCHIVE DESTINATION "${CMAKE_INSTALL_LIBDIR}" COMPONENT development
-    FILE_SET HEADERS DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development)
+    INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+  get_property(headers TARGET ${target} PROPERTY ZKR_PUBLIC_HEADERS)
+  foreach(header IN LISTS headers)
+    cmake_path(GET header PARENT_PATH directory)
+    install(FILES "include/${header}" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/${directory}" COMPONENT development)
+  endforeach()
   install(
     EXPORT zkrecipes-${component}
     FILE zkrecipes-${component}-${kind}.cmake
@@ -85,13 +89,25 @@ if(TARGET cctz::cctz)
 endif()
 
 install_library(zkrecipes_core "Code shared by the zkrecipes libraries" LIBRARIES nettle pthread)
-install_library(zkrecipes "Client and recipes for Apache ZooKeeper" NEEDS zkrecipes-core LIBRARIES ${c_client}
+install_library(zkrecipes "Client and recipes for Apache ZooKeeper" NEEDS zkrecipes-core LIBRARIES ${c_client} ${CMAKE_DL_LIBS}
                 SHARED_ONLY ${time_zones})
 install_library(zkrecipes_server "ZooKeeper server for tests" NEEDS zkrecipes-core INSIDE zlib LIBRARIES nettle)
 install_library(zkrecipes_testing "Simulation and fault injection for testing recipes" NEEDS zkrecipes zkrecipes-server)
 install_library(zkrecipes_tls "TLS for clients and servers of zkrecipes" ALWAYS_LINK NEEDS zkrecipes-core INSIDE openssl)
 install_library(zkrecipes_kerberos "Kerberos authentication for zkrecipes clients" ALWAYS_LINK NEEDS zkrecipes-core INSIDE krb5-gssapi krb5)
 install_library(zkrecipes_prometheus "Prometheus metrics for zkrecipes clients" NEEDS zkrecipes prometheus-cpp-core)
+
+# The installed library zkrecipes contains these parts, so their targets and modules only refer to it.
+foreach(part IN ITEMS client locks)
+  add_library(zkr_installed_${part} INTERFACE)
+  set_target_properties(zkr_installed_${part} PROPERTIES EXPORT_NAME ${part})
+  target_link_libraries(zkr_installed_${part} INTERFACE zkrecipes)
+  install(TARGETS zkr_installed_${part} EXPORT zkrecipes-${part})
+  install(EXPORT zkrecipes-${part} FILE zkrecipes-${part}-${kind}.cmake NAMESPACE zkrecipes:: DESTINATION "${config_dir}"
+          COMPONENT development)
+  install(FILES "${PROJECT_BINARY_DIR}/pkgconfig/zkrecipes.pc" RENAME zkrecipes-${part}.pc
+          DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig" COMPONENT development)
+endforeach()
 
 configure_package_config_file(cmake/zkrecipesConfig.cmake.in zkrecipesConfig.cmake INSTALL_DESTINATION "${config_dir}"
                               PATH_VARS CMAKE_INSTALL_LIBEXECDIR)

@@ -7,12 +7,20 @@
 #   ZKRECIPES_TEST_TRANSPORT. FRESH: each test wants a process in which nothing has happened yet.
 #
 #   A build without libzookeeper leaves out the LIBZOOKEEPER programs. It reports any other test as skipped if the test fails because
-#   it asks for that transport. If ZKRECIPES_PROPERTY_TESTS is off, the sources that include RapidCheck are left out.
+#   it asks for that transport. It also leaves out the sources that include RapidCheck or Asio, if that is missing or too old.
 #
 #   With a sanitizer, which takes longer to start than most tests take, a program's tests share four processes, unit.wire.NAME.1
 #   and so on.
 
 include(GoogleTest)
+
+set(unusable_headers "")
+if(NOT ZKRECIPES_PROPERTY_TESTS)
+  list(APPEND unusable_headers rapidcheck)
+endif()
+if(NOT ZKRECIPES_HAS_ASIO_ADAPTER)
+  list(APPEND unusable_headers asio)
+endif()
 
 # Of a template that a test and a library both use, the linker keeps the copy that it meets first. The test's is not optimised,
 # and would slow the library down by up to a third: so the libraries are named before the test's own objects, too.
@@ -41,13 +49,16 @@ function(zkr_add_test name)
       list(APPEND arg_PROPERTIES SKIP_REGULAR_EXPRESSION "exception with description.*zkrecipes was built without libzookeeper")
     endif()
   endif()
-  if(NOT ZKRECIPES_PROPERTY_TESTS)
+  foreach(header IN LISTS unusable_headers)
     foreach(source IN LISTS arg_UNPARSED_ARGUMENTS)
-      file(STRINGS "${source}" uses_rapidcheck REGEX "^#include <rapidcheck")
-      if(uses_rapidcheck)
+      file(STRINGS "${source}" includes REGEX "^#include .*${header}")
+      if(includes)
         list(REMOVE_ITEM arg_UNPARSED_ARGUMENTS "${source}")
       endif()
     endforeach()
+  endforeach()
+  if(NOT arg_UNPARSED_ARGUMENTS)
+    return()
   endif()
   if(NOT DEFINED arg_TIMEOUT)
     set(arg_TIMEOUT 60)

@@ -1,10 +1,12 @@
-# zkr_add_library(<target> <exported name>)
+# zkr_add_library(<target> <exported name> [STATIC])
 #   A library, exported as zkrecipes::<exported name>; static unless BUILD_SHARED_LIBS says otherwise. Its files are named by
 #   the folders' CMakeLists.txt: sources with target_sources(<target> PRIVATE …), public headers with
 #   zkr_public_headers(<target> …).
 function(zkr_add_library target name)
-  add_library(${target})
-  add_library(zkrecipes::${name} ALIAS ${target})
+  add_library(${target} ${ARGN})
+  if(NOT TARGET zkrecipes::${name})
+    add_library(zkrecipes::${name} ALIAS ${target})
+  endif()
   set_target_properties(
     ${target}
     PROPERTIES
@@ -17,7 +19,7 @@ function(zkr_add_library target name)
   target_compile_features(${target} PUBLIC cxx_std_20)
   target_compile_options(${target} PRIVATE -fno-semantic-interposition)  # nobody replaces our functions: they may be inlined
   zkr_private_includes(${target})
-  target_sources(${target} PUBLIC FILE_SET HEADERS BASE_DIRS "${PROJECT_SOURCE_DIR}/include")
+  target_include_directories(${target} PUBLIC "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>")
   # A project that adds this folder builds what it links.
   if(NOT PROJECT_IS_TOP_LEVEL AND NOT ZKRECIPES_INSTALL)
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -38,8 +40,8 @@ endfunction()
 
 # zkr_public_headers(<target> <file>…): files relative to include/zkrecipes.
 function(zkr_public_headers target)
-  list(TRANSFORM ARGN PREPEND "${PROJECT_SOURCE_DIR}/include/zkrecipes/")
-  target_sources(${target} PUBLIC FILE_SET HEADERS FILES ${ARGN})
+  list(TRANSFORM ARGN PREPEND zkrecipes/)
+  set_property(TARGET ${target} APPEND PROPERTY ZKR_PUBLIC_HEADERS ${ARGN})
 endfunction()
 
 # zkr_use_headers(<target> <library>…): libraries that are headers only. They are not linked, so that nobody who uses the target
@@ -65,6 +67,7 @@ function(zkr_unity_group target name)
   endif()
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   get_target_property(sources ${target} SOURCES)
+  list(FILTER sources INCLUDE REGEX "\\.cpp$")
   foreach(source IN LISTS sources)
     get_source_file_property(group "${source}" TARGET_DIRECTORY ${target} UNITY_GROUP)
     if(NOT group)

@@ -3,6 +3,10 @@
 # But sooner: nobody waits for them.
 add_compile_options(-O0)
 
+# These link the smallest target that serves them, which shows that the target is complete.
+set(library_of_basics client)
+set(library_of_mutex locks)
+
 foreach(
   name IN
   ITEMS election
@@ -30,7 +34,10 @@ foreach(
         login)
   add_executable(example_${name} ${name}.cpp)
   set_target_properties(example_${name} PROPERTIES CXX_EXTENSIONS OFF)
-  target_link_libraries(example_${name} PRIVATE zkrecipes::zkrecipes)
+  if(NOT DEFINED library_of_${name})
+    set(library_of_${name} zkrecipes)
+  endif()
+  target_link_libraries(example_${name} PRIVATE zkrecipes::${library_of_${name}})
   # What all of them include is compiled once; not in the presets dev and tidy, which notice a missing #include.
   if(name STREQUAL "election")
     zkr_precompile_headers(example_${name} <iostream> <thread> <zkrecipes/client.hpp>)
@@ -40,6 +47,9 @@ foreach(
 endforeach()
 
 foreach(name IN ITEMS coroutine coroutine_lock coroutine_watch)
+  if(NOT ZKRECIPES_HAS_ASIO_ADAPTER)
+    break()
+  endif()
   add_executable(example_${name} ${name}.cpp)
   set_target_properties(example_${name} PROPERTIES CXX_EXTENSIONS OFF)
   target_link_libraries(example_${name} PRIVATE zkrecipes::zkrecipes asio::asio)

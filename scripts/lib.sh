@@ -40,6 +40,26 @@ debian_mirror() {
   apt-get indextargets --no-release-info --format '$(REPO_URI)' "Release: $release" 'Component: main' 'Created-By: Packages' | sed -n 1p
 }
 
+# private_apt SUITE [ARCHITECTURE]
+# Prepares the current directory, so that `apt-get -c apt.conf` downloads from a Debian suite without root and without changing the system.
+private_apt() {
+  mkdir -p lists/partial
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(debian_mirror) $1 main" >sources.list
+  cat >apt.conf <<END
+Dir::Etc::SourceList "$PWD/sources.list";
+Dir::Etc::SourceParts "/dev/null";
+Dir::State::Lists "$PWD/lists";
+Dir::State::Status "/dev/null";
+Dir::Cache "$PWD";
+Acquire::Languages "none";
+Acquire::Retries "3";
+#clear APT::Update;
+END
+  if (($# > 1)); then printf 'APT::Architecture "%s";\nAPT::Architectures "%s";\n' "$2" "$2" >>apt.conf; fi
+  if ((EUID == 0)); then chown _apt .; fi # root downloads as this user
+  apt-get -qq -c apt.conf --error-on=any update
+}
+
 # Makes the tests use the ZooKeeper from `scripts/setup --apache`, unless ZKRECIPES_ZOOKEEPER names another one.
 choose_zookeeper() {
   if [[ -z ${ZKRECIPES_ZOOKEEPER-} && -d $root/build/zookeeper/lib ]]; then export ZKRECIPES_ZOOKEEPER=$root/build/zookeeper; fi

@@ -3,9 +3,10 @@
 
 option(ZKRECIPES_PROPERTY_TESTS "Build the test files that need RapidCheck" ON)
 
-find_package(GTest REQUIRED)
+find_package(GTest 1.11 REQUIRED)
 if(ZKRECIPES_PROPERTY_TESTS)
-  find_package(rapidcheck REQUIRED)
+  zkr_find_optional("the property-based tests" rapidcheck "")
+  set(ZKRECIPES_PROPERTY_TESTS "${rapidcheck_FOUND}")
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 

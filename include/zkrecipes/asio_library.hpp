@@ -12,6 +12,9 @@
 
 #include "zkrecipes/language_check.hpp"
 
+// Qt defines this word as a macro, and Asio has a function of that name.
+#pragma push_macro("emit")
+#undef emit
 #ifdef ZKRECIPES_BOOST_ASIO
 #include <boost/asio/associated_allocator.hpp>
 #include <boost/asio/associated_cancellation_slot.hpp>
@@ -48,3 +51,4 @@ namespace asio = boost::asio;
 /// The namespace of the selected Asio library.
 #define ZKRECIPES_ASIO asio
 #endif
+#pragma pop_macro("emit")

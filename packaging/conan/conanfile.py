@@ -17,7 +17,7 @@ from conan.tools.files import copy
 from conan.tools.scm import Version
 from conan.tools.system.package_manager import Apt
 
-OLDEST_COMPILERS = {"gcc": "12", "clang": "14"}
+OLDEST_COMPILERS = {"gcc": "11", "clang": "14"}
 # The Debian package that each option needs.
 OPTIONAL_PACKAGES = {"with_tls": "libssl-dev", "with_libzookeeper": "libzookeeper-mt-dev", "with_time_zones": "libcctz-dev"}
 
@@ -88,7 +88,9 @@ class Zkrecipes(ConanFile):
 
         self._add_component("core", [], ["nettle", "pthread"])
         optional = {"zookeeper_mt": self.options.with_libzookeeper, "cctz": self.options.with_time_zones}
-        self._add_component("zkrecipes", ["core"], [library for library, wanted in optional.items() if wanted])
+        self._add_component("zkrecipes", ["core"], ["dl", *(library for library, wanted in optional.items() if wanted)])
+        for part in ("client", "locks"):
+            self._add_component(part, ["zkrecipes"], []).libs = []
         self._add_component("server", ["core"], ["nettle", "z"])
         self._add_component("testing", ["zkrecipes", "server"], [])
         if self.options.with_tls:

@@ -1,5 +1,5 @@
 target_sources(
-  zkrecipes
+  zkrecipes_locks
   PRIVATE
     claim_election.cpp
     claim_election_machine.cpp)

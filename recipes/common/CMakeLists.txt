@@ -1,22 +1,18 @@
 target_sources(
-  zkrecipes
+  zkrecipes_locks
   PRIVATE
     campaign.cpp
     claim_register.cpp
     leadership.cpp
     name_reports.cpp
-    receipted_machine.cpp
-    receipts.cpp
     terms.cpp
-    update_loop.cpp
-    versioned_node.cpp
-    write_machine.cpp
     queue/locking.cpp
     queue/queue_machine.cpp
     queue/queue_waiting.cpp
-    queue/sequence.cpp
     queue/survey.cpp
     queue/survey_machine.cpp)
+
+target_sources(zkrecipes PRIVATE receipted_machine.cpp receipts.cpp update_loop.cpp versioned_node.cpp write_machine.cpp)
 
 zkr_public_headers(
   zkrecipes

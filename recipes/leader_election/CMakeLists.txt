@@ -1,5 +1,5 @@
 target_sources(
-  zkrecipes
+  zkrecipes_locks
   PRIVATE
     leader_election.cpp
     leader_observation.cpp

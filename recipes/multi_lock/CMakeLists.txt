@@ -1,4 +1,4 @@
-target_sources(zkrecipes PRIVATE held_locks.cpp multi_lock.cpp)
+target_sources(zkrecipes_locks PRIVATE held_locks.cpp multi_lock.cpp)
 
 zkr_public_headers(
   zkrecipes

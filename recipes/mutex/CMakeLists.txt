@@ -1,4 +1,4 @@
-target_sources(zkrecipes PRIVATE cohort.cpp lockable_mutex.cpp mutex.cpp revocation.cpp)
+target_sources(zkrecipes_locks PRIVATE cohort.cpp lockable_mutex.cpp mutex.cpp revocation.cpp)
 
 zkr_public_headers(
   zkrecipes

@@ -47,7 +47,7 @@ std::optional<ordered_json> parse(std::string_view text, int max_depth) {
   if (too_deep(text, max_depth)) return std::nullopt;
   auto all = ordered_json::parse(text, nullptr, false);
   if (all.is_discarded()) return std::nullopt;
-  return all;
+  return std::make_optional(std::move(all));
 }
 
 /// Calls `part(text, is_variable)` for each part. False: braces do not match.

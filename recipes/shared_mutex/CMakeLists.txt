@@ -1,4 +1,4 @@
-target_sources(zkrecipes PRIVATE shared_mutex.cpp shared_mutex_machine.cpp)
+target_sources(zkrecipes_locks PRIVATE shared_mutex.cpp shared_mutex_machine.cpp)
 
 zkr_public_headers(
   zkrecipes

@@ -1,7 +1,3 @@
-find_package(CLI11 REQUIRED GLOBAL)
-find_package(microhttpd REQUIRED GLOBAL)
-include(GNUInstallDirs)
-
 # All of the tool but its main(), for test/cli.
 add_library(zkr_cli STATIC)
 set_target_properties(zkr_cli PROPERTIES CXX_EXTENSIONS OFF)
@@ -237,14 +233,16 @@ if(TARGET zkrecipes_companion)
 endif()
 
 # The HTTP ports of `zkr server` and `zkr elect`, loaded when they are asked for.
-add_library(zkr_http MODULE)
-set_target_properties(zkr_http PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
-target_compile_features(zkr_http PRIVATE cxx_std_20)
-zkr_private_includes(zkr_http)
-target_include_directories(zkr_http PRIVATE "${PROJECT_SOURCE_DIR}/include")
-target_link_libraries(zkr_http PRIVATE microhttpd::microhttpd Threads::Threads nlohmann_json::nlohmann_json)
-target_sources(zkr_http PRIVATE serve/http_server.cpp)
-add_dependencies(zkr zkr_http)
+if(microhttpd_FOUND)
+  add_library(zkr_http MODULE)
+  set_target_properties(zkr_http PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}" CXX_EXTENSIONS OFF)
+  target_compile_features(zkr_http PRIVATE cxx_std_20)
+  zkr_private_includes(zkr_http)
+  target_include_directories(zkr_http PRIVATE "${PROJECT_SOURCE_DIR}/include")
+  target_link_libraries(zkr_http PRIVATE microhttpd::microhttpd Threads::Threads nlohmann_json::nlohmann_json)
+  target_sources(zkr_http PRIVATE serve/http_server.cpp)
+  add_dependencies(zkr zkr_http)
+endif()
 
 # TLS, likewise.
 if(TARGET zkrecipes_tls)

@@ -1,5 +1,5 @@
 target_sources(
-  zkrecipes
+  zkrecipes_client
   PRIVATE
     client.cpp
     client_options.cpp
@@ -65,9 +65,9 @@ target_sources(
 cmake_path(RELATIVE_PATH companion_directory BASE_DIRECTORY "${CMAKE_INSTALL_FULL_BINDIR}" OUTPUT_VARIABLE from_programs)
 cmake_path(RELATIVE_PATH companion_directory BASE_DIRECTORY "${CMAKE_INSTALL_FULL_LIBDIR}" OUTPUT_VARIABLE from_libraries)
 file(REAL_PATH "${CMAKE_BINARY_DIR}" build_root)
-set_source_files_properties(crash/companion_path.cpp TARGET_DIRECTORY zkrecipes PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(crash/companion_path.cpp TARGET_DIRECTORY zkrecipes_client PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set_property(
-  SOURCE crash/companion_path.cpp TARGET_DIRECTORY zkrecipes
+  SOURCE crash/companion_path.cpp TARGET_DIRECTORY zkrecipes_client
   PROPERTY COMPILE_DEFINITIONS
            "ZKRECIPES_COMPANION_DIRECTORY=\"${companion_directory}\""
            "ZKRECIPES_BINDIR_TO_COMPANION=\"${from_programs}\""

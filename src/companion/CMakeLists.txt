@@ -8,7 +8,7 @@ set_target_properties(
     RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}$<0:>"  # a generator expression prevents a subdirectory per configuration
     CXX_EXTENSIONS OFF)
 zkr_private_includes(zkrecipes_companion)
-target_link_libraries(zkrecipes_companion PRIVATE zkrecipes $<TARGET_NAME_IF_EXISTS:zkrecipes_tls>
+target_link_libraries(zkrecipes_companion PRIVATE zkrecipes::client $<TARGET_NAME_IF_EXISTS:zkrecipes_tls>
                                                   $<TARGET_NAME_IF_EXISTS:zkrecipes_kerberos>)
 if(TARGET zkrecipes_tls)
   target_compile_definitions(zkrecipes_companion PRIVATE ZKRECIPES_COMPANION_HAS_TLS)

@@ -2,22 +2,15 @@
 
 #include <fcntl.h>
 #include <link.h>
-#include <malloc.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdint>
+
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::companion {
 namespace {
-
-void close_from(int first) {
-  if (::syscall(SYS_close_range, first, ~0U, 0) == 0) return;
-  const auto limit = std::min(::sysconf(_SC_OPEN_MAX), 1L << 20);  // Linux has close_range() since 5.9
-  for (int number = first; number < limit; ++number) ::close(number);
-}
 
 int release_read_only_segments(dl_phdr_info* object, std::size_t /*size*/, void* /*data*/) {
   const auto page = static_cast<std::uintptr_t>(::sysconf(_SC_PAGESIZE));
@@ -44,7 +37,7 @@ bool keep_only(std::vector<int>& kept) {
     number = ::dup2(number, target++);
     if (number < 0) return false;
   }
-  close_from(end);
+  platform::close_from(end);
   for (int stream = 0; stream < first; ++stream) {
     ::close(stream);
     (void)::open("/dev/null", O_RDWR);  // it gets the lowest free number
@@ -53,7 +46,7 @@ bool keep_only(std::vector<int>& kept) {
 }
 
 void release_unused_pages() noexcept {
-  ::malloc_trim(0);
+  platform::trim_heap();
   ::dl_iterate_phdr(release_read_only_segments, nullptr);
 }
 

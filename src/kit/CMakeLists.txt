@@ -1,6 +1,6 @@
 # The recipe kit: the driver that runs a recipe's state machine, and writes that resolve an unknown outcome.
 target_sources(
-  zkrecipes
+  zkrecipes_client
   PRIVATE
     commit_traces.cpp
     conditions.cpp
@@ -14,6 +14,7 @@ target_sources(
     read_queue.cpp
     recipe_driver.cpp
     recipe_kit.cpp
+    sequence.cpp
     settled_machine.cpp
     settled_requests.cpp
     settled_write.cpp)

@@ -1,5 +1,5 @@
 target_sources(
-  zkrecipes
+  zkrecipes_client
   PRIVATE
     addresses/background_resolver.cpp
     addresses/reachability.cpp
@@ -18,7 +18,7 @@ target_sources(
 
 if(ZKRECIPES_HAS_LIBZOOKEEPER)
   target_sources(
-    zkrecipes
+    zkrecipes_client
     PRIVATE
       c_calls.cpp
       c_session.cpp
@@ -29,5 +29,5 @@ if(ZKRECIPES_HAS_LIBZOOKEEPER)
       peer_socket.cpp
       zk_log.cpp)
 else()
-  target_sources(zkrecipes PRIVATE no_c_transport.cpp)
+  target_sources(zkrecipes_client PRIVATE no_c_transport.cpp)
 endif()

@@ -4,12 +4,16 @@
 HOLDER is test/support/crash_holder. CERTIFICATES makes test certificates; it is `-` in a build without TLS. All sessions
 outlast the tests' time limits, so a znode that disappears shows that its session was closed."""
 
+import ctypes
+import errno
+import itertools
 import os
 import re
 import shutil
 import signal
 import socket
 import stat
+import struct
 import subprocess
 import sys
 import time
@@ -39,6 +43,17 @@ def until_idle(pid):
     """Waits until the companion has handled all that has happened, and checks that it has not started a client."""
     wait_until(lambda: "\nState:\tS" in Path(f"/proc/{pid}/status").read_text("ascii"), "the companion to sleep")
     assert SANITIZED or status_of(pid, "Threads") == 1
+
+
+def fail_pidfd_open(number):
+    """Makes the system call fail with this errno, in this process and its children. See seccomp(2)."""
+    load, if_equal, answer, pidfd_open, with_errno, allow = 0x20, 0x15, 0x06, 434, 0x50000, 0x7FFF0000
+    steps = [(load, 0, 0, 0), (if_equal, 0, 1, pidfd_open), (answer, 0, 0, with_errno | number), (answer, 0, 0, allow)]
+    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+    no_new_privileges, seccomp, filtering = 38, 22, 2
+    prctl = ctypes.CDLL(None).prctl
+    assert prctl(no_new_privileges, *map(ctypes.c_ulong, (1, 0, 0, 0))) == 0
+    assert prctl(seccomp, ctypes.c_ulong(filtering), struct.pack("HP", len(steps), ctypes.addressof(code))) == 0
 
 
 class application_test(tool_test):
@@ -373,6 +388,12 @@ class commands(tree_test):
         run = self.zkr("lock", "/j/x", "--", "true", env={"ZKRECIPES_COMPANION": str(self.folder / "none")})
         self.assertEqual(run.returncode, 0)
         self.assertIn(b"warning: if zkr is killed, its session stays open", run.stderr)
+
+    def test_a_kernel_without_pidfds_is_reported_only_on_request(self):
+        for number, options in itertools.product((errno.ENOSYS, errno.EPERM), ([], ["--verbose"])):
+            run = subprocess.run([TOOL, *options, "lock", "/j/x", "--", "true"], env=os.environ | self.env, capture_output=True,
+                                 preexec_fn=lambda: fail_pidfd_open(number), timeout=60 * FACTOR, check=True)
+            self.assertRegex(run.stderr, b"requires Linux 5.3" if options else b"^$")
 
 
 if __name__ == "__main__":

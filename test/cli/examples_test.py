@@ -13,6 +13,7 @@ from tool import FACTOR, TOOL, signal, tool_test, wait_until
 
 README = Path(__file__).resolve().parents[2] / "README.md"
 FOLDER = Path(sys.argv.pop(1))
+needs_asio = unittest.skipUnless((FOLDER / "example_coroutine").exists(), "the Asio of this build is too old")
 
 
 class examples(tool_test):
@@ -141,15 +142,18 @@ class examples(tool_test):
             self.assertEqual(self.succeeds("get", "/example-anna"), expected)
         self.assertEqual(self.succeeds("get", "/example-bert"), "120")
 
+    @needs_asio
     def test_coroutine(self):
         for number in (1, 2):
             self.assertEqual(self.run_example("coroutine", self.servers), (0, f"counted to {number}\n", ""))
 
+    @needs_asio
     def test_coroutine_lock(self):
         pages = "".join(f"{text}, page {page}\n" for text in ("letter", "poster") for page in (1, 2))
         self.assertEqual(self.run_example("coroutine_lock", self.servers), (0, pages, ""))
         self.assertEqual(self.succeeds("ls", "/example-printer"), "")
 
+    @needs_asio
     def test_coroutine_watch(self):
         example = self.start(str(FOLDER / "example_coroutine_watch"), self.servers)
         wait_until(lambda: example.out() == "there is none\n", "the present state")

@@ -24,7 +24,7 @@ def is_found(request):
         shutil.copy(VERSION_FILE, directory)
         Path(directory, "zkrecipesConfig.cmake").touch()
         script = Path(directory, "find.cmake")
-        script.write_text(f'cmake_minimum_required(VERSION 3.24)\nfind_package(zkrecipes {request} QUIET PATHS "{directory}" NO_DEFAULT_PATH)\n'
+        script.write_text(f'cmake_minimum_required(VERSION 3.22)\nfind_package(zkrecipes {request} QUIET PATHS "{directory}" NO_DEFAULT_PATH)\n'
                           'message(STATUS "found=${zkrecipes_FOUND}")\n', "utf-8")
         return {"-- found=1\n": True, "-- found=0\n": False}[subprocess.check_output([CMAKE, "-P", script], text=True, timeout=60)]
 

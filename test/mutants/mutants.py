@@ -189,10 +189,10 @@ def states(found):
     return f"{found[0][0]} states: {found[0][1]}"
 
 
-RECIPES = ("recipes/",)
+RECIPES = ("recipes/", "src/kit/sequence")
 # What the search knows.
 EXPLORED = ("recipes/claim_election/", "recipes/common/claim_register", "recipes/common/queue/queue_",
-            "recipes/common/queue/sequence", "recipes/semaphore/")
+            "src/kit/sequence", "recipes/semaphore/")
 REGISTRATIONS = ("recipes/broker_registry/", "recipes/common/cache/cache_machine", "recipes/common/registration/kept_node",
                  "recipes/membership/")
 SMALL = ("recipes/change_notifications/", "recipes/common/receipted_machine", "recipes/counter/", "recipes/double_barrier/")

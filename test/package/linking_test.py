@@ -165,6 +165,11 @@ class components(user_project):
             self.assertIn("libzkrecipes.so", self.libraries_of(program))
             self.assertNotRegex(self.libraries_of(program), "libssl|libcrypto|krb5")
 
+    def test_client_and_locks_name_the_whole_library(self):
+        for name in ("client", "locks"):
+            for program in self.both_ways(ROOT / "examples/mutex.cpp", name):
+                self.assertRegex(self.output_of(program, fixtures.plain), r"^locked, fencing token")
+
     def test_tls_and_kerberos_authenticate(self):
         project = CMAKE_PROJECT.replace(PLAIN_LINK_LINE, SECURE_LINK_LINE)
         for build in (lambda: self.shell(SECURE_COMMAND), lambda: self.cmake(ROOT / "examples/login.cpp", project)):
@@ -299,7 +304,7 @@ class finding(user_project):
         optional = ("OpenSSL", "GSSAPI", "prometheus-cpp")
         self.assertIn("zkrecipes::prometheus is not available", self.find(without=optional, missing="prometheus"))
         self.find(static=True, without=optional, missing="tls;kerberos;prometheus")
-        self.find("COMPONENTS;testing;OPTIONAL_COMPONENTS;tls", static=True, without=optional, missing="tls;kerberos;prometheus")
+        self.find("COMPONENTS;client;locks;testing;OPTIONAL_COMPONENTS;tls", static=True, without=optional, missing="tls;kerberos;prometheus")
 
     def test_a_missing_required_component_is_explained(self):
         for arguments, without, reason in (("COMPONENTS;tls", "OpenSSL", "tls needs the development files of OpenSSL"),

@@ -16,14 +16,14 @@ namespace zkr::recipes {
 
 /// The successful result of a machine. Only one of the two members is set.
 struct verdict {
-  emit said = {};   ///< The message from `succeed()` or `conclude()`, whose `what` is positive.
-  grant held = {};  ///< The grant that the machine acquired. It is released unless you move it out.
+  emit_action said = {};  ///< The message from `succeed()` or `conclude()`, whose `what` is positive.
+  grant held = {};        ///< The grant that the machine acquired. It is released unless you move it out.
 };
 
 /// The default `notice` function of run_machine().
 struct ignore_notices {
   /// Does nothing.
-  void operator()(const emit& /*what*/) const noexcept {}
+  void operator()(const emit_action& /*what*/) const noexcept {}
 };
 
 /// Runs a machine until it produces one result.
@@ -39,7 +39,7 @@ void run_machine(const operations& client, std::unique_ptr<settled_machine> algo
     answerer(const settled_machine& of, Done to, Make by, Notice tell)
         : of_(of), done_(std::move(to)), make_(std::move(by)), notice_(std::move(tell)) {}
 
-    void on_emit(const emit& what) override {
+    void on_emit(const emit_action& what) override {
       if (what.what == emit_notice) notice_(what);
       if (done_ && what.what > 0) answer({.said = what});
       if (done_ && what.what == emit_failed && what.problem) take()(*what.problem);

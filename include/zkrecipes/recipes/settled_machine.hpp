@@ -182,9 +182,9 @@ class settled_machine : public machine {
   /// if there was a grant, and otherwise emit_failed with the first error passed to blame().
   void end();
   /// Emits the machine's result, unless a result has already been emitted.
-  void conclude(emit verdict);
+  void conclude(emit_action verdict);
   /// Calls conclude() and then end().
-  void succeed(emit verdict = {.what = 1});
+  void succeed(emit_action verdict = {.what = 1});
   /// Records why the machine is ending. Only the first error is kept.
   void blame(error why);
   /// Calls blame() and then end().
@@ -205,7 +205,7 @@ class settled_machine : public machine {
   /// Issues an action that has no function of its own: emit, suspend_check or move_grant.
   void act(action&& what);
   /// Passes an error to observer::on_background_error().
-  void report(error problem) { act(emit{.what = emit_report, .problem = std::move(problem)}); }
+  void report(error problem) { act(emit_action{.what = emit_report, .problem = std::move(problem)}); }
   /// Creates an error with the recipe's name and path.
   [[nodiscard]] error own_error(errc code, std::string detail = {}) const;
   /// Copies the code and detail of `why` into an error with the recipe's name and path.

@@ -14,6 +14,7 @@
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -61,7 +62,7 @@ int check_runnable(const std::string& program) {
       rest.remove_prefix(colon + 1);
     }
   }
-  print_message("cannot run the command: {}: {}", printable(culprit), strerrordesc_np(problem));
+  print_message("cannot run the command: {}: {}", printable(culprit), platform::error_text(problem));
   return problem == ENOENT ? exit_status::no_such_command : exit_status::cannot_run;
 }
 

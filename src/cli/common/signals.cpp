@@ -67,6 +67,13 @@ std::optional<int> parse_stop_signal(std::string_view text) {
   return std::nullopt;
 }
 
+std::string_view stop_signal_name(int signal) {
+  for (const auto& rule : signal_rules) {
+    if (rule.number == signal) return rule.name;
+  }
+  return {};
+}
+
 void keep_exit_statuses() noexcept { ::signal(SIGCHLD, SIG_DFL); }
 
 inherited_signals inherited_signals::take_over() noexcept {

@@ -25,6 +25,8 @@ inline constexpr std::chrono::seconds signal_survival_time{10};
 
 /// Parses the value of --stop-signal, such as INT, SIGINT or 2.
 [[nodiscard]] std::optional<int> parse_stop_signal(std::string_view text);
+/// Returns a name such as INT, or an empty string if --stop-signal does not accept the signal.
+[[nodiscard]] std::string_view stop_signal_name(int signal);
 
 /// What a subcommand is doing, which decides the signals that it handles. The others keep their default action.
 enum class activity : unsigned {

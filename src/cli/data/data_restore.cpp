@@ -13,6 +13,7 @@
 #include "cli/common/text.hpp"
 #include "cli/data/data_request.hpp"
 #include "core/descriptor.hpp"
+#include "core/platform/system_calls.hpp"
 #include "server/storage/checksum.hpp"
 #include "server/storage/inspection.hpp"
 #include "server/storage/log_file.hpp"
@@ -122,7 +123,7 @@ result<void> stage_and_publish(backend::file_system& files, const backend::datab
   if (!made) return made.error();
   if (auto saved = backend::save_snapshot(*made, state); !saved) return saved;
   const std::string& finished = made->snapshots();
-  if (::renameat2(AT_FDCWD, finished.c_str(), AT_FDCWD, placeholder.c_str(), RENAME_EXCHANGE) == 0) return {};
+  if (platform::exchange_paths(finished.c_str(), placeholder.c_str())) return {};
   // Some file systems, such as NFS, cannot exchange two names.
   if (auto removed = files.remove(placeholder); !removed) return removed;
   return files.rename(finished, placeholder);

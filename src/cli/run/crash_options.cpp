@@ -12,6 +12,7 @@
 #include "cli/common/text.hpp"
 #include "client/core/access.hpp"
 #include "client/crash/companion.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -66,7 +67,8 @@ result<client> connect_as_holder(const connection_settings& connection, client_o
   options.close_on_crash_delay = connection.crash_delay.value_or(duration::zero());
   options.session_file = connection.session_file;
   auto companion = detail::companion::start(options, all_clear);
-  if (!companion) {
+  // A user cannot repair the kernel, and cron would mail the warning after every run.
+  if (!companion && (platform::has_pidfds() || connection.verbose)) {
     print_message("warning: if zkr is killed, its session stays open until it expires: {}",
                   printable(companion.error().detail()));
   }

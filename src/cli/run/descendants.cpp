@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,6 +15,7 @@
 #include <sstream>
 
 #include "cli/common/descriptor.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -121,7 +121,7 @@ void signal_process(const process_info& process, int signal) {
   // An open /proc/PID directory is a pidfd: it refers to one process, even after the PID was reused. If the kernel lacks
   // the system call (before Linux 5.1), the process is killed later, when it has become our child.
   const descriptor handle(::open(fmt::format("/proc/{}", process.pid).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (handle && still_exists(process)) ::syscall(SYS_pidfd_send_signal, handle.get(), signal, nullptr, 0);
+  if (handle && still_exists(process)) platform::signal_pidfd(handle.get(), signal);
 }
 
 void kill_descendants(child_lookup lookup) {

@@ -19,6 +19,7 @@
 
 #include "cli/run/descendants.hpp"
 #include "cli/run/supervisor_messages.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -398,7 +399,7 @@ class supervisor_loop {
 
   static void print_start_error(const char* what, int problem) {
     std::string line = "zkr: cannot run the command: ";
-    line.append(what).append(": ").append(strerrordesc_np(problem)).append("\n");
+    line.append(what).append(": ").append(platform::error_text(problem)).append("\n");
     [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
   }
 

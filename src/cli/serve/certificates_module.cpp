@@ -29,13 +29,15 @@ bool issue(const credentials& subject, const char* name, const credentials& issu
            std::initializer_list<std::pair<int, const char*>> extensions) {
   X509* const made = subject.certificate.get();
   const std::unique_ptr<BIGNUM, decltype(&BN_free)> serial(BN_new(), BN_free);
-  bool ok = subject.key && made != nullptr && serial && X509_set_version(made, X509_VERSION_3) == 1 &&
+  const std::unique_ptr<X509_NAME, decltype(&X509_NAME_free)> subject_name(X509_NAME_new(), X509_NAME_free);
+  bool ok = subject.key && made != nullptr && serial && subject_name && X509_set_version(made, X509_VERSION_3) == 1 &&
             BN_rand(serial.get(), 127, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
             BN_to_ASN1_INTEGER(serial.get(), X509_get_serialNumber(made)) != nullptr &&
             X509_gmtime_adj(X509_getm_notBefore(made), -clock_skew_seconds) != nullptr &&
             X509_time_adj_ex(X509_getm_notAfter(made), valid_days, 0, nullptr) != nullptr &&
-            X509_NAME_add_entry_by_txt(X509_get_subject_name(made), "CN", MBSTRING_ASC,
+            X509_NAME_add_entry_by_txt(subject_name.get(), "CN", MBSTRING_ASC,
                                        reinterpret_cast<const unsigned char*>(name), -1, -1, 0) == 1 &&
+            X509_set_subject_name(made, subject_name.get()) == 1 &&
             X509_set_issuer_name(made, X509_get_subject_name(issuer.certificate.get())) == 1 &&
             X509_set_pubkey(made, subject.key.get()) == 1;
   if (!ok) return false;

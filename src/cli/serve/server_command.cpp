@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <malloc.h>
 #include <signal.h>
 
 #include <chrono>
@@ -11,11 +10,13 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/identity.hpp"
 #include "cli/common/module.hpp"
+#include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/serve/server_ports.hpp"
 #include "cli/serve/server_request.hpp"
 #include "core/log_line.hpp"
+#include "core/platform/system_calls.hpp"
 #include "server/config/zoo_cfg.hpp"
 #include "server/requests/event_log.hpp"
 #include "server/storage/data_folder.hpp"
@@ -81,7 +82,7 @@ int serve(const backend::configuration& from, const server_request& asked) {
   if (!has_its_folders(from.settings())) return exit_status::failure;
   // The main arena grows by 128 KiB at a time, that of another thread by a page (mallopt(3)); and only one thread has much
   // to allocate.
-  ::mallopt(M_ARENA_MAX, 1);
+  platform::use_one_arena();
   server_options options = from.options();
   if (options.tls && load_tls() != exit_status::ok) return exit_status::failure;
   if (options.tls) warn_of_unusable_tls_files(*options.tls, asked.log_from);
@@ -119,7 +120,8 @@ int serve(const backend::configuration& from, const server_request& asked) {
   settings_in_force in_force(from);
   accept_ctrl_c();
   const int signal = wait_for_stop_signal(awaited, [&] { in_force.reload(asked, *started, log); });
-  if (!started->failure()) log.write(log_level::info, "signal", {{"name", fmt::format("SIG{}", sigabbrev_np(signal))}});
+  if (!started->failure())
+    log.write(log_level::info, "signal", {{"name", fmt::format("SIG{}", stop_signal_name(signal))}});
   faults->state.reset();
   // The server stops first, because that interrupts a restore that is waiting for leases.
   started->stop();

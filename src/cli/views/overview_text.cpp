@@ -100,9 +100,9 @@ struct recipe_fields {
   template <typename T>
   void put(const char* name, const std::optional<T>& value) const {
     if constexpr (std::is_same_v<T, job_time>) {
-      into[name] = value ? nlohmann::ordered_json(epoch_ms(*value)) : nullptr;
+      into[name] = value ? nlohmann::ordered_json(epoch_ms(*value)) : nlohmann::ordered_json();
     } else {
-      into[name] = value ? nlohmann::ordered_json(*value) : nullptr;
+      into[name] = value ? nlohmann::ordered_json(*value) : nlohmann::ordered_json();
     }
   }
 
@@ -125,7 +125,7 @@ struct recipe_fields {
   void operator()(const job_status& job) const {
     (*this)(job.lock);
     into["schedule"] = job.health.schedule;
-    into["last_run"] = job.health.last ? run_json(*job.health.last) : nullptr;
+    into["last_run"] = job.health.last ? run_json(*job.health.last) : nlohmann::ordered_json();
     put("last_success_ms", job.health.last_success);
     put("paused_ms", job.health.paused);
     put("due_ms", job.health.due);

@@ -3,7 +3,6 @@
 #include <poll.h>
 #include <sys/auxv.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +12,7 @@
 
 #include "client/crash/companion_path.hpp"
 #include "client/crash/detached_process.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::detail {
 namespace {
@@ -78,7 +78,7 @@ result<std::shared_ptr<companion>> companion::start(const client_options& option
   const auto program = find_companion();
   if (!program) return program.error();
   // This process opens the pidfd itself, so it cannot refer to a later process with the same PID.
-  const descriptor self(static_cast<int>(::syscall(SYS_pidfd_open, ::getpid(), 0)));
+  const descriptor self = platform::open_own_pidfd();
   if (!self) return companion_failure("pidfd_open, which requires Linux 5.3, failed", errno);
   std::array ends{-1, -1};
   if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) {

@@ -9,10 +9,7 @@
 
 #include <cerrno>
 
-// glibc's other name for clone(). The thread sanitizer intercepts clone() and treats the child as if it had been forked,
-// which corrupts the state that a child with CLONE_VM shares with its parent.
-// NOLINTNEXTLINE(bugprone-reserved-identifier, readability-identifier-naming, cert-dcl37-c, cert-dcl51-cpp)
-extern "C" int __clone(int (*function)(void*), void* stack, int flags, void* argument, ...);
+#include "core/platform/system_calls.hpp"
 
 // The children borrow the memory and the thread-local variables of the suspended caller. They therefore run no
 // instrumented code, and call nothing but system calls.
@@ -48,7 +45,8 @@ ZKRECIPES_NOT_INSTRUMENTED int run_grandchild(void* argument) {
 /// execve() resets a process's exit signal to SIGCHLD. So the caller's own child, which has none, must not call it.
 ZKRECIPES_NOT_INSTRUMENTED int run_intermediate(void* argument) {
   auto* const request = static_cast<spawn_request*>(argument);
-  if (__clone(run_grandchild, request->grandchild_stack, CLONE_VM | CLONE_VFORK | SIGCHLD, request) < 0) {
+  if (platform::clone_process(run_grandchild, request->grandchild_stack, CLONE_VM | CLONE_VFORK | SIGCHLD, request) <
+      0) {
     request->failure = *request->error_number;
   }
   return 0;
@@ -82,7 +80,8 @@ int start_detached(const std::vector<std::string>& arguments, const std::vector<
   sigset_t before;
   sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &before);
-  const pid_t child = __clone(run_intermediate, stacks.data() + 2 * stack_bytes, CLONE_VM | CLONE_VFORK, &request);
+  const pid_t child =
+      platform::clone_process(run_intermediate, stacks.data() + 2 * stack_bytes, CLONE_VM | CLONE_VFORK, &request);
   if (child < 0) request.failure = errno;
   while (child > 0 && ::waitpid(child, nullptr, __WALL) < 0 && errno == EINTR) {
   }

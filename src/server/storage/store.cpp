@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "core/platform/system_calls.hpp"
 #include "core/thread.hpp"
 #include "server/storage/log_file.hpp"
 #include "server/storage/record_codec.hpp"
@@ -66,7 +67,7 @@ void store::start(unique_function<void()> durable, unique_function<void(error)> 
   log_thread_ = detail::start_thread("zkr-log", [this] { write_log(); });
   snapshot_thread_ = detail::start_thread("zkr-snapshot", [this] {
     // Nobody waits for a snapshot: where there are few processors, the others come first.
-    ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), 10);
+    ::setpriority(PRIO_PROCESS, static_cast<id_t>(platform::thread_id()), 10);
     make_snapshots();
   });
 }

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.24)
+cmake_minimum_required(VERSION 3.22)
 project(zkrecipes_conan_test LANGUAGES CXX)
 
 find_package(zkrecipes CONFIG REQUIRED)

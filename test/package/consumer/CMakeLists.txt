@@ -1,12 +1,16 @@
 # A project that uses zkrecipes as its users do. COMPONENTS: the libraries to use, each by a program of its own.
 # ZKRECIPES_SOURCE_DIR: added as a folder where set; ZKRECIPES_REPOSITORY: fetched from there; found as a package otherwise.
-cmake_minimum_required(VERSION 3.24)
+cmake_minimum_required(VERSION 3.22)
 project(zkrecipes_consumer LANGUAGES CXX)
 
 set(needed ${COMPONENTS})
 if(COMPONENTS MATCHES "^(tls|kerberos)$")  # what clients have more
   list(APPEND needed zkrecipes)
 endif()
+set(settings CMAKE_BUILD_TYPE CMAKE_CXX_FLAGS CMAKE_INSTALL_LIBDIR CMAKE_MODULE_PATH CMAKE_PROJECT_VERSION CMAKE_UNITY_BUILD)
+foreach(setting IN LISTS settings)
+  set(own_${setting} "${${setting}}")
+endforeach()
 if(ZKRECIPES_SOURCE_DIR)
   add_subdirectory("${ZKRECIPES_SOURCE_DIR}" _deps/zkrecipes-build)
 elseif(ZKRECIPES_REPOSITORY)
@@ -19,6 +23,12 @@ else()
     message(FATAL_ERROR "zkrecipes::${COMPONENTS} asks for the C client of ZooKeeper, which it does not use")
   endif()
 endif()
+
+foreach(setting IN LISTS settings)
+  if(NOT "${${setting}}" STREQUAL "${own_${setting}}")
+    message(FATAL_ERROR "zkrecipes has changed ${setting} to ${${setting}}")
+  endif()
+endforeach()
 
 # The names of other libraries remain this project's own.
 foreach(other IN ITEMS fmt::fmt asio::asio nlohmann_json::nlohmann_json)

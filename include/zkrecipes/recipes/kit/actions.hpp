@@ -141,6 +141,8 @@ inline constexpr int emit_report = -3;
 inline constexpr int emit_downgraded = -4;
 /// A value of emit::what: a message that is not the machine's result. run_machine() passes it to its `notice` function.
 inline constexpr int emit_notice = -5;
+#pragma push_macro("emit")
+#undef emit
 /// Action: sends a message to the recipe's driver::listener.
 struct emit {
   int what = 0;  ///< The kind of message: a positive value that the recipe defines, or one of the `emit_` constants.
@@ -148,13 +150,16 @@ struct emit {
   std::optional<error> problem = std::nullopt;  ///< The error, if the message reports one.
   std::int64_t number = 0;                      ///< A number whose meaning the recipe defines.
 };
+/// Another name for emit, for programs in which Qt defines that word as a macro.
+using emit_action = emit;
+#pragma pop_macro("emit")
 /// Action: ends the machine, which receives no more events. Its znodes must be gone, or be ephemeral znodes of a
 /// session that is ending.
 struct finish {};
 
 /// Anything that a machine can ask the driver to do.
 using action = std::variant<request, start_timer, stop_timer, take_grant, suspend_check, move_grant, end_grant,
-                            keep_lease_warm, emit, finish>;
+                            keep_lease_warm, emit_action, finish>;
 /// A batch of actions, which the driver performs in order.
 using actions = std::vector<action>;
 

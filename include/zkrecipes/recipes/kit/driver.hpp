@@ -36,7 +36,7 @@ class driver {
     /// listener. It is valid until on_finish().
     virtual void on_begin(const std::weak_ptr<driver>& /*runs*/) {}
     /// Called for each emit action of the machine.
-    virtual void on_emit(const emit& what) = 0;
+    virtual void on_emit(const emit_action& what) = 0;
     /// Called when the grant is acquired. If the listener does not keep the grant, it is released.
     virtual void on_granted(grant /*given*/) {}
     /// Calls on_granted(). A listener may override this form instead.

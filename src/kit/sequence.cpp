@@ -9,7 +9,7 @@ namespace {
 constexpr std::size_t sequence_width = 10;  // of ZooKeeper's "%010d", a sign included
 
 /// a - b on the circle of 32-bit numbers.
-std::int32_t distance(std::int32_t a, std::int32_t b) noexcept {
+std::int32_t sequence_distance(std::int32_t a, std::int32_t b) noexcept {
   return static_cast<std::int32_t>(static_cast<std::uint32_t>(a) - static_cast<std::uint32_t>(b));
 }
 
@@ -31,7 +31,7 @@ std::optional<std::int32_t> parse_sequence(std::string_view name, std::string_vi
   return number;
 }
 
-bool sequence_before(std::int32_t a, std::int32_t b) noexcept { return distance(a, b) < 0; }
+bool sequence_before(std::int32_t a, std::int32_t b) noexcept { return sequence_distance(a, b) < 0; }
 
 contender_list sort_contenders(const std::vector<std::string>& names, const std::vector<std::string>& markers) {
   contender_list list;
@@ -53,8 +53,8 @@ contender_list sort_contenders(const std::vector<std::string>& names, const std:
   // whatever the names are (anybody may create children here).
   const auto origin = list.ordered.front().sequence;
   std::sort(list.ordered.begin(), list.ordered.end(), [origin](const contender& a, const contender& b) {
-    const auto from_a = distance(a.sequence, origin);
-    const auto from_b = distance(b.sequence, origin);
+    const auto from_a = sequence_distance(a.sequence, origin);
+    const auto from_b = sequence_distance(b.sequence, origin);
     return from_a != from_b ? from_a < from_b : a.name < b.name;
   });
   return list;

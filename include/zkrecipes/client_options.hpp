@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "zkrecipes/acl.hpp"
 #include "zkrecipes/clock.hpp"
 #include "zkrecipes/observer.hpp"
 #include "zkrecipes/result.hpp"
@@ -160,6 +161,10 @@ struct client_options {
   /// It cannot be combined with `resume`.
   std::string session_file = {};
 
+  /// The ACL of the znodes that missing_chroot::create creates. If it is empty, they get the open ACL. If it denies this
+  /// client the CREATE permission, the client creates nothing, and client::connect() fails with errc::invalid_acl.
+  acl_list chroot_acl = {};
+
   /// Parses options from a URI such as `zk://host1,host2:2182/app?session_timeout=10s&auth=digest:user:password`.
   ///
   /// The part between the scheme and the question mark becomes `hosts`. The query sets other options:
@@ -169,7 +174,8 @@ struct client_options {
   ///   `kerberos=true` enable those features with their default settings.
   /// - A duration needs a unit: `500ms`, `10s`, `2m` or `1h`. An enumeration takes the name of an enumerator.
   /// - The chroot and the values may use percent-encoding.
-  /// - `callback_executor`, `observer`, `resume` and `runtime` cannot be set. Omitted options keep their defaults.
+  /// - `callback_executor`, `chroot_acl`, `observer`, `resume` and `runtime` cannot be set. Omitted options keep their
+  ///   defaults.
   ///
   /// @par Errors
   /// `invalid_argument`: an option is unknown, or validate() rejects it. The message names the option and never

@@ -8,6 +8,7 @@
 #include "recipes/leader_election/handoff.hpp"
 #include "recipes/leader_election/leader_election_machine.hpp"
 #include "recipes/leader_election/leader_observation.hpp"
+#include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -63,17 +64,18 @@ recipes::term_settings terms_of(const operations& client, const leader_election_
 void read_leader(const operations& client, const leader_election_options& options, handler<participant> done,
                  call_options wait) {
   const auto first = [path = options.path](participants_result found) -> result<participant> {
-    if (found.empty()) return error(errc::no_node, "leader", path, "there is no leader");
+    if (found.empty() || !found.front().leads) return error(errc::no_node, "leader", path, "there is no leader");
     return std::move(found.front());
   };
   recipes::start_survey(client, options.path, leader_election_machine::markers(options), recipes::survey_scope::leader,
-                        recipes::converted<participants_result>(std::move(done), first), std::move(wait));
+                        recipes::converted<participants_result>(std::move(done), first), std::move(wait),
+                        recipes::may_step_aside);
 }
 
 void read_participants(const operations& client, const leader_election_options& options,
                        handler<participants_result> done, call_options wait) {
   recipes::start_survey(client, options.path, leader_election_machine::markers(options),
-                        recipes::survey_scope::everybody, std::move(done), std::move(wait));
+                        recipes::survey_scope::everybody, std::move(done), std::move(wait), recipes::may_step_aside);
 }
 
 }  // namespace

@@ -1,24 +1,9 @@
 #include "recipes/leader_election/leader_observation.hpp"
 
-#include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
-namespace {
-
-/// Whether the first candidate has a better one behind it, and will write to its znode if it leads all the same.
-bool may_step_aside(const std::vector<contender>& queue) {
-  if (queue.empty() || !announces_itself(queue.front().name)) return false;
-  for (const auto& one : queue) {
-    const auto priority = priority_in(one.name);
-    if (!priority) return false;
-    if (priority > priority_in(queue.front().name)) return true;
-  }
-  return false;
-}
-
-}  // namespace
 
 subscription leader_observation::begin(const operations& client, std::string directory,
                                        std::vector<std::string> markers,

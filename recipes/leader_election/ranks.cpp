@@ -4,6 +4,7 @@
 #include <array>
 #include <charconv>
 
+#include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/leader_election/leader_election_machine.hpp"
 
 namespace zkr::recipes {
@@ -24,6 +25,16 @@ std::optional<std::int32_t> priority_in(std::string_view name) {
   std::int32_t priority = 0;
   if (std::from_chars(name.data() + at + 2, name.data() + name.size(), priority).ec != std::errc()) return std::nullopt;
   return name.substr(at + 1).starts_with(ranked_marker(priority)) ? std::optional(priority) : std::nullopt;
+}
+
+bool may_step_aside(const std::vector<contender>& queue) {
+  if (queue.empty() || !announces_itself(queue.front().name)) return false;
+  for (const auto& one : queue) {
+    const auto priority = priority_in(one.name);
+    if (!priority) return false;
+    if (priority > priority_in(queue.front().name)) return true;
+  }
+  return false;
 }
 
 std::string handoff_request::text() const {

@@ -4,6 +4,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "zkrecipes/recipes/kit/sequence.hpp"
 
 // What ranked candidates tell each other: the priority in a znode's name, and the data of a handoff request.
 namespace zkr::recipes {
@@ -12,6 +15,9 @@ namespace zkr::recipes {
 [[nodiscard]] std::string ranked_marker(std::int32_t priority);
 /// Returns the priority in a candidate's name, or `std::nullopt` if the candidate is not ranked.
 [[nodiscard]] std::optional<std::int32_t> priority_in(std::string_view name);
+/// Whether the first candidate has a better one behind it, and will write to its znode if it leads all the same. No view
+/// names such a candidate as the leader while its znode has the version 0.
+[[nodiscard]] bool may_step_aside(const std::vector<contender>& queue);
 
 /// The progress of a handoff. Each stage names who writes it.
 enum class handoff_stage {

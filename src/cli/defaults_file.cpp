@@ -16,6 +16,7 @@
 #include "cli/files/defaults_text.hpp"
 #include "cli/files/limits.hpp"
 #include "cli/files/text_lines.hpp"
+#include "core/ascii.hpp"
 #include "core/saved_text.hpp"
 
 namespace zkr::cli {
@@ -64,14 +65,18 @@ class defaults_reader final : public CLI::ConfigINI {
       if (!values) return values.error();
       if (*command != &app_ && !(*command)->parsed()) continue;
       if (*command == &app_ && option.check_lname("servers") && inherits_servers()) continue;
-      if (is_switched_off(option, *values)) continue;  // The parser would count it as given, and report conflicts.
+      if (is_switched_off(option, *values) || is_overridden(option)) continue;  // The parser would report conflicts.
       CLI::ConfigItem& item = chosen[&option];
       item.parents = entry.section;
       item.name = entry.key;
       item.inputs.insert(item.inputs.end(), values->begin(), values->end());
     }
     std::map<std::size_t, CLI::ConfigItem> by_line;
-    for (auto& [option, item] : chosen) by_line.emplace(first_lines[option], std::move(item));
+    const auto is_given = [&chosen](const CLI::Option* one) { return one->count() != 0 || chosen.contains(one); };
+    for (auto& [option, item] : chosen) {
+      // A default that refines another option applies only to the calls that have that option.
+      if (std::ranges::all_of(option->get_needs(), is_given)) by_line.emplace(first_lines[option], std::move(item));
+    }
     std::vector<CLI::ConfigItem> in_order;
     in_order.reserve(by_line.size());
     for (auto& [line, item] : by_line) in_order.push_back(std::move(item));
@@ -90,7 +95,15 @@ class defaults_reader final : public CLI::ConfigINI {
   static bool is_switched_off(const CLI::Option& option, const std::vector<std::string>& values) {
     constexpr std::array<std::string_view, 4> off{"false", "off", "no", "0"};
     return option.get_items_expected_max() == 0 && option.get_envname().empty() &&
-           std::find(off.begin(), off.end(), values.front()) != off.end();
+           std::find(off.begin(), off.end(), detail::ascii_lower(values.front())) != off.end();
+  }
+
+  /// Whether a typed option excludes this default. Only typed options have values while the parser reads the file.
+  static bool is_overridden(const CLI::Option& option) {
+    // Without one of these, the command would write what the file forbids, or use another recipe than its peers.
+    constexpr std::array binding{"claim", "dry-run", "observe", "permits", "version"};
+    return std::ranges::none_of(binding, [&option](const char* name) { return option.check_lname(name); }) &&
+           std::ranges::any_of(option.get_excludes(), [](const CLI::Option* other) { return other->count() != 0; });
   }
 
   static bool is_repeatable(const CLI::Option& option) {

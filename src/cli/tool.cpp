@@ -111,6 +111,8 @@ int run_tool(int argc, char** argv) {
   for (auto* command : app.get_subcommands({})) {
     const auto own = command->get_footer();
     command->footer(own + (own.empty() ? "" : "\n\n") + "For the global options, such as --servers, see zkr --help.");
+    // CLI11 2.1 reads the variables of all commands without this callback, and they would overwrite the chosen one's options.
+    if (has_command && command->get_name() != arguments[index]) command->parse_complete_callback([] {});
   }
 
   if (has_command) line.command = take_wrapped_command(app, arguments, index);

@@ -7,7 +7,7 @@ import unittest
 from durable import connection
 from faulty_relay import WRITES, bystander, relays
 from node_requests import create
-from tool import FACTOR, PLAIN, TOOL, tool_test
+from tool import FACTOR, PLAIN, TOOL, tool_test, wait_until
 
 
 class faster_writer(bystander):
@@ -45,6 +45,35 @@ class completeness(tool_test):
                 self.zkr(*line.replace("ACL", "--acl auth::cdrwa").split(), env=env).check_returncode()
             for path in (top, top + "/app"):
                 self.assertRegex(self.succeeds("acl", "get", path), r"^digest:ann:\S+\n$")
+
+    def test_a_chroot_gets_the_acl_again_after_a_wipe(self):
+        self.env["ZKR_AUTH"] = "digest:ann:secret"
+        self.succeeds("create", "/top")
+        uri = f"zk://{self.servers}/top/app?chroot=create"
+        self.fails(1, "lock this client out", "--servers", uri, "create", "/a", "--acl", "world:anyone:r")
+        leader = self.elect("/e", "--servers", uri, "--acl", "auth::cdrwa", "--events")
+        wait_until(lambda: leader.events("granted"), "the first term")
+        self.server.process.kill()
+        self.server.wait()
+        terms = len(leader.events("granted"))
+        self.start(TOOL, "server", "--port", self.servers.split(":")[1])
+        wait_until(lambda: len(leader.events("granted")) > terms, "a term on the empty server")
+        for path in ("/top", "/top/app"):
+            self.assertRegex(self.succeeds("acl", "get", path), r"^digest:ann:\S+\n$")
+
+    def test_a_following_mirror_reports_a_znode_that_has_no_event(self):
+        # Such a server sends no event, and the cache's own check would need minutes to reach the middle of this tree.
+        server = self.start(TOOL, "server", "--port", "0", "--compat", "3.9")
+        self.env["ZKR_SERVERS"] = address = wait_until(server.out, "the address").split()[-1]
+        self.enterContext(contextlib.closing(connection(address))).call_all([create("/a"), *(create(f"/a/{n:03}") for n in range(600))])
+        mirrors = [self.start(TOOL, "mirror", "/a", target, "--follow", env=self.env) for target in ("/b", "/c")]
+        wait_until(lambda: all(one.out() for one in mirrors), "the first passes")
+        self.succeeds("create", "/a/300/hidden", "data", "--acl", "world:anyone:a")
+        wait_until(lambda: all("/a/300/hidden" in one.err() for one in mirrors), "the reports")
+        mirrors[0].process.terminate()
+        self.assertEqual(mirrors[0].wait(), 1)
+        self.succeeds("acl", "set", "/a/300/hidden", "world:anyone:cdrwa")
+        wait_until(lambda: "+ /c/300/hidden" in mirrors[1].out(), "the copy")
 
 
 if __name__ == "__main__":

@@ -20,6 +20,21 @@ class handoff(tool_test):
         wait_until(lambda: len(process.events("granted")) >= count, f"term {count}")
         return process.events("granted")[count - 1]
 
+    def test_no_view_names_a_paused_candidate_that_will_step_aside(self):
+        first, paused, best = self.candidate("first"), self.candidate("paused"), self.candidate("best", "--priority", "9")
+        self.assertIn("1 holds, 2 wait", self.queue())
+        paused.send(signal.SIGSTOP)
+        first.send(signal.SIGTERM)
+        first.wait()
+        views = {"who /e": "0 hold, 2 wait", "elect /e --observe --once --events": "no_leader", "overview": "no leader, 2 waiting",
+                 "overview --prometheus": 'zkr_election_leaders{path="/e"} 0', "doctor /e": "paused, neither leads"}
+        for view, text in [(self.start(TOOL, *line.split(), env=self.env), text) for line, text in views.items()]:
+            view.wait()
+            self.assertIn(text, view.out())
+        paused.send(signal.SIGCONT)
+        self.terms(best, 1)
+        self.assertIn("best leads", self.succeeds("overview"))
+
     def test_the_named_candidate_leads_after_the_command_has_finished(self):
         ready, finish, done = (self.folder / name for name in ("ready", "finish", "done"))
         script = f"trap 'until [ -e {finish} ]; do sleep 0.02; done; touch {done}; exit 0' TERM; touch {ready}; " \

@@ -52,6 +52,13 @@ class job_actions(tool_test):
             retried, own = map(int, run.stdout.split())
             self.assertEqual((run.returncode, (own - retried) // DAY_MS), (status, 1))
 
+    def test_once_per_runs_each_period_once_after_a_retry(self):
+        for days_ago, runs in ((0, 1), (1, 2), (5, 2)):
+            job = self.create_job(f"/{days_ago}", "--once-per", (1,), days_ago)
+            self.succeeds("job", "retry", f"/{days_ago}")
+            self.assertEqual([self.zkr(*job, "echo ran").stdout.count(b"ran") for _ in range(2)], [runs, 0], days_ago)
+            self.succeeds("check", "--job", f"/{days_ago}")
+
     def test_check_names_the_holder_that_blocks_a_job(self):
         self.create_job("/job", "--schedule", (0,), 2)
         wait_until(self.elect("/job", "--id", "squatter", "--events").events, "the holder")

@@ -7,7 +7,7 @@ namespace zkr::cli::job_health_test {
 namespace {
 
 using namespace std::chrono_literals;
-using level = job_health::level;
+using level = recipe_level;
 
 constexpr job_time midnight{20'000 * 24h};
 
@@ -26,31 +26,31 @@ level judged(job_runs runs, std::chrono::milliseconds after, bool is_locked = fa
 TEST(judge_job, is_overdue_after_the_grace) {
   const job_runs done{entry(job_outcome::succeeded, 0)};
   EXPECT_EQ(judged(done, 24h + 9min), level::ok);
-  EXPECT_EQ(judged(done, 24h + 11min), level::critical);
-  EXPECT_EQ(judged({entry(job_outcome::registered, -3)}, 24h + 11min), level::critical);
+  EXPECT_EQ(judged(done, 24h + 11min), level::problem);
+  EXPECT_EQ(judged({entry(job_outcome::registered, -3)}, 24h + 11min), level::problem);
   const job_runs loosely{entry(job_outcome::succeeded, 0, 0, "@once-per 24h")};
   EXPECT_EQ(judged(loosely, 26h), level::ok);
-  EXPECT_EQ(judged(loosely, 28h), level::critical);
+  EXPECT_EQ(judged(loosely, 28h), level::problem);
 }
 
 TEST(judge_job, a_run_may_take_until_the_next_firing_if_its_host_is_alive) {
   const job_runs running{entry(job_outcome::running, -1), entry(job_outcome::succeeded, 0, -1)};
   EXPECT_EQ(judged(running, 20h, true), level::ok);
-  EXPECT_EQ(judged(running, 25h, true), level::critical);
+  EXPECT_EQ(judged(running, 25h, true), level::problem);
   EXPECT_EQ(judged(running, 5min), level::warning);
-  EXPECT_EQ(judged(running, 20h), level::critical);
+  EXPECT_EQ(judged(running, 20h), level::problem);
 }
 
 TEST(judge_job, a_job_that_fails_at_every_firing_stays_critical_until_it_succeeds) {
   job_runs runs{entry(job_outcome::running, -1), entry(job_outcome::missed, -2, -1), entry(job_outcome::failed, 1, -1)};
-  EXPECT_EQ(judged(runs, 5s, true), level::critical);
+  EXPECT_EQ(judged(runs, 5s, true), level::problem);
   runs.front() = entry(job_outcome::succeeded, 0);
   EXPECT_EQ(judged(runs, 5s), level::ok);
 }
 
 TEST(judge_job, reports_failures_and_wrong_dates) {
   EXPECT_EQ(judged({entry(job_outcome::failed, 3)}, 5min), level::warning);
-  EXPECT_EQ(judged({entry(job_outcome::missed, -2)}, 5min), level::critical);
+  EXPECT_EQ(judged({entry(job_outcome::missed, -2)}, 5min), level::problem);
   EXPECT_EQ(judged({entry(job_outcome::succeeded, 0, 365), entry(job_outcome::succeeded, 0)}, 5min), level::warning);
   EXPECT_EQ(judged({entry(job_outcome::succeeded, 0, 0, "")}, 5min), level::unknown);
 }

@@ -40,6 +40,12 @@ class live_directory(unittest.TestCase):
         self.assertEqual([line for line in run.stderr.splitlines() if "a server is using" not in line], [])
         return run.stdout
 
+    def is_incomplete(self, why, verb, *words):
+        for status, *more in ((1,), (0, "--allow-incomplete")):
+            run = subprocess.run([TOOL, "data", verb, self.folder, *words, *more], capture_output=True, text=True, env=PLAIN, check=False)
+            self.assertEqual(run.returncode, status, (verb, run.stderr))
+            self.assertIn(why, run.stdout + run.stderr)
+
     @contextlib.contextmanager
     def writing(self, address, between=lambda: None):
         """Sets /app/a and /app/z to the same rising number in one transaction, again and again."""
@@ -142,8 +148,7 @@ class live_directory(unittest.TestCase):
         self.addCleanup(server.process.end)
         self.enterContext(contextlib.closing(tree_client(server.address))).succeed([create("/app")])
         for verb in ("check", "dump", "export", "log"):
-            run = subprocess.run([TOOL, "data", verb, self.folder], capture_output=True, text=True, env=PLAIN, check=False)
-            self.assertIn("if the server has a dataLogDir, pass it with --data-log", run.stderr)
+            self.is_incomplete("if the server has a dataLogDir, pass it with --data-log", verb)
         self.assertIn('"/app"', self.data("export", "--data-log", logs))
 
     def test_a_gap_between_two_logs_is_reported(self):
@@ -156,15 +161,23 @@ class live_directory(unittest.TestCase):
         first, after = sorted(int(one.suffix[1:], 16) for one in self.folder.glob("version-2/log.*"))[-2:]
         self.data("log")
         (self.folder / f"version-2/log.{first:x}").unlink()
-        run = subprocess.run([TOOL, "data", "log", self.folder], capture_output=True, text=True, env=PLAIN, check=False)
-        self.assertEqual(run.stderr, f"zkr: data: warning: no readable log has the transactions {first:#x} to {after - 1:#x}\n")
+        gap = f"no readable log has the transactions {first:#x} to {after - 1:#x}\n"
+        self.is_incomplete(gap, "log")
+        self.data("log", "--from", str(after))
+        self.data("log", "--to", str(first - 1))
+        for log in self.folder.glob("version-2/log.*"):  # as a purge does
+            if int(log.suffix[1:], 16) < first:
+                log.unlink()
+        self.data("log")
+        self.is_incomplete(gap, "log", "--from", str(first))
 
     def test_a_snapshot_that_is_ahead_of_the_logs_is_reported(self):
         snapshot, _ = self.stopped_directory()
         snapshot.rename(snapshot.with_suffix(f".{int(snapshot.suffix[1:], 16) - 1:x}"))
         for log in self.folder.glob("version-2/log.*"):
             log.unlink()
-        self.assertIn("the snapshot holds parts of the transactions up to", self.data("check", "--data-log", self.folder))
+        for verb in ("check", "dump", "export"):
+            self.is_incomplete("the snapshot holds parts of the transactions up to", verb, "--data-log", self.folder)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 
 Usage: verdicts_test.py ZKR [CLASS...]. verdict_table_test.py tests the same commands on Apache ZooKeeper."""
 
+import itertools
 import json
 import re
 import socket
@@ -339,6 +340,31 @@ class certificates(fake_ensemble):
         self.expect(1, "client: the certificate", self.server_with(90), "--cert", self.issue(3), "check")
         self.expect(1, "CN=ca expires", self.server_with(900), "check", "--cert-days", "500")
 
+    def test_all_views_agree_and_none_counts_an_observer_as_a_voter(self):
+        servers = self.make(4, members=(1, 2, 3, 4), observers=(4,))
+        healthy = {number: one.answers for number, one in servers.items()}
+        listed = [one.address for one in servers.values()]
+        for down in [*itertools.chain(*(itertools.combinations((2, 3, 4), count) for count in range(4))), (1, 2, 3, 4)]:
+            with self.subTest(down=down):
+                for number, one in servers.items():
+                    one.answers = dict.fromkeys(one.answers, NOT_SERVING) if number in down else healthy[number]
+                is_lost = {2, 3} <= set(down)
+                verdict = 2 if is_lost else int(bool(down))
+                found = samples(self.expect(0, "", listed, "check", "--prometheus"))
+                self.assertEqual((found["zkr_check_status"], found["zkr_ensemble_quorum"]), (verdict, not is_lost))
+                self.assertEqual(f"{found['zkr_ensemble_voters']:g}", "nan" if 1 in down else "3")
+                self.assertEqual(found["zkr_ensemble_serving_voters"], len({1, 2, 3} - set(down)))
+                for status, *words in ((verdict, "check"), (int(is_lost), "status"), (1, *SHORT, "doctor")):  # No fake opens a session.
+                    self.assertEqual("no quorum" in self.expect(status, "", listed, *words), is_lost, words)
+
+    def test_the_alerts_have_the_thresholds_of_the_tool(self):
+        rules = "".join(path.read_text() for path in RULES.glob("*.yml"))
+        source = "".join(path.read_text("utf-8") for path in (RULES.parents[1] / "src/cli").rglob("*.?pp"))
+        for alert, constant in ((r"outstanding_requests > (\d+)", r"many_outstanding = (\d+);"),
+                                (r"time\(\) < (\d+) \* 86400", r"default_certificate_days = (\d+);"),
+                                (r"queue_stalled_seconds > (\d+)", r"stuck_queue_ms = (\d+)'000;")):
+            self.assertEqual(re.search(alert, rules)[1], re.search(constant, source)[1], alert)
+
     @unittest.skipUnless(program("promtool"), "needs scripts/setup --foreign")
     def test_the_expiry_is_a_metric(self):
         out = self.expect(0, "", self.server_with(20), "check", "--prometheus")
@@ -365,6 +391,31 @@ class metrics(fake_ensemble):
         self.assertEqual(values(), "2 0 1 0")
         servers[3].answers = {}
         self.assertEqual(values(), "1 nan 0 0")
+
+    def test_all_views_agree_and_none_counts_an_observer_as_a_voter(self):
+        servers = self.make(4, members=(1, 2, 3, 4), observers=(4,))
+        healthy = {number: one.answers for number, one in servers.items()}
+        listed = [one.address for one in servers.values()]
+        for down in [*itertools.chain(*(itertools.combinations((2, 3, 4), count) for count in range(4))), (1, 2, 3, 4)]:
+            with self.subTest(down=down):
+                for number, one in servers.items():
+                    one.answers = dict.fromkeys(one.answers, NOT_SERVING) if number in down else healthy[number]
+                is_lost = {2, 3} <= set(down)
+                verdict = 2 if is_lost else int(bool(down))
+                found = samples(self.expect(0, "", listed, "check", "--prometheus"))
+                self.assertEqual((found["zkr_check_status"], found["zkr_ensemble_quorum"]), (verdict, not is_lost))
+                self.assertEqual(f"{found['zkr_ensemble_voters']:g}", "nan" if 1 in down else "3")
+                self.assertEqual(found["zkr_ensemble_serving_voters"], len({1, 2, 3} - set(down)))
+                for status, *words in ((verdict, "check"), (int(is_lost), "status"), (1, *SHORT, "doctor")):  # No fake opens a session.
+                    self.assertEqual("no quorum" in self.expect(status, "", listed, *words), is_lost, words)
+
+    def test_the_alerts_have_the_thresholds_of_the_tool(self):
+        rules = "".join(path.read_text() for path in RULES.glob("*.yml"))
+        source = "".join(path.read_text("utf-8") for path in (RULES.parents[1] / "src/cli").rglob("*.?pp"))
+        for alert, constant in ((r"outstanding_requests > (\d+)", r"many_outstanding = (\d+);"),
+                                (r"time\(\) < (\d+) \* 86400", r"default_certificate_days = (\d+);"),
+                                (r"queue_stalled_seconds > (\d+)", r"stuck_queue_ms = (\d+)'000;")):
+            self.assertEqual(re.search(alert, rules)[1], re.search(constant, source)[1], alert)
 
     @unittest.skipUnless(program("promtool"), "needs scripts/setup --foreign")
     def test_promtool_accepts_the_metrics_and_the_rules(self):

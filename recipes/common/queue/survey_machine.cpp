@@ -1,15 +1,18 @@
 #include "recipes/common/queue/survey_machine.hpp"
 
+#include <utility>
+
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
 
 survey_machine::survey_machine(std::string directory, std::vector<std::string> markers, survey_scope scope,
-                               std::shared_ptr<std::vector<participant>> found)
+                               std::shared_ptr<std::vector<participant>> found, confirmation_rule must_confirm)
     : settled_machine("survey", std::move(directory)),
       markers_(std::move(markers)),
       scope_(scope),
-      found_(std::move(found)) {}
+      found_(std::move(found)),
+      must_confirm_(must_confirm) {}
 
 void survey_machine::begin() {
   enter("listing");
@@ -22,6 +25,7 @@ void survey_machine::on_listed(settled<child_list> children) {
   if (!children) return fail(children.error());
   auto candidates = sort_contenders(children->names, markers_).ordered;
   if (candidates.empty()) return succeed();
+  is_undecided_ = must_confirm_ != nullptr && must_confirm_(candidates);
   others_ = candidates.size() > 1 && scope_ == survey_scope::leader;
   unread_ = others_ ? 1 : candidates.size();
   enter("reading");
@@ -35,10 +39,17 @@ void survey_machine::on_read(std::size_t which, settled<node> seen) {
   if (!seen && !seen.is(errc::no_node)) return fail(seen.error());
   auto& one = found_->at(which);
   one = seen ? participant{seen->data, std::move(one.path), seen->stat.czxid} : participant{};
+  if (which == 0 && seen && seen->stat.version != 0) is_undecided_ = false;
   if (--unread_ != 0) return;
   std::erase(*found_, participant{});
   if (found_->empty() && others_) return begin();
-  if (!found_->empty()) found_->front().leads = true;
+  // A running contender confirms or leaves within a few round trips, so only a stalled one outlasts these pauses.
+  constexpr duration longest_pause = std::chrono::milliseconds(320);
+  if (is_undecided_ && !found_->empty() && pause_ <= longest_pause) {
+    after(std::exchange(pause_, 2 * pause_), &survey_machine::begin);
+    return;
+  }
+  if (!found_->empty()) found_->front().leads = !is_undecided_;
   succeed();
 }
 

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "zkrecipes/recipes/kit/sequence.hpp"
 #include "zkrecipes/recipes/leadership.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
@@ -11,13 +12,16 @@ namespace zkr::recipes {
 /// Who is looked for: the first (who leads or holds) alone, or every contender.
 enum class survey_scope { leader, everybody };
 
+/// Returns whether the first contender of a queue counts as its leader only once it has written to its znode.
+using confirmation_rule = bool (*)(const std::vector<contender>& queue);
+
 /// Lists a directory of contenders and reads them, all in one flight. Changes nothing.
 /// A contender that is gone by then is left out; where that is the leader, and others stood behind it, it lists again.
 class survey_machine final : public settled_machine {
  public:
   /// @param found  has them, in the order of their turn, when the machine succeeds.
   survey_machine(std::string directory, std::vector<std::string> markers, survey_scope scope,
-                 std::shared_ptr<std::vector<participant>> found);
+                 std::shared_ptr<std::vector<participant>> found, confirmation_rule must_confirm = nullptr);
 
  private:
   void begin() override;
@@ -27,6 +31,9 @@ class survey_machine final : public settled_machine {
   const std::vector<std::string> markers_;
   const survey_scope scope_;
   const std::shared_ptr<std::vector<participant>> found_;
+  const confirmation_rule must_confirm_;
+  bool is_undecided_ = false;  // the first contender has to confirm, and has not been seen to do so
+  duration pause_ = std::chrono::milliseconds(10);
   std::size_t unread_ = 0;
   bool others_ = false;  // the leader is read, and somebody stands behind it
 };

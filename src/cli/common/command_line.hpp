@@ -23,6 +23,11 @@ struct command_line {
   std::vector<const CLI::Option*> typed;  ///< The options that come neither from a variable nor from a file.
 
   [[nodiscard]] bool is_typed(const std::string& option) const;
+  /// Resets the `value` of an option unless it was typed, because a default does not apply to this use of the command.
+  template <typename Value>
+  void drop_default(const std::string& option, Value& value) const {
+    if (!is_typed(option)) value = Value();
+  }
   /// Warns of those of `options` that were typed. Variables and the file of defaults serve many commands, so they get no
   /// warning. Scripts may have such options, so they are no errors.
   void warn_of_no_effect(std::initializer_list<const char*> options, std::string_view when) const;

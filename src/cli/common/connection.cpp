@@ -2,11 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/common/acl_check.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
-#include "client/session/host_list.hpp"
-#include "zkrecipes/tree.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -25,12 +22,6 @@ class verbose_observer final : public observer {
  private:
   static void print(std::string_view line) { print_message("{}", printable(line)); }
 };
-
-result<client> connect_with_chroot(const connection_settings& with, client_options options) {
-  const call_options wait{.timeout = with.timeout.value_or(default_timeout)};
-  if (auto made = create_protected_chroot(with, options, wait); !made) return std::move(made).error();
-  return client::connect(std::move(options), wait);
-}
 
 }  // namespace
 
@@ -58,6 +49,7 @@ client_options make_client_options(const connection_settings& with) {
   options.hosts = with.servers;
   if (with.session_timeout) options.session_timeout = *with.session_timeout;
   if (with.timeout && *with.timeout > duration::zero()) options.operation_timeout = *with.timeout;
+  options.chroot_acl = with.chroot_acl;
   options.tls = with.tls;
   if (with.login) options.login = with.login;
   options.kerberos = with.kerberos;
@@ -69,28 +61,8 @@ client_options make_client_options(const connection_settings& with) {
   return options;
 }
 
-result<void> create_protected_chroot(const connection_settings& with, client_options& options,
-                                     const call_options& wait) {
-  if (options.chroot != missing_chroot::create || with.chroot_acl.empty()) return {};
-  const auto hosts = detail::read_hosts(options);
-  if (!hosts || hosts->chroot.empty()) return {};
-  options.chroot = missing_chroot::fail;
-  auto outside = options;
-  outside.hosts = hosts->servers;
-  outside.observer = nullptr;
-  auto root = client::connect(std::move(outside), wait);
-  if (!root) return std::move(root).error();
-  const auto found = root->exists(hosts->chroot, {}, wait);
-  if (found || found.error().code() == errc::no_auth) return {};
-  if (found.error().code() != errc::no_node) return found.error();
-  if (check_acl(*root, with.chroot_acl, {.directory = hosts->chroot, .needed = perms::create}, {.stop = wait.stop}) !=
-      exit_status::ok)
-    return error(errc::invalid_acl, "create", hosts->chroot, "the chroot was not created");
-  return ensure_path(*root, hosts->chroot, {.acl = with.chroot_acl}, wait);
-}
-
 std::optional<client> connect_or_complain(const connection_settings& with) {
-  auto connected = connect_with_chroot(with, make_client_options(with));
+  auto connected = client::connect(make_client_options(with), {.timeout = with.timeout.value_or(default_timeout)});
   if (!connected) {
     complain_about_connecting(connected.error(), with);
     return std::nullopt;
@@ -101,7 +73,7 @@ std::optional<client> connect_or_complain(const connection_settings& with) {
 result<client> connect_without_size_limit(const connection_settings& with) {
   client_options options = make_client_options(with);
   options.max_request_bytes = unlimited_request_bytes;
-  return connect_with_chroot(with, std::move(options));
+  return client::connect(std::move(options), {.timeout = with.timeout.value_or(default_timeout)});
 }
 
 std::optional<client> connect_for_trees(const connection_settings& with) {

@@ -44,11 +44,6 @@ inline constexpr std::size_t unlimited_request_bytes = 1'000'000'000;
 
 [[nodiscard]] client_options make_client_options(const connection_settings& with);
 
-/// If `options` ask to create the chroot and --acl was given, creates it with that ACL. It then takes the request out of
-/// `options`, because the library would recreate a lost chroot with the open ACL.
-[[nodiscard]] result<void> create_protected_chroot(const connection_settings& with, client_options& options,
-                                                   const call_options& wait);
-
 /// Connects, and says on standard error why not where it cannot.
 [[nodiscard]] std::optional<client> connect_or_complain(const connection_settings& with);
 

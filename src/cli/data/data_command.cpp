@@ -100,7 +100,7 @@ int check(const folder_request& asked) {
     for (const std::string& note : start.notes) text += fmt::format("it would report: {}\n", printable(note));
   }
   if (const int printed = print_raw(text); printed != exit_status::ok) return printed;
-  return report->is_sound() ? exit_status::ok : exit_status::failure;
+  return report->is_sound() ? require_complete(at.is_whole(*report->start), asked) : exit_status::failure;
 }
 
 // ---- dump -----------------------------------------------------------------------------------------------------------
@@ -111,7 +111,7 @@ int dump(const folder_request& asked) {
   const auto start = foresee(at.folder(), state, {.may_be_written = at.probe()});
   if (!start) return complain(start.error());
   looked_at::print_notes(*start);
-  if (const int status = require_whole_tree(*start, asked); status != exit_status::ok) return status;
+  if (const int status = require_complete(at.is_whole(*start), asked); status != exit_status::ok) return status;
   output out(asked.json_text);
   std::vector<std::int64_t> sessions;
   for (const auto& [id, timeout] : state.sessions()) sessions.push_back(id);
@@ -132,6 +132,8 @@ int log(const folder_request& asked) {
   const looked_at at(asked);
   output out(asked.json_text);
   std::optional<std::int64_t> previous;
+  if (asked.from > 0) previous = asked.from - 1;
+  bool is_complete = at.has_logs();
   const auto logs = visit_log(
       at.folder(),
       [&](const backend::transaction& what) {
@@ -139,6 +141,7 @@ int log(const folder_request& asked) {
         if (previous && leaves_gap(*previous, zxid) && zxid > asked.from && *previous < asked.to) {
           print_message("data: warning: no readable log has the transactions {} to {}", hex(*previous + 1),
                         hex(zxid - 1));
+          is_complete = false;
         }
         previous = zxid;
         if (zxid < asked.from || zxid > asked.to) return;
@@ -152,7 +155,7 @@ int log(const folder_request& asked) {
     print_message("data: {}: {}", printable(one.file.path), printable(condition_of(one)));
     if (one.state == file_report::condition::damaged) status = exit_status::failure;
   }
-  return status;
+  return status == exit_status::ok ? require_complete(is_complete, asked) : status;
 }
 
 // ---- the command line -----------------------------------------------------------------------------------------------
@@ -172,6 +175,8 @@ CLI::App* add(CLI::App& to, command_line& line, const char* name, const char* me
       ->add_option("--data-log", asked->log_dir,
                    "Directory of the transaction logs (dataLogDir; default: the data directory)")
       ->type_name("DIR");
+  command->add_flag("--allow-incomplete", asked->allow_incomplete,
+                    "Succeed even if transactions are known to be missing");
   line.on(command, [asked, what] { return what(*asked); });
   return command;
 }
@@ -204,11 +209,6 @@ void add_data_command(CLI::App& app, command_line& line) {
   restoring->add_option("-o,--output", asked->output, "Data directory to create (it must be empty if it exists)")
       ->required()
       ->type_name("DIR");
-  for (auto* command : {dumping, exporting, restoring}) {
-    command->add_flag("--allow-incomplete", asked->allow_incomplete,
-                      "Use the tree even if the digest in the log proves it wrong");
-  }
-
   auto* logging = add(*data, line, "log", "Print the transactions in the transaction logs", asked, log);
   logging->add_flag("--json", asked->json_text, "Print one JSON object per line");
   add_zxid(*logging, "--from", asked->from, "First transaction to print (default: the oldest)");

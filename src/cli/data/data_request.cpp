@@ -34,8 +34,9 @@ std::vector<std::filesystem::path> entries_of(const std::filesystem::path& direc
 looked_at::looked_at(const folder_request& asked)
     : files_(backend::make_posix_file_system()),
       folder_(backend::data_folder::at(*files_, asked.data_dir, asked.log_dir)),
-      first_times_(read_times()) {
-  if (asked.log_dir.empty() && lacks_logs()) {
+      first_times_(read_times()),
+      has_logs_(!asked.log_dir.empty() || !lacks_logs()) {
+  if (!has_logs_) {
     print_message(
         "data: warning: {} has no transaction log, so all changes after its newest snapshot are missing; if the server "
         "has a dataLogDir, pass it with --data-log",
@@ -115,11 +116,11 @@ looked_at::file_times looked_at::read_times() const {
   return times;
 }
 
-int require_whole_tree(const backend::recovered& loaded, const folder_request& asked) {
-  if (!loaded.contradicts_digest || asked.allow_incomplete) return exit_status::ok;
-  return exit_with(exit_status::failure,
-                   "data: znodes are missing or wrong, so nothing was written; use another copy of the directory, or "
-                   "--allow-incomplete to salvage the znodes that this one has");
+int require_complete(bool is_complete, const folder_request& asked) {
+  if (is_complete || asked.allow_incomplete) return exit_status::ok;
+  return exit_with(
+      exit_status::failure,
+      "data: the directory is incomplete; use another copy, or --allow-incomplete to accept what this one has");
 }
 
 std::optional<std::int64_t> parse_zxid(std::string_view text) {

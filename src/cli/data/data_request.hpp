@@ -37,6 +37,10 @@ class looked_at {
   [[nodiscard]] backend::writer_probe probe() const {
     return [this] { return is_in_use(); };
   }
+  /// Whether the logs are not known to be missing altogether.
+  [[nodiscard]] bool has_logs() const noexcept { return has_logs_; }
+  /// Whether nothing shows that `loaded` differs from the server's latest state.
+  [[nodiscard]] bool is_whole(const backend::recovered& loaded) const { return has_logs_ && loaded.warning().empty(); }
   /// Prints what an operator should know about a loaded state on standard error.
   static void print_notes(const backend::recovered& loaded);
 
@@ -53,11 +57,12 @@ class looked_at {
   std::unique_ptr<backend::file_system> files_;
   backend::data_folder folder_;
   file_times first_times_;
+  bool has_logs_;
   mutable std::optional<bool> is_in_use_;
 };
 
-/// Fails with a message if the loaded tree is known to be wrong, unless the user accepts that. @return an exit status.
-[[nodiscard]] int require_whole_tree(const backend::recovered& loaded, const folder_request& asked);
+/// Fails with a message unless the result is complete, or the user accepts that it is not. @return an exit status.
+[[nodiscard]] int require_complete(bool is_complete, const folder_request& asked);
 
 // Commands with a file of their own. @return the exit status.
 

@@ -175,7 +175,7 @@ int restore_folder(const folder_request& asked) {
     for (const auto& note : loaded->notes) print_message("data: warning: {}", printable(note));
     print_message("data: warning: {}", warning);
   }
-  if (const int status = require_whole_tree(*loaded, asked); status != exit_status::ok) return status;
+  if (const int status = require_complete(loaded->warning().empty(), asked); status != exit_status::ok) return status;
   if (const int status = write_restored(state, asked.output); status != exit_status::ok) return status;
   return print_after_change(
       fmt::format("{} has the state after transaction {}: {} sessions, {} nodes\n", printable(asked.output), hex(*zxid),

@@ -47,14 +47,14 @@ Examples:
   zkr check zk1:2181                                        check one server for a load balancer
   zkr --servers zk1,zk2,zk3 check --each zk2 --lag :1000    also fail if that server lags too far)";
 
-/// What the guidelines call a status, from the best to the worst.
-enum class level { ok, unknown, warning, critical };
+/// The command uses the levels of `doctor` and `overview`. The guidelines call a problem CRITICAL.
+using level = recipe_level;
 
 int plugin_status_of(level worst) {
   switch (worst) {
     case level::ok: return 0;
     case level::warning: return 1;
-    case level::critical: return 2;
+    case level::problem: return 2;
     case level::unknown: break;
   }
   return 3;
@@ -64,7 +64,7 @@ const char* to_string(level worst) {
   switch (worst) {
     case level::ok: return "OK";
     case level::warning: return "WARNING";
-    case level::critical: return "CRITICAL";
+    case level::problem: return "CRITICAL";
     case level::unknown: break;
   }
   return "UNKNOWN";
@@ -159,9 +159,7 @@ int check_job(const connection_settings& with, const check_request& asked) {
   }
   outcome result;
   if (job) {
-    constexpr level levels[] = {level::ok, level::unknown, level::warning, level::critical};
-    result.say(levels[static_cast<std::size_t>(job->health.state)],
-               fmt::format("job {}: {}", asked.job, job->health.text));
+    result.say(job->health.state, fmt::format("job {}: {}", asked.job, job->health.text));
   } else {
     result.say(level::unknown, job.error().message());
   }
@@ -174,7 +172,7 @@ void judge_one(const surveyed_server& one, outcome& result) {
   if (one.state.serves()) {
     result.say(level::ok, fmt::format("{} is serving as {}", one.server.name, testing::to_string(role)));
   } else {
-    result.say(one.state.located && role != member_role::unknown ? level::critical : level::unknown, one.trouble());
+    result.say(one.state.located && role != member_role::unknown ? level::problem : level::unknown, one.trouble());
   }
 }
 
@@ -184,7 +182,7 @@ void judge_quorum(const ensemble_survey& survey, outcome& result) {
   auto text = survey.verdict();
   if (text.starts_with("quorum: ")) text.erase(0, std::string_view("quorum: ").size());
   if (const auto quorum = survey.quorum(); quorum != quorum_state::present) {
-    result.say(quorum == quorum_state::lost ? level::critical : level::unknown, text);
+    result.say(quorum == quorum_state::lost ? level::problem : level::unknown, text);
   } else if (!together.leader) {
     // They follow a leader, or they would not be serving.
     result.say(level::ok, fmt::format("{} of {} servers are serving; their leader is not among them", together.serving,
@@ -200,7 +198,7 @@ void judge_all(const ensemble_survey& survey, outcome& result) {
   const bool any_serves = !survey.serving().empty();
   for (const auto& one : survey.servers) {
     if (const auto note = survey.list_note(one); !note.empty()) {
-      result.say(one.relation == server_relation::foreign ? level::critical : level::warning, note);
+      result.say(one.relation == server_relation::foreign ? level::problem : level::warning, note);
     }
     if (one.state.serves() || !one.is_distinct()) continue;
     const bool is_down = one.state.status.role != member_role::unknown && (one.state.located || any_serves);
@@ -212,7 +210,7 @@ void judge_all(const ensemble_survey& survey, outcome& result) {
 void judge_certificates(const std::vector<surveyed_server>& servers, unsigned days, outcome& result) {
   for (const auto& one : certificates_of(servers)) {
     if (!one.expires_within(days)) continue;
-    result.say(one.expired() ? level::critical : level::warning,
+    result.say(one.expired() ? level::problem : level::warning,
                fmt::format("{}: {}", one.server.empty() ? "client" : one.server, one.text()));
   }
 }
@@ -236,7 +234,7 @@ void judge_figure(const figure& one, const std::vector<surveyed_server>& servers
   if (above(one.alarming.warning) || above(one.alarming.critical)) {
     const bool critical = above(one.alarming.critical);
     result.say(
-        critical ? level::critical : level::warning,
+        critical ? level::problem : level::warning,
         fmt::format("{0} of {1} is {2}{4}, above {3}{4}", one.label,
                     servers[static_cast<std::size_t>(largest - one.values.begin())].server.name, outcome::plain(value),
                     outcome::plain(critical ? *one.alarming.critical : *one.alarming.warning), one.unit));
@@ -286,11 +284,11 @@ int check(const connection_settings& with, const check_request& asked) {
   }
   if (single) {
     judge_one(meant.front(), result);
-    if (survey.writes_stall) result.say(level::critical, survey.verdict());
+    if (survey.writes_stall) result.say(level::problem, survey.verdict());
   } else {
     judge_all(survey, result);
   }
-  if (data.differs()) result.say(level::critical, data.text());
+  if (data.differs()) result.say(level::problem, data.text());
   judge_certificates(meant, asked.certificate_days, result);
   for (const auto& one : {latency, lag, connections, outstanding}) judge_figure(one, meant, result);
   if (!survey.write_problem.empty()) result.say(level::ok, "writes not checked: " + survey.write_problem);

@@ -65,6 +65,16 @@ struct server_info {
   named_values configuration;            ///< The reply to conf; empty if the server does not allow it.
 };
 
+/// A session timeout below which holders can lose their locks needlessly.
+struct timeout_bound {
+  double ms = 0;
+  std::string_view cause;
+
+  friend bool operator<(const timeout_bound& a, const timeout_bound& b) { return a.ms < b.ms; }
+};
+/// Applies the rules of "Choosing a session timeout" in the manual to the settings of a server.
+[[nodiscard]] timeout_bound shortest_timeout(const server_info& server);
+
 /// What the steps share.
 struct check_context {
   const connection_settings& with;

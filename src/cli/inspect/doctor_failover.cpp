@@ -28,7 +28,7 @@ result<double> measure_write(const check_context& context, const known_server& s
 failover_estimate estimate_failover(const check_context& context, diagnosis& found) {
   double tick = 0;
   double silence = 0;
-  double allowed = 0;
+  timeout_bound by_settings;
   double write = 0;
   for (const auto& one : context.servers) {
     if (!one.state.serves()) continue;
@@ -42,23 +42,20 @@ failover_estimate estimate_failover(const check_context& context, diagnosis& fou
     write = std::max(write, *measured);
     tick = std::max(tick, setting("tickTime"));
     silence = std::max(silence, setting("tickTime") * setting("syncLimit"));
-    allowed = std::max(allowed, setting("minSessionTimeout"));
+    by_settings = std::max(by_settings, shortest_timeout(one));
     if (const auto copy = setting("tickTime") * setting("initLimit"); copy > 0 && copy < 10'000) {
       found.warn(one.server.name, fmt::format("a follower has only {} ms to copy the leader's data", copy),
                  fmt::format("set initLimit={} in zoo.cfg", std::ceil(20'000 / setting("tickTime"))));
     }
   }
   if (tick == 0) return {};
-  using bound = std::pair<double, std::string_view>;
-  const auto [session, limit] = std::max<bound>({{8 * tick, "tickTime"},
-                                                 {2 * silence, "syncLimit x tickTime"},
-                                                 {allowed, "minSessionTimeout"},
-                                                 {std::ceil(25 * write), "the write latency"},
-                                                 {450, "the time that a client needs to change servers"}});
+  const auto [session, limit] = std::max<timeout_bound>({by_settings,
+                                                         {std::ceil(25 * write), "the write latency"},
+                                                         {450, "the time that a client needs to change servers"}});
   // examine_sessions() has reported a timeout that does not suit the servers' settings.
   const double in_use =
       std::chrono::duration<double, std::milli>(make_client_options(context.with).session_timeout).count();
-  if (in_use < session && in_use >= std::max({8 * tick, 2 * silence, allowed})) {
+  if (in_use < session && in_use >= by_settings.ms) {
     found.add(
         "--session-timeout",
         fmt::format("a session timeout of {} ms is too short for {}, so holders can lose their locks", in_use, limit),

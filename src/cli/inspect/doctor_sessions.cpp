@@ -69,11 +69,7 @@ void examine_timeouts(const check_context& context, const std::vector<session_pr
     const auto& one = context.servers[i];
     if (!probes[i].session) continue;
     const auto granted = probes[i].session->session().timeout;
-    const auto tick = value_of(one.configuration, "tickTime");
-    const milliseconds ticks(static_cast<std::int64_t>(tick.value_or(0) * 8));
-    const milliseconds silence(
-        static_cast<std::int64_t>(tick.value_or(0) * value_of(one.configuration, "syncLimit").value_or(0) * 2));
-    const auto least = std::max(ticks, silence);
+    const milliseconds least(static_cast<std::int64_t>(shortest_timeout(one).ms));
     const auto ms = std::chrono::duration_cast<milliseconds>(asked).count();
     if (granted > asked) {
       by_advice[{fmt::format("negotiates a session timeout of {} instead of the requested {}", format_duration(granted),
@@ -91,9 +87,8 @@ void examine_timeouts(const check_context& context, const std::vector<session_pr
           .push_back(one.server.name);
     } else if (granted < least) {
       by_advice[{fmt::format("a session timeout of {} is too short for tickTime={} and syncLimit={}; a session can "
-                             "expire before its "
-                             "client has left a partitioned server",
-                             format_duration(granted), tick.value_or(0),
+                             "expire before its client has left a partitioned server",
+                             format_duration(granted), value_of(one.configuration, "tickTime").value_or(0),
                              value_of(one.configuration, "syncLimit").value_or(0)),
                  fmt::format("request at least {} with --session-timeout", format_duration(least))}]
           .push_back(one.server.name);
@@ -159,6 +154,13 @@ void examine_clocks(const std::vector<clock_offset>& clocks, diagnosis& found) {
 }
 
 }  // namespace
+
+timeout_bound shortest_timeout(const server_info& server) {
+  const auto setting = [&server](std::string_view name) { return value_of(server.configuration, name).value_or(0); };
+  return std::max<timeout_bound>({{8 * setting("tickTime"), "tickTime"},
+                                  {2 * setting("syncLimit") * setting("tickTime"), "syncLimit x tickTime"},
+                                  {setting("minSessionTimeout"), "minSessionTimeout"}});
+}
 
 void examine_sessions(const check_context& context, diagnosis& found) {
   std::vector<std::future<session_probe>> under_way;

@@ -63,7 +63,6 @@ int prepare_crash_options(const connection_settings& connection) {
 
 result<client> connect_as_holder(const connection_settings& connection, client_options options,
                                  const call_options& wait, int all_clear) {
-  if (auto made = create_protected_chroot(connection, options, wait); !made) return std::move(made).error();
   options.close_on_crash_delay = connection.crash_delay.value_or(duration::zero());
   options.session_file = connection.session_file;
   auto companion = detail::companion::start(options, all_clear);

@@ -78,6 +78,16 @@ const char* find_elect_usage_error(const elect_arguments& given) {
   return nullptr;
 }
 
+void drop_unfit_defaults(elect_arguments& given, const command_line& line) {
+  if (given.observe) {
+    line.drop_default("--id", given.settings.id);
+    line.drop_default("--acl", given.settings.acl);
+  }
+  if (!line.command.empty()) return line.drop_default("--once", given.once);
+  line.drop_default("--restart", given.restart);
+  line.drop_default("--warn-before", given.settings.warn_before);
+}
+
 void add_ranking_options(CLI::App& command, candidate_options& candidate) {
   const std::array options = {
       add_integer(command, "--priority", candidate.priority, 0, leader_election_options::max_priority,
@@ -188,6 +198,7 @@ void add_elect_command(CLI::App& app, command_line& line) {
   line.on(command, [&line, given] {
     auto& settings = given->settings;
     settings.command = line.command;
+    drop_unfit_defaults(*given, line);
     if (const char* problem = find_elect_usage_error(*given))
       return exit_with(exit_status::usage, "elect: {}", problem);
     if (given->observe) line.warn_of_no_effect({"--session-file", "--close-on-crash-delay"}, "with --observe");

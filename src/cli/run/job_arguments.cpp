@@ -13,7 +13,7 @@ namespace zkr::cli {
 void add_job_options(CLI::App& command, job_arguments& into) {
   auto& options = into.options;
   const auto noted = [&into](CLI::Option* option) {
-    return option->each([&into, option](const std::string&) { into.given = option->get_name(); });
+    return option->each([&into, option](const std::string&) { into.given.push_back(option->get_name()); });
   };
   noted(command.add_option("--time-zone", into.zone,
                            "Time zone of the cron expression, such as Europe/Berlin (default: this host's)"))

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cli/run/holder.hpp"
 
@@ -13,7 +14,7 @@ struct job_arguments {
   std::optional<duration> once_per = {};
   std::string zone = {};  ///< Empty for this host's time zone.
   scheduled_job_options options = {};
-  std::string given = {};  ///< The name of one of the options of add_job_options() that the user gave.
+  std::vector<std::string> given = {};  ///< The names of the options of add_job_options() that the user gave.
 };
 
 /// Adds --time-zone, --missed, --attempts and so on. The help shows the values of `into.options` as the defaults.

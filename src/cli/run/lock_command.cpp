@@ -54,6 +54,15 @@ Examples:
 /// However short --wait is, the server has this long to respond.
 constexpr duration least_server_timeout = std::chrono::seconds(5);
 
+void drop_unfit_defaults(lock_arguments& given, const command_line& line) {
+  std::erase_if(given.job.given, [&line](const std::string& option) { return !line.is_typed(option); });
+  if (!line.command.empty()) line.drop_default("--command", given.script);
+  if (given.is_job()) line.drop_default("--restart", given.restart);
+  if (!given.job.once_per) return;
+  line.drop_default("--time-zone", given.job.zone);
+  if (!line.is_typed("--missed")) given.job.options.missed = missed_firings::run_latest;
+}
+
 /// Returns an empty string if the options fit together.
 std::string find_lock_usage_error(const lock_arguments& given) {
   const auto& settings = given.settings;
@@ -61,7 +70,7 @@ std::string find_lock_usage_error(const lock_arguments& given) {
   if (!given.script.empty() && !settings.command.empty())
     return "give only one COMMAND, either after -- or with --command";
   if (given.script.empty() && settings.command.empty()) return "no COMMAND was given; use zkr lock PATH -- COMMAND";
-  if (!given.is_job()) return given.job.given.empty() ? "" : given.job.given + " needs --schedule or --once-per";
+  if (!given.is_job()) return given.job.given.empty() ? "" : given.job.given.back() + " needs --schedule or --once-per";
   const std::string name = given.job.once_per ? "--once-per" : "--schedule";
   if (given.shared || given.permits > 0)
     return name + " needs an exclusive lock, so it cannot be used with --shared or --permits";
@@ -164,6 +173,7 @@ void add_lock_command(CLI::App& app, command_line& line) {
   line.on(command, [&line, given] {
     auto& settings = given->settings;
     settings.command = line.command;
+    drop_unfit_defaults(*given, line);
     if (const auto problem = find_lock_usage_error(*given); !problem.empty())
       return exit_with(exit_status::usage, "lock: {}", problem);
     if (!given->script.empty()) settings.command = {"/bin/sh", "-c", given->script};

@@ -81,7 +81,7 @@ bool belongs_to_job(const operations& on, std::string path, const call_options& 
 }
 
 job_health judge_job(const job_runs& runs, job_time now, duration grace) {
-  using level = job_health::level;
+  using level = recipe_level;
   job_health health;
   const auto say = [&health](level state, const std::string& text) {
     health.state = std::max(health.state, state);
@@ -112,7 +112,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
                                     [](const job_record& one) { return one.outcome == job_outcome::succeeded; });
   if (success != valid.end()) health.last_success = success->started;
   const bool failed = recipes::is_unsuccessful_run(last) && last.outcome != job_outcome::running;
-  say(last.outcome == job_outcome::missed ? level::critical
+  say(last.outcome == job_outcome::missed ? level::problem
       : failed                            ? level::warning
                                           : level::ok,
       describe_record(last));
@@ -124,7 +124,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
     const bool was_tried = closed + 1 != valid.end() && recipes::is_unsuccessful_run(closed[1]);
     const bool was_retried =
         std::any_of(valid.begin(), closed, [&](const job_record& one) { return one.scheduled <= closed->scheduled; });
-    if (was_tried || was_retried) say(level::critical, describe_record(*closed));
+    if (was_tried || was_retried) say(level::problem, describe_record(*closed));
   }
   // A failure counts until another attempt has succeeded, and not only until one has started.
   if (last.outcome == job_outcome::running && valid.size() > 1 && valid[1].scheduled == last.scheduled &&
@@ -150,7 +150,7 @@ job_health judge_job(const job_runs& runs, job_time now, duration grace) {
     const char* const when = overdue      ? "overdue since "
                              : *due < now ? "a successful run has been due since "
                                           : "the next run is due by ";
-    say(overdue ? level::critical : level::ok, when + job_time_text(*due));
+    say(overdue ? level::problem : level::ok, when + job_time_text(*due));
   }
   return health;
 }
@@ -205,16 +205,15 @@ recipe_findings findings_of_job(const std::string& path, const job_status& job) 
                      "cannot tell whether the job is overdue: " +
                          (health.schedule.empty() ? "its history has no schedule" : schedule.error().detail())});
   }
-  if (health.state < job_health::level::warning) return found;
+  if (health.state < recipe_level::warning) return found;
   const auto outcome = health.last ? health.last->outcome : job_outcome::registered;
-  const bool is_critical = health.state == job_health::level::critical;
+  const bool is_critical = health.state == recipe_level::problem;
   const bool hangs = health.is_overdue && outcome == job_outcome::running;
   const auto* const code = hangs                       ? "job_hanging"
                            : is_critical               ? "job_overdue"
                            : health.is_dated_in_future ? "job_misdated"
                                                        : "job_failed";
-  auto& one = found.emplace_back(
-      recipe_finding{is_critical ? recipe_level::problem : recipe_level::warning, code, path, health.text});
+  auto& one = found.emplace_back(recipe_finding{health.state, code, path, health.text});
   if (hangs) {
     one.advice =
         fmt::format("see zkr who {}; if the run hangs, stop its process, and give the job a --time-limit", word);

@@ -26,8 +26,7 @@ inline constexpr duration default_job_grace = std::chrono::minutes(10);
 
 /// The verdict on a job.
 struct job_health {
-  enum class level { ok, unknown, warning, critical };
-  level state = level::ok;
+  recipe_level state = recipe_level::ok;
   std::string text = {};
   std::string schedule = {};            ///< The schedule that was last used. Empty if only zkr 0.1 has run the job.
   std::optional<job_record> last = {};  ///< The entry that `text` describes.
@@ -43,7 +42,7 @@ struct job_status {
   /// is running. The `took` of a run that is going on is its duration so far.
   job_runs runs = {};
   lock_status lock = {};
-  job_health health = {.state = job_health::level::unknown, .text = "no run is recorded"};
+  job_health health = {.state = recipe_level::unknown, .text = "no run is recorded"};
 };
 
 /// Whether a run is recorded as running, although its host no longer has the job's lock.

@@ -12,6 +12,7 @@
 #include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
+#include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr::cli {
@@ -182,6 +183,15 @@ result<void> read_claim_epoch(client& with, const std::string& path, lock_status
   return {};
 }
 
+bool has_undecided_leader(const lock_status& lock) {
+  if (lock.recipe != "leader_election") return false;
+  std::vector<recipes::contender> queue;
+  queue.reserve(lock.contenders.size());
+  for (const auto& one : lock.contenders) queue.push_back({.name = std::string(node_name(one.path))});
+  return recipes::may_step_aside(queue) && lock.contenders.front().readable &&
+         lock.contenders.front().node.stat.version == 0;
+}
+
 result<void> read_handoff(client& with, const std::string& path, lock_status& lock) {
   const auto nodes = read_small_nodes(with, {recipes::handoff_path(path)});
   if (!nodes) return nodes.error();
@@ -248,6 +258,11 @@ result<lock_status> read_lock_status(client& with, const std::string& path, cons
 
 result<lock_status> read_contenders(client& with, const std::string& path) {
   auto found = read_lock_status(with, path, {}, if_being_broken::include_private);
+  if (found && has_undecided_leader(*found)) {
+    (void)leader_election(with, {.path = path}).leader();  // It gives the candidate the time to decide.
+    found = read_lock_status(with, path, {}, if_being_broken::include_private);
+    if (found && has_undecided_leader(*found)) found->contenders.front().now = state::waits;
+  }
   if (!found) return found;
   for (const auto& one : found->contenders) {
     if (!one.readable && !may_be_hidden_by_break(one.node.stat)) found->unreadable.push_back(one.path);
@@ -290,7 +305,12 @@ recipe_findings judge_lock(const std::string& path, const lock_status& lock, std
   judge_turnover(path, lock, now_ms, found);
   if (lock.lacks_brokers())
     found.push_back({recipe_level::problem, "no_brokers", path, "all brokers have left", "start a broker"});
-  if (lock.lacks_leader()) {
+  if (lock.lacks_leader() && !lock.contenders.empty()) {
+    found.push_back({recipe_level::problem, "no_leader", path,
+                     fmt::format("its first candidate, {}, neither leads nor makes way for a higher priority",
+                                 detail::payload_of(lock.contenders.front().node)),
+                     "resume or stop its process, or wait until its session expires"});
+  } else if (lock.lacks_leader()) {
     found.push_back(
         {recipe_level::problem, "no_leader", path, "the election has no leader",
          fmt::format("start a candidate; if the election is retired, run zkr rm {}, which deletes its count "

@@ -57,7 +57,7 @@ struct lock_status {
   [[nodiscard]] std::vector<std::string> unknown_names() const;
   [[nodiscard]] bool is_being_broken(const contender_status& one) const;
   [[nodiscard]] bool is_election() const { return recipe.ends_with("_election"); }
-  [[nodiscard]] bool lacks_leader() const { return is_election() && contenders.empty(); }
+  [[nodiscard]] bool lacks_leader() const { return is_election() && holders() == 0; }
   [[nodiscard]] bool lacks_brokers() const { return recipe == "broker_registry" && contenders.empty(); }
 };
 
@@ -71,6 +71,7 @@ struct lock_status {
                                                    if_being_broken unreadable = if_being_broken::fail);
 
 /// Like read_lock_status(), but includes the contenders that may not be read, and an election's handoff and turnover.
+/// As for leader_election::leader(), a first candidate that may step aside does not lead.
 [[nodiscard]] result<lock_status> read_contenders(client& with, const std::string& path);
 
 [[nodiscard]] recipe_findings judge_lock(const std::string& path, const lock_status& lock, std::int64_t now_ms);

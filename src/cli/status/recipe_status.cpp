@@ -113,7 +113,7 @@ recipe_level recipe_status::level() const {
   const auto* const job = std::get_if<job_status>(&state);
   const auto* const lock = job != nullptr ? &job->lock : std::get_if<lock_status>(&state);
   auto worst = lock != nullptr && !lock->unreadable.empty() ? recipe_level::unknown : recipe_level::ok;
-  if (job != nullptr && job->health.state == job_health::level::unknown) worst = recipe_level::unknown;
+  if (job != nullptr && job->health.state == recipe_level::unknown) worst = recipe_level::unknown;
   for (const auto& one : findings) worst = std::max(worst, one.level);
   return worst;
 }

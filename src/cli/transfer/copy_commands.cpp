@@ -58,8 +58,8 @@ With --follow, the command keeps all data of SOURCE in memory and applies each c
 After an outage it compares both subtrees again, which also undoes changes that other clients made to TARGET.
 If SOURCE was wiped or restored during the outage, the command reports that and stops writing to TARGET.
 ZooKeeper has no watch for ACLs, so a changed ACL is copied with the next change to its znode. A sequence counter
-can lag behind too. Servers may send no event for a znode that the command may not read, so it can miss that znode
-for a long time. Before clients switch to TARGET, stop them and run the command once more without --follow.
+can lag behind too. If the command finds a znode that it may not read, it reports that and waits until it may.
+Before clients switch to TARGET, stop them and run the command once more without --follow.
 
 Examples:
   zkr mirror /app zk1.new,zk2.new/app --dry-run

@@ -16,6 +16,7 @@
 #include "cli/transfer/mirror_pass.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "cli/trees/tree_changes.hpp"
+#include "cli/trees/tree_listing.hpp"
 #include "core/thread.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
@@ -25,6 +26,7 @@ namespace {
 
 constexpr int first_pause_ms = 1000;
 constexpr int longest_pause_ms = 10'000;
+constexpr std::chrono::milliseconds audit_interval(2000);
 
 int mirror_once(const tree_end& from, tree_end& to, const mirror_request& asked) {
   helper_login login(to);
@@ -76,6 +78,17 @@ class signal_watch {
   std::thread thread_;
 };
 
+std::int64_t cached_descendants(const cached_node* top) {
+  std::int64_t count = 0;
+  for (std::vector<const cached_node*> left(top != nullptr ? 1 : 0, top); !left.empty();) {
+    const auto& children = left.back()->children;
+    left.pop_back();
+    count += std::ssize(children);
+    for (const auto& child : children) left.push_back(child.get());
+  }
+  return count;
+}
+
 /// Keeps a tree equal to what a cache shows of another.
 class follower {
  public:
@@ -95,6 +108,8 @@ class follower {
 
   /// Does what there is to do. @return a line for each change that was written; of the first time how many there were.
   result<std::string> catch_up();
+  /// Searches the source for unreadable znodes if that is due. @return whether catch_up() has to report one.
+  bool audit();
   /// After a failure: it has to be tried again, though there be no news.
   [[nodiscard]] bool is_to_be_repeated() const noexcept { return is_to_be_repeated_; }
   /// Whether the first pass has succeeded, so that the target has been complete once.
@@ -112,6 +127,7 @@ class follower {
     const session_info info = with.session();
     return {info.generation, info.connection};
   }
+  [[nodiscard]] bool has_hidden_znodes();
   result<void> check_history(const tree_snapshot& now);
   result<void> find_changes(const tree_snapshot& now, mirror_pass& pass);
 
@@ -131,6 +147,7 @@ class follower {
   connection_id source_connection_;                ///< The connection over which it was read.
   std::string lost_;                               ///< The znode that has shown a loss of data, or "".
   bool is_behind_ = true;
+  time_point next_audit_ = boot_clock::now() + audit_interval;
   tree_cache cache_;
   subscription changes_;
   subscription sessions_;
@@ -148,6 +165,30 @@ result<void> follower::check_history(const tree_snapshot& now) {
   return error(errc::data_inconsistency, "mirror", lost_,
                "SOURCE was wiped, restored or replaced during an outage, so mirroring is suspended and TARGET is left "
                "unchanged; save TARGET, and restart the command only if SOURCE has the data that you want");
+}
+
+// Servers send no event for a znode that we may not read, but they count it. Without the count, as before ZooKeeper 3.6, the
+// cache has child watches, which do report such a znode.
+bool follower::has_hidden_znodes() {
+  const auto exceeds_cache = [this](std::int64_t count) {
+    const auto now = cache_.snapshot();
+    return count > cached_descendants(now->root.get());
+  };
+  const auto count = [this] { return from_.session.count_below(from_.path).value_or(0); };
+  // Ordinary creations and deletions rarely make the count too high both before and after the refresh.
+  const auto before = count();
+  return exceeds_cache(before) && cache_.refresh() && exceeds_cache(std::min(before, count())) &&
+         code_of(list_tree(from_.session, from_.path, if_unreadable::fail)) == errc::no_auth;
+}
+
+bool follower::audit() {
+  const auto began = boot_clock::now();
+  if (began < next_audit_ || is_behind_ || from_.with.session().state != session_state::connected) return false;
+  const bool has_found = has_hidden_znodes();
+  constexpr int rest_factor = 50;  // The search takes at most 2% of the time, however large the tree is.
+  next_audit_ = began + std::max<duration>(audit_interval, rest_factor * (boot_clock::now() - began));
+  if (has_found) mirrored_ = nullptr;  // Whole comparisons follow, which fail until the znode is readable or gone.
+  return has_found;
 }
 
 result<std::string> follower::catch_up() {
@@ -178,6 +219,7 @@ result<std::string> follower::catch_up() {
   }
   trusted_ = now;
   source_connection_ = source_connection;
+  if (follows_outage) next_audit_ = {};  // The outage may have made the last search look slow.
   if (follows_outage || target_connection != target_connection_) mirrored_ = nullptr;
 
   mirror_pass pass(from_, to_, login_, counters_, shown_);
@@ -256,7 +298,8 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
     }
     const bool repeat = follow.is_to_be_repeated();
     pollfd polled[] = {{signals.fd(), POLLIN, 0}, {repeat ? -1 : follow.news().fd(), POLLIN, 0}, when_nobody_reads};
-    ::poll(polled, 3, repeat ? pause : -1);
+    const int wait_ms = repeat ? pause : static_cast<int>(audit_interval.count());
+    while (!follow.audit() && ::poll(polled, 3, wait_ms) == 0 && !repeat) continue;
     if (polled[0].revents != 0) break;
     if (polled[2].revents != 0) return exit_status::failure;
     if (repeat) pause = std::min(2 * pause, longest_pause_ms);

@@ -40,7 +40,7 @@ struct recipe_samples {
     if (!lock.is_election()) return;
     add("zkr_election_leaders", "1 if an election has a leader, otherwise 0", lock.holders());
     add("zkr_election_waiters", "Candidates that are waiting", lock.contenders.size() - lock.holders());
-    if (!lock.contenders.empty())
+    if (!lock.lacks_leader())
       add("zkr_election_fencing_token", "The leader's fencing token", lock.contenders.front().node.stat.czxid);
   }
 

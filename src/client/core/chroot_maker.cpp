@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "client/core/client_core.hpp"
+#include "zkrecipes/transaction.hpp"
 
 namespace zkr::detail {
 namespace {
@@ -21,11 +22,28 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
   void begin(client_core& first) {
     if (auto started = core_->start(); !started) return end(started);
     gives_up_at_ = deadline_after(core_->runtime().clock().now(), core_->options().operation_timeout);
-    create_all();
+    core_->options().chroot_acl.empty() ? create_all() : try_acl(0);
     first.listen(shared_from_this());
   }
 
  private:
+  /// Tries the ACL on the first missing znode after the position `from`, in a transaction that always fails. A mistyped ACL
+  /// would otherwise leave a chroot that no client can use.
+  void try_acl(std::size_t from) {
+    const auto to = chroot_.find('/', from + 1);
+    const auto path = chroot_.substr(0, to);
+    transaction trial;
+    trial.create(path, {}, {.acl = core_->options().chroot_acl}).create(path + "/child").check(path + "/missing");
+    const auto judge = [self = shared_from_this(), to](const result<std::vector<transaction_result>>& tried) {
+      const auto failed = tried ? std::nullopt : tried.error().failed_operation();
+      if (failed == 0U && to != std::string::npos) return self->try_acl(to);
+      if (failed != 1U || tried.error().code() != errc::no_auth) return self->create_all();
+      self->end(error(errc::invalid_acl, "create", self->chroot_,
+                      "the ACL would lock this client out of its chroot; give it the CREATE permission"));
+    };
+    operations(core_, core_->inner_executor(), 0)
+        .async_commit(std::move(trial), judge, {.timeout = core_->options().operation_timeout});
+  }
   void create_all() {
     outcome_ = {};
     operations steps(core_, core_->inner_executor(), 0);
@@ -33,7 +51,7 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
     waited_for_ = static_cast<std::size_t>(std::count(chroot_.begin(), chroot_.end(), '/'));
     for (std::size_t to = 0; to != std::string::npos;) {
       to = chroot_.find('/', to + 1);
-      steps.async_create(chroot_.substr(0, to), {}, {},
+      steps.async_create(chroot_.substr(0, to), {}, {.acl = core_->options().chroot_acl},
                          [self = shared_from_this()](const result<created>& made) { self->on_made(made); },
                          {.timeout = core_->options().operation_timeout});
     }

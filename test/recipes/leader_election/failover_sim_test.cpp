@@ -124,6 +124,37 @@ TEST_F(failover, a_candidate_without_a_priority_keeps_its_place_and_gains_nothin
   EXPECT_EQ(leaders(), "c");
 }
 
+TEST_F(failover, no_view_names_a_paused_candidate_that_will_step_aside) {
+  auto& a = join("a", 0);
+  auto& b = join("b", 1);
+  join("c", 7);
+  b.process.pause();
+  resign(a);
+  leader_election view(outsider.zk, outsider.options);
+  std::vector<participant> listed;
+  view.async_leader(note());
+  view.async_participants([&listed](result<std::vector<participant>> found) { listed = std::move(found).value(); });
+  run(1s);
+  EXPECT_THAT(outcome(), HasSubstr("there is no leader"));
+  ASSERT_EQ(listed.size(), 2U);
+  EXPECT_FALSE(listed[0].leads || listed[1].leads);
+  view.async_leader(note());
+  b.process.resume();
+  run(1s);
+  EXPECT_EQ(outcome(), "c");
+}
+
+TEST_F(failover, a_leader_that_is_slow_to_confirm_is_still_named) {
+  auto& a = join("a", 0);
+  a.process.pause();
+  join("b", 7);
+  leader_election(outsider.zk, outsider.options).async_leader(note());
+  settle();
+  a.process.resume();
+  run(1s);
+  EXPECT_EQ(outcome(), "a");
+}
+
 TEST_F(failover, invalid_options_are_named) {
   const auto failure_of = [this](leader_election_options options) {
     outsider.options = std::move(options);

@@ -11,7 +11,8 @@ namespace zkr {
 
 namespace detail {
 class subscription_state;
-}
+struct share_access;
+}  // namespace detail
 
 /// Keeps a handler registered for as long as this object exists. It may outlive its client.
 ///
@@ -37,7 +38,9 @@ class [[nodiscard]] subscription {
   [[nodiscard]] bool active() const noexcept;
 
  private:
+  friend struct detail::share_access;
   void end() noexcept;
+  std::shared_ptr<void> client_share_;
   std::shared_ptr<detail::subscription_state> state_;
 };
 

@@ -2,6 +2,7 @@
 
 #include "recipes/barrier/barrier_machine.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -34,7 +35,7 @@ result<void> unless(errc harmless, const result<T>& answer) {
 }  // namespace
 
 barrier::barrier(operations client, barrier_options options)
-    : client_(std::move(client)), options_(std::move(options)) {}
+    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
 
 result<void> barrier::set(call_options wait) {
   if (options_.path == "/") return no_barrier();

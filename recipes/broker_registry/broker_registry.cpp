@@ -11,6 +11,7 @@
 #include "recipes/common/cache/differences.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/registration/registration_keeper.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -148,7 +149,7 @@ broker_list list_of(const operations& client, const member_list& members) {
 }  // namespace
 
 broker_registry::broker_registry(operations client, broker_registry_options options)
-    : client_(std::move(client)), options_(std::move(options)) {}
+    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
 
 result<registration> broker_registry::register_broker(std::int32_t id, const broker_info& info, call_options wait) {
   return recipes::block_on<registration>(client_, broker_recipe, [&](handler<registration> done) {

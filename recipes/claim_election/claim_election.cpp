@@ -7,6 +7,7 @@
 #include "recipes/common/leader_reports.hpp"
 #include "recipes/common/terms.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -83,7 +84,11 @@ result<std::vector<participant>> as_participants(result<participant> leader) {
 }  // namespace
 
 claim_election::claim_election(operations client, claim_election_options options)
-    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {
+    : client_share_(detail::take_share(client)),
+      client_(std::move(client)),
+      options_(std::move(options)),
+      reading_(recipes::keep_reading(client_)) {
+  detail::share_access::of(options_.health).reset();  // Campaigns copy the watchdog.
   if (options_.epoch_path.empty()) options_.epoch_path = recipes::default_epoch_path(options_.path);
 }
 

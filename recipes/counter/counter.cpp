@@ -2,6 +2,7 @@
 
 #include "recipes/common/versioned_node.hpp"
 #include "recipes/counter/counter_text.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr {
@@ -120,7 +121,8 @@ void catch_up(const versioned_node& on, const call_options& wait) {
 }  // namespace
 
 counter::counter(operations client, counter_options options)
-    : client_(client),
+    : client_share_(detail::take_share(client)),
+      client_(client),
       format_(options.format),
       node_(std::make_shared<versioned_node>(std::move(client), settings_of(std::move(options)))) {}
 

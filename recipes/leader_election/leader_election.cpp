@@ -10,6 +10,7 @@
 #include "recipes/leader_election/leader_observation.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -81,7 +82,12 @@ void read_participants(const operations& client, const leader_election_options& 
 }  // namespace
 
 leader_election::leader_election(operations client, leader_election_options options)
-    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {}
+    : client_share_(detail::take_share(client)),
+      client_(std::move(client)),
+      options_(std::move(options)),
+      reading_(recipes::keep_reading(client_)) {
+  detail::share_access::of(options_.health).reset();  // Campaigns copy the watchdog.
+}
 
 result<leadership> leader_election::campaign(call_options wait) {
   return recipes::block_on<leadership>(client_, "campaign", [&](handler<leadership> done) {
@@ -145,8 +151,9 @@ void leader_election::async_participants(handler<participants_result> done, call
 }
 
 subscription leader_election::observe(unique_function<void(const leader_change&)> handler) {
-  return recipes::leader_observation::begin(client_, options_.path, leader_election_machine::markers(options_),
-                                            std::move(handler));
+  return detail::with_share(
+      client_share_, recipes::leader_observation::begin(
+                         client_, options_.path, leader_election_machine::markers(options_), std::move(handler)));
 }
 
 }  // namespace zkr

@@ -68,7 +68,11 @@ struct held_locks::watched {
 
 held_locks::held_locks() noexcept = default;
 held_locks::held_locks(held_locks&&) noexcept = default;
-held_locks& held_locks::operator=(held_locks&&) noexcept = default;
+held_locks& held_locks::operator=(held_locks&& other) noexcept {
+  state_ = std::move(other.state_);
+  client_share_ = std::move(other.client_share_);
+  return *this;
+}
 held_locks::~held_locks() = default;
 
 held_locks::held_locks(operations client, std::vector<std::string> paths, std::vector<grant> grants)

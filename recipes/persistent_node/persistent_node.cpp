@@ -1,6 +1,7 @@
 #include "zkrecipes/recipes/persistent_node.hpp"
 
 #include "recipes/common/registration/registration_keeper.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -36,7 +37,7 @@ void begin(const operations& client, const persistent_node_options& options, han
 }  // namespace
 
 persistent_node::persistent_node(operations client, persistent_node_options options)
-    : client_(std::move(client)), options_(std::move(options)) {}
+    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
 
 result<registration> persistent_node::start(call_options wait) {
   return recipes::block_on<registration>(

@@ -8,6 +8,7 @@
 #include "recipes/service_discovery/instance_reader.hpp"
 #include "recipes/service_discovery/service_watch.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -136,7 +137,7 @@ void service_registration::async_update(service_instance changed, handler<void> 
 // ---- the services ---------------------------------------------------------------------------------------------------
 
 service_discovery::service_discovery(operations client, service_discovery_options options)
-    : client_(std::move(client)), options_(std::move(options)) {}
+    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
 
 result<service_registration> service_discovery::register_service(service_instance instance, call_options wait) {
   auto node = node_of(client_, options_, instance);
@@ -202,7 +203,8 @@ void service_discovery::async_instance(const std::string& service, const std::st
 service_view service_discovery::observe(const std::string& service,
                                         unique_function<void(const service_change&)> handler) {
   auto directory = options_.base_path.empty() ? std::string() : join_path(options_.base_path, service);
-  return service_view(std::make_shared<recipes::service_watch>(client_, std::move(directory), std::move(handler)));
+  return detail::with_share(client_share_, service_view(std::make_shared<recipes::service_watch>(
+                                               client_, std::move(directory), std::move(handler))));
 }
 
 result<service_provider> service_discovery::provide(const std::string& service, service_provider_options options,

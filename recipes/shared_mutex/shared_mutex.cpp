@@ -6,6 +6,7 @@
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/shared_mutex/shared_mutex_queue.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -59,7 +60,10 @@ using recipes::lock_mode;
 using recipes::shared_mutex_queue;
 
 shared_mutex::shared_mutex(operations client, shared_mutex_options options)
-    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {}
+    : client_share_(detail::take_share(client)),
+      client_(std::move(client)),
+      options_(std::move(options)),
+      reading_(recipes::keep_reading(client_)) {}
 
 result<held_lock> shared_mutex::acquire(call_options wait) {
   return recipes::acquire(client_, shared_mutex_queue(options_, lock_mode::exclusive), std::move(wait));

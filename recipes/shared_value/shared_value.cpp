@@ -1,6 +1,7 @@
 #include "zkrecipes/recipes/shared_value.hpp"
 
 #include "recipes/common/versioned_node.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr {
@@ -29,7 +30,8 @@ versioned_node::change always(std::string value) {
 }  // namespace
 
 shared_value::shared_value(operations client, shared_value_options options)
-    : client_(client),
+    : client_share_(detail::take_share(client)),
+      client_(client),
       node_(std::make_shared<versioned_node>(
           std::move(client), recipes::versioned_node_settings{.recipe = "shared_value",
                                                               .path = std::move(options.path),

@@ -1,6 +1,7 @@
 #include "zkrecipes/recipes/tree_cache.hpp"
 
 #include "recipes/common/cache/cache_hub.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 
 namespace zkr {
 namespace {
@@ -30,7 +31,7 @@ std::optional<error> why_refuse(const tree_cache_options& options) {
 
 }  // namespace
 
-tree_cache::tree_cache(operations client, tree_cache_options options) {
+tree_cache::tree_cache(operations client, tree_cache_options options) : client_share_(detail::take_share(client)) {
   auto invalid = why_refuse(options);
   hub_ = std::make_shared<recipes::cache_hub>(std::move(client), settings_of(std::move(options)), std::move(invalid));
 }
@@ -41,6 +42,7 @@ tree_cache& tree_cache::operator=(tree_cache&& other) noexcept {
   if (this != &other) {
     if (hub_) hub_->stop();
     hub_ = std::move(other.hub_);
+    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }

@@ -25,6 +25,7 @@ target_sources(
     core/chroot_maker.cpp
     core/client_core.cpp
     core/client_core_session.cpp
+    core/ownership.cpp
     core/server_follower.cpp
     crash/companion.cpp
     crash/companion_path.cpp
@@ -97,6 +98,7 @@ zkr_public_headers(
   recipes/kit/contender_data.hpp
   recipes/kit/events.hpp
   recipes/kit/helpers.hpp
+  recipes/kit/ownership.hpp
   recipes/kit/sequence.hpp
   recipes/kit/state_machine.hpp
   recipes/machine.hpp

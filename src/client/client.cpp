@@ -201,18 +201,6 @@ void async_connect_natively(client_options options, handler<client> done, call_o
   client::async_connect(std::move(options), std::move(done), std::move(wait));
 }
 
-void operations::take_over(client&& owned) {
-  // The pointer to the core shares the ownership of the client, so every copy of this handle keeps the client open.
-  const std::shared_ptr<client> owner(new client(std::move(owned)), [](client* last) {
-    std::unique_ptr<client> ending(last);
-    const auto core = recipe_access::core(*ending);
-    // The destructor would make the loss thread wait for the servers and the client's handlers.
-    if (core && detail::on_loss_thread()) core->runtime().clock().post([ending = std::move(ending)] {});
-  });
-  *this = static_cast<const operations&>(*owner);
-  if (core_) core_ = std::shared_ptr<detail::client_core>(owner, core_.get());
-}
-
 client& client::operator=(client&& other) noexcept {
   if (this != &other) {
     if (const auto& core = recipe_access::core(*this)) core->retire();

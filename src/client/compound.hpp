@@ -143,7 +143,9 @@ void start_compound(const operations& client, std::string_view name, handler<T> 
     if (done) done(error(errc::closed, name));
     return;
   }
-  make()->run(done ? handler<T>(recipes::on_handlers(client, std::move(done))) : handler<T>([](const result<T>&) {}));
+  const bool is_awaited = done || share_for_call(client);
+  make()->run(is_awaited ? handler<T>(recipes::on_handlers(client, std::move(done)))
+                         : handler<T>([](const result<T>&) {}));
 }
 
 }  // namespace zkr::detail

@@ -7,6 +7,7 @@
 #include "client/grant_limit.hpp"
 #include "core/either_stop.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/timer.hpp"
 
 namespace zkr {
@@ -80,7 +81,8 @@ grant make_watched(grant of, const watchdog& health) {
 }  // namespace detail
 
 watchdog::watchdog(operations client, duration timeout, watchdog_scope scope)
-    : state_(std::make_shared<detail::watchdog_state>(std::move(client), timeout, scope)) {}
+    : client_share_(detail::take_share(client)),
+      state_(std::make_shared<detail::watchdog_state>(std::move(client), timeout, scope)) {}
 
 void watchdog::feed() const noexcept {
   if (!state_) return;

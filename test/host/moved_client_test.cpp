@@ -1,9 +1,16 @@
 #include <gtest/gtest.h>
 
+#include <future>
+#include <set>
+
 #include "support/eventually.hpp"
 #include "support/public_objects.hpp"
 #include "zkrecipes/asio.hpp"
+#include "zkrecipes/pollable_executor.hpp"
+#include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/lockable_mutex.hpp"
+#include "zkrecipes/recipes/partition_group.hpp"
+#include "zkrecipes/recipes/scheduled_job.hpp"
 #include "zkrecipes/server.hpp"
 #include "zkrecipes/watchdog.hpp"
 
@@ -16,7 +23,7 @@ struct moved_client : ::testing::Test {
   template <typename Make, typename Use>
   void expect_owned(const std::string& name, Make make, Use use) {
     SCOPED_TRACE(name);
-    auto zk = client::connect({.hosts = zookeeper.connect_string()}).value();
+    auto zk = connect();
     const operations borrowed = zk;
     {
       const auto owner = make(zk);
@@ -24,10 +31,16 @@ struct moved_client : ::testing::Test {
       use(owner);
       EXPECT_EQ(borrowed.session().state, session_state::connected);
     }
-    EXPECT_TRUE(eventually([&] { return zookeeper.sessions().empty(); }));
+    EXPECT_FALSE(is_open());
   }
 
-  const server zookeeper = server::start({}).value();
+  [[nodiscard]] client connect(executor* loop = nullptr) const {
+    return client::connect({.hosts = zookeeper.connect_string(), .close_timeout = 1min, .callback_executor = loop})
+        .value();
+  }
+  [[nodiscard]] bool is_open() const { return !zookeeper.sessions().empty(); }
+
+  server zookeeper = server::start({}).value();
 };
 
 TEST_F(moved_client, stays_open_exactly_as_long_as_any_object_that_took_it) {
@@ -46,6 +59,89 @@ TEST_F(moved_client, stays_open_exactly_as_long_as_any_object_that_took_it) {
       "async_stream", [](client& zk) { return async_stream<node_change>(std::move(zk)); }, keep);
   expect_owned(
       "async_operations", [](client& zk) { return zkr::async(std::move(zk)); }, keep);
+}
+
+TEST_F(moved_client, passes_from_a_temporary_recipe_to_its_call_and_then_to_the_result) {
+  const std::set<std::string> ends_its_calls{"operations",   "watch_stream",    "node_cache",        "tree_cache",
+                                             "config_value", "partition_group", "partition_observer"};
+  const std::set<std::string> returns_data{
+      "tree", "timer", "barrier", "counter", "shared_value", "config_store", "change_notifications", "partition_admin"};
+  for (const auto& kind : public_objects()) {
+    SCOPED_TRACE(kind.name);
+    auto owner = kind.make_owner(connect(), 1);
+    if (ends_its_calls.contains(kind.name)) {
+      EXPECT_TRUE(owner.block({}));
+      continue;
+    }
+    result<std::shared_ptr<void>> got = error(errc::timed_out);
+    std::atomic<bool> has_ended = false;
+    if (kind.name != "timer") zookeeper.pause();  // The call must outlast the recipe.
+    owner.start([&](auto outcome) {
+      got = std::move(outcome);
+      has_ended = true;
+    });
+    owner = {};
+    zookeeper.resume();
+    ASSERT_TRUE(eventually([&] { return has_ended.load(); }));
+    ASSERT_TRUE(got.has_value()) << got.error().message();
+    EXPECT_EQ(is_open(), !returns_data.contains(kind.name));
+    got->reset();
+    EXPECT_FALSE(is_open());
+  }
+}
+
+TEST_F(moved_client, passes_from_a_temporary_recipe_to_its_view) {
+  const std::set<std::string> has_view{"leader_election", "membership", "broker_registry", "change_notifications"};
+  for (const auto& kind : public_objects()) {
+    if (!has_view.contains(kind.name)) continue;
+    auto view = kind.make_owner(connect(), 1).observe([] {});
+    EXPECT_TRUE(is_open()) << kind.name;
+    view.reset();
+    EXPECT_FALSE(is_open()) << kind.name;
+  }
+}
+
+TEST_F(moved_client, is_not_kept_by_a_call_on_the_applications_executor) {
+  for (const auto& kind : public_objects()) {
+    const auto loop = pollable_executor::create().value();
+    kind.make_owner(connect(loop.get()), 1).start([](const auto&) {});
+    EXPECT_FALSE(is_open()) << kind.name;
+  }
+  const auto loop = pollable_executor::create().value();
+  leadership lead;
+  {
+    const operations zk = connect(loop.get());
+    leader_election election(zk, {.path = "/run", .health = watchdog(zk, 1h, watchdog_scope::always)});
+    election.async_run([&](leadership won) { lead = std::move(won); }, {});
+    ASSERT_TRUE(eventually([&] { return loop->run_pending(), lead.held(); }));
+  }
+  EXPECT_TRUE(lead.held());
+  lead = {};
+  EXPECT_FALSE(is_open());
+}
+
+TEST_F(moved_client, has_stored_a_checkpoint_when_its_group_is_destroyed) {
+  for (const auto* const expected : {"", "42"}) {
+    std::promise<partition> assigned;
+    {
+      partition_group group(connect(), {.path = "/g", .id = "a", .count = 1});
+      ASSERT_TRUE(group.join({.on_assigned = [&, is_first = true](partition one) mutable {
+        if (std::exchange(is_first, false)) assigned.set_value(std::move(one));
+      }}));
+      auto owned = assigned.get_future().get();
+      EXPECT_EQ(owned.checkpoint(), expected);
+      EXPECT_TRUE(owned.set_checkpoint("42"));
+    }
+    EXPECT_FALSE(is_open());
+  }
+}
+
+TEST_F(moved_client, ends_with_a_job_that_has_run) {
+  std::stop_source stop;
+  (void)scheduled_job(connect(), {.path = "/j", .schedule = job_schedule::every(1s).value()})
+      .run([&](job_run&) { stop.request_stop(); }, {.stop = stop.get_token()});
+  EXPECT_TRUE(stop.stop_requested());
+  EXPECT_FALSE(is_open());
 }
 
 }  // namespace zkr::testing::moved_client_test

@@ -44,6 +44,8 @@ struct variable {
   }
 
   std::shared_ptr<handler_record> captor;  ///< A handler counts as destroyed only after what it has captured.
+  /// Everything that may own a moved client has a copy.
+  std::shared_ptr<void> share;
   connection& of;
   const std::string name;
   handler_record* subscriber = nullptr;
@@ -58,6 +60,20 @@ using owned = std::unique_ptr<variable>;
 bool is_anything(const variable& /*one*/) { return true; }
 bool is_client(const variable& one) { return one.zk.has_value(); }
 bool is_recipe(const variable& one) { return static_cast<bool>(one.recipe.start); }
+
+/// What an asynchronous call of `source` may own. On a loop, only its result is an owner.
+struct call_share {
+  explicit call_share(const variable& source)
+      : of_call(source.of.record.loop == nullptr ? source.share : nullptr), of_result(source.share) {}
+
+  std::shared_ptr<void> of_call;
+  std::weak_ptr<void> of_result;
+};
+
+/// A result need not own its client, so a handler on a library thread may have ended that client already.
+bool ends_client(const variable& one) {
+  return is_client(one) || (one.share.use_count() == 1 && (is_recipe(one) || one.of.record.loop != nullptr));
+}
 
 template <typename T>
 errc error_of(const result<T>& outcome) {
@@ -157,6 +173,7 @@ class program {
     const auto is_closed = [&of] { return of.handle.session().state == session_state::closed; };
     const bool was_closed = is_closed();
     made.recipe = kind_->make(moved ? operations(*std::move(moved->zk)) : of.handle, last_number_);
+    if (moved) made.share = std::make_shared<int>();
     if (moved && !was_closed && is_closed()) log_.fail(made.name + " has dropped its client");
   }
 
@@ -176,10 +193,12 @@ class program {
     if (one == nullptr) return create_recipe();
     const auto done = expect(one->of, numbered("operation") + " of " + one->name, runs::once);
     const auto calling = call("start " + done->name, done.get());
-    one->recipe.start([this, &of = one->of, done, keeps = !one_in(3)](result<std::shared_ptr<void>> outcome) {
+    one->recipe.start([this, &of = one->of, done, share = call_share(*one),
+                       keeps = !one_in(3)](result<std::shared_ptr<void>> outcome) {
       done->on_call();
       if (!outcome.has_value()) return;
       auto got = wrap(of, "the result of " + done->name, *std::move(outcome));
+      got->share = share.of_result.lock();
       if (keeps) keep(std::move(got));
     });
   }
@@ -200,6 +219,7 @@ class program {
     const auto calling =
         call("create " + made.name + " on " + (source != nullptr ? source->name : made.of.record.name), reports.get());
     if (source != nullptr) made.value = source->recipe.observe(report);
+    if (source != nullptr && made.value) made.share = source->share;
     if (made.value) return;
     auto& zk = made.of.handle;
     made.value = std::make_shared<subscription>(one_in(2) ? zk.watch_session(report) : zk.watch_children("/", report));
@@ -207,13 +227,18 @@ class program {
 
   /// Calls async_run. The leadership goes into a variable, or into the handler of a timer.
   void campaign() {
-    auto& of = any_connection();
-    auto& election = add(of, numbered("election"));
+    const auto moved = one_in(4) ? take(is_client) : nullptr;
+    auto& of = moved ? moved->of : any_connection();
+    auto& election = add(of, numbered(moved ? "owning election" : "election"));
+    if (moved) election.share = std::make_shared<int>();
+    const auto zk = moved ? operations(*std::move(moved->zk)) : of.handle;
     const auto terms = expect(of, "lead of " + election.name, runs::repeatedly);
     const auto done = expect(of, "done of " + election.name, runs::once);
-    auto lead = [this, &of, terms, pause = timer(of.handle), name = election.name, waits = one_in(2)](leadership won) {
+    auto lead = [this, &of, terms, pause = timer(of.handle), name = election.name, share = call_share(election),
+                 waits = one_in(2)](leadership won) {
       terms->on_call();
       auto held = wrap(of, "the leadership of " + name, std::make_shared<leadership>(std::move(won)));
+      held->share = share.of_result.lock();
       if (!waits) return keep(std::move(held));
       held->captor = terms;
       pause.async_wait_for(1h, [held = std::move(held)](const result<void>&) {}, {.stop = of.stop.get_token()});
@@ -223,8 +248,7 @@ class program {
       made.async_run(std::move(lead), endless(of, done, nullptr), {.stop = of.stop.get_token()});
       election.value = std::make_shared<decltype(made)>(std::move(made));
     };
-    one_in(3) ? run_on(claim_election(of.handle, {.path = "/claim"}))
-              : run_on(leader_election(of.handle, {.path = "/run"}));
+    one_in(3) ? run_on(claim_election(zk, {.path = "/claim"})) : run_on(leader_election(zk, {.path = "/run"}));
   }
 
   /// Moves a variable into a handler of its own client. Handlers that destroyed each other's clients would deadlock.
@@ -260,9 +284,11 @@ class program {
     if (!one) return;
     log_.note("destroy " + one->name);
     auto& record = one->of.record;
-    const bool was_client = is_client(*one);
+    const auto& handle = one->of.handle;
+    const bool was_client = ends_client(*one);
     one.reset();
     if (!was_client || log_.in_child) return;
+    if (handle.session().state != session_state::closed) return log_.fail(record.name + " outlives its last owner");
     record.destroyed = true;
     if (record.loop != nullptr) {
       if (one_in(2)) return;

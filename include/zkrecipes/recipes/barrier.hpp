@@ -5,6 +5,7 @@
 ///
 /// See docs/recipes/barrier.md.
 
+#include <memory>
 #include <string>
 
 #include "zkrecipes/client.hpp"
@@ -73,6 +74,7 @@ class barrier {
   void async_wait(handler<void> done, call_options wait = {});
 
  private:
+  std::shared_ptr<void> client_share_;
   operations client_;
   barrier_options options_;
 };

@@ -85,6 +85,8 @@ class [[nodiscard]] member_view {
   [[nodiscard]] bool valid() const noexcept { return watch_ != nullptr; }
 
  private:
+  friend struct detail::share_access;
+  std::shared_ptr<void> client_share_;
   std::shared_ptr<recipes::member_watch> watch_;
   subscription reports_;
 };
@@ -145,6 +147,7 @@ class membership {
   [[nodiscard]] member_view observe(unique_function<void(const member_change&)> handler);
 
  private:
+  std::shared_ptr<void> client_share_;
   operations client_;
   membership_options options_;
 };

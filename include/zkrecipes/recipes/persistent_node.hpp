@@ -5,6 +5,7 @@
 ///
 /// See docs/recipes/persistent_node.md.
 
+#include <memory>
 #include <string>
 
 #include "zkrecipes/client.hpp"
@@ -68,6 +69,7 @@ class persistent_node {
   void async_start(handler<registration> done, call_options wait = {});
 
  private:
+  std::shared_ptr<void> client_share_;
   operations client_;
   persistent_node_options options_;
 };

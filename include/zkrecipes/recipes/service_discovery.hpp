@@ -5,6 +5,7 @@
 ///
 /// See docs/recipes/service_discovery.md.
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -133,6 +134,7 @@ class service_discovery {
                      call_options wait = {});
 
  private:
+  std::shared_ptr<void> client_share_;
   operations client_;
   service_discovery_options options_;
 };

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "zkrecipes/client.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/membership.hpp"
 #include "zkrecipes/recipes/service_instance.hpp"
 
@@ -75,6 +76,8 @@ class [[nodiscard]] service_view {
   [[nodiscard]] bool valid() const noexcept { return watch_ != nullptr; }
 
  private:
+  friend struct detail::share_access;
+  std::shared_ptr<void> client_share_;
   std::shared_ptr<recipes::service_watch> watch_;
 };
 
@@ -122,6 +125,8 @@ class [[nodiscard]] service_provider {
   [[nodiscard]] bool valid() const noexcept { return state_ != nullptr; }
 
  private:
+  friend struct detail::share_access;
+  std::shared_ptr<void> client_share_;
   std::shared_ptr<recipes::provider_state> state_;
 };
 

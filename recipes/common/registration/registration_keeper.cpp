@@ -282,6 +282,7 @@ registration& registration::operator=(registration&& other) noexcept {
   if (this == &other) return *this;
   if (keeper_) keeper_->remove(nullptr);
   keeper_ = std::exchange(other.keeper_, nullptr);
+  client_share_ = std::move(other.client_share_);
   return *this;
 }
 

@@ -52,6 +52,7 @@ grant& grant::operator=(grant&& other) noexcept {
   if (this != &other) {
     if (state_) (void)release();
     state_ = std::move(other.state_);
+    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }

@@ -54,6 +54,7 @@ subscription& subscription::operator=(subscription&& other) noexcept {
   if (this != &other) {
     end();
     state_ = std::move(other.state_);
+    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "zkrecipes/operations.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
 
 namespace zkr::detail {
 
@@ -47,7 +48,8 @@ template <typename T>
 class completer {
  public:
   completer(operations client, handler<T> done, bool outlasts_close = false) : client_(std::move(client)) {
-    state_->done = std::move(done);
+    const auto share = take_share(client_);
+    state_->done = sharing(client_, std::move(done));
     state_->outlasts_close = outlasts_close;
     open_completion(client_, state_);
   }

@@ -1,0 +1,74 @@
+#pragma once
+
+/// @file
+/// The ownership of a client that was moved into a handle. The library uses it; applications do not need it.
+///
+/// A *share* is a `std::shared_ptr<void>` that keeps such a client open. Only the objects and handlers of the application have
+/// one, and background work gets *borrowed* handles. A class declares its share first, so that it is destroyed last.
+
+#include <memory>
+#include <optional>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "zkrecipes/operations.hpp"
+
+namespace zkr::detail {
+
+/// Turns a handle into a borrowed one. Returns its share, or null if it did not own its client.
+std::shared_ptr<void> take_share(operations& client) noexcept;
+/// Returns the source of further shares for an owning or borrowed handle. It has expired if the client was not moved, or if the
+/// handle is from recipes::on_machine_thread(), whose results stay inside the library.
+[[nodiscard]] std::weak_ptr<void> owners_of(const operations& client) noexcept;
+/// Returns the share of an asynchronous call. It is null on the application's executor, which must outlive the client.
+[[nodiscard]] std::shared_ptr<void> share_for_call(const operations& client) noexcept;
+
+/// Gives shares to the objects that the library returns to the application.
+struct share_access {
+  template <typename T>
+  static auto of(T& object) noexcept -> decltype((object.client_share_)) {
+    return object.client_share_;
+  }
+
+  template <typename T>
+  static void give([[maybe_unused]] T& to, [[maybe_unused]] const std::weak_ptr<void>& owners) noexcept {
+    if constexpr (requires { of(to); }) of(to) = owners.lock();
+  }
+  template <typename T>
+  static void give(std::optional<T>& to, const std::weak_ptr<void>& owners) noexcept {
+    if (to) give(*to, owners);
+  }
+  template <typename T>
+  static void give(std::vector<T>& to, const std::weak_ptr<void>& owners) noexcept {
+    for (auto&& one : to) give(one, owners);
+  }
+  template <typename T>
+  static void give([[maybe_unused]] result<T>& to, [[maybe_unused]] const std::weak_ptr<void>& owners) noexcept {
+    if constexpr (!std::is_void_v<T>) {
+      if (to.has_value()) give(*to, owners);
+    }
+  }
+};
+
+/// Returns an object that is about to reach the application, with a share.
+template <typename T>
+[[nodiscard]] T with_share(const std::weak_ptr<void>& owners, T object) {
+  share_access::give(object, owners);
+  return object;
+}
+
+/// Wraps the handler of an asynchronous call, so that the call and then its result have a share.
+template <typename T>
+[[nodiscard]] handler<T> sharing(const operations& client, handler<T> done) {
+  auto owners = owners_of(client);
+  if (owners.expired()) return done;
+  return
+      [owners = std::move(owners), share = share_for_call(client), done = std::move(done)](result<T> outcome) mutable {
+        share_access::give(outcome, owners);
+        share.reset();  // The handler may wake a thread that destroys the last owner and exits.
+        done(std::move(outcome));
+      };
+}
+
+}  // namespace zkr::detail

@@ -15,7 +15,7 @@ using duration = std::chrono::nanoseconds;
 /// The clock for all deadlines and leases, based on `CLOCK_BOOTTIME`.
 ///
 /// It is monotonic and keeps running while the machine is suspended, as the server's clock does. `CLOCK_MONOTONIC`
-/// stops during a suspend, so a lease measured with it could outlive the session.
+/// stops during a suspend, so a lease measured with it could outlive the session. Both can stop in a paused virtual machine.
 struct boot_clock {
   /// Nanoseconds.
   using duration = zkr::duration;

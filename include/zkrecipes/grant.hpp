@@ -51,7 +51,8 @@ class [[nodiscard]] grant {
   ~grant();
 
   /// Returns true only while no other client can have acquired the grant. The function compares the lease with the
-  /// clock, so the answer is correct even immediately after the process was paused.
+  /// clock, so the answer is correct even immediately after the process was paused. It can be wrong if the clock
+  /// itself has stopped, as in a paused virtual machine. Only fencing protects you then.
   [[nodiscard]] bool held() const noexcept;
   /// Returns how much of the lease remains if the server stops responding now, or zero if held() is false.
   [[nodiscard]] duration remaining() const noexcept;

@@ -174,6 +174,11 @@ void member_hub::on_emit(const emit& what) {
   if (what.what == emit_failed && what.problem && verdict_) verdict_ = *what.problem;
 }
 
+void member_hub::on_wait_ended(const error& why) {
+  verdict_ = why;
+  if (!joining_) report_problem(client_, why);  // No call is left that could return the error.
+}
+
 void member_hub::on_finish() {
   planning_.request_stop();
   std::vector<handler<void>> waiting;

@@ -35,7 +35,7 @@ class member_hub final : public driver::listener,
 
   void on_begin(const std::weak_ptr<driver>& runs) override;
   void on_emit(const emit& what) override;
-  void on_wait_ended(const error& why) override { verdict_ = why; }
+  void on_wait_ended(const error& why) override;
   void on_finish() override;
 
   void on_joined() override;

@@ -143,7 +143,10 @@ void serving_machine::back_off(int conflicts) {
 
 void serving_machine::on_end() {
   unbatch();
-  for (const auto& call : std::exchange(waiting_, {})) call->done(own_error(errc::closed));
+  // The listener fails these calls, because it knows why the machine has ended.
+  const std::scoped_lock lock(inbox_->mutex);
+  inbox_->calls.insert(inbox_->calls.begin(), waiting_.begin(), waiting_.end());
+  waiting_.clear();
 }
 
 }  // namespace zkr::recipes::tasks

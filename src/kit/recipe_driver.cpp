@@ -129,6 +129,12 @@ class machine_driver final : public driver,
     if (grant_) listener_->on_grant(grant_);
   }
 
+  void on_no_lease(const std::string& reason) override {
+    if (!machine_->seeks_grant() || grant_ || wait_over_) return;
+    core_->observer().on_log(log_level::error, reason);
+    end_wait(error(errc::invalid_argument, "lease", {}, reason));
+  }
+
   void on_refused(const error& why) override {
     on_strand([self = shared_from_this(), why] { self->end_wait(why); });
     core_->observer().on_log(log_level::error, why.message());

@@ -58,7 +58,7 @@ struct settings {
     auto most = random.one_in(2) ? 20 * tick : between(random, least, 200 * tick);
     if (random.one_in(4)) client.tick_time = tick;
     // The guarantee assumes this of servers with a long tick that do not tell it.
-    if (tick > 2s && !client.tick_time && (least >= 4s || most < 20 * tick)) least = std::max(least, 2 * tick);
+    if (tick > 2s && !client.tick_time && (least >= 4s || !wants_fast_failover)) least = std::max(least, 2 * tick);
     most = std::max(most, least);
     world.min_session_timeout = least;
     world.max_session_timeout = most;
@@ -239,6 +239,46 @@ TEST(drawn_settings, a_healthy_holder_keeps_its_grant_alone_or_a_setting_is_refu
   for (const auto& [name, count] : outcomes) fmt::print("{}: {}\n", name, count);
   EXPECT_GT(outcomes["granted"], seed_count() / 3);
   EXPECT_GT(outcomes["tick refused"], seed_count() / 100);
+}
+
+TEST(tick_check, refuses_contenders_while_they_wait) {
+  for (const auto& recipe : grant_subjects()) {
+    simulation world({.servers = 3, .tick_time = 2s, .min_session_timeout = 500ms});
+    world.run_for(3s);
+    const auto holder = world.add_process().connect({}).value();
+    const auto standby = world.add_process().connect({.session_timeout = 3s}).value();
+    const auto held = std::make_shared<std::vector<result<grant>>>();
+    const auto refused = std::make_shared<int>(0);
+    for (int i = 0; i < 5; ++i)
+      recipe.acquire(holder, "holder", [held](auto got) { held->push_back(std::move(got)); }, {});
+    world.run_for(1s);
+    for (const int round : {1, 2}) {
+      recipe.acquire(standby, "standby",
+                     [refused](auto got) { *refused += !got && got.error().code() == errc::invalid_argument ? 1 : 0; },
+                     {});
+      EXPECT_TRUE(world.run_until([&] { return *refused == round; }, round == 1 ? 20s : 1s)) << recipe.name;
+    }
+    held->clear();
+  }
+}
+
+TEST(tick_check, refuses_an_idle_worker) {
+  simulation world({.servers = 3, .tick_time = 2s, .min_session_timeout = 500ms});
+  world.run_for(3s);
+  auto code = errc::ok;
+  const auto zk = world.add_process().connect({.session_timeout = 3s}).value();
+  work_queue(zk, {.path = "/q"}).async_take([&](const auto& got) { code = got.error().code(); });
+  world.run_for(20s);
+  EXPECT_EQ(code, errc::invalid_argument);
+}
+
+TEST(tick_check, does_not_delay_a_session_of_four_seconds) {
+  simulation world({.servers = 3, .tick_time = 2s, .min_session_timeout = 500ms, .max_session_timeout = 120s});
+  world.run_for(3s);
+  bool is_held = false;
+  const auto zk = world.add_process().connect({.session_timeout = 4s}).value();
+  mutex(zk, {.path = "/m"}).async_acquire([&](const auto& got) { is_held = got.has_value(); });
+  EXPECT_TRUE(world.run_until([&] { return is_held; }, 200ms));
 }
 
 /// The first lease of an idle client rests on an old request.

@@ -268,6 +268,7 @@ void client_core::check_tick(duration timeout) {
                if (!self) return;
                const section held(*self);
                self->keeper_.probed(timeout, verdict);
+               self->listeners_.refuse_all(self->keeper_.refusal());
              });
 }
 
@@ -289,7 +290,7 @@ void client_core::keep_warm(int change) {
 void client_core::keep_reading(int change, int contenders) {
   const section held(*this);
   calls_.count_contenders(contenders);
-  keeper_.keep_reading(change);
+  keeper_.keep_reading(change, contenders);
 }
 
 std::shared_ptr<lease_cell> client_core::lease_of(std::uint64_t generation) const {

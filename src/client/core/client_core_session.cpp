@@ -260,6 +260,7 @@ void client_core::remove_auth(const auth_entry& entry) {
 void client_core::listen(const std::shared_ptr<session_listener>& listener, std::shared_ptr<void> owner) {
   const section held(*this);
   listeners_.add(listener, std::move(owner));
+  listeners_.refuse(listener, keeper_.refusal());
 }
 
 std::shared_ptr<void> client_core::let_go(const void* owner) {

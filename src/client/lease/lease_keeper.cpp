@@ -133,7 +133,8 @@ void lease_keeper::keep_warm(int change) {
   plan();
 }
 
-void lease_keeper::keep_reading(int change) {
+void lease_keeper::keep_reading(int change, int contenders) {
+  premises_.count_contenders(contenders);
   beats_.keep_reading(change);
   plan();
 }
@@ -168,12 +169,18 @@ void lease_keeper::refuse_unsound_settings(time_point now) {
 
 std::optional<duration> lease_keeper::take_probe() {
   const auto timeout = lease_.timeout();
-  if (!connected_ || premises_.hold(timeout) || !premises_.take_probe(out_.now(), holds())) return std::nullopt;
+  if (!connected_ || !premises_.take_probe(timeout, out_.now(), wants_lease())) return std::nullopt;
   return timeout;
 }
 
 void lease_keeper::probed(duration timeout, const tick_verdict& verdict) {
   premises_.probed(timeout, verdict, out_.now());
+  if (verdict.is == tick_verdict::kind::unknown && connected_ && wants_lease() && !premises_.hold(timeout)) {
+    out_.report(
+        error(errc::timed_out, "lease", {},
+              "could not check the ensemble's tickTime, for example because of maxClientCnxns; acquisitions wait while "
+              "the client retries; set the option tick_time, or use a session timeout of at least 4s"));
+  }
   lease_may_have_grown();
   plan();
 }

@@ -66,7 +66,7 @@ class lease_keeper {
   /// A contender is near the front (+1), or not any more (-1).
   void keep_warm(int change);
   /// An exclusive recipe object exists (+1), or not any more (-1): a read every T/4 keeps the lease's chain short.
-  void keep_reading(int change);
+  void keep_reading(int change, int contenders = 0);
 
   /// True while take_request() can have nothing.
   [[nodiscard]] bool idle() const noexcept { return holders_.empty() && beats_.is_idle(); }
@@ -81,6 +81,11 @@ class lease_keeper {
   /// Returns the session timeout for which the core must now call probe_tick(), if any.
   [[nodiscard]] std::optional<duration> take_probe();
   void probed(duration timeout, const tick_verdict& verdict);
+  /// Returns why the settings allow no lease at present, or an empty string. Given grants must run out first, because they may
+  /// rest on the znode of a contender, such as a queue's worker.
+  [[nodiscard]] std::string refusal() const {
+    return connected_ && given() == 0 ? premises_.refusal(lease_, out_.now()) : "";
+  }
   void trust_servers() noexcept { premises_.trust_servers(); }
 
   /// The core calls this after every event while it is connected.
@@ -118,6 +123,7 @@ class lease_keeper {
   [[nodiscard]] duration warn_before() const noexcept;
   /// A renewal that begins with this much of the lease left has time to finish before the warning.
   [[nodiscard]] duration renew_before() const noexcept { return warn_before() + lease_.timeout() / 64; }
+  [[nodiscard]] bool wants_lease() const noexcept { return holds() || premises_.has_contenders(); }
   void lease_may_have_grown();
   [[nodiscard]] bool is_long_enough(holder& one, time_point now) const noexcept;
   /// The holder is notified at once. Its recipe, which deletes the znode, is notified at `clean_up_at`.

@@ -11,11 +11,14 @@ namespace {
 
 /// The default session timeout. It is two ticks of 10 s, and costs no probe.
 constexpr duration unprobed_timeout = std::chrono::seconds(20);
-constexpr int most_failed_probes = 3;
 
 }  // namespace
 
 bool lease_premises::hold(duration timeout) const noexcept {
+  return is_settled(timeout) || (timeout >= presumed_two_ticks && !stated_tick_ && refusal_.empty());
+}
+
+bool lease_premises::is_settled(duration timeout) const noexcept {
   if (!may_be_ensemble_ || trusts_servers_ || timeout >= proven_from_) return true;
   return stated_tick_ ? *stated_tick_ <= timeout / 2 : timeout >= unprobed_timeout;
 }
@@ -27,23 +30,23 @@ std::string lease_premises::refusal(const lease& of, time_point now) const {
         "session_timeout or a smaller lease_margin",
         format_duration(of.timeout()), format_duration(of.margin()));
   }
-  return hold(of.timeout()) || now >= next_probe_ ? "" : refusal_;
+  return hold(of.timeout()) || now >= refuses_until_ ? "" : refusal_;
 }
 
-bool lease_premises::take_probe(time_point now, bool is_needed) noexcept {
-  if (now < next_probe_ || (failures_ > 0 && !is_needed)) return false;
+bool lease_premises::take_probe(duration timeout, time_point now, bool is_needed) noexcept {
+  if (is_settled(timeout) || now < next_probe_ || (failures_ > 0 && !is_needed)) return false;
   return !std::exchange(is_probing_, true);
 }
 
 void lease_premises::probed(duration timeout, const tick_verdict& verdict, time_point now) {
   is_probing_ = false;
-  refusal_.clear();
   if (verdict.is == tick_verdict::kind::sound) {
     proven_from_ = timeout;
     failures_ = 0;
+    refusal_.clear();
     return;
   }
-  ++failures_;
+  next_probe_ = now + timeout * std::min(++failures_, 16) / 8;
   if (verdict.is == tick_verdict::kind::too_short) {
     refusal_ = fmt::format(
         "the session timeout of {} is less than twice the ensemble's tickTime{}, so two processes could hold a lock at "
@@ -52,13 +55,8 @@ void lease_premises::probed(duration timeout, const tick_verdict& verdict, time_
         verdict.tick
             ? " of " + format_duration(*verdict.tick)
             : ", as measured from the expiry of sessions (if the servers are only slow, set the option tick_time)");
-  } else if (failures_ >= most_failed_probes) {
-    refusal_ = fmt::format(
-        "could not check that the session timeout of {} is at least twice the ensemble's tickTime, for example because "
-        "of maxClientCnxns; give the client the option tick_time",
-        format_duration(timeout));
+    next_probe_ = refuses_until_ = now + std::max<duration>(timeout, std::chrono::seconds(2));
   }
-  next_probe_ = now + (refusal_.empty() ? timeout / 8 : std::max<duration>(timeout, std::chrono::seconds(2)));
 }
 
 }  // namespace zkr::detail

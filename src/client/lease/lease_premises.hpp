@@ -21,25 +21,31 @@ class lease_premises {
   /// The servers may have been restarted with other settings.
   void session_began() noexcept { proven_from_ = duration::max(); }
   void disconnected() noexcept { failures_ = 0; }
+  void count_contenders(int change) noexcept { contenders_ += change; }
+  [[nodiscard]] bool has_contenders() const noexcept { return contenders_ > 0; }
 
   /// Whether the lease may be extended, and a grant may be given.
   [[nodiscard]] bool hold(duration timeout) const noexcept;
   /// Returns the message with which acquisitions fail at present, or an empty string.
   [[nodiscard]] std::string refusal(const lease& of, time_point now) const;
 
-  /// While hold() is false: returns true if the caller must start a probe now.
-  /// @param is_needed  Whether a grant depends on it. Otherwise, a probe that has failed is not repeated.
-  [[nodiscard]] bool take_probe(time_point now, bool is_needed) noexcept;
+  /// Returns true if the caller must start a probe now.
+  /// @param is_needed  Whether a contender or a grant depends on it. Otherwise, a probe that has failed is not repeated.
+  [[nodiscard]] bool take_probe(duration timeout, time_point now, bool is_needed) noexcept;
   void probed(duration timeout, const tick_verdict& verdict, time_point now);
 
  private:
+  [[nodiscard]] bool is_settled(duration timeout) const noexcept;
+
   const std::optional<duration> stated_tick_;
   bool may_be_ensemble_ = false;
   bool trusts_servers_ = false;
+  int contenders_ = 0;
   bool is_probing_ = false;
   duration proven_from_ = duration::max();  ///< The shortest timeout that a probe has found sound.
   int failures_ = 0;                        ///< Probes in a row that have not succeeded on this connection.
-  std::string refusal_;                     ///< Applies until `next_probe_`.
+  std::string refusal_;                     ///< It is empty unless the last verdict was `too_short`.
+  time_point refuses_until_ = time_point::min();
   time_point next_probe_ = time_point::min();
 };
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <limits>
 #include <list>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,8 +32,7 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
   using milliseconds = std::chrono::milliseconds;
 
   static constexpr duration reply_timeout = std::chrono::seconds(3);
-  /// Two ticks of Apache's sample configuration. Below it, the servers' limits are not trusted as a hint.
-  static constexpr duration usual_minimum = std::chrono::seconds(4);
+  static constexpr int attempts_per_session = 16;
   static constexpr int measuring_sessions = 9;
   static constexpr std::size_t max_reply_bytes = std::size_t{64} << 10U;
 
@@ -54,6 +53,7 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
       if (at != std::string::npos) std::from_chars(text.data() + at + key.size(), text.data() + text.size(), ms);
       if (ms > 0) tick_ = milliseconds(ms);
       if (tick_ && *tick_ <= timeout_ / 2) return finish(kind::sound);
+      if (!tick_ && timeout_ >= presumed_two_ticks) return finish(text.empty() ? kind::unknown : kind::sound);
       ask_mode();
     };
     ask("conf", read);
@@ -63,17 +63,7 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
     ask("srvr", [this](const std::string& text) {
       if (text.find("Mode: standalone") != std::string::npos || text.starts_with("ClickHouse Keeper"))
         return finish(kind::sound);
-      if (tick_) return finish(kind::too_short);
-      timeout_ < usual_minimum ? measure() : ask_limits();
-    });
-  }
-
-  /// By default, the limits are 2 and 20 ticks.
-  void ask_limits() {
-    negotiate(1, [this](duration least) {
-      if (least >= usual_minimum) return finish(kind::sound);
-      negotiate(std::numeric_limits<std::int32_t>::max(),
-                [this](duration most) { most <= 10 * timeout_ ? finish(kind::sound) : measure(); });
+      tick_ ? finish(kind::too_short) : measure();
     });
   }
 
@@ -89,31 +79,43 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
     const auto due = measured_since_ + step * interval;
     if (clock_.now() > due + interval)
       return finish(kind::unknown);  // this process was paused, so its times mean nothing
-    if (step < measuring_sessions) open_silent_session();
+    if (step < measuring_sessions) open_silent_session(due + interval, attempts_per_session);
     // With a tick of T/2, the last session expires at most 3/4 T after its own timeout.
     if (due > measured_since_ + shortest_timeout_.value_or(timeout_) + 2 * timeout_)
       return finish(undisturbed_sessions_ == measuring_sessions ? kind::too_short : kind::unknown);
     set_timer(due + interval, [this, step] { measure_step(step + 1); });
   }
 
-  void open_silent_session() {
+  /// Each server expires its local sessions at its own ticks. Behind a balancer, all sessions must therefore come from one server.
+  void open_silent_session(time_point latest, int attempts) {
     const auto opened = clock_.now();
-    handshake(1).on_handshake = [this, opened](connection& on, const wire::connect_reply& session) {
+    if (attempts == 0 || (opened > latest && servers_.size() > 1)) return;
+    handshake(1).on_handshake = [this, opened, latest, attempts](connection& on, const wire::connect_reply& session) {
       if (session.timeout_ms <= 0) return;
+      const auto server = static_cast<std::uint64_t>(session.session_id) >> 56U;
+      if (servers_.empty()) measured_server_ = server;
+      servers_.insert(server);
+      if (server != measured_server_) return open_silent_session(latest, attempts - 1);
       ++undisturbed_sessions_;
       shortest_timeout_ = std::min<duration>(milliseconds(session.timeout_ms), timeout_);
       on.on_closed = [this, due = opened + milliseconds(session.timeout_ms), id = session.session_id,
                       password = std::string(session.password)](connection&) {
-        --undisturbed_sessions_;
-        // A server also closes a connection that is merely idle.
-        handshake(1, id, password).on_handshake = [this, at = observed_expiry{due, clock_.now()}](
-                                                      connection&, const wire::connect_reply& again) {
-          if (again.timeout_ms > 0) return;
-          ++undisturbed_sessions_;
-          note_expiry(at);
-        };
+        confirm_expiry({due, clock_.now()}, id, password);
       };
     };
+  }
+
+  /// A server also closes a connection that is merely idle. Only one of a balancer's servers would resume a local session.
+  void confirm_expiry(observed_expiry at, std::int64_t id, const std::string& password) {
+    --undisturbed_sessions_;
+    const auto unconfirmed = std::make_shared<std::size_t>(2 * servers_.size() - 1);
+    for (auto left = *unconfirmed; left > 0; --left) {
+      handshake(1, id, password).on_handshake = [this, at, unconfirmed](connection&, const wire::connect_reply& again) {
+        if (again.timeout_ms > 0 || --*unconfirmed > 0) return;
+        ++undisturbed_sessions_;
+        note_expiry(at);
+      };
+    }
   }
 
   void note_expiry(observed_expiry at) {
@@ -131,20 +133,6 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
     auto& on = connect(command);
     on.on_closed = [then](connection& closed) { then(closed.received); };
     set_timer(clock_.now() + reply_timeout, [&on] { end(on); });
-  }
-
-  /// Opens a session and closes it.
-  void negotiate(std::int32_t requested_ms, std::function<void(duration)> then) {
-    auto& first = handshake(requested_ms);
-    first.on_closed = [this](connection&) { finish(kind::unknown); };
-    first.on_handshake = [then = std::move(then)](connection& on, const wire::connect_reply& session) {
-      if (session.timeout_ms <= 0) return;
-      std::string request;
-      wire::append_request_frame(request, 1, wire::close_session_request{});
-      (void)on.stream->write(request);
-      on.on_closed = [then, timeout = milliseconds(session.timeout_ms)](connection&) { then(timeout); };
-    };
-    set_timer(clock_.now() + reply_timeout, [&first] { end(first); });
   }
 
   connection& handshake(std::int32_t timeout_ms, std::int64_t id = 0,
@@ -222,6 +210,8 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
   int timers_ = 0;
 
   time_point measured_since_;
+  std::set<std::uint64_t> servers_;  ///< The top byte of a session ID names its server.
+  std::uint64_t measured_server_ = 0;
   std::optional<duration> shortest_timeout_;
   int undisturbed_sessions_ = 0;
   std::vector<observed_expiry> expiries_;

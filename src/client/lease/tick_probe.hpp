@@ -6,6 +6,9 @@
 
 namespace zkr::detail {
 
+/// Two ticks of Apache's sample configuration. A session this long counts as sound until a known tick contradicts that.
+inline constexpr duration presumed_two_ticks = std::chrono::seconds(4);
+
 /// Whether a session timeout is long enough for a lease. On an ensemble, it must be at least two ticks.
 struct tick_verdict {
   enum class kind { sound, too_short, unknown } is = kind::unknown;

@@ -13,6 +13,7 @@ namespace zkr::detail {
 struct session_listener {
   virtual ~session_listener() = default;
   virtual void on_session(const session_info& info, errc cause) = 0;
+  virtual void on_no_lease(const std::string& /*reason*/) {}
 };
 
 /// The part of the core that notifies recipes and subscriptions of the session's changes, and keeps running recipes alive.
@@ -46,6 +47,17 @@ class session_listeners {
       });
     }
     if (info.state == session_state::closed) out_.post(lane::inner_strand, [last = std::exchange(owners_, {})] {});
+  }
+
+  /// Tells a listener that the settings allow no lease, unless `reason` is empty.
+  void refuse(const std::weak_ptr<session_listener>& whom, const std::string& reason) {
+    if (reason.empty()) return;
+    out_.post(lane::inner_strand, [whom = whom, reason = reason] {
+      if (const auto listener = whom.lock()) listener->on_no_lease(reason);
+    });
+  }
+  void refuse_all(const std::string& reason) {
+    for (const auto& one : listeners_) refuse(one, reason);
   }
 
  private:

@@ -223,8 +223,8 @@ class tools(folder_test):
         foreign = min((ours / "version-2").glob("snapshot.[1-9a-f]*"), key=lambda one: int(one.name[9:], 16))
         shutil.copy(foreign, apaches / "version-2")
         self.assertIn("the loaded tree does not match the digest in the log", self.checked(apaches))
-        uses = (("export",), ("dump",), ("restore", "--to", "2099-01-01T00:00:00Z", "-o", self.top / "new"))
-        for status, *words in ((1, "check"), *((1, *use) for use in uses), *((0, *use, "--allow-incomplete") for use in uses)):
+        uses = (("check",), ("export",), ("dump",), ("restore", "--to", "2099-01-01T00:00:00Z", "-o", self.top / "new"))
+        for status, *words in (*((1, *use) for use in uses), *((0, *use, "--allow-incomplete") for use in uses)):
             done = subprocess.run([TOOL, "data", *words, apaches], capture_output=True, text=True, check=False, timeout=60 * FACTOR)
             self.assertEqual((done.returncode, "does not match the digest" in done.stdout + done.stderr), (status, True), words)
 

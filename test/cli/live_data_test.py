@@ -46,6 +46,12 @@ class live_directory(unittest.TestCase):
             self.assertEqual(run.returncode, status, (verb, run.stderr))
             self.assertIn(why, run.stdout + run.stderr)
 
+    def warns_of_no_logs(self, *words):
+        for verb in ("check", "dump", "export", "log"):
+            run = subprocess.run([TOOL, "data", verb, self.folder, *words], capture_output=True, text=True, env=PLAIN, check=False)
+            self.assertEqual(run.returncode, 0, (verb, run.stderr))
+            self.assertIn("if the server has a dataLogDir, pass it with --data-log", run.stderr)
+
     @contextlib.contextmanager
     def writing(self, address, between=lambda: None):
         """Sets /app/a and /app/z to the same rising number in one transaction, again and again."""
@@ -147,17 +153,48 @@ class live_directory(unittest.TestCase):
         server = durable_server(str(self.folder), "--data-log", str(logs))
         self.addCleanup(server.process.end)
         self.enterContext(contextlib.closing(tree_client(server.address))).succeed([create("/app")])
-        for verb in ("check", "dump", "export", "log"):
-            self.is_incomplete("if the server has a dataLogDir, pass it with --data-log", verb)
+        (self.top / "empty/version-2").mkdir(parents=True)
+        self.warns_of_no_logs()
+        self.warns_of_no_logs("--data-log", self.top / "empty")
         self.assertIn('"/app"', self.data("export", "--data-log", logs))
 
+    def write_a_log(self, path):
+        server = durable_server(str(self.folder))  # Each start begins a log.
+        self.addCleanup(server.process.end)
+        with contextlib.closing(tree_client(server.address)) as client:
+            client.succeed([create(path)])
+        server.kill()
+
+    def use_restored_directory(self):
+        """Returns its only file, a snapshot in which transaction 2 has created a znode."""
+        self.write_a_log("/a")
+        self.data("restore", "--to", "2", "-o", self.top / "restored")
+        self.folder = self.top / "restored"
+        return self.folder / "version-2/snapshot.2"
+
+    def test_a_directory_without_logs_may_be_complete(self):
+        self.use_restored_directory().with_name("currentEpoch").write_text("0")
+        self.warns_of_no_logs()
+        self.is_incomplete("no readable log has the transactions from 0x2 on", "log", "--from", "2")
+
+    def purge_the_epoch_before(self, zxid):
+        snapshot = self.use_restored_directory()
+        snapshot.rename(snapshot.with_suffix(f".{zxid:x}"))
+        self.write_a_log("/b")
+        self.data("log")
+        self.data("log", "--from", str(zxid + 1))
+        self.is_incomplete(f"no readable log has the transactions 0x2 to {zxid:#x}", "log", "--from", "2")
+
+    def test_a_log_shows_that_an_earlier_epoch_was_purged(self):
+        self.purge_the_epoch_before(0x100000005)
+
+    def test_a_snapshot_shows_that_an_earlier_epoch_was_purged(self):
+        self.purge_the_epoch_before(0x100000000)
+        self.data("log", "--from", "3")
+
     def test_a_gap_between_two_logs_is_reported(self):
-        for name in "abc":  # Each start begins a log.
-            server = durable_server(str(self.folder))
-            self.addCleanup(server.process.end)
-            with contextlib.closing(tree_client(server.address)) as client:
-                client.succeed([create(f"/{name}")])
-            server.kill()
+        for name in "abc":
+            self.write_a_log(f"/{name}")
         first, after = sorted(int(one.suffix[1:], 16) for one in self.folder.glob("version-2/log.*"))[-2:]
         self.data("log")
         (self.folder / f"version-2/log.{first:x}").unlink()
@@ -177,7 +214,7 @@ class live_directory(unittest.TestCase):
         for log in self.folder.glob("version-2/log.*"):
             log.unlink()
         for verb in ("check", "dump", "export"):
-            self.is_incomplete("the snapshot holds parts of the transactions up to", verb, "--data-log", self.folder)
+            self.is_incomplete("the snapshot holds parts of the transactions up to", verb)
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ from tool import tool_test
 SOURCES = ("typed", "file", "variable")  # The first one wins.
 # The parser rejects this word after it has checked everything else, so the command does not run.
 STOP = "--no-such-option"
-BINDING = ("--claim", "--dry-run", "--observe", "--permits", "--version")
+BINDING = ("--claim", "--dry-run", "--observe", "--permits", "--service", "--shared", "--version")
 SAMPLES.update({"--http": "127.0.0.1:1", "--latency": ":7s"})
 
 
@@ -76,6 +76,9 @@ class option_sources(tool_test):
                 self.assertIn("excludes" if one[0] in BINDING else STOP, self.parse(command, other, [one]))
                 if len(one) == 1:
                     self.assertIn(STOP, self.parse(command, file=[(*one, "False"), other]))
+
+    def test_typed_data_does_not_replace_a_default_service(self):
+        self.assertIn("excludes", self.run_with(("register",), ["/p", "data", STOP], [("--service", "web")]))
 
     def test_only_a_typed_option_requires_another(self):
         for command, option in every_option():

@@ -139,11 +139,12 @@ class leader_election {
 
   /// Returns the current leader, or fails with `no_node` if there is none. The result comes from the connected server
   /// and may be stale. A first candidate with a higher priority behind it counts only once it has confirmed that it leads.
-  /// The function waits about 0.6 s for that.
+  /// The function waits up to about 0.6 s for that, so it can fail with `timed_out` if `wait` allows less.
   [[nodiscard]] result<participant> leader(call_options wait = {});
   /// Asynchronous form of leader(). `done` runs on the client's executor.
   void async_leader(handler<participant> done, call_options wait = {});
-  /// Returns all candidates in queue order, starting with the leader if leader() would return one.
+  /// Returns all candidates in queue order, starting with the leader if leader() would return one. Like leader(),
+  /// the function can wait about 0.6 s for the first candidate, and fails with `timed_out` if `wait` ends first.
   [[nodiscard]] result<std::vector<participant>> participants(call_options wait = {});
   /// Asynchronous form of participants(). `done` runs on the client's executor.
   void async_participants(handler<std::vector<participant>> done, call_options wait = {});

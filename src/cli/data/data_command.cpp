@@ -14,7 +14,6 @@
 #include "cli/transfer/whole_trees.hpp"
 #include "server/storage/checksum.hpp"
 #include "server/storage/inspection.hpp"
-#include "server/storage/log_file.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -100,7 +99,7 @@ int check(const folder_request& asked) {
     for (const std::string& note : start.notes) text += fmt::format("it would report: {}\n", printable(note));
   }
   if (const int printed = print_raw(text); printed != exit_status::ok) return printed;
-  return report->is_sound() ? require_complete(at.is_whole(*report->start), asked) : exit_status::failure;
+  return report->is_sound() ? require_complete(report->start->warning().empty(), asked) : exit_status::failure;
 }
 
 // ---- dump -----------------------------------------------------------------------------------------------------------
@@ -111,7 +110,7 @@ int dump(const folder_request& asked) {
   const auto start = foresee(at.folder(), state, {.may_be_written = at.probe()});
   if (!start) return complain(start.error());
   looked_at::print_notes(*start);
-  if (const int status = require_complete(at.is_whole(*start), asked); status != exit_status::ok) return status;
+  if (const int status = require_complete(start->warning().empty(), asked); status != exit_status::ok) return status;
   output out(asked.json_text);
   std::vector<std::int64_t> sessions;
   for (const auto& [id, timeout] : state.sessions()) sessions.push_back(id);
@@ -133,23 +132,28 @@ int log(const folder_request& asked) {
   output out(asked.json_text);
   std::optional<std::int64_t> previous;
   if (asked.from > 0) previous = asked.from - 1;
-  bool is_complete = at.has_logs();
+  bool is_complete = true;
   const auto logs = visit_log(
       at.folder(),
       [&](const backend::transaction& what) {
         const std::int64_t zxid = what.header.zxid;
-        if (previous && leaves_gap(*previous, zxid) && zxid > asked.from && *previous < asked.to) {
+        if (zxid < asked.from) return;
+        if (previous && zxid - 1 > *previous && *previous < asked.to && end_of_gap(at.folder(), *previous, zxid)) {
           print_message("data: warning: no readable log has the transactions {} to {}", hex(*previous + 1),
                         hex(zxid - 1));
           is_complete = false;
         }
         previous = zxid;
-        if (zxid < asked.from || zxid > asked.to) return;
+        if (zxid > asked.to) return;
         if (asked.path == "/" || concerns(what, asked.path)) out.add(transaction_json(what));
       },
       at.probe());
   int status = out.flush();
   if (!logs) return complain(logs.error());
+  if (previous == asked.from - 1 && end_of_gap(at.folder(), asked.from - 1, std::nullopt)) {
+    print_message("data: warning: no readable log has the transactions from {} on", hex(asked.from));
+    is_complete = false;
+  }
   for (const file_report& one : *logs) {
     if (one.state == file_report::condition::sound || one.state == file_report::condition::unfinished) continue;
     print_message("data: {}: {}", printable(one.file.path), printable(condition_of(one)));
@@ -176,7 +180,7 @@ CLI::App* add(CLI::App& to, command_line& line, const char* name, const char* me
                    "Directory of the transaction logs (dataLogDir; default: the data directory)")
       ->type_name("DIR");
   command->add_flag("--allow-incomplete", asked->allow_incomplete,
-                    "Succeed even if transactions are known to be missing");
+                    "Succeed even if a digest is wrong or transactions are missing");
   line.on(command, [asked, what] { return what(*asked); });
   return command;
 }

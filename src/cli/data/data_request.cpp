@@ -15,6 +15,9 @@
 #include "cli/common/read_file.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "server/storage/checksum.hpp"
+#include "server/storage/log_file.hpp"
+#include "server/storage/snapshots.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -29,18 +32,30 @@ std::vector<std::filesystem::path> entries_of(const std::filesystem::path& direc
   return paths;
 }
 
+bool may_have_changes_after(const backend::data_folder& in, const backend::data_file& snapshot, std::int64_t last) {
+  backend::database state;
+  if (const auto loaded = backend::load_snapshot_file(in, snapshot, state); !loaded) {
+    print_message("data: warning: {}", printable(loaded.error().message()));
+    return true;
+  }
+  const auto is_between = [&](std::int64_t zxid) { return zxid > last && zxid < snapshot.zxid; };
+  bool found = false;
+  walk(state.nodes(),
+       [&](const backend::node& one) { found = found || is_between(one.mzxid) || is_between(one.pzxid); });
+  return found;
+}
+
 }  // namespace
 
 looked_at::looked_at(const folder_request& asked)
     : files_(backend::make_posix_file_system()),
       folder_(backend::data_folder::at(*files_, asked.data_dir, asked.log_dir)),
-      first_times_(read_times()),
-      has_logs_(!asked.log_dir.empty() || !lacks_logs()) {
-  if (!has_logs_) {
+      first_times_(read_times()) {
+  if (lacks_logs()) {  // This is only a guess, because a server creates its log at the first write.
     print_message(
-        "data: warning: {} has no transaction log, so all changes after its newest snapshot are missing; if the server "
+        "data: warning: {} has no transaction log, so changes after the newest snapshot may be missing; if the server "
         "has a dataLogDir, pass it with --data-log",
-        printable(asked.data_dir));
+        printable(asked.log_dir.empty() ? asked.data_dir : asked.log_dir));
   }
   if (!is_locked() && !is_open_for_writing()) return;
   is_in_use_ = true;
@@ -114,6 +129,17 @@ looked_at::file_times looked_at::read_times() const {
     for (const auto& path : entries_of(directory)) times[path] = std::filesystem::last_write_time(path, ignored);
   }
   return times;
+}
+
+std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int64_t last,
+                                       std::optional<std::int64_t> next) {
+  if (next && *next > last + 1 && !backend::starts_epoch(*next - 1)) return next;
+  for (const auto& one : in.list_snapshots().value_or(std::vector<backend::data_file>())) {
+    if (one.zxid <= last || (next && one.zxid >= *next)) continue;
+    // Any election can leave a snapshot at the start of its epoch, so only the content tells.
+    if (!backend::starts_epoch(one.zxid) || may_have_changes_after(in, one, last)) return one.zxid;
+  }
+  return std::nullopt;
 }
 
 int require_complete(bool is_complete, const folder_request& asked) {

@@ -37,10 +37,6 @@ class looked_at {
   [[nodiscard]] backend::writer_probe probe() const {
     return [this] { return is_in_use(); };
   }
-  /// Whether the logs are not known to be missing altogether.
-  [[nodiscard]] bool has_logs() const noexcept { return has_logs_; }
-  /// Whether nothing shows that `loaded` differs from the server's latest state.
-  [[nodiscard]] bool is_whole(const backend::recovered& loaded) const { return has_logs_ && loaded.warning().empty(); }
   /// Prints what an operator should know about a loaded state on standard error.
   static void print_notes(const backend::recovered& loaded);
 
@@ -57,9 +53,14 @@ class looked_at {
   std::unique_ptr<backend::file_system> files_;
   backend::data_folder folder_;
   file_times first_times_;
-  bool has_logs_;
   mutable std::optional<bool> is_in_use_;
 };
+
+/// Looks for transactions that the logs lack between `last` and `next`, which is unset at the end of the logs. A server
+/// purges old logs, and does not log what it receives in a snapshot.
+/// @return a later zxid that shows such a gap after `last`, or that of an unreadable snapshot that could hide one.
+[[nodiscard]] std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int64_t last,
+                                                     std::optional<std::int64_t> next);
 
 /// Fails with a message unless the result is complete, or the user accepts that it is not. @return an exit status.
 [[nodiscard]] int require_complete(bool is_complete, const folder_request& asked);

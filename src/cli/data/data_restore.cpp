@@ -16,7 +16,6 @@
 #include "core/platform/system_calls.hpp"
 #include "server/storage/checksum.hpp"
 #include "server/storage/inspection.hpp"
-#include "server/storage/log_file.hpp"
 #include "server/storage/restoration.hpp"
 #include "server/storage/snapshots.hpp"
 
@@ -42,32 +41,6 @@ struct moment_search {
   }
 };
 
-bool may_have_changes_after(const backend::data_folder& in, const backend::data_file& snapshot, std::int64_t last) {
-  backend::database state;
-  if (const auto loaded = backend::load_snapshot_file(in, snapshot, state); !loaded) {
-    print_message("data: warning: {}", printable(loaded.error().message()));
-    return true;
-  }
-  const auto is_between = [&](std::int64_t zxid) { return zxid > last && zxid < snapshot.zxid; };
-  bool found = false;
-  walk(state.nodes(),
-       [&](const backend::node& one) { found = found || is_between(one.mzxid) || is_between(one.pzxid); });
-  return found;
-}
-
-/// A server that has caught up by a snapshot has not logged what it missed.
-/// @return a later zxid that shows such a gap after `last`, or that of an unreadable snapshot that could hide one.
-std::optional<std::int64_t> end_of_gap(const backend::data_folder& in, std::int64_t last,
-                                       std::optional<past_moment> next) {
-  if (next && next->zxid > last + 1 && !backend::starts_epoch(next->zxid - 1)) return next->zxid;
-  for (const auto& one : in.list_snapshots().value_or(std::vector<backend::data_file>())) {
-    if (one.zxid <= last || (next && one.zxid >= next->zxid)) continue;
-    // Any election can leave a snapshot at the start of its epoch, so only the content tells.
-    if (!backend::starts_epoch(one.zxid) || may_have_changes_after(in, one, last)) return one.zxid;
-  }
-  return std::nullopt;
-}
-
 /// @return the zxid, or unset: standard error says why.
 std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int64_t time_ms) {
   moment_search search{time_ms, {}, {}};
@@ -91,7 +64,9 @@ std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int
         printable(one.file.path), hex(search.found->zxid), utc(search.found->time_ms), hex(search.found->zxid)));
     return std::nullopt;
   }
-  if (const auto next = end_of_gap(in, search.found->zxid, search.first_later)) {
+  std::optional<std::int64_t> later;
+  if (search.first_later) later = search.first_later->zxid;
+  if (const auto next = end_of_gap(in, search.found->zxid, later)) {
     refuse_restore(
         fmt::format("the logs may lack transactions between {0} ({1}) and {2}, so the state at the requested time is "
                     "unknown; use another server's directory, or --to {0}",

@@ -27,6 +27,7 @@ namespace {
 constexpr int first_pause_ms = 1000;
 constexpr int longest_pause_ms = 10'000;
 constexpr std::chrono::milliseconds audit_interval(2000);
+constexpr std::chrono::seconds longest_audit_interval(30);
 
 int mirror_once(const tree_end& from, tree_end& to, const mirror_request& asked) {
   helper_login login(to);
@@ -185,8 +186,10 @@ bool follower::audit() {
   const auto began = boot_clock::now();
   if (began < next_audit_ || is_behind_ || from_.with.session().state != session_state::connected) return false;
   const bool has_found = has_hidden_znodes();
-  constexpr int rest_factor = 50;  // The search takes at most 2% of the time, however large the tree is.
-  next_audit_ = began + std::max<duration>(audit_interval, rest_factor * (boot_clock::now() - began));
+  // The search should take 2% of the time. The pause has a limit, because one slow reply looks like a large tree.
+  constexpr int rest_factor = 50;
+  const auto ended = boot_clock::now();
+  next_audit_ = ended + std::clamp<duration>(rest_factor * (ended - began), audit_interval, longest_audit_interval);
   if (has_found) mirrored_ = nullptr;  // Whole comparisons follow, which fail until the znode is readable or gone.
   return has_found;
 }

@@ -114,7 +114,6 @@ result<std::vector<file_report>> visit_log(const data_folder& folder, visitor vi
 }
 
 bool folder_report::is_sound() const {
-  if (start && start->contradicts_digest) return false;
   const auto damaged = [](const file_report& one) { return one.state == condition::damaged; };
   return start.has_value() && std::none_of(snapshots.begin(), snapshots.end(), damaged) &&
          std::none_of(logs.begin(), logs.end(), damaged);

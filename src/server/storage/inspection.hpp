@@ -39,7 +39,7 @@ struct folder_report {
   result<recovered> start = recovered();
   database state;  ///< What it would come to.
 
-  /// No file is damaged, the digest does not prove the tree wrong, and a start would succeed.
+  /// No file is damaged, and a start would succeed.
   [[nodiscard]] bool is_sound() const;
 };
 

@@ -59,7 +59,9 @@ result<void> barrier::lift(call_options wait) {
 void barrier::async_lift(handler<void> done, call_options wait) {
   client_.async_remove(
       options_.path, any_version,
-      [done = std::move(done)](const result<void>& gone) mutable { done(unless(errc::no_node, gone)); },
+      [done = detail::sharing(client_, std::move(done))](const result<void>& gone) mutable {
+        done(unless(errc::no_node, gone));
+      },
       std::move(wait));
 }
 

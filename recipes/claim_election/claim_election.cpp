@@ -130,7 +130,9 @@ void claim_election::async_leader(handler<participant> done, call_options wait) 
   auto convert = [options = options_](node found) {
     return leader_of(options, std::move(found.data), found.stat.czxid);
   };
-  client_.async_get(options_.path, recipes::converted<node>(std::move(done), std::move(convert)), {}, std::move(wait));
+  client_.async_get(options_.path,
+                    recipes::converted<node>(detail::sharing(client_, std::move(done)), std::move(convert)), {},
+                    std::move(wait));
 }
 
 result<std::vector<participant>> claim_election::participants(call_options wait) {
@@ -143,15 +145,17 @@ void claim_election::async_participants(handler<std::vector<participant>> done, 
 }
 
 subscription claim_election::observe(unique_function<void(const leader_change&)> handler) {
-  return detail::watch_with_outages(client_, options_.path,
-                                    [options = options_, handler = std::move(handler),
-                                     reports = recipes::leader_reports()](const node_change& now) mutable {
-                                      leader_change change;
-                                      if (now.node)
-                                        change.leader = leader_of(options, now.node->data, now.node->stat.czxid);
-                                      change.problem = now.problem;
-                                      if (const auto news = reports.take(std::move(change))) handler(*news);
-                                    });
+  auto watching = detail::watch_with_outages(client_, options_.path,
+                                             [options = options_, handler = std::move(handler),
+                                              reports = recipes::leader_reports()](const node_change& now) mutable {
+                                               leader_change change;
+                                               if (now.node)
+                                                 change.leader =
+                                                     leader_of(options, now.node->data, now.node->stat.czxid);
+                                               change.problem = now.problem;
+                                               if (const auto news = reports.take(std::move(change))) handler(*news);
+                                             });
+  return detail::with_share(client_share_, std::move(watching));
 }
 
 }  // namespace zkr

@@ -184,16 +184,17 @@ void counter::async_compare_and_set(std::int64_t expected, std::int64_t next, ha
 }
 
 subscription counter::watch(unique_function<void(const counter_change&)> handler) {
-  return client_.watch(recipes::node_of(node_)->settings().path,
-                       [format = format_, path = recipes::node_of(node_)->settings().path,
-                        handler = std::move(handler)](const node_change& now) mutable {
-                         counter_change change{.value = std::nullopt, .problem = now.problem};
-                         if (now.node) {
-                           change.value = from_node_data(now.node->data, format);
-                           if (!change.value) change.problem = not_a_number(path);
-                         }
-                         handler(change);
-                       });
+  auto watching = client_.watch(recipes::node_of(node_)->settings().path,
+                                [format = format_, path = recipes::node_of(node_)->settings().path,
+                                 handler = std::move(handler)](const node_change& now) mutable {
+                                  counter_change change{.value = std::nullopt, .problem = now.problem};
+                                  if (now.node) {
+                                    change.value = from_node_data(now.node->data, format);
+                                    if (!change.value) change.problem = not_a_number(path);
+                                  }
+                                  handler(change);
+                                });
+  return detail::with_share(client_share_, std::move(watching));
 }
 
 }  // namespace zkr

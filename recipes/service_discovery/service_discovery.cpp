@@ -162,8 +162,10 @@ result<name_vector> service_discovery::services(call_options wait) {
 void service_discovery::async_services(handler<name_vector> done, call_options wait) {
   client_.async_children(
       options_.base_path,
-      [done = std::move(done)](result<child_list> found) mutable { done(names_of(std::move(found))); }, {},
-      std::move(wait));
+      [done = detail::sharing(client_, std::move(done))](result<child_list> found) mutable {
+        done(names_of(std::move(found)));
+      },
+      {}, std::move(wait));
 }
 
 result<instance_vector> service_discovery::instances(const std::string& service, call_options wait) {
@@ -194,9 +196,8 @@ void service_discovery::async_instance(const std::string& service, const std::st
   if (!path) return recipes::on_handlers(client_, std::move(done))(path.error());
   client_.async_get(
       *path,
-      [at = std::string(parent_path(*path)), id, done = std::move(done)](result<node> found) mutable {
-        done(one_of(at, id, std::move(found)));
-      },
+      [at = std::string(parent_path(*path)), id, done = detail::sharing(client_, std::move(done))](
+          result<node> found) mutable { done(one_of(at, id, std::move(found))); },
       {}, std::move(wait));
 }
 

@@ -80,7 +80,8 @@ void shared_value::async_set(std::string value, handler<node> done, call_options
 }
 
 subscription shared_value::watch(unique_function<void(const node_change&)> handler) {
-  return client_.watch(recipes::node_of(node_)->settings().path, std::move(handler));
+  auto watching = client_.watch(recipes::node_of(node_)->settings().path, std::move(handler));
+  return detail::with_share(client_share_, std::move(watching));
 }
 
 }  // namespace zkr

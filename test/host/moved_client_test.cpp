@@ -7,10 +7,14 @@
 #include "support/public_objects.hpp"
 #include "zkrecipes/asio.hpp"
 #include "zkrecipes/pollable_executor.hpp"
+#include "zkrecipes/recipes/barrier.hpp"
+#include "zkrecipes/recipes/claim_election.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/lockable_mutex.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/scheduled_job.hpp"
+#include "zkrecipes/recipes/service_discovery.hpp"
 #include "zkrecipes/server.hpp"
 #include "zkrecipes/watchdog.hpp"
 
@@ -40,6 +44,21 @@ struct moved_client : ::testing::Test {
   }
   [[nodiscard]] bool is_open() const { return !zookeeper.sessions().empty(); }
 
+  /// `start` makes a call on a temporary recipe. The server replies only after that recipe is gone.
+  template <typename Start>
+  errc code_of_call(Start start) {
+    auto zk = connect();
+    std::promise<errc> ended;
+    auto code = ended.get_future();
+    zookeeper.pause();
+    start(zk, [ended = std::move(ended)](const auto& got) mutable {
+      ended.set_value(got.has_value() ? errc::ok : got.error().code());
+    });
+    EXPECT_EQ(code.wait_for(0s), std::future_status::timeout);
+    zookeeper.resume();
+    return code.get();
+  }
+
   server zookeeper = server::start({}).value();
 };
 
@@ -59,6 +78,12 @@ TEST_F(moved_client, stays_open_exactly_as_long_as_any_object_that_took_it) {
       "async_stream", [](client& zk) { return async_stream<node_change>(std::move(zk)); }, keep);
   expect_owned(
       "async_operations", [](client& zk) { return zkr::async(std::move(zk)); }, keep);
+  expect_owned(
+      "on_machine_thread", [](client& zk) { return recipes::on_machine_thread(std::move(zk)); }, keep);
+  expect_owned(
+      "claim",
+      [](client& zk) { return claim_election(std::move(zk), {.path = "/claim"}).get_or_become_leader().value(); },
+      [](const claim_election::claim& got) { EXPECT_TRUE(got.ours && got.ours->held()); });
 }
 
 TEST_F(moved_client, passes_from_a_temporary_recipe_to_its_call_and_then_to_the_result) {
@@ -90,8 +115,27 @@ TEST_F(moved_client, passes_from_a_temporary_recipe_to_its_call_and_then_to_the_
   }
 }
 
+TEST_F(moved_client, is_kept_by_a_recipes_call_that_is_a_single_request) {
+  const auto lift = [](client& zk, auto done) { barrier(std::move(zk), {.path = "/b"}).async_lift(std::move(done)); };
+  const auto leader = [](client& zk, auto done) {
+    claim_election(std::move(zk), {.path = "/c"}).async_leader(std::move(done));
+  };
+  const auto services = [](client& zk, auto done) {
+    service_discovery(std::move(zk), {.base_path = "/s"}).async_services(std::move(done));
+  };
+  const auto instance = [](client& zk, auto done) {
+    service_discovery(std::move(zk), {.base_path = "/s"}).async_instance("a", "1", std::move(done));
+  };
+  EXPECT_EQ(code_of_call(lift), errc::ok);
+  EXPECT_EQ(code_of_call(leader), errc::no_node);
+  EXPECT_EQ(code_of_call(services), errc::ok);
+  EXPECT_EQ(code_of_call(instance), errc::no_node);
+  EXPECT_FALSE(is_open());
+}
+
 TEST_F(moved_client, passes_from_a_temporary_recipe_to_its_view) {
-  const std::set<std::string> has_view{"leader_election", "membership", "broker_registry", "change_notifications"};
+  const std::set<std::string> has_view{"leader_election", "membership", "broker_registry", "change_notifications",
+                                       "claim_election",  "counter",    "shared_value"};
   for (const auto& kind : public_objects()) {
     if (!has_view.contains(kind.name)) continue;
     auto view = kind.make_owner(connect(), 1).observe([] {});

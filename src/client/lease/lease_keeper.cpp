@@ -1,8 +1,11 @@
 #include "client/lease/lease_keeper.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "client/lease/heartbeat_call.hpp"
+#include "core/duration_text.hpp"
 
 namespace zkr::detail {
 
@@ -176,11 +179,17 @@ std::optional<duration> lease_keeper::take_probe() {
 void lease_keeper::probed(duration timeout, const tick_verdict& verdict) {
   premises_.probed(timeout, verdict, out_.now());
   if (verdict.is == tick_verdict::kind::unknown && connected_ && wants_lease() && !premises_.hold(timeout)) {
-    out_.report(
-        error(errc::timed_out, "lease", {},
-              "could not check the ensemble's tickTime, for example because of maxClientCnxns; acquisitions wait while "
-              "the client retries; set the option tick_time, or use a session timeout of at least 4s"));
+    out_.report(error(
+        errc::timed_out, "lease", {},
+        fmt::format("could not check the session timeout of {} against the ensemble's tickTime, for example because of "
+                    "maxClientCnxns; acquisitions wait while the client retries; set the option tick_time, or use a "
+                    "session timeout of at least {}",
+                    format_duration(timeout),
+                    timeout < presumed_two_ticks ? format_duration(presumed_two_ticks) : "8 ticks")));
   }
+  // A holder has no call that could fail.
+  if (const auto reason = premises_.refusal(lease_, out_.now()); given() != 0 && !reason.empty())
+    out_.report(error(errc::invalid_argument, "lease", {}, reason));
   lease_may_have_grown();
   plan();
 }
@@ -200,7 +209,9 @@ void lease_keeper::end_lapsed(time_point now) {
   for (auto next = holders_.begin(); next != holders_.end();) {
     auto& one = *next++;
     if (!one.given || !(lapsed || one.grant->ended())) continue;
-    end(one, error(errc::ownership_lost, "lease", one.grant->from().path, std::string(lapsed_message)));
+    std::string why(lapsed_message);
+    if (const auto reason = premises_.refusal(lease_, now); !reason.empty()) why += ", because " + reason;
+    end(one, error(errc::ownership_lost, "lease", one.grant->from().path, why));
     remove(one);
   }
 }

@@ -11,6 +11,8 @@ namespace {
 
 /// The default session timeout. It is two ticks of 10 s, and costs no probe.
 constexpr duration unprobed_timeout = std::chrono::seconds(20);
+/// Limits the probes on one connection for which no grant waits, because a server may never reply to `conf`.
+constexpr int max_optional_probes = 3;
 
 }  // namespace
 
@@ -35,6 +37,7 @@ std::string lease_premises::refusal(const lease& of, time_point now) const {
 
 bool lease_premises::take_probe(duration timeout, time_point now, bool is_needed) noexcept {
   if (is_settled(timeout) || now < next_probe_ || (failures_ > 0 && !is_needed)) return false;
+  if (failures_ >= max_optional_probes && hold(timeout)) return false;
   return !std::exchange(is_probing_, true);
 }
 

@@ -19,7 +19,10 @@ class lease_premises {
   /// For simulated servers whose minimum session timeout is known to be two ticks.
   void trust_servers() noexcept { trusts_servers_ = true; }
   /// The servers may have been restarted with other settings.
-  void session_began() noexcept { proven_from_ = duration::max(); }
+  void session_began() noexcept {
+    proven_from_ = duration::max();
+    failures_ = 0;
+  }
   void disconnected() noexcept { failures_ = 0; }
   void count_contenders(int change) noexcept { contenders_ += change; }
   [[nodiscard]] bool has_contenders() const noexcept { return contenders_ > 0; }

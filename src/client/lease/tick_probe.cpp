@@ -170,6 +170,7 @@ class tick_probe : public std::enable_shared_from_this<tick_probe> {
         on.on_handshake && first.status == wire::frame_status::complete) {
       const auto then = std::exchange(on.on_handshake, nullptr);
       if (const auto reply = wire::decode_connect_reply(first.frame)) then(on, *reply);
+      got.over = got.over || !on.on_closed;  // Only a measured session needs its connection after the handshake.
     }
     if (!done_) return;
     if (got.over) return end(on);

@@ -30,7 +30,11 @@ class stopped_clock final : public scheduler {
 
 struct told final : grant_watcher {
   void on_given() override { ++given; }
-  void on_ended(const error& why) override { ended.push_back(why.code()); }
+  void on_ended(const error& why) override {
+    ended.push_back(why.code());
+    last_message = why.message();
+  }
+  std::string last_message;
   int given = 0;
   std::vector<errc> ended;
 };
@@ -74,6 +78,22 @@ struct keeper_in_session {
     return true;
   }
 };
+
+TEST(lease_keeper, tells_a_holder_that_its_session_has_proved_too_short) {
+  keeper_in_session at;
+  at.keeper.acked({1, at.start, at.start, std::int64_t{1} << 32U}, false);
+  at.take_at(0s);
+  ASSERT_EQ(at.watcher->given, 1);
+  at.keeper.probed(keeper_in_session::timeout, {tick_verdict::kind::too_short, 6s});
+  at.clock.run_posted();
+  EXPECT_EQ(at.clock.out.reported, std::vector{errc::invalid_argument});
+
+  at.clock.at = at.keeper.cell()->valid_until.load();
+  at.keeper.on_loss_alarm();
+  at.clock.run_posted();
+  EXPECT_EQ(at.watcher->ended, std::vector{errc::ownership_lost});
+  EXPECT_NE(at.watcher->last_message.find("tickTime of 6s"), std::string::npos) << at.watcher->last_message;
+}
 
 TEST(lease_keeper, a_renewal_that_comes_after_the_end_of_the_lease_does_not_bring_the_grant_back) {
   keeper_in_session at;

@@ -36,7 +36,10 @@ class local_session final : public wire::stream {
  public:
   local_session(scheduler& clock, duration tick, std::int64_t server) : clock_(clock), tick_(tick), server_(server) {}
 
-  void when_readable(handler then) override { timer_ = clock_.schedule(ends_, std::move(then)); }
+  void when_readable(handler then) override {
+    EXPECT_EQ(server_, 0) << "only the connections to the measured server stay open";
+    timer_ = clock_.schedule(ends_, std::move(then));
+  }
   void when_writable(handler then) override { timer_ = clock_.schedule(clock_.now() + 1ms, std::move(then)); }
   progress read(char* into, std::size_t size) override {
     return {std::exchange(reply_, {}).copy(into, size), clock_.now() >= ends_};
@@ -96,9 +99,11 @@ TEST(tick_check, only_a_short_tick_refuses_and_a_failed_check_is_retried) {
       EXPECT_EQ(premises.hold(timeout), holds);
       EXPECT_EQ(premises.refusal(session, now).empty(), verdict != tick_verdict::kind::too_short);
     };
-    for (int i = 0; i < 50; ++i) expect_after(tick_verdict::kind::unknown, timeout >= 4s);
+    for (int i = 0; i < 3; ++i) expect_after(tick_verdict::kind::unknown, timeout >= 4s);
+    EXPECT_EQ(lease_premises(premises).take_probe(timeout, now + 1h, true), timeout < 4s);
+    premises.disconnected();
     expect_after(tick_verdict::kind::too_short, false);
-    expect_after(tick_verdict::kind::unknown, false);
+    for (int i = 0; i < 50; ++i) expect_after(tick_verdict::kind::unknown, false);
     expect_after(tick_verdict::kind::sound, true);
   }
 }

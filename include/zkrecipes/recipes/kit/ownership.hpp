@@ -34,6 +34,8 @@ struct share_access {
   template <typename T>
   static void give([[maybe_unused]] T& to, [[maybe_unused]] const std::weak_ptr<void>& owners) noexcept {
     if constexpr (requires { of(to); }) of(to) = owners.lock();
+    // claim_election::claim is an aggregate, so its leadership has the share.
+    if constexpr (requires { of(*to.ours); }) give(to.ours, owners);
   }
   template <typename T>
   static void give(std::optional<T>& to, const std::weak_ptr<void>& owners) noexcept {

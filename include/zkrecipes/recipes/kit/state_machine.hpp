@@ -51,7 +51,7 @@ class machine {
   [[nodiscard]] virtual std::string_view state_name() const noexcept { return {}; }
   /// Returns true if the machine contends for a grant; the result must never change. The client then limits its requests in
   /// flight from the machine's start, and not only from the grant on, so that they cannot delay the first lease renewal.
-  /// The driver also ends its wait as soon as the settings are known to allow no lease.
+  /// If the session timeout is too short for a lease, the driver also fails the caller's wait with `invalid_argument`.
   [[nodiscard]] virtual bool seeks_grant() const noexcept { return false; }
   /// Returns true if the machine reads everything again after a `reconnected` event. The driver then drops the reads that it has
   /// not sent by that time, and the machine gets no reply to them.

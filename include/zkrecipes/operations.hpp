@@ -77,7 +77,7 @@ class operations {
   /// Creates a handle for a client. The library calls this constructor; applications do not need it.
   operations(std::shared_ptr<detail::client_core> core, executor* handlers, std::uint64_t generation) noexcept;
   /// Takes over a temporary or moved client. It is closed when this handle and all its copies are gone, including the
-  /// copies in recipes and their results. docs/client/process.md has the whole rule.
+  /// copies in recipes, their results and their unfinished calls. docs/client/process.md has the whole rule.
   template <std::same_as<client> Client>
   operations(Client&& owned) {
     take_over(std::forward<Client>(owned));

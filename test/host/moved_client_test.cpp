@@ -145,22 +145,21 @@ TEST_F(moved_client, passes_from_a_temporary_recipe_to_its_view) {
   }
 }
 
-TEST_F(moved_client, is_not_kept_by_a_call_on_the_applications_executor) {
-  for (const auto& kind : public_objects()) {
-    const auto loop = pollable_executor::create().value();
-    kind.make_owner(connect(loop.get()), 1).start([](const auto&) {});
-    EXPECT_FALSE(is_open()) << kind.name;
-  }
+TEST_F(moved_client, is_kept_by_a_loop_on_the_applications_executor_until_that_loop_is_done) {
   const auto loop = pollable_executor::create().value();
   leadership lead;
+  std::stop_source stop;
+  bool is_done = false;
   {
     const operations zk = connect(loop.get());
     leader_election election(zk, {.path = "/run", .health = watchdog(zk, 1h, watchdog_scope::always)});
-    election.async_run([&](leadership won) { lead = std::move(won); }, {});
-    ASSERT_TRUE(eventually([&] { return loop->run_pending(), lead.held(); }));
+    election.async_run([&](leadership won) { lead = std::move(won); }, [&](const auto&) { is_done = true; },
+                       {.stop = stop.get_token()});
   }
-  EXPECT_TRUE(lead.held());
+  ASSERT_TRUE(eventually([&] { return loop->run_pending(), lead.held(); }));
+  stop.request_stop();
   lead = {};
+  ASSERT_TRUE(eventually([&] { return loop->run_pending(), is_done; }));
   EXPECT_FALSE(is_open());
 }
 

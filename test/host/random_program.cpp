@@ -61,10 +61,9 @@ bool is_anything(const variable& /*one*/) { return true; }
 bool is_client(const variable& one) { return one.zk.has_value(); }
 bool is_recipe(const variable& one) { return static_cast<bool>(one.recipe.start); }
 
-/// What an asynchronous call of `source` may own. On a loop, only its result is an owner.
+/// What an asynchronous call of `source` may own.
 struct call_share {
-  explicit call_share(const variable& source)
-      : of_call(source.of.record.loop == nullptr ? source.share : nullptr), of_result(source.share) {}
+  explicit call_share(const variable& source) : of_call(source.share), of_result(source.share) {}
 
   std::shared_ptr<void> of_call;
   std::weak_ptr<void> of_result;

@@ -45,11 +45,4 @@ std::weak_ptr<void> detail::owners_of(const operations& client) noexcept {
   return is_internal ? std::weak_ptr<void>() : loan->owners;
 }
 
-std::shared_ptr<void> detail::share_for_call(const operations& client) noexcept {
-  const auto& core = recipe_access::core(client);
-  const bool is_ours =
-      core && recipe_access::handlers(client) == nullptr && core->options().callback_executor == nullptr;
-  return is_ours ? owners_of(client).lock() : nullptr;
-}
-
 }  // namespace zkr

@@ -21,8 +21,6 @@ std::shared_ptr<void> take_share(operations& client) noexcept;
 /// Returns the source of further shares for an owning or borrowed handle. It has expired if the client was not moved, or if the
 /// handle is from recipes::on_machine_thread(), whose results stay inside the library.
 [[nodiscard]] std::weak_ptr<void> owners_of(const operations& client) noexcept;
-/// Returns the share of an asynchronous call. It is null on the application's executor, which must outlive the client.
-[[nodiscard]] std::shared_ptr<void> share_for_call(const operations& client) noexcept;
 
 /// Gives shares to the objects that the library returns to the application.
 struct share_access {
@@ -65,12 +63,11 @@ template <typename T>
 [[nodiscard]] handler<T> sharing(const operations& client, handler<T> done) {
   auto owners = owners_of(client);
   if (owners.expired()) return done;
-  return
-      [owners = std::move(owners), share = share_for_call(client), done = std::move(done)](result<T> outcome) mutable {
-        share_access::give(outcome, owners);
-        share.reset();  // The handler may wake a thread that destroys the last owner and exits.
-        done(std::move(outcome));
-      };
+  return [owners, share = owners.lock(), done = std::move(done)](result<T> outcome) mutable {
+    share_access::give(outcome, owners);
+    share.reset();  // The handler may wake a thread that destroys the last owner and exits.
+    done(std::move(outcome));
+  };
 }
 
 }  // namespace zkr::detail

@@ -11,6 +11,7 @@ foreach(
   name IN
   ITEMS election
         claim_election
+        own_election
         multi_lock
         mutex
         semaphore

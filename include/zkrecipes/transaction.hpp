@@ -6,6 +6,7 @@
 #include <concepts>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -65,7 +66,7 @@ class transaction {
   /// grant is still in effect on the server.
   ///
   /// Any client of the same ensemble can commit the transaction, but it must have the same chroot as the grant's client.
-  /// Otherwise the commit fails with errc::invalid_argument.
+  /// Otherwise the commit fails with errc::invalid_argument. A grant of lease_node() needs its own client.
   transaction& only_while(const grant& held) ZKRECIPES_LIFETIME_BOUND;
 
   /// An operation added by check() or only_while().
@@ -106,6 +107,8 @@ class transaction {
     std::size_t index = 0;  ///< The index of its check in operations_.
     std::string chroot;     ///< The chroot of the grant's client.
     bool released = false;  ///< True if the holder had released the grant.
+    /// The grant, if its check proves something only while it is held, and only in its own session.
+    std::optional<std::weak_ptr<detail::grant_state>> bound_to = std::nullopt;
   };
 
   transaction& add_create(std::string path, std::string data, create_options options);

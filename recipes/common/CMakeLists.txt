@@ -9,6 +9,7 @@ target_sources(
     queue/locking.cpp
     queue/queue_machine.cpp
     queue/queue_waiting.cpp
+    queue/sharing.cpp
     queue/survey.cpp
     queue/survey_machine.cpp)
 

@@ -36,6 +36,8 @@ std::optional<error> why_not_campaign(const operations& client, const leader_ele
   }
   if (options.handoff_grace && *options.handoff_grace < duration::zero())
     return bad("handoff_grace: must not be negative");
+  if (const auto why = recipes::why_no_own_pattern(options.own_lock_pattern); !why.empty())
+    return bad(("own_lock_pattern: \"" + options.own_lock_pattern + "\" ").append(why));
   if (auto why = recipes::why_unusable(options.health, options.path)) return why;
   if (client.session().state == session_state::closed) return error(errc::closed, "campaign", options.path);
   return std::nullopt;

@@ -2,6 +2,7 @@
 
 #include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/common/queue/queue_machine.hpp"
+#include "recipes/common/queue/sharing.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 
 namespace zkr::recipes {
@@ -14,21 +15,21 @@ class leader_election_machine final : public queue_machine {
 
   /// Of all who line up.
   [[nodiscard]] static std::vector<std::string> markers(const leader_election_options& options) {
-    std::vector<std::string> all{std::string(marker)};
-    all.insert(all.end(), options.extra_lock_patterns.begin(), options.extra_lock_patterns.end());
-    return all;
+    return queue_of(options).markers;
   }
 
   [[nodiscard]] static queue_settings queue_of(const leader_election_options& options,
                                                std::shared_ptr<queue_crowds> crowds = nullptr) {
-    return {.recipe = "leader_election",
-            .path = options.path,
-            .id = options.id,
-            .acl = options.acl,
-            .parent_acl = options.parent_acl,
-            .markers = markers(options),
-            .marks_from = marks_unless(options.extra_lock_patterns),
-            .crowds = std::move(crowds)};
+    queue_settings queue{.recipe = "leader_election",
+                         .path = options.path,
+                         .id = options.id,
+                         .acl = options.acl,
+                         .parent_acl = options.parent_acl,
+                         .markers = {std::string(marker)},
+                         .marks_from = long_queue,
+                         .crowds = std::move(crowds)};
+    share_queue(queue, options.extra_lock_patterns, options.own_lock_pattern, options.persistent_parents);
+    return queue;
   }
 
   explicit leader_election_machine(const leader_election_options& options,

@@ -20,7 +20,7 @@ std::string ranked_marker(std::int32_t priority) {
 }
 
 std::optional<std::int32_t> priority_in(std::string_view name) {
-  const auto at = name.rfind("-p");
+  const auto at = name.rfind("-p", name.find(latch_marker));
   if (at == std::string_view::npos) return std::nullopt;
   std::int32_t priority = 0;
   if (std::from_chars(name.data() + at + 2, name.data() + name.size(), priority).ec != std::errc()) return std::nullopt;

@@ -2,6 +2,7 @@
 
 #include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/common/queue/queue_machine.hpp"
+#include "recipes/common/queue/sharing.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
 namespace zkr::recipes {
@@ -14,8 +15,8 @@ namespace zkr::recipes {
                        .acl = options.acl,
                        .parent_acl = options.parent_acl,
                        .markers = {std::string(mutex_marker), std::string(writer_marker), std::string(reader_marker)},
-                       .marks_from = marks_unless(options.extra_lock_patterns)};
-  queue.markers.insert(queue.markers.end(), options.extra_lock_patterns.begin(), options.extra_lock_patterns.end());
+                       .marks_from = long_queue};
+  share_queue(queue, options.extra_lock_patterns, options.own_lock_pattern, options.persistent_parents);
   return queue;
 }
 

@@ -62,10 +62,10 @@ job_history without_run(job_history history, std::int64_t token) {
 class job_starter : public std::enable_shared_from_this<job_starter> {
  public:
   job_starter(operations client, scheduled_job_options options, job_wait how, handler<std::optional<job_run>> done,
-              const call_options& wait, std::vector<std::string> patterns)
+              const call_options& wait, mutex_options lock)
       : client_(std::move(client)),
         options_(std::move(options)),
-        patterns_(std::move(patterns)),
+        lock_options_(std::move(lock)),
         how_(how),
         done_(std::move(done)),
         stop_(wait.stop),
@@ -74,13 +74,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
 
   void lock() {
     start_mutex(
-        client_,
-        {.path = options_.path,
-         .id = options_.id,
-         .acl = options_.acl,
-         .parent_acl = options_.parent_acl,
-         .extra_lock_patterns = patterns_},
-        how_ == job_wait::for_nothing ? queue_patience::once : queue_patience::wait,
+        client_, lock_options_, how_ == job_wait::for_nothing ? queue_patience::once : queue_patience::wait,
         [self = shared_from_this()](result<maybe_lock> got) { self->on_lock(std::move(got)); }, remaining());
   }
 
@@ -270,7 +264,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
   const operations client_;
   const std::shared_ptr<void> reading_ = keep_reading(client_);  // or the lock would come late after a sleep
   const scheduled_job_options options_;
-  const std::vector<std::string> patterns_;
+  const mutex_options lock_options_;
   const job_wait how_;
   handler<std::optional<job_run>> done_;
   const std::stop_token stop_;
@@ -295,11 +289,13 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
 }  // namespace
 
 void start_job(const operations& client, scheduled_job_options options, job_wait how,
-               handler<std::optional<job_run>> done, const call_options& wait,
-               std::vector<std::string> extra_lock_patterns) {
+               handler<std::optional<job_run>> done, const call_options& wait, mutex_options lock) {
   if (auto why = why_no_job(options, how)) return done(*std::move(why));
-  std::make_shared<job_starter>(client, std::move(options), how, std::move(done), wait, std::move(extra_lock_patterns))
-      ->lock();
+  lock.path = options.path;
+  lock.id = options.id;
+  lock.acl = options.acl;
+  lock.parent_acl = options.parent_acl;
+  std::make_shared<job_starter>(client, std::move(options), how, std::move(done), wait, std::move(lock))->lock();
 }
 
 }  // namespace zkr::recipes

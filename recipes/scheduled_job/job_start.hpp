@@ -2,8 +2,8 @@
 
 #include <optional>
 #include <string>
-#include <vector>
 
+#include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/scheduled_job.hpp"
 
 namespace zkr::recipes {
@@ -30,9 +30,8 @@ enum class job_wait {
 
 /// Starts a run. `done` is called on a thread of the library or inside this call, and must not block.
 ///
-/// @param extra_lock_patterns  see mutex_options.
+/// @param lock  Further options of the job's lock. Its path, ID and ACLs come from `options`.
 void start_job(const operations& client, scheduled_job_options options, job_wait how,
-               handler<std::optional<job_run>> done, const call_options& wait,
-               std::vector<std::string> extra_lock_patterns = {});
+               handler<std::optional<job_run>> done, const call_options& wait, mutex_options lock = {});
 
 }  // namespace zkr::recipes

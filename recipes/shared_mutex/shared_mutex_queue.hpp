@@ -1,5 +1,6 @@
 #pragma once
 
+#include "recipes/common/queue/sharing.hpp"
 #include "recipes/shared_mutex/shared_mutex_machine.hpp"
 #include "zkrecipes/recipes/shared_mutex.hpp"
 
@@ -22,7 +23,7 @@ enum class lock_mode { exclusive, shared };
     std::swap(queue.markers[0], queue.markers[1]);
     queue.passes = {std::string(reader_marker)};
   }
-  queue.markers.insert(queue.markers.end(), options.extra_lock_patterns.begin(), options.extra_lock_patterns.end());
+  share_queue(queue, options.extra_lock_patterns, {}, options.persistent_parents);
   return queue;
 }
 

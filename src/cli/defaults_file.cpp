@@ -101,7 +101,8 @@ class defaults_reader final : public CLI::ConfigINI {
   /// Whether a typed option excludes this default. Only typed options have values while the parser reads the file.
   static bool is_overridden(const CLI::Option& option) {
     // Without one of these, the command would write what the file forbids, or use another recipe than its peers.
-    constexpr std::array binding{"claim", "dry-run", "observe", "permits", "service", "shared", "version"};
+    constexpr std::array binding{"claim",   "dry-run", "observe", "own-pattern",
+                                 "permits", "service", "shared",  "version"};
     return std::ranges::none_of(binding, [&option](const char* name) { return option.check_lname(name); }) &&
            std::ranges::any_of(option.get_excludes(), [](const CLI::Option* other) { return other->count() != 0; });
   }

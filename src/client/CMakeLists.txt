@@ -87,6 +87,7 @@ zkr_public_headers(
   create_options.hpp
   grant.hpp
   idempotent.hpp
+  node_lease.hpp
   native.hpp
   node.hpp
   observer.hpp

@@ -172,7 +172,7 @@ void start_set_acl(client_core& core, std::string path, acl_list acl, std::int32
 void start_commit(client_core& core, transaction writes, handler<std::vector<transaction_result>> done, delivery to,
                   const call_options& wait) {
   auto refused = detail::why_refuse_transaction(writes, core.largest_request_bytes());
-  if (!refused) refused = detail::grant_access::why_refuse_conditions(writes, core.chroot());
+  if (!refused) refused = detail::grant_access::why_refuse_conditions(writes, core, to.generation);
   std::size_t bytes = 0;
   for (const auto& operation : writes.operations()) bytes += detail::bytes_in_transaction(operation);
   auto one = std::make_shared<detail::commit_call>(std::move(writes), std::move(done));

@@ -38,19 +38,29 @@ transaction& transaction::only_while(const grant& held) {
   const auto& from = held.state_->from();
   if (const auto& core = recipe_access::core(held.state_->client())) {  // null in a forked child
     conditions_.push_back({operations_.size(), core->chroot(), held.state_->ended_unnoticed()});
+    if (held.state_->has_reusable_name()) conditions_.back().bound_to = held.state_;
   }
   operations_.emplace_back(check_op{from.check_path, from.check_version, true});
   return *this;
 }
 
-std::optional<error> detail::grant_access::why_refuse_conditions(const transaction& writes, const std::string& chroot) {
+std::optional<error> detail::grant_access::why_refuse_conditions(const transaction& writes, const client_core& sender,
+                                                                 std::uint64_t& generation) {
+  const auto& chroot = sender.chroot();
   const auto quoted = [](const std::string& root) { return '"' + (root.empty() ? "/" : root) + '"'; };
   for (const auto& one : writes.conditions_) {
     const auto& path = std::get<transaction::check_op>(writes.operations_[one.index]).path;
-    if (one.released) {
+    const auto bound = one.bound_to ? one.bound_to->lock() : nullptr;
+    if (one.released || (one.bound_to && !(bound && bound->held()))) {
       return error(errc::ownership_lost, "commit", path, "only_while: the grant has been released or lost")
           .set_failed_operation(one.index);
     }
+    if (bound && recipe_access::core(bound->client()).get() != &sender) {
+      return error(errc::invalid_argument, "commit", path,
+                   "only_while: the grant is from lease_node; commit the transaction with the grant's client")
+          .set_failed_operation(one.index);
+    }
+    if (bound && generation == 0) generation = bound->generation();
     if (one.chroot != chroot) {
       return error(errc::invalid_argument, "commit", path,
                    "only_while: the grant's client has the chroot " + quoted(one.chroot) + ", but this client has " +

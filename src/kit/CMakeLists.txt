@@ -9,6 +9,7 @@ target_sources(
     idempotent.cpp
     idempotent_commit.cpp
     lock_break.cpp
+    node_lease.cpp
     read_batcher.cpp
     read_budget.cpp
     read_queue.cpp

@@ -6,20 +6,15 @@
 namespace zkr::recipes {
 namespace {
 
-constexpr std::size_t sequence_width = 10;  // of ZooKeeper's "%010d", a sign included
+using zkr::detail::own_pattern_in;
+using zkr::detail::sequence_width;
 
 /// a - b on the circle of 32-bit numbers.
 std::int32_t sequence_distance(std::int32_t a, std::int32_t b) noexcept {
   return static_cast<std::int32_t>(static_cast<std::uint32_t>(a) - static_cast<std::uint32_t>(b));
 }
 
-}  // namespace
-
-std::optional<std::int32_t> parse_sequence(std::string_view name, std::string_view marker) {
-  const auto at = marker.empty() ? 0 : name.rfind(marker);
-  if (at == std::string_view::npos) return std::nullopt;
-  const auto text = name.substr(at + marker.size());
-
+std::optional<std::int32_t> parse_sequence_number(std::string_view text) {
   std::int32_t number = 0;
   const char* const end = text.data() + text.size();
   const auto [stop, problem] = std::from_chars(text.data(), end, number);
@@ -29,6 +24,16 @@ std::optional<std::int32_t> parse_sequence(std::string_view name, std::string_vi
   const std::size_t width = number < widest_in_ten ? sequence_width + 1 : sequence_width;
   if (text.size() != width) return std::nullopt;
   return number;
+}
+
+}  // namespace
+
+std::optional<std::int32_t> parse_sequence(std::string_view name, std::string_view marker) {
+  const auto at = marker.empty() ? 0 : name.rfind(marker);
+  if (at == std::string_view::npos) return std::nullopt;
+  const auto number = parse_sequence_number(name.substr(at + marker.size()));
+  if (number || own_pattern_in(name, marker).empty()) return number;
+  return parse_sequence_number(name.substr(name.size() - sequence_width));
 }
 
 bool sequence_before(std::int32_t a, std::int32_t b) noexcept { return sequence_distance(a, b) < 0; }

@@ -10,6 +10,7 @@ target_sources(
     exploration/ranked_election.cpp
     exploration/locks.cpp
     exploration/meeting_faults.cpp
+    exploration/node_lease.cpp
     exploration/operator.cpp
     exploration/participant.cpp
     exploration/picture.cpp

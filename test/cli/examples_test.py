@@ -38,6 +38,20 @@ class examples(tool_test):
         holder.send(signal.SIGTERM)
         self.assertEqual(example.wait(), 0)
 
+    def test_own_election_stops_before_its_successor_starts(self):
+        serve = f"from contenders_test import relay; r = relay({self.servers!r}, {{}}); print(r.server_address[1], flush=True); r.serve_forever()"
+        relay = self.start("env", "-C", Path(__file__).parent, sys.executable, "-B", "-c", serve)
+        port = int(wait_until(relay.out, "the relay"))
+        journal = self.folder / "journal"
+        with journal.open("a") as both:
+            first = self.start(FOLDER / "example_own_election", f"127.0.0.1:{port}", "1000000", stdout=both)
+            wait_until(journal.read_text, "the first leader")
+            second = self.start(FOLDER / "example_own_election", self.servers, stdout=both)
+        wait_until(lambda: self.succeeds("ls", "/example-leader") == "lock_request0000000000\nlock_request0000000001\n", "a standby")
+        relay.send(signal.SIGSTOP)
+        self.assertEqual((first.wait(), second.wait()), (0, 0))
+        self.assertRegex(journal.read_text(), r"^(working.*\n)\1*stopped\n(?!\1)(working.*\n){3}stopped\n$")
+
     def test_shutdown(self):
         first = self.start(str(FOLDER / "example_shutdown"), self.servers)
         wait_until(lambda: first.out() == "leading\n", "the first leader")

@@ -12,7 +12,7 @@ from tool import tool_test
 SOURCES = ("typed", "file", "variable")  # The first one wins.
 # The parser rejects this word after it has checked everything else, so the command does not run.
 STOP = "--no-such-option"
-BINDING = ("--claim", "--dry-run", "--observe", "--permits", "--service", "--shared", "--version")
+BINDING = ("--claim", "--dry-run", "--observe", "--own-pattern", "--permits", "--service", "--shared", "--version")
 SAMPLES.update({"--http": "127.0.0.1:1", "--latency": ":7s"})
 
 

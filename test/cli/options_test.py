@@ -33,7 +33,8 @@ OPERANDS = {"server": "--print-config", "break": "/p", "create": "/p", "import":
 
 SHOW = """-- sh -c 'echo "$ZKR_ID"; "$TOOL" grep . "$ZKR_PATH"; "$TOOL" tree "$ZKR_PATH"; ls'"""
 JOB = " --start-within --attempts --retry-delay --time-limit --max-clock-skew"
-LOCK = "--exclusive --try --wait --conflict-exit-code --stop-signal"
+SHARING = " --extra-pattern --persistent-parents"
+LOCK = "--exclusive --try --wait --conflict-exit-code --stop-signal" + SHARING
 COPY = " --counters --source-no-tls --target-no-tls --source-no-auth --target-no-auth"
 
 # A working line for each mode of a command, with the options whose effect in that mode needs a longer scenario. Every other
@@ -41,15 +42,15 @@ COPY = " --counters --source-no-tls --target-no-tls --source-no-auth --target-no
 MODES = {
     f"lock /p {SHOW}": LOCK + " --restart",
     f"lock /p --once-per 3650d {SHOW}": LOCK + JOB,
-    f"elect /p {SHOW}": "--restart --handoff-grace --http --priority --stop-signal",
+    f"elect /p {SHOW}": "--restart --handoff-grace --http --priority --stop-signal" + SHARING,
     f"elect /p --claim {SHOW}": "--restart --http --stop-signal",
-    "elect /p &": "--once --http --priority --session-file",
-    "elect /p --observe --once": "--claim",
+    "elect /p &": "--once --http --priority --session-file --own-pattern" + SHARING,
+    "elect /p --observe --once": "--claim --own-pattern --extra-pattern",
     f"register /r/p data {SHOW}": "--no-wait --stop-signal",
     f"register /p --service s {SHOW}": "--no-wait --stop-signal",
     f"shard /p --count 1 {SHOW}": "--weight --restart --drain-timeout --restart-grace --crash-grace --id-wait --stop-signal",
     f"queue work /q --until-empty {SHOW}": "--attempts --retry-delay --max-retry-delay --time-limit --dead-letter-status --acl --stop-signal",
-    "cron /p '@every 1s' -- sh -c 'echo up; exec sleep infinity' &": JOB + " --time-zone --missed --id --events --session-file --stop-signal",
+    "cron /p '@every 1s' -- sh -c 'echo up; exec sleep infinity' &": JOB + SHARING + " --own-pattern --time-zone --missed --id --events --session-file --stop-signal",
     "server --print-config --port 0": "--faults --log-level --tls-client-auth",
     "cp /a /new": COPY + " --keep --replace", "mv /b /new": COPY + " --replace", "mirror /a /b": COPY + " --follow --allow-empty",
     "find /a": "", "grep t.xt /a": "--fixed-strings", "rm /b": "--recursive", "create /new": "--parents", "overview": "--watch",

@@ -242,6 +242,7 @@ zkr_add_test(
   common/lost_replies_test.cpp
   common/places_test.cpp
   common/run_loops_test.cpp
+  common/sharing_test.cpp
   leader_election/election_integration_test.cpp
   multi_lock/multi_lock_integration_test.cpp
   mutex/cohort_integration_test.cpp

@@ -19,7 +19,7 @@ void call(const zkr::detail::asio_function<Object, Function, std::tuple<Before..
   adapted(some<Before>()..., some<void (*)(zkr::result<T>)>(), zkr::call_options(), some<After>()...);
 }"""]
 calls = []
-for header in [*sorted(include.glob("zkrecipes/recipes/*.hpp")), *(include / f"zkrecipes/{name}.hpp" for name in ("client", "grant", "timer", "idempotent", "tree"))]:
+for header in [*sorted(include.glob("zkrecipes/recipes/*.hpp")), *(include / f"zkrecipes/{name}.hpp" for name in ("client", "grant", "timer", "idempotent", "node_lease", "tree"))]:
     lines.append(f"#include <{header.relative_to(include)}>")
     text = header.read_text(encoding="utf-8")
     for function in re.findall(r"^void (async_\w+)\(const operations&", text, re.MULTILINE):

@@ -155,6 +155,7 @@ PUBLIC_HEADERS = {
     "recipes/run_machine.hpp": "kit",
     "recipes/settled_machine.hpp": "kit",
     "idempotent.hpp": "kit",
+    "node_lease.hpp": "kit",
     "testing/apache_ensemble.hpp": "ensemble",
     "testing/cut_way.hpp": "ensemble",
     "faults.hpp": "server",

@@ -53,6 +53,11 @@ struct leader_election_options {
   /// If it is set, the candidate takes part only while the watchdog is healthy, and its leadership ends when the watchdog
   /// expires or fails.
   watchdog health = {};
+  /// The pattern of another client that takes part: `__lock__` for kazoo's `Election`, or `lock-` for Curator's `LeaderSelector`.
+  /// Both sides then wait for each other. See mutex_options::own_lock_pattern.
+  std::string own_lock_pattern = {};
+  /// Whether missing parents are persistent znodes instead of containers. See mutex_options::persistent_parents.
+  std::optional<bool> persistent_parents = std::nullopt;
 
   static constexpr std::int32_t max_priority = 1'000'000;                         ///< The highest `priority`.
   static constexpr duration min_failback_after = std::chrono::milliseconds(100);  ///< The shortest `failback_after`.

@@ -34,9 +34,8 @@ struct mutex_options {
   /// Additional name patterns that identify contenders' znodes, besides the `lock-` of Curator and go-zookeeper. A
   /// pattern is the text just before the sequence number.
   ///
-  /// To share the lock with kazoo, add `__lock__` here and add `-lock-` to kazoo's own `extra_lock_patterns`. Curator
-  /// does not wait for znodes with kazoo's default names. With extra patterns, each handoff takes one more request,
-  /// because the other clients' queueing rules are unknown.
+  /// This mutex waits for such znodes. To make their clients wait for it too, use `own_lock_pattern`. With either option,
+  /// each handoff takes one more request, because the other clients' queueing rules are unknown.
   std::vector<std::string> extra_lock_patterns = {};
   /// How many consecutive acquisitions through this mutex object and its copies may reuse one znode, from 1 to 1000.
   ///
@@ -44,6 +43,15 @@ struct mutex_options {
   /// the lock over without contacting the server. That is faster under local contention, but other processes may wait
   /// for that many turns.
   int cohort = 1;
+  /// The pattern of another client that shares the lock, such as kazoo's `__lock__`. This mutex waits for such znodes, and names
+  /// its own `_c_<uuid>-lock-as-<pattern>NNNNNNNNNN`, so that the other client waits for them. See docs/recipes/sharing.md.
+  ///
+  /// The pattern must not end in a digit, or contain `__READ__`, `__rlock__` or `lease-`. The name always starts with a UUID,
+  /// by which the mutex finds its znode after a lost reply. If the other client cannot order such names, use lease_node().
+  std::string own_lock_pattern = {};
+  /// Whether missing parents are created as persistent znodes instead of containers. The server deletes an empty container,
+  /// and kazoo does not create it again. By default, they are persistent if you give a pattern that is not one of Curator's.
+  std::optional<bool> persistent_parents = std::nullopt;
 };
 
 /// A fair (FIFO) distributed lock that one process holds at a time.

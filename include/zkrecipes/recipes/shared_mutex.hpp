@@ -30,6 +30,8 @@ struct shared_mutex_options {
   /// Additional name patterns that identify the znodes of other clients' exclusive locks. A pattern is the text just
   /// before the sequence number. Both readers and writers wait for such znodes.
   std::vector<std::string> extra_lock_patterns = {};
+  /// Whether missing parents are persistent znodes instead of containers. See mutex_options::persistent_parents.
+  std::optional<bool> persistent_parents = std::nullopt;
 };
 
 /// A fair read-write lock, held either by one writer or by any number of readers.

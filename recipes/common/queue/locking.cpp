@@ -3,6 +3,7 @@
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/per_client.hpp"
+#include "recipes/common/queue/sharing.hpp"
 #include "recipes/common/queue/survey.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -18,6 +19,9 @@ std::optional<error> why_refused(const operations& client, const queue_settings&
     if (marker.empty())
       return error(errc::invalid_argument, at.recipe, at.path, "a contender name pattern must not be empty");
   }
+  if (const auto why = at.has_own_pattern ? why_no_own_pattern(at.markers.front()) : std::string_view(); !why.empty())
+    return error(errc::invalid_argument, at.recipe, at.path,
+                 ("own_lock_pattern: \"" + at.markers.front() + "\" ").append(why));
   if (client.session().state == session_state::closed) return error(errc::closed, at.recipe, at.path);
   return std::nullopt;
 }

@@ -28,7 +28,9 @@ void queue_machine::begin() {
   mark_version_ = any_version;
   if (settings_.crowds && crowd_ == nullptr) crowd_ = &settings_.crowds->join({settings_.path, settings_.markers});
   joins_in_crowd_ = is_in_crowd();
-  create_sequential(join_path(settings_.path, protected_name(own_uuid(), own_marker())), &queue_machine::on_created);
+  auto name = protected_name(own_uuid(), own_marker());
+  if (settings_.has_own_pattern) name.append(zkr::detail::own_pattern_infix).append(settings_.markers.front());
+  create_sequential(join_path(settings_.path, name), &queue_machine::on_created);
   if (joins_in_crowd_) return;
   ask_behind(operation(list_children{settings_.path}),
              [this](settled<reply_value> children) { on_listed(sorted(children)); });
@@ -52,8 +54,9 @@ void queue_machine::begin_anew() {
 }
 
 void queue_machine::create_sequential(std::string stem, on_answer<create_node> then) {
+  const auto parents = settings_.persistent_parents ? create_mode::persistent : create_mode::container;
   create_once({std::move(stem), settings_.id, {.mode = create_mode::ephemeral_sequential, .acl = settings_.acl}},
-              std::move(then), directory_options{.mode = create_mode::container, .acl = settings_.parent_acl});
+              std::move(then), directory_options{.mode = parents, .acl = settings_.parent_acl});
 }
 
 void queue_machine::on_created(settled<created> made) {
@@ -126,7 +129,9 @@ result<contender_list> queue_machine::sorted(settled<reply_value> children) cons
 void queue_machine::on_listed(const result<contender_list>& all) {
   if (!all) return all.error().code() == errc::no_node ? begin_anew() : leave_with(all.error());
   ZKRECIPES_EXPECT(own_.has_value());
-  constexpr auto meaning = "the znode's name is not that of a contender; the znode is ignored and not deleted";
+  constexpr auto meaning =
+      "the znode's name is not that of a contender, so the znode is ignored; to wait for it, add its pattern to "
+      "extra_lock_patterns";
   for (auto& one : unknown_.news(all->unknown, settings_.recipe, settings_.path, meaning)) report(std::move(one));
   const auto own_name = node_name(own_->path);
   const auto prefix = own_name.substr(0, own_name.rfind(settings_.markers.front()) + settings_.markers.front().size());

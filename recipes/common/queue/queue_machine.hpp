@@ -15,21 +15,16 @@
 namespace zkr::recipes {
 
 /// Whether a contender waits for those before it.
-enum class queue_patience { wait, once };
+enum class queue_patience : std::uint8_t { wait, once };
 
 /// The usual queue_settings::marks_from. Listing a shorter queue costs no more than reading and writing the mark.
 inline constexpr std::uint8_t long_queue = 32;
-
-/// A holder that writes a release mark may not know the extra patterns, so a contender that has some ignores marks.
-[[nodiscard]] inline std::optional<std::uint8_t> marks_unless(const std::vector<std::string>& extra_patterns) {
-  return extra_patterns.empty() ? std::optional(long_queue) : std::nullopt;
-}
 
 /// Who lines up, and where.
 struct queue_settings {
   /// The recipe, for errors; a literal.
   std::string_view recipe;
-  /// The directory; missing parents are created as containers.
+  /// The parent of the contenders.
   std::string path;
   /// The data of the contender's node.
   std::string id = {};
@@ -45,6 +40,10 @@ struct queue_settings {
   /// In a queue of more than this many contenders, holders leave release marks, which save later ones the listing. Unset: never.
   std::optional<std::uint8_t> marks_from = std::nullopt;
   queue_patience patience = queue_patience::wait;
+  /// Whether the first of `markers` is an `own_lock_pattern`. The recipe's marker is then the second.
+  bool has_own_pattern = false;
+  /// Whether missing parents are created as persistent znodes instead of containers.
+  bool persistent_parents = false;
   /// Those of the client. Without them, every contender lists for itself.
   std::shared_ptr<queue_crowds> crowds = nullptr;
   /// Makes the machine of a contender, where it is more than the queue's.
@@ -80,8 +79,10 @@ class queue_machine : public settled_machine {
   [[nodiscard]] virtual std::string own_uuid() const { return uuid(); }
   /// Returns a UUID for which announces_itself() holds, if the ACL certainly lets us write to our znode.
   [[nodiscard]] std::string announcing_uuid() const;
-  /// The part of our name between the UUID and the number. It ends with the first of queue_settings::markers.
-  [[nodiscard]] virtual std::string own_marker() const { return settings_.markers.front(); }
+  /// The part of our name after the UUID. It ends with the recipe's marker.
+  [[nodiscard]] virtual std::string own_marker() const {
+    return settings_.markers.at(settings_.has_own_pattern ? 1 : 0);
+  }
   /// Acts on a listing of the queue.
   virtual void take_turn(const std::vector<contender>& turns);
   /// Nobody stands in our way.

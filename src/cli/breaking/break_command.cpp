@@ -141,11 +141,13 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
         printable(node_name(holder->path)));
   }
 
-  const auto uses_kazoo = [](const contender_status& one) { return is_kazoos(one.path); };
-  const bool kazoo_contends = std::any_of(found->contenders.begin(), found->contenders.end(), uses_kazoo);
+  const auto is_shared = [](const contender_status& one) {
+    return is_kazoos(one.path) || !own_pattern_of(one.path).empty();
+  };
+  const bool others_contend = std::any_of(found->contenders.begin(), found->contenders.end(), is_shared);
   detail::break_request request{.path = holder->path,
                                 .lease = given.lease,
-                                .may_block = given.lease ? !uses_kazoo(*holder) : !kazoo_contends,
+                                .may_block = given.lease ? !is_shared(*holder) : !others_contend,
                                 .czxid = holder->node.stat.czxid};
   if (holder->path == given.path) {
     request.epoch_path = given.epoch_path.empty() ? recipes::default_epoch_path(given.path) : given.epoch_path;
@@ -214,7 +216,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
         "break: {} still holds {}: its session {} is alive and has not responded. It may be a client without leases, "
         "such as Curator or kazoo, {}or have a longer session timeout than the servers that answered allow. {}",
         name, path, fmt::format("{:#x}", static_cast<std::uint64_t>(holder->node.stat.ephemeral_owner)),
-        kazoo_contends ? "or an earlier release of zkrecipes, " : "",
+        others_contend ? "or an earlier release of zkrecipes, " : "",
         newer ? "If it acquired several permits at once, break its newest one, " + *newer
               : "Stop its process; the lock becomes free when its session expires");
   }

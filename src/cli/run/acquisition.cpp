@@ -42,6 +42,16 @@ acl_use claim_access(const std::string& path) {
   return {.directory = parent, .relied_on = {parent, recipes::default_epoch_path(path)}};
 }
 
+mutex_options exclusive_lock(const contender_options& contender) {
+  return {.path = contender.path,
+          .id = contender.id,
+          .acl = contender.acl,
+          .parent_acl = contender.acl,
+          .extra_lock_patterns = contender.patterns_beside(others_than(recipes::mutex_marker)),
+          .own_lock_pattern = contender.own_pattern,
+          .persistent_parents = contender.has_persistent_parents()};
+}
+
 }  // namespace
 
 acquisition leadership_acquisition(election_kind kind, const contender_options& contender,
@@ -64,23 +74,20 @@ acquisition lock_acquisition(lock_kind kind, const contender_options& contender,
     // Exclusive locks, shared locks and elections on one path exclude each other, so each kind also waits for the
     // znode names of the other kinds, and for those of kazoo.
     if (kind == lock_kind::exclusive) {
-      mutex lock(on, {.path = contender.path,
-                      .id = contender.id,
-                      .acl = contender.acl,
-                      .parent_acl = contender.acl,
-                      .extra_lock_patterns = others_than(recipes::mutex_marker)});
+      mutex lock(on, exclusive_lock(contender));
       if (mode == wait_mode::try_once)
         return lock.async_try_acquire(as_grant_if_free<held_lock>(std::move(done)), std::move(wait));
       lock.async_acquire(as_grant<held_lock>(std::move(done)), std::move(wait));
     } else {
       // A reader does not wait for kazoo's readers.
-      shared_mutex lock(
-          on, {.path = contender.path,
-               .id = contender.id,
-               .acl = contender.acl,
-               .parent_acl = contender.acl,
-               .extra_lock_patterns = {std::string(recipes::mutex_marker), std::string(recipes::kazoos_lock_marker),
-                                       std::string(recipes::latch_marker)}});
+      shared_mutex lock(on, {.path = contender.path,
+                             .id = contender.id,
+                             .acl = contender.acl,
+                             .parent_acl = contender.acl,
+                             .extra_lock_patterns = contender.patterns_beside({std::string(recipes::mutex_marker),
+                                                                               std::string(recipes::kazoos_lock_marker),
+                                                                               std::string(recipes::latch_marker)}),
+                             .persistent_parents = contender.has_persistent_parents()});
       if (mode == wait_mode::try_once) {
         return lock.async_try_acquire_shared(as_grant_if_free<held_lock>(std::move(done)), std::move(wait));
       }
@@ -115,8 +122,8 @@ acquisition permit_acquisition(std::int32_t permits, const contender_options& co
       .holding = "holds a permit"};
 }
 
-acquisition job_acquisition(const scheduled_job_options& options, recipes::job_wait how,
-                            const std::shared_ptr<job_run>& run) {
+acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,
+                            recipes::job_wait how, const std::shared_ptr<job_run>& run) {
   auto job = lock_acquisition(lock_kind::exclusive, {.path = options.path}, wait_mode::wait);
   job.start = [=](const operations& on, const watchdog& /*health*/, handler<grant> done, call_options wait) {
     if (how == recipes::job_wait::for_firing) wait.timeout.reset();  // --timeout limits only the first connection
@@ -126,7 +133,7 @@ acquisition job_acquisition(const scheduled_job_options& options, recipes::job_w
       grant& lock = *run;
       done(grant(std::move(lock)));
     };
-    recipes::start_job(on, options, how, std::move(started), wait, others_than(recipes::mutex_marker));
+    recipes::start_job(on, options, how, std::move(started), wait, exclusive_lock(contender));
   };
   // The history is a sibling of the lock, and is updated in place.
   job.access.needed |= perms::write;

@@ -32,8 +32,8 @@ enum class wait_mode { wait, try_once };
 [[nodiscard]] acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode);
 [[nodiscard]] acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode);
 /// Acquires the lock of a job for one run, which it stores in `run`. The grant is empty if no firing is due.
-[[nodiscard]] acquisition job_acquisition(const scheduled_job_options& options, recipes::job_wait how,
-                                          const std::shared_ptr<job_run>& run);
+[[nodiscard]] acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,
+                                          recipes::job_wait how, const std::shared_ptr<job_run>& run);
 /// Tries once, and then waits for what is left of `limit`. As in flock(1), a short limit does not fail on a free lock.
 [[nodiscard]] acquisition try_then_wait(const acquisition& trying, const acquisition& waiting, duration limit);
 

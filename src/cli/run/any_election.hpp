@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "recipes/common/queue/lock_markers.hpp"
+#include "recipes/common/queue/sharing.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 
@@ -16,6 +17,18 @@ struct contender_options {
   std::string path;
   std::string id = {};
   acl_list acl = {};  ///< For the contender's znode and every other znode that has to be created.
+  std::string own_pattern = {};
+  std::vector<std::string> extra_patterns = {};
+  bool persistent_parents = false;
+
+  [[nodiscard]] std::vector<std::string> patterns_beside(std::vector<std::string> built_in) const {
+    built_in.insert(built_in.end(), extra_patterns.begin(), extra_patterns.end());
+    return built_in;
+  }
+  /// The built-in patterns do not count, because they do not show that another client uses the path.
+  [[nodiscard]] bool has_persistent_parents() const {
+    return persistent_parents || recipes::needs_persistent_parents(extra_patterns, own_pattern);
+  }
 };
 
 /// Returns the znode name patterns of the other kinds of contenders, for which an exclusive holder has to wait too. The
@@ -60,19 +73,24 @@ class any_election {
 
   static either make(const operations& client, election_kind kind, const contender_options& contender,
                      const candidate_options& candidate) {
-    const auto& [path, id, acl] = contender;
     if (kind == election_kind::claim)
-      return claim_election(client,
-                            {.path = path, .id = id, .acl = acl, .parent_acl = acl, .health = candidate.health});
-    return leader_election(client, {.path = path,
-                                    .id = id,
-                                    .acl = acl,
-                                    .parent_acl = acl,
-                                    .extra_lock_patterns = others_than(recipes::latch_marker),
-                                    .priority = candidate.priority,
-                                    .failback_after = candidate.failback_after,
-                                    .handoff_grace = candidate.handoff_grace,
-                                    .health = candidate.health});
+      return claim_election(client, {.path = contender.path,
+                                     .id = contender.id,
+                                     .acl = contender.acl,
+                                     .parent_acl = contender.acl,
+                                     .health = candidate.health});
+    return leader_election(client,
+                           {.path = contender.path,
+                            .id = contender.id,
+                            .acl = contender.acl,
+                            .parent_acl = contender.acl,
+                            .extra_lock_patterns = contender.patterns_beside(others_than(recipes::latch_marker)),
+                            .priority = candidate.priority,
+                            .failback_after = candidate.failback_after,
+                            .handoff_grace = candidate.handoff_grace,
+                            .health = candidate.health,
+                            .own_lock_pattern = contender.own_pattern,
+                            .persistent_parents = contender.has_persistent_parents()});
   }
 
   either election_;

@@ -36,6 +36,9 @@ writes to, and have the resource reject tokens smaller than the largest one it h
 When the leadership is handed off (zkr handoff, --failback) or --check fails, COMMAND gets
 SIGTERM, and zkr resigns when it has exited. Add --restart to stay in the election afterwards.
 
+Curator's LeaderLatch waits for zkr. Its LeaderSelector does so only with --own-pattern lock-, and
+kazoo's Election only with --own-pattern __lock__. Without that option, two processes can lead.
+
 The command of --check runs with /bin/sh, both while zkr waits and while it leads. Its environment
 contains ZKR_PATH and ZKR_ID, and ZKR_FENCING_TOKEN only while zkr leads. A waiting candidate leaves
 the election at its first failed check, so that it does not become the leader.
@@ -146,6 +149,27 @@ int run_observe(const connection_settings& connection, const holder_settings& se
       settings.when_lost == after_loss_action::exit);
 }
 
+void add_sharing_options(CLI::App& command, contender_options& contender) {
+  command
+      .add_option("--own-pattern", contender.own_pattern,
+                  "Share PATH with a client whose znodes have TEXT before their number, so that\n"
+                  "both wait for each other: __lock__ for kazoo, lock- or latch- for Curator")
+      ->type_name("TEXT")
+      ->check([](const std::string& text) {
+        const auto why = recipes::why_no_own_pattern(text);
+        return why.empty() ? std::string() : fmt::format("'{}' {}", printable(text), why);
+      });
+  command
+      .add_option("--extra-pattern", contender.extra_patterns,
+                  "Also wait for znodes that have TEXT before their number; can be repeated")
+      ->type_name("TEXT")
+      ->allow_extra_args(false)
+      ->take_all();
+  command.add_flag("--persistent-parents", contender.persistent_parents,
+                   "Create PATH and its parents as persistent znodes instead of containers\n"
+                   "(default: only with a pattern that is not one of Curator's)");
+}
+
 }  // namespace
 
 void set_default_id(std::string& id) {
@@ -159,6 +183,7 @@ void add_holder_options(CLI::App& command, holder_settings& settings) {
   command.add_option("--id", settings.id, "Name under which other clients see this process (default: HOST-PID)")
       ->type_name("ID");
   add_acl(command, settings.acl);
+  add_sharing_options(command, settings);
   command.add_flag("--events", settings.events,
                    "Print events (granted, renewed, ended) as JSON lines, with times on CLOCK_BOOTTIME");
   add_duration(
@@ -185,6 +210,8 @@ void add_elect_command(CLI::App& app, command_line& line) {
                     "Exit with status 111 if the leadership is lost (only without COMMAND).\nWith --observe: print the "
                     "current leader, and exit");
   add_contender_options(*command, given->settings, given->restart);
+  for (const char* one : {"--own-pattern", "--extra-pattern", "--persistent-parents"})
+    command->get_option(one)->excludes("--claim");
   add_ranking_options(*command, given->candidate);
   add_check_options(*command, given->settings.check);
   add_parsed(*command, "--http", given->settings.http, parse_listen_address,
@@ -201,7 +228,8 @@ void add_elect_command(CLI::App& app, command_line& line) {
     drop_unfit_defaults(*given, line);
     if (const char* problem = find_elect_usage_error(*given))
       return exit_with(exit_status::usage, "elect: {}", problem);
-    if (given->observe) line.warn_of_no_effect({"--session-file", "--close-on-crash-delay"}, "with --observe");
+    if (given->observe)
+      line.warn_of_no_effect({"--session-file", "--close-on-crash-delay", "--persistent-parents"}, "with --observe");
     if (settings.command.empty()) {
       line.warn_of_no_effect({"--stop-signal"}, "without a COMMAND");
       line.warn_of_no_effect({"--handoff-grace"}, "on the moment of a handoff without a COMMAND");

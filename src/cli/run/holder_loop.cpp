@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "cli/common/exit_status.hpp"
@@ -9,6 +10,7 @@
 #include "cli/run/event_printer.hpp"
 #include "cli/run/holder.hpp"
 #include "cli/status/job_status.hpp"
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/turn.hpp"
 
 namespace zkr::cli {
@@ -46,6 +48,7 @@ class holder_loop final : public command_loop {
   bool release() override;
   void on_background_error(const error& problem) override;
 
+  void warn_if_stranger(const std::string& child);
   void acquire();
   void on_acquired(result<grant> end, time_point at);
   void begin_term(grant granted, time_point at);
@@ -70,6 +73,7 @@ class holder_loop final : public command_loop {
   event_printer printer_;
   std::optional<term> term_;
   bool has_begun_ = false;
+  std::map<std::string, int> stranger_checks_;  ///< How many znodes of each pattern have been checked.
   watchdog health_;
   std::optional<health_check> check_;
   leader_port port_;  ///< It reads `term_`, so it is destroyed first.
@@ -184,6 +188,22 @@ void holder_loop::on_background_error(const error& problem) {
   const bool is_other_child =
       problem.code() == errc::data_inconsistency && problem.path().starts_with(settings_.path + '/');
   if (!is_other_child || connection_.verbose) command_loop::on_background_error(problem);
+  if (is_other_child && parent_path(problem.path()) == settings_.path) warn_if_stranger(problem.path());
+}
+
+/// Warns once for each pattern. The recipe reports a child before it gives the grant, so no command is running yet.
+void holder_loop::warn_if_stranger(const std::string& child) {
+  constexpr int most_checks = 16;  // An application may keep thousands of persistent sequential znodes here.
+  const auto pattern = stranger_pattern(child);
+  if (!pattern) return;
+  auto& checks = stranger_checks_[*pattern];
+  if (checks == most_checks) return;
+  ++checks;
+  const auto found = client_.exists(child, {}, {.timeout = 1s});
+  if (found ? found->ephemeral_owner == 0 : found.error().code() == errc::no_node) return;
+  checks = most_checks;
+  print_message("warning: zkr does not wait for {}, whose owner may hold {} at the same time; {}", printable(child),
+                resource_, stranger_advice(*pattern));
 }
 
 void holder_loop::begin_term(grant granted, time_point at) {

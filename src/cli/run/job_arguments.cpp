@@ -69,7 +69,7 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
   settings.may_give_up =
       options.max_attempts > 0 || options.retry_delay > duration::zero() || options.missed == missed_firings::skip;
   settings.run_limit = options.run_limit;
-  settings.acquisition = job_acquisition(options, how, settings.job);
+  settings.acquisition = job_acquisition(options, settings, how, settings.job);
   return {};
 }
 

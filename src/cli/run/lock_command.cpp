@@ -167,6 +167,9 @@ void add_lock_command(CLI::App& app, command_line& line) {
       ->excludes(schedule);
   add_job_options(*command, given->job);
   add_contender_options(*command, given->settings, given->restart);
+  for (const char* one : {"--own-pattern", "--extra-pattern", "--persistent-parents"})
+    command->get_option(one)->excludes("--permits");
+  shared->excludes("--own-pattern");
   add_stop_signal(*command, line.signals);
   add_crash_options(*command, line.with);
   command->footer(lock_footer);

@@ -30,13 +30,18 @@ contender_status contender_of(read_node& one, state now, mode wants) {
 }
 
 /// Those who stand in `directory` under one of `markers`, in the order of their turn. Adds the others to `unknown`.
-result<std::vector<read_node>> read_queue(client& with, const std::string& directory,
-                                          const std::vector<std::string>& markers, std::vector<std::string>& unknown,
-                                          const call_options& wait, if_being_broken unreadable) {
+result<std::vector<read_node>> read_queue(client& with, const std::string& directory, std::vector<std::string> markers,
+                                          std::vector<std::string>& unknown, const call_options& wait,
+                                          if_being_broken unreadable) {
   const auto children = with.children(directory, {}, wait);
   if (!children) {
     if (children.error().code() == errc::no_node) return std::vector<read_node>();
     return children.error();
+  }
+  for (const auto& name : children->names) {
+    const auto shared = own_pattern_of(name);
+    if (!shared.empty() && std::find(markers.begin(), markers.end(), shared) == markers.end())
+      markers.emplace_back(shared);
   }
   const auto sorted = recipes::sort_contenders(children->names, markers);
   for (const auto& name : sorted.unknown) unknown.push_back(join_path(directory, name));
@@ -156,8 +161,8 @@ void judge_names(const std::string& path, const lock_status& lock, recipe_findin
                    fmt::format("its queue mixes different kinds of locks, such as {} and {}; Curator and kazoo do not "
                                "wait for all other kinds, so two processes may hold the lock at once",
                                examples.begin()->second, examples.rbegin()->second),
-                   "if Curator or kazoo uses this path, make all clients use the same kind of lock, or name the other "
-                   "kinds in kazoo's extra_lock_patterns"});
+                   "if Curator or kazoo uses this path, make all clients use the same kind of lock, or give zkr their "
+                   "pattern with --own-pattern"});
 }
 
 /// ZooKeeper keeps no history, so only the average over the election's whole life is known.
@@ -190,6 +195,23 @@ bool has_undecided_leader(const lock_status& lock) {
   for (const auto& one : lock.contenders) queue.push_back({.name = std::string(node_name(one.path))});
   return recipes::may_step_aside(queue) && lock.contenders.front().readable &&
          lock.contenders.front().node.stat.version == 0;
+}
+
+result<void> find_stranger(client& with, lock_status& lock) {
+  if (lock.contenders.empty() || lock.unknown.empty() || lock.recipe == "semaphore") return {};
+  const auto number = [](std::string_view one) { return one.substr(one.size() - detail::sequence_width); };
+  auto earlier = lock.unknown;
+  std::erase_if(earlier, [&](const std::string& one) {
+    return !stranger_pattern(one) || number(one) > number(lock.contenders.back().path);
+  });
+  const auto nodes = read_nodes(with, earlier, {}, if_being_broken::include_private);
+  if (!nodes) return nodes.error();
+  for (const auto& one : *nodes) {
+    const bool may_be_ephemeral = one.node.stat.ephemeral_owner != 0 || one.node.stat.czxid == 0;
+    if (may_be_ephemeral && (lock.stranger.empty() || number(one.path) < number(lock.stranger)))
+      lock.stranger = one.path;
+  }
+  return {};
 }
 
 result<void> read_handoff(client& with, const std::string& path, lock_status& lock) {
@@ -268,6 +290,7 @@ result<lock_status> read_contenders(client& with, const std::string& path) {
     if (!one.readable && !may_be_hidden_by_break(one.node.stat)) found->unreadable.push_back(one.path);
   }
   std::sort(found->unreadable.begin(), found->unreadable.end());
+  if (const auto read = find_stranger(with, *found); !read) return read.error();
   if (!found->is_election()) return found;
   const auto read =
       found->recipe == "claim_election" ? read_claim_epoch(with, path, *found) : read_handoff(with, path, *found);
@@ -300,6 +323,12 @@ recipe_findings judge_lock(const std::string& path, const lock_status& lock, std
                      fmt::format("stop the process that created it, if it is still running; once the znode is first in "
                                  "the queue, run zkr break {} {}",
                                  shell_word(lock_of(one.path)), shell_word(node_name(one.path)))});
+  }
+  if (const auto pattern = stranger_pattern(lock.stranger)) {
+    found.push_back({recipe_level::warning, "foreign_contender", lock.stranger,
+                     "may belong to another lock protocol; by default, later contenders do not wait for it, so two "
+                     "processes may hold the lock at once",
+                     stranger_advice(*pattern)});
   }
   judge_names(path, lock, found);
   judge_turnover(path, lock, now_ms, found);

@@ -52,6 +52,8 @@ struct lock_status {
   std::int64_t departures = 0;  ///< How many contenders have left since then.
   /// Whether the first holder is known not to have waited. ZooKeeper does not record when a predecessor was deleted.
   bool held_since_joining = false;
+  /// The oldest ephemeral sequential znode among `unknown`, if it is older than a contender.
+  std::string stranger = {};
 
   [[nodiscard]] std::size_t holders() const;
   [[nodiscard]] std::vector<std::string> unknown_names() const;

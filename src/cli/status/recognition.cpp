@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "cli/common/stat_text.hpp"
+#include "cli/common/text.hpp"
 #include "cli/status/znode_reads.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/kit/sequence.hpp"
 
 namespace zkr::cli {
@@ -39,6 +41,31 @@ certainty recognise_contender(std::string_view path) {
   if (std::none_of(recipes::all_markers.begin(), recipes::all_markers.end(), has)) return certainty::no;
   const bool is_misplaced = has(recipes::lease_marker) && node_name(parent_path(path)) != "leases";
   return contender_number(node_name(path)) && !is_misplaced ? certainty::certain : certainty::possible;
+}
+
+std::string_view own_pattern_of(std::string_view path) {
+  const auto of_mutex = detail::own_pattern_in(node_name(path), recipes::mutex_marker);
+  return of_mutex.empty() ? detail::own_pattern_in(node_name(path), recipes::latch_marker) : of_mutex;
+}
+
+std::optional<std::string> stranger_pattern(std::string_view path) {
+  auto name = node_name(path);
+  if (name.size() < detail::sequence_width || is_reader(path) || is_handoff_request(name) ||
+      recipes::tree_guard::is_guard_name(name) ||
+      !recipes::parse_sequence(name.substr(name.size() - detail::sequence_width), ""))
+    return std::nullopt;
+  name.remove_suffix(detail::sequence_width);
+  // Digits belong to a UUID, a session or a host, which differs among the contenders.
+  if (const auto digit = name.find_last_of("0123456789"); digit != std::string_view::npos)
+    name.remove_prefix(std::min(name.find_first_not_of("abcdef", digit + 1), name.size()));
+  if (name.size() > 1 && name.front() == '-') name.remove_prefix(1);  // The pattern would look like an option.
+  return std::string(name);
+}
+
+std::string stranger_advice(const std::string& pattern) {
+  if (pattern.empty()) return "no --extra-pattern can match that name, so keep its protocol and use zkr::lease_node";
+  return "--extra-pattern " + shell_word(pattern) +
+         " waits for it, and the manual's page on sharing locks says whether its owner would wait too";
 }
 
 std::string lock_of(std::string_view contender) {

@@ -26,6 +26,13 @@ enum class certainty { no, possible, certain };
 [[nodiscard]] bool is_reader(std::string_view path);
 /// An unreadable znode does not stop a holder of kazoo, and a waiter of kazoo would never learn of its deletion.
 [[nodiscard]] bool is_kazoos(std::string_view path);
+/// The `own_lock_pattern` of a contender, or an empty string.
+[[nodiscard]] std::string_view own_pattern_of(std::string_view path);
+/// For a sequential znode that is no known contender, returns the pattern that would match it and its like. The pattern is
+/// empty if only a unique ID, or nothing, precedes the number.
+[[nodiscard]] std::optional<std::string> stranger_pattern(std::string_view path);
+/// Says how to share a queue with the znodes that have this result of stranger_pattern().
+[[nodiscard]] std::string stranger_advice(const std::string& pattern);
 /// The path of the lock, semaphore or election of a contender. The waiters of a semaphore count as a lock of their own.
 [[nodiscard]] std::string lock_of(std::string_view contender);
 /// Whether an ephemeral znode with this name belongs to the election beside it.

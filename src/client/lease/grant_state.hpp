@@ -81,6 +81,11 @@ class grant_state {
   [[nodiscard]] bool ended_unnoticed() const noexcept {
     return (base_ && released()) || (from().check_version != any_version && !held());
   }
+  /// Records that the znode can outlast the grant, and that another session may create a znode with the same name.
+  void note_reusable_name() noexcept { has_reusable_name_.store(true); }
+  [[nodiscard]] bool has_reusable_name() const noexcept {
+    return base_ ? base_->has_reusable_name() : has_reusable_name_.load();
+  }
   /// Records that the holder has been asked to hand the grant off.
   void mark_yielding() noexcept { yielding_.store(true); }
   [[nodiscard]] bool yielding() const noexcept { return yielding_.load() || (base_ && base_->yielding()); }
@@ -165,6 +170,7 @@ class grant_state {
   mutable std::atomic<bool> ended_{false};
   std::atomic<bool> released_{false};
   std::atomic<bool> has_listener_{false};
+  std::atomic<bool> has_reusable_name_{false};
   std::stop_source at_risk_;
   std::stop_source lost_;
 
@@ -180,8 +186,10 @@ class grant_state {
 
 struct grant_access {
   [[nodiscard]] static const std::shared_ptr<grant_state>& state(const grant& of) noexcept { return of.state_; }
-  /// Returns why a client with this chroot must not send the only_while() conditions of a transaction.
-  [[nodiscard]] static std::optional<error> why_refuse_conditions(const transaction& writes, const std::string& chroot);
+  /// Returns why this client must not send the only_while() conditions of a transaction. If they are valid in only one
+  /// session, and `generation` is 0, it receives that session.
+  [[nodiscard]] static std::optional<error> why_refuse_conditions(const transaction& writes, const client_core& sender,
+                                                                  std::uint64_t& generation);
 };
 
 }  // namespace zkr::detail

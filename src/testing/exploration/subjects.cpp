@@ -38,6 +38,7 @@ std::vector<exploration_subject> work_subjects() {
 std::vector<exploration_subject> own_subjects() {
   auto all = grant_subjects();
   for (auto& one : work_subjects()) all.push_back(std::move(one));
+  all.push_back(node_lease_subject());
   return all;
 }
 

@@ -19,6 +19,8 @@ namespace zkr::testing {
 /// The shared mutex where every third contender becomes a reader by being a writer first.
 [[nodiscard]] exploration_subject shared_mutex_downgrade_subject();
 [[nodiscard]] exploration_subject semaphore_subject();
+/// An application's own election with lease_node(), beside mutexes and elections that use its pattern.
+[[nodiscard]] exploration_subject node_lease_subject();
 [[nodiscard]] exploration_subject counter_subject();
 [[nodiscard]] exploration_subject work_queue_subject();
 [[nodiscard]] exploration_subject shared_value_subject();
@@ -38,7 +40,7 @@ namespace zkr::testing {
 [[nodiscard]] exploration_subject config_value_subject();
 [[nodiscard]] exploration_subject config_store_subject();
 
-/// Those that hand out grants.
+/// The recipes that hand out grants.
 [[nodiscard]] std::vector<exploration_subject> grant_subjects();
 /// Those that do not: each is explored as a work.
 [[nodiscard]] std::vector<exploration_subject> work_subjects();

@@ -185,6 +185,12 @@ void fail_back(party& p) {
   p.object<leader_election>(options).async_campaign(acquires<leadership>(p), p.wait);
 }
 
+void campaign_as_kazoo(party& p) {
+  auto options = ranked(p);
+  options.own_lock_pattern = "__lock__";
+  p.object<leader_election>(options).async_campaign(acquires<leadership>(p), p.wait);
+}
+
 }  // namespace
 }  // namespace of_elections
 
@@ -199,6 +205,9 @@ table election_rows() {
   const operation become{"claim_election.get_or_become_leader", {}, become_leader};
   return {
       {on, fair.campaign(), {fair.campaign(), breaks}},
+      {on,
+       {.name = "leader_election.campaign/own_pattern", .start = campaign_as_kazoo, .waits = true},
+       {fair.campaign()}},
       {on, fair.run(), {fair.campaign()}},
       {on, fair.leader(), {fair.campaign()}},
       {on, fair.participants(), {fair.campaign()}},

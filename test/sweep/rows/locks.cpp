@@ -2,6 +2,7 @@
 
 #include "kit/lock_break.hpp"
 #include "sweep/rows/rows.hpp"
+#include "zkrecipes/node_lease.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/multi_lock.hpp"
 
@@ -45,6 +46,11 @@ void list_mutex(party& p) { mutex_of(p).async_contenders(lists(p), p.wait); }
 
 void lock_in_cohort(party& p) {
   p.object<mutex>(mutex_options{.path = lock_path, .cohort = 2}).async_acquire(acquires<held_lock>(p), p.wait);
+}
+
+void lock_as_kazoo(party& p) {
+  p.object<mutex>(mutex_options{.path = lock_path, .own_lock_pattern = "__lock__"})
+      .async_acquire(acquires<held_lock>(p), p.wait);
 }
 
 bool is_revoked(party& p) { return contains(p.world.data(p.target), "__REVOKE__"); }
@@ -134,6 +140,29 @@ operation release_both(const operation& acquire) {
   return made;
 }
 
+// ---- lease_node, for an application whose leader is the owner of a znode with a fixed name ----
+
+void start_lease(party& p) {
+  async_lease_node(p.client, lock_path, {.remove_on_release = true}, acquires<grant>(p), p.wait);
+}
+
+void create_own(party& p) {
+  p.world.erase(lock_path);  // A call that has failed leaves the znode.
+  p.run({.name = "create", .start = [](party& owner) {
+           owner.client.async_create(lock_path, "", {.mode = create_mode::ephemeral}, owner.done<created>());
+         }});
+}
+
+void write_leased(party& p) { p.client.async_set(lock_path, p.token(), any_version, p.done<stat_t>(), p.wait); }
+
+/// Takes the name if it is free. A repeated deletion of the former owner must not hit the new znode.
+void take_name(party& p) {
+  const auto stays = [&p](created&) {
+    p.eventually("the successor keeps its znode", [&p] { return p.world.exists(lock_path); });
+  };
+  p.client.async_create(lock_path, "", {.mode = create_mode::ephemeral}, p.done<created>(stays), p.wait);
+}
+
 // ---- A holder without a lease, such as one of Curator ----
 
 constexpr const char* foreign_znode = "/lock/foreign-lock-0000000000";
@@ -189,7 +218,15 @@ table lock_rows() {
   const auto breaks = break_lock("mutex", acquire);
   const auto breaks_writer = break_lock("shared_mutex", writer);
   const operation tries{"semaphore.try_acquire", {}, try_take};
+  const operation leases{
+      .name = "node_lease.lease_node", .prepare = create_own, .start = start_lease, .errors = {errc::no_node}};
+  const operation writes{.name = "operations.set", .start = write_leased, .errors = {errc::no_node}};
+  const operation succeeds{.name = "operations.create", .start = take_name, .errors = {errc::node_exists}};
   return {
+      {on, leases, {writes}},
+      {on, release("node_lease", leases), {writes, succeeds}},
+
+      {{.remains = {lock_path}}, waiting("mutex.acquire/own_pattern", lock_as_kazoo), {acquire}},
       {on, acquire, {acquire, breaks}},
       {on, waiting("mutex.acquire/cohort", lock_in_cohort), {acquire}},
       {on, {"mutex.try_acquire", {}, of_locks::try_lock}, {acquire}},

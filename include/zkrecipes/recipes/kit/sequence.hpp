@@ -6,6 +6,7 @@
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
 /// docs/recipes/own_recipe.md).
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -13,6 +14,26 @@
 #include <vector>
 
 #include "zkrecipes/language_check.hpp"
+
+namespace zkr::detail {
+
+/// The width of a sequence number, a sign included.
+inline constexpr std::size_t sequence_width = 10;
+
+/// Separates the marker of a recipe from its `own_lock_pattern`, as in `_c_<uuid>-latch-as-__lock__0000000007`. The name keeps
+/// the marker, so that our contenders and the tool recognize it without knowing the pattern.
+inline constexpr std::string_view own_pattern_infix = "as-";
+
+/// Returns the `own_lock_pattern` in the name of a contender with this marker, or an empty string.
+[[nodiscard]] inline std::string_view own_pattern_in(std::string_view name, std::string_view marker) {
+  if (!name.starts_with("_c_") || name.size() < sequence_width || (marker != "lock-" && marker != "latch-")) return {};
+  name.remove_suffix(sequence_width);
+  const auto at = name.find(own_pattern_infix);
+  if (at == std::string_view::npos || !name.substr(0, at).ends_with(marker)) return {};
+  return name.substr(at + own_pattern_infix.size());
+}
+
+}  // namespace zkr::detail
 
 namespace zkr::recipes {
 
@@ -26,6 +47,8 @@ struct contender {
 ///
 /// For example, `latch-0000000007` with the marker `latch-` gives 7, and `x--2147483648` with the marker `x-` gives the
 /// lowest value. The result is unset if the rest of the name is not a number in ZooKeeper's format.
+///
+/// A contender with mutex_options::own_lock_pattern matches both that pattern and the marker of its recipe.
 [[nodiscard]] std::optional<std::int32_t> parse_sequence(std::string_view name, std::string_view marker);
 /// Returns true if sequence number `a` was assigned before `b`. It uses serial number arithmetic (RFC 1982), which is
 /// correct across an overflow if fewer than 2^31 znodes were created in between.

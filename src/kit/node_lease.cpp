@@ -1,0 +1,127 @@
+#include "zkrecipes/node_lease.hpp"
+
+#include "client/core/access.hpp"
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
+#include "zkrecipes/recipes/kit/ownership.hpp"
+#include "zkrecipes/recipes/run_machine.hpp"
+
+namespace zkr {
+namespace {
+
+constexpr std::string_view lease_node_name = "lease_node";
+
+/// Holds a grant on the application's znode. Its name need not be unique, and a lease renewal cannot tell it from a later znode
+/// with the same name. The machine therefore watches the znode, and recognizes it by its czxid.
+class node_lease_machine final : public recipes::settled_machine {
+ public:
+  node_lease_machine(std::string path, node_lease_options options)
+      : settled_machine(lease_node_name, std::move(path)), options_(options) {}
+  [[nodiscard]] bool seeks_grant() const noexcept override { return true; }
+
+ private:
+  void begin() override {
+    enter("reading");
+    ask(recipes::read_node{path()}, &node_lease_machine::on_read);
+  }
+
+  void on_read(recipes::settled<node> found) {
+    if (!found) return fail(own_error(found.error()));
+    if (found->stat.ephemeral_owner == 0) return fail(own_error(errc::invalid_argument, "the znode is not ephemeral"));
+    if (found->stat.ephemeral_owner != session_id())
+      return fail(own_error(errc::ownership_lost, "the znode belongs to another session"));
+    if (detail::is_marked(*found))
+      return fail(own_error(errc::ownership_lost, "an operator has marked the znode with zkr break; delete it"));
+    if (czxid_ != 0 && !is_ours(found->stat)) return on_deleted();
+    czxid_ = found->stat.czxid;
+    ask_for_grant({path(), czxid_, path(), any_version});
+    watch();
+  }
+
+  [[nodiscard]] bool is_ours(const stat_t& stat) const {
+    return stat.czxid == czxid_ && stat.ephemeral_owner == session_id();
+  }
+
+  /// A watch on the children reports the deletion, and no write uses it up.
+  void watch() {
+    ask(recipes::list_children{path(), true}, &node_lease_machine::on_checked,
+        [this](watch_event_type change) { change == watch_event_type::removed ? on_deleted() : watch(); });
+  }
+
+  /// Restored servers may have an older znode at the path, which no watch reports.
+  void on_reconnected() override {
+    if (holds_grant() || state_name() == "granting")
+      ask(recipes::list_children{path()}, &node_lease_machine::on_checked);
+  }
+
+  void on_checked(recipes::settled<child_list> found) {
+    if (found ? !is_ours(found->stat) : found.is(errc::no_node)) return on_deleted();
+    if (!found) fail(own_error(found.error()));
+  }
+
+  void on_deleted() { fail(own_error(errc::ownership_lost, "the znode was deleted")); }
+  void on_session_over() override { is_over() ? end() : fail(own_error(errc::session_lost)); }
+  void on_grant_ended() override { is_over() ? leave() : begin(); }
+  void on_cancel() override { leave(); }
+
+  void leave() {
+    if (!was_granted() || !options_.remove_on_release) return end();
+    if (state_name() == "removing") return;
+    enter("removing");
+    ask(recipes::check_exists{path()}, &node_lease_machine::remove_if_ours);
+  }
+
+  /// give_back() would repeat the deletion after a lost reply, when a successor may already have the same name.
+  void remove_if_ours(recipes::settled<stat_t> found) {
+    if (found ? !is_ours(*found) : found.is(errc::no_node)) return may_have_removed_ ? end() : on_deleted();
+    if (!found) return give_up_removal(found.error());
+    const auto removed = [this](auto gone) {
+      if (gone) return end();
+      gone.is(errc::no_node) ? on_deleted() : give_up_removal(gone.error());
+    };
+    write(recipes::remove_node{path()}, removed, [this] {
+      may_have_removed_ = true;
+      fence_off();
+      ask_behind(recipes::check_exists{path()}, &node_lease_machine::remove_if_ours);
+    });
+  }
+
+  /// The holder may not be waiting for the result.
+  void give_up_removal(const error& why) {
+    report(why);
+    fail(why);
+  }
+
+  const node_lease_options options_;
+  std::int64_t czxid_ = 0;
+  bool may_have_removed_ = false;
+};
+
+void start_node_lease(operations client, std::string path, node_lease_options options, handler<grant> done,
+                      call_options wait) {
+  const auto share = detail::take_share(client);  // The machine only borrows a client that was moved.
+  if (auto valid = check_path(path); !valid) return done(std::move(valid).error());
+  const auto& core = recipe_access::core(client);
+  if (!core || client.session().state == session_state::closed) return done(error(errc::closed, lease_node_name, path));
+  if (!wait.timeout) wait.timeout = core->options().operation_timeout;
+  recipes::run_machine(client, std::make_unique<node_lease_machine>(std::move(path), options), std::move(done),
+                       std::move(wait), [](recipes::verdict end) {
+                         detail::grant_access::state(end.held)->note_reusable_name();
+                         return std::move(end.held);
+                       });
+}
+
+}  // namespace
+
+result<grant> lease_node(const operations& client, std::string path, node_lease_options options, call_options wait) {
+  return recipes::block_on<grant>(client, lease_node_name, [&](handler<grant> done) {
+    start_node_lease(client, std::move(path), options, std::move(done), std::move(wait));
+  });
+}
+
+void async_lease_node(const operations& client, std::string path, node_lease_options options, handler<grant> done,
+                      call_options wait) {
+  start_node_lease(client, std::move(path), options, recipes::on_handlers(client, std::move(done)), std::move(wait));
+}
+
+}  // namespace zkr

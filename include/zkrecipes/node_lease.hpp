@@ -23,14 +23,16 @@ struct node_lease_options {
 /// call writes nothing. The fencing token is the znode's czxid. See docs/recipes/sharing.md.
 ///
 /// - **A write** to the znode does not end the grant, unless it adds the mark of `zkr break`. That command marks only znodes
-///   that it recognizes as contenders, and then waits for their deletion.
+///   that it recognizes as contenders, and then waits for their deletion. It rejects a fixed name such as `/leader`, unless you
+///   pass `--lease`. It then replaces the znode with its own for that time, which counts as a deletion.
 /// - **A deletion** ends the grant as soon as the client hears of it, even if the znode is created again. Another process may
 ///   hear of it first, so release the grant before you delete the znode.
 /// - **The znode outlasts the grant**, unless you set node_lease_options::remove_on_release. The session may survive a lost
 ///   grant, so either delete the znode then or call this function again.
 /// - **A transaction with transaction::only_while()** must be committed by the same client, because another session may reuse
 ///   the znode's name. It fails with `ownership_lost` if the grant has ended, and with `session_lost` if the session ends before
-///   the transaction is sent.
+///   the transaction is sent. The server checks only the name. If a successor recreates a deleted znode before this client hears
+///   of the deletion, the transaction is still applied. Use a sequential znode to avoid that.
 ///
 /// @par Errors
 /// - `no_node`: the znode does not exist.

@@ -63,6 +63,7 @@ class patterns(contenders_test):
             candidates[name] = self.elect("/e", "--id", name, "--own-pattern", "primary_", "--events", session_ms=6000)
             wait_until(lambda: name in queue(), "the candidate")
         self.assertEqual((queue(), self.findings("/e"), candidates["a"].events("granted")), (["host-1", "a", "b"], [], []))
+        self.fails(1, "host-1", "handoff", "/e", "--to", "a")  # The stranger leads.
         self.zkr("rm", stranger)
         wait_until(lambda: candidates["a"].events("granted"), "the leader")
         self.assertEqual(self.zkr("lock", "/e", "--try", "--", "true").returncode, 110)

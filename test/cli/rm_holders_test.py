@@ -84,6 +84,31 @@ class removing(tool_test):
         self.assertNotIn("warning", self.remove())
         self.assert_one_holder_at_a_time(processes)
 
+    def test_an_own_pattern_makes_one_queue_whose_blockers_all_clients_see(self):
+        cases = [(f"{marker}as-{pattern}", f"_c_1-{other}{pattern}") for marker in ("lock-", "latch-")
+                 for pattern in ("__lock__", "lock-", "latch-", "__WRIT__", "primary_") if pattern != marker
+                 for other in ("", "lock-as-")]
+        for number, (ours, theirs) in enumerate(cases):
+            with self.subTest(ours=ours, theirs=theirs):
+                path = f"/shared{number}"
+                holder, waiter, last = (self.client.create(f"{path}/{name}", ephemeral=True, sequence=True, makepath=True)
+                                        for name in (f"_c_0-{ours}", theirs, theirs))
+                run = self.start(TOOL, "rm", "-r", path, env=self.env)
+                wait_until(lambda: self.client.exists(holder).version, "the request")
+                self.assertIsNone(self.client.exists(last))
+                blockers = [name for name in self.client.get_children(path) if f"{path}/{name}" not in (holder, waiter)]
+                self.assertEqual([name[:-10].endswith(ours) for name in blockers], [True, True], blockers)
+                self.client.delete(waiter)
+                self.client.delete(holder)
+                self.assertEqual(run.wait(), 0)
+                self.assertEqual(run.err().count("zkr: asking "), 1, run.err())
+
+    def test_a_holder_with_an_own_pattern_stays_readable(self):
+        holder = self.client.create("/app/e/_c_0-latch-as-primary_", ephemeral=True, sequence=True, makepath=True)
+        self.client.set_acls("/app/e", [make_acl("world", "anyone", read=True)])  # The holder outlasts the command.
+        self.assertIn(b"has not responded", self.zkr("rm", "-r", "/app").stderr)
+        self.assertEqual(self.client.exists(holder).aversion, 0)
+
     def test_candidates_that_campaign_again_do_not_keep_the_tree_alive(self):
         words = {"queue": [], "claim": ["--claim"]}
         candidates = {name: [self.elect(f"/app/{name}", "--events", *more) for _ in range(2)] for name, more in words.items()}

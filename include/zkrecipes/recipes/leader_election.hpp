@@ -20,7 +20,7 @@ namespace zkr {
 /// Options for a leader_election.
 struct leader_election_options {
   /// The parent znode of the candidates (the path of Curator's `LeaderLatch`). Missing parents are created as container
-  /// znodes.
+  /// znodes, unless `persistent_parents` applies.
   std::string path;
   std::string id = {};  ///< Any string that identifies this candidate. Other clients see it as participant::id.
   /// ACL for the candidates' znodes. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.

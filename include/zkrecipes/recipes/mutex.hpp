@@ -22,7 +22,7 @@ class cohort;
 /// Options for a mutex.
 struct mutex_options {
   /// The parent znode of the contenders (the path of Curator's `InterProcessMutex`). Missing parents are created as
-  /// container znodes.
+  /// container znodes, unless `persistent_parents` applies.
   std::string path;
   /// Any string that identifies this contender in mutex::contenders(). It becomes the znode's data, which any client
   /// with the read permission can see.

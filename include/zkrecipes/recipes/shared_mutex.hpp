@@ -18,7 +18,7 @@ namespace zkr {
 /// Options for a shared_mutex.
 struct shared_mutex_options {
   /// The parent znode of the contenders (the path of Curator's `InterProcessReadWriteLock`). Missing parents are
-  /// created as container znodes.
+  /// created as container znodes, unless `persistent_parents` applies.
   std::string path;
   /// Any string that identifies this contender in shared_mutex::contenders(). It becomes the znode's data, which any
   /// client with the read permission can see.

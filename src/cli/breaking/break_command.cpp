@@ -141,13 +141,11 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
         printable(node_name(holder->path)));
   }
 
-  const auto is_shared = [](const contender_status& one) {
-    return is_kazoos(one.path) || !own_pattern_of(one.path).empty();
-  };
-  const bool others_contend = std::any_of(found->contenders.begin(), found->contenders.end(), is_shared);
+  const bool others_contend = std::any_of(found->contenders.begin(), found->contenders.end(),
+                                          [](const auto& one) { return is_shared(one.path); });
   detail::break_request request{.path = holder->path,
                                 .lease = given.lease,
-                                .may_block = given.lease ? !is_shared(*holder) : !others_contend,
+                                .may_block = given.lease ? !is_shared(holder->path) : !others_contend,
                                 .czxid = holder->node.stat.czxid};
   if (holder->path == given.path) {
     request.epoch_path = given.epoch_path.empty() ? recipes::default_epoch_path(given.path) : given.epoch_path;

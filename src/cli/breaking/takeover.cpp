@@ -29,11 +29,47 @@ constexpr int most_leaders_asked = 2;
 /// zkrecipes and Curator give every contender such a name.
 bool has_protected_name(std::string_view path) { return node_name(path).starts_with("_c_"); }
 
+bool has_election_marker(std::string_view path) { return has_marker(path, recipes::latch_marker); }
+
+bool has_lock_marker(std::string_view path) {
+  return has_marker(path, recipes::mutex_marker) || has_marker(path, recipes::writer_marker) ||
+         has_marker(path, recipes::reader_marker);
+}
+
 /// Returns the marker of a contender that all contenders of the same kind as `other` wait for.
 std::string_view exclusive_marker_beside(std::string_view other) {
-  if (has_marker(other, recipes::latch_marker)) return recipes::latch_marker;
-  if (is_kazoos(other)) return recipes::kazoos_lock_marker;
+  if (has_election_marker(other)) return recipes::latch_marker;
+  if (is_kazoos(other) && !has_lock_marker(other)) return recipes::kazoos_lock_marker;
   return is_reader(other) || has_marker(other, recipes::writer_marker) ? recipes::writer_marker : recipes::mutex_marker;
+}
+
+/// A contender of kazoo or of another protocol counts in every queue of its directory.
+bool counts_in_queue(std::string_view path, std::string_view kind) {
+  if (has_marker(path, kind)) return true;
+  return kind == recipes::latch_marker ? !has_lock_marker(path) : !has_election_marker(path);
+}
+
+/// Whether an own pattern makes the election and the lock of a directory wait for each other.
+bool form_one_queue(const std::vector<std::string>& names) {
+  for (const auto& pattern : with_own_patterns({}, names)) {
+    auto matching = names;
+    std::erase_if(matching, [&pattern](const auto& one) { return !has_marker(one, pattern); });
+    if (std::any_of(matching.begin(), matching.end(), has_election_marker) &&
+        std::any_of(matching.begin(), matching.end(), has_lock_marker))
+      return true;
+  }
+  return false;
+}
+
+/// Blockers copy the first own pattern in their queue, so that the other client waits for them too.
+std::string blocker_marker(const std::vector<std::string>& queue, std::string_view kind) {
+  for (const auto& one : queue) {
+    for (const auto marker : {recipes::mutex_marker, recipes::latch_marker}) {
+      const auto pattern = detail::own_pattern_in(node_name(one), marker);
+      if (!pattern.empty()) return fmt::format("{}{}{}", marker, detail::own_pattern_infix, pattern);
+    }
+  }
+  return std::string(kind);
 }
 
 /// Returns how many contenders at the front of a queue must not be deleted. The next waiter takes the lock without listing
@@ -78,9 +114,7 @@ bool takeover::advance(const scanned_tree& tree) {
   for (auto& [directory, kinds] : queues) {
     if (kinds.size() > 1) kinds.erase(recipes::kazoos_lock_marker);  // its contenders count in the other queues
     if (kinds.contains(recipes::writer_marker)) kinds.erase(recipes::mutex_marker);  // they wait for each other
-    for (const auto kind : kinds) {
-      if (!stop_.stop_requested() && !given_up_.contains(directory)) take_queue(directory, kind, root);
-    }
+    if (!stop_.stop_requested() && !given_up_.contains(directory)) take_queues(directory, kinds, root);
   }
   take_claims(tree);
   await_answers();
@@ -97,7 +131,8 @@ bool takeover::is_own(const stat_t& stat) const {
 
 bool takeover::is_blocker(std::string_view path) const { return node_name(path).starts_with(blocker_prefix_); }
 
-void takeover::take_queue(const std::string& directory, std::string_view kind, const std::string& root) {
+void takeover::take_queues(const std::string& directory, const std::set<std::string_view>& kinds,
+                           const std::string& root) {
   const auto children = on_.children(directory);
   if (!children && children.error().code() == errc::no_auth)
     return give_up(directory, "a client",
@@ -105,14 +140,23 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
   // Without a listing, nothing says that the contenders may be deleted.
   has_acted_ = has_acted_ || (!children && children.error().code() != errc::no_node);
   if (!children) return;
-  std::vector<std::string> queue;
   const std::vector<std::string> markers(recipes::all_markers.begin(), recipes::all_markers.end());
-  for (const auto& one : recipes::sort_contenders(children->names, markers).ordered) {
-    auto path = join_path(directory, one.name);
-    const bool is_of_kind = has_marker(path, recipes::latch_marker) == (kind == recipes::latch_marker) &&
-                            !has_marker(path, recipes::lease_marker);
-    if (is_of_kind || is_kazoos(path)) queue.push_back(std::move(path));
+  const auto sorted = recipes::sort_contenders(children->names, with_own_patterns(markers, children->names));
+  const bool is_one_queue = form_one_queue(children->names);
+  for (const auto kind : kinds) {
+    std::vector<std::string> queue;
+    for (const auto& one : sorted.ordered) {
+      auto path = join_path(directory, one.name);
+      if (!has_marker(path, recipes::lease_marker) && (is_one_queue || counts_in_queue(path, kind)))
+        queue.push_back(std::move(path));
+    }
+    take_queue(directory, kind, queue, root);
+    if (is_one_queue || stop_.stop_requested() || given_up_.contains(directory)) return;
   }
+}
+
+void takeover::take_queue(const std::string& directory, std::string_view kind, const std::vector<std::string>& queue,
+                          const std::string& root) {
   const auto own = [this](const std::string& path) { return is_blocker(path); };
   const bool is_blocked = std::count_if(queue.begin(), queue.end(), own) >= blockers_per_queue;
   auto ahead = queue;
@@ -121,7 +165,7 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
   const auto readers = std::find_if_not(ahead.begin(), ahead.end(), is_reader) - ahead.begin();
   const auto holders = std::min(ahead.size(), std::max<std::size_t>(1, static_cast<std::size_t>(readers)));
 
-  const bool may_block = std::none_of(queue.begin(), queue.end(), [](const auto& one) { return is_kazoos(one); });
+  const bool may_block = std::none_of(queue.begin(), queue.end(), is_shared);
   if (parent_path(root) == directory) {
     take_contender(directory, {.path = root, .may_block = may_block}, std::move(ahead), holders);
     return;
@@ -131,7 +175,7 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
     if (!can_ask(directory, ahead[i])) return;
     ask(directory, {.path = ahead[i], .may_block = may_block});
   }
-  if (is_blocked || add_blockers(directory, kind, queue)) send_back(ahead, holders);
+  if (is_blocked || add_blockers(directory, blocker_marker(queue, kind), queue)) send_back(ahead, holders);
 }
 
 /// For a tree that is one contender's znode. The lock stays, so its other contenders are left alone.

@@ -44,7 +44,9 @@ class takeover {
   void warn_of_others(const scanned_tree& tree);
 
  private:
-  void take_queue(const std::string& directory, std::string_view kind, const std::string& root);
+  void take_queues(const std::string& directory, const std::set<std::string_view>& kinds, const std::string& root);
+  void take_queue(const std::string& directory, std::string_view kind, const std::vector<std::string>& queue,
+                  const std::string& root);
   void take_contender(const std::string& directory, detail::break_request contender, std::vector<std::string> queue,
                       std::size_t holders);
   [[nodiscard]] bool add_blockers(const std::string& directory, std::string_view marker,

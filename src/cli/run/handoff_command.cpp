@@ -12,6 +12,7 @@
 #include "cli/common/text.hpp"
 #include "cli/run/any_election.hpp"
 #include "cli/run/crash_options.hpp"
+#include "cli/status/recognition.hpp"
 #include "recipes/leader_election/ranks.hpp"
 
 namespace zkr::cli {
@@ -76,8 +77,12 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
                      "{} is the znode of a claim election, which has no queue to choose a successor from",
                      printable(given.path));
   }
+  auto patterns = others_than(recipes::latch_marker);
+  const auto children = client->children(given.path);
+  if (!children && children.error().code() != errc::no_node) return complain(children.error());
+  if (children) patterns = with_own_patterns(std::move(patterns), children->names);
   signal_source signals(activity::changing);
-  leader_election election(*client, {.path = given.path, .extra_lock_patterns = others_than(recipes::latch_marker)});
+  leader_election election(*client, {.path = given.path, .extra_lock_patterns = std::move(patterns)});
   const auto session = client->session().id;
   const auto leader = await_handoff(election, given, with.timeout, signals);
   await_request_removal(*client, session, given.path);

@@ -38,12 +38,7 @@ result<std::vector<read_node>> read_queue(client& with, const std::string& direc
     if (children.error().code() == errc::no_node) return std::vector<read_node>();
     return children.error();
   }
-  for (const auto& name : children->names) {
-    const auto shared = own_pattern_of(name);
-    if (!shared.empty() && std::find(markers.begin(), markers.end(), shared) == markers.end())
-      markers.emplace_back(shared);
-  }
-  const auto sorted = recipes::sort_contenders(children->names, markers);
+  const auto sorted = recipes::sort_contenders(children->names, with_own_patterns(std::move(markers), children->names));
   for (const auto& name : sorted.unknown) unknown.push_back(join_path(directory, name));
   std::vector<std::string> paths;
   for (const auto& one : sorted.ordered) paths.push_back(join_path(directory, one.name));
@@ -144,7 +139,8 @@ result<lock_status> of_queue(client& with, const std::string& path, const call_o
   return found;
 }
 
-/// Groups the names of contenders by the locks of Curator and kazoo that wait for them.
+/// Groups the names of contenders by the locks of Curator and kazoo that wait for them. An election counts as a mutex,
+/// because `zkr lock`, which waits for it, has the same names as LeaderSelector, which does not.
 std::string_view naming_scheme(std::string_view path) {
   if (is_kazoos(path)) return "kazoo";
   return is_reader(path) || has_marker(path, recipes::writer_marker) ? "read-write lock" : "mutex";

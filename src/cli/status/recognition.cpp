@@ -48,6 +48,15 @@ std::string_view own_pattern_of(std::string_view path) {
   return of_mutex.empty() ? detail::own_pattern_in(node_name(path), recipes::latch_marker) : of_mutex;
 }
 
+std::vector<std::string> with_own_patterns(std::vector<std::string> markers, const std::vector<std::string>& names) {
+  for (const auto& name : names) {
+    const auto pattern = own_pattern_of(name);
+    if (!pattern.empty() && std::find(markers.begin(), markers.end(), pattern) == markers.end())
+      markers.emplace_back(pattern);
+  }
+  return markers;
+}
+
 std::optional<std::string> stranger_pattern(std::string_view path) {
   auto name = node_name(path);
   if (name.size() < detail::sequence_width || is_reader(path) || is_handoff_request(name) ||

@@ -28,6 +28,7 @@ struct surroundings {
   connector connect;
   resolver names = {};
   std::function<std::uint32_t()> random;  ///< Any number: reconnects are spread by it.
+  std::function<decltype(resolve_in_background)> start_lookups = resolve_in_background;
 };
 
 /// One session of ZooKeeper's protocol, from its first connection to its end: native_transport's inner half, which timers and

@@ -213,7 +213,7 @@ void native_session::look_names_up() {
     });
   };
   looking_up_ = true;
-  if (resolve_in_background(servers, here_.names, report)) return;
+  if (here_.start_lookups(servers, here_.names, report)) return;
   lookup_progress nothing;
   nothing.failure.emplace(errc::resolve_failed, "connect", "", "cannot start a thread to resolve the host names");
   on_lookup(servers, nothing);

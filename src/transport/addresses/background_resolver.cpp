@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -17,8 +16,6 @@ namespace {
 
 /// How long an answer waits for the other names. Without this wait, all clients would choose the server that resolves first.
 constexpr std::chrono::milliseconds wait_for_other_names{100};
-
-using lookup_answers = std::map<std::string, result<std::vector<std::string>>>;
 
 struct lookup_round {
   std::mutex mutex;
@@ -39,27 +36,6 @@ void start_lookup(const std::shared_ptr<lookup_round>& round, const server_name&
   } catch (const std::system_error&) {
     work();  // Without more threads, the names are resolved one after the other.
   }
-}
-
-lookup_progress progress_of(const std::vector<server_name>& servers, const lookup_answers& answers,
-                            const resolver& how) {
-  lookup_progress progress;
-  std::vector<server_name> finished;
-  for (const auto& server : servers) {
-    if (answers.contains(server.host)) {
-      finished.push_back(server);
-    } else {
-      progress.pending.push_back(server.host);
-    }
-  }
-  auto found = resolve(finished, {[&](const std::string& host) { return answers.at(host); }, how.arrange});
-  if (found) {
-    progress.addresses = std::move(found->addresses);
-    progress.problems = std::move(found->problems);
-  } else if (progress.complete()) {
-    progress.failure = std::move(found).error();
-  }
-  return progress;
 }
 
 void run_lookups(const std::vector<server_name>& servers, const resolver& how,
@@ -85,6 +61,27 @@ void run_lookups(const std::vector<server_name>& servers, const resolver& how,
 }
 
 }  // namespace
+
+lookup_progress progress_of(const std::vector<server_name>& servers, const lookup_answers& answers,
+                            const resolver& how) {
+  lookup_progress progress;
+  std::vector<server_name> finished;
+  for (const auto& server : servers) {
+    if (answers.contains(server.host)) {
+      finished.push_back(server);
+    } else {
+      progress.pending.push_back(server.host);
+    }
+  }
+  auto found = resolve(finished, {[&](const std::string& host) { return answers.at(host); }, how.arrange});
+  if (found) {
+    progress.addresses = std::move(found->addresses);
+    progress.problems = std::move(found->problems);
+  } else if (progress.complete()) {
+    progress.failure = std::move(found).error();
+  }
+  return progress;
+}
 
 std::vector<server_address> lookup_progress::merged_with(const std::vector<server_address>& known) const {
   if (failure) return known;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,6 +23,12 @@ struct lookup_progress {
   /// Returns the list that replaces `known`. A pending name keeps its old addresses, and a failure changes nothing.
   [[nodiscard]] std::vector<server_address> merged_with(const std::vector<server_address>& known) const;
 };
+
+using lookup_answers = std::map<std::string, result<std::vector<std::string>>>;
+
+/// Summarizes the lookups that have finished.
+[[nodiscard]] lookup_progress progress_of(const std::vector<server_name>& servers, const lookup_answers& answers,
+                                          const resolver& how);
 
 /// Looks up each name on a thread of its own, and calls `report` from another thread, one call at a time.
 ///

@@ -6,6 +6,7 @@ target_sources(
     chroot.cpp
     login.cpp
     native_session.cpp
+    native_session_addresses.cpp
     native_session_connect.cpp
     native_session_handshake.cpp
     native_session_io.cpp

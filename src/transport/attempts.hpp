@@ -8,23 +8,35 @@
 
 namespace zkr::transport {
 
-/// How a session looks for a server: when it tries the next one, and how long that has to answer. Pure: every time is an
-/// argument, and so is chance.
-///
-/// After a connection that was lost all servers are tried once without a pause: a lease ends soon. Then comes a pause before
-/// each further round, a quarter of the time for which this has gone on: so a server is found when it is back for little
-/// longer than it was away, and a thousand clients do not meet at its door. A server that takes a connection and closes it
-/// again has not ended the search.
-///
-/// A load balancer may send any attempt to the server that has stalled, however often it was tried before. While a lease
-/// depends on it (see hurry()), the session therefore makes many short attempts instead of a few long ones. Every fifth
-/// attempt is longer, in case all servers are slow.
+/// Decides how long each attempt to connect may take, and how long the session pauses before the next one. The class does no
+/// I/O. docs/design/connecting.md explains the rules.
 class attempts {
  public:
-  /// @param longest  what a server has to answer at most.
+  /// The state of the session at the time of a decision.
+  struct situation {
+    time_point now;
+    std::size_t servers;                          ///< The number of addresses.
+    duration timeout;                             ///< The session timeout.
+    time_point session_ends = time_point::min();  ///< When the servers may expire the session.
+    time_point lease_ends = time_point::min();    ///< When the client's locks run out.
+    bool was_denied = false;                      ///< Whether a server has called the session expired.
+
+    [[nodiscard]] bool has_lease() const noexcept { return now < lease_ends; }
+  };
+
+  /// @param longest  The time limit of an attempt if nothing is urgent.
   explicit attempts(duration longest) noexcept : longest_(longest) {}
 
-  /// A connection was lost. It was found anew, as far as pauses go, where the last loss is long past, or the client wanted it.
+  /// The time limit of an attempt that begins `searched` after a holder has lost its connection.
+  [[nodiscard]] static duration limit_of_holder(duration searched, duration timeout) noexcept {
+    return std::max(timeout / 20, searched / 3);
+  }
+  /// The time limit at a server that has replied to an abandoned attempt after `took`.
+  [[nodiscard]] static duration limit_of_slow_server(duration took, duration timeout) noexcept {
+    return std::min(3 * took, timeout / 2);
+  }
+
+  /// Records a disconnect. The backoff goes on if the previous one was recent, unless the client wanted this one.
   void lost(time_point now, duration timeout, bool wanted) noexcept {
     if (wanted || now >= last_loss_ + timeout / 3) {
       tried_ = 0;
@@ -33,44 +45,47 @@ class attempts {
     last_loss_ = now;
   }
 
-  /// The session needs a server soon, and knows only one name. This holds for a quarter of the session timeout.
+  /// A server has stalled behind what may be a load balancer. For T/4, four of five attempts are brief.
   void hurry(time_point now, duration timeout) noexcept {
-    if (!in_a_hurry(now)) {
-      hurry_began_ = now;
-      hurried_attempts_ = 0;
-    }
+    if (!in_a_hurry(now)) hurried_attempts_ = 0;
     hurry_ends_ = now + timeout / 4;
   }
-  [[nodiscard]] bool in_a_hurry(time_point now) const noexcept { return now >= hurry_began_ && now < hurry_ends_; }
+  [[nodiscard]] bool in_a_hurry(time_point now) const noexcept { return now < hurry_ends_; }
 
-  /// How long to wait before the next attempt; `random()` is any number.
+  /// Returns the pause before the next attempt.
+  /// @param turned_away  Whether the server has accepted the last attempt and closed it, as it does during an election.
+  /// @param random       Returns any number.
   template <typename Random>
-  [[nodiscard]] duration pause(time_point now, std::size_t servers, duration timeout, const Random& random) {
-    if (tried_ < servers) return duration::zero();
+  [[nodiscard]] duration pause(const situation& at, bool turned_away, const Random& random) {
+    const bool awaits_election = turned_away && at.has_lease();
+    if (tried_ < at.servers && !awaits_election) return duration::zero();
     tried_ = 0;
-    if (in_a_hurry(now)) return std::max(last_began_ + timeout / 80, now) - now;
-    // More than a sixth of the session's time would cost it too much where the next servers are silent.
-    const auto least = std::clamp<duration>(timeout / 60, std::chrono::milliseconds(10), std::chrono::seconds(1));
-    const auto whole = std::clamp<duration>((now - since_) / 4, least, std::max(least, timeout / 6));
+    if (in_a_hurry(at.now)) return std::max(last_began_ + at.timeout / 80, at.now) - at.now;
+    const auto least = std::clamp<duration>(at.timeout / 60, std::chrono::milliseconds(10), std::chrono::seconds(1));
+    auto most = at.timeout / 6;
+    if (at.has_lease()) most = std::min({at.timeout / 20, 3 * least, (at.lease_ends - at.now - at.timeout / 10) / 6});
+    const auto whole = std::max(least, awaits_election ? most : std::min((at.now - since_) / 4, most));
     return whole / 2 + whole / 2 * static_cast<std::int64_t>(random() % 1024) / 1024;
   }
 
-  /// Begins an attempt. @return how long it may take: a share of the time that the session still has on the servers, so that
-  /// silent ones do not use up what the last good one needs. `ends`: when that is over; nothing where there is none yet.
-  [[nodiscard]] duration begin(time_point now, std::size_t servers, duration timeout, time_point ends) noexcept {
-    if (since_ == time_point::min()) since_ = now;
-    const auto untried = static_cast<std::int64_t>(servers - std::min(tried_++, servers - 1));
-    last_began_ = now;
-    if (in_a_hurry(now)) {
-      const auto brief = std::max(timeout / 80, 4 * fastest_);
-      return ++hurried_attempts_ % 5 != 0 ? brief : std::max({brief, timeout / 20, (now - hurry_began_) / 2});
+  /// Begins an attempt, and returns its time limit.
+  [[nodiscard]] duration begin(const situation& at) noexcept {
+    if (since_ == time_point::min()) since_ = at.now;
+    const auto untried = static_cast<std::int64_t>(at.servers - std::min(tried_++, at.servers - 1));
+    last_began_ = at.now;
+    const auto least = std::max(at.timeout / 20, 4 * took_);
+    if (at.was_denied) return std::min(longest_, least);
+    if (at.has_lease() || in_a_hurry(at.now)) {
+      const auto usual = limit_of_holder(at.now - std::max(since_, last_loss_), at.timeout);
+      const bool is_brief = in_a_hurry(at.now) && ++hurried_attempts_ % 5 != 0;
+      return std::min(longest_, is_brief ? std::clamp(4 * fastest_, at.timeout / 80, usual) : usual);
     }
-    // Over: who knows, the servers may have stood still, too.
-    if (now >= ends) return longest_;
-    const auto least = std::max(timeout / 20, 4 * took_);
-    return std::min(longest_, std::max((ends - now) / (untried + 1), least));
+    if (at.now >= at.session_ends) return longest_;
+    // Silent servers must not use up the time that the last good one needs.
+    return std::min(longest_, std::max((at.session_ends - at.now) / (untried + 1), least));
   }
-  /// An attempt was answered after `took`: less is not to be expected of others.
+
+  /// Records that a server has replied to a handshake after `took`.
   void answered(duration took) noexcept {
     fastest_ = fastest_ == duration::zero() ? took : std::min(fastest_, took);
     took_ = took;
@@ -80,11 +95,10 @@ class attempts {
   const duration longest_;
   duration took_ = duration::zero();
   duration fastest_ = duration::zero();
-  std::size_t tried_ = 0;  // in this round through the servers
+  std::size_t tried_ = 0;  // since the last pause
   time_point since_ = time_point::min();
   time_point last_loss_ = time_point::min();
   time_point last_began_ = time_point::min();
-  time_point hurry_began_ = time_point::min();
   time_point hurry_ends_ = time_point::min();
   std::size_t hurried_attempts_ = 0;
 };

@@ -57,6 +57,7 @@ class c_session : public std::enable_shared_from_this<c_session> {
   errc submit(std::uint64_t id, const wire::request& of, watch_mode watch);
   result<void> set_servers(const std::string& hosts);
   bool leave_server();
+  [[nodiscard]] std::vector<server_address> addresses();
   [[nodiscard]] dialer current_server();
   void close(unique_function<void()> done);
   /// As close(), without a word to the sink: for a transport that is destroyed unclosed.
@@ -110,6 +111,7 @@ class c_session : public std::enable_shared_from_this<c_session> {
   void end_handle(std::unique_ptr<c_handle> handle, errc leftovers);
   void arm_deadline();
   void on_deadline();
+  void limit_attempt(const session_event& loss);
   void replace(std::unique_ptr<c_handle> old);
   void shut_down();
   void post_drain();
@@ -125,7 +127,8 @@ class c_session : public std::enable_shared_from_this<c_session> {
   std::atomic<bool> drain_posted_{false};
 
   std::mutex delivery_;
-  bool muted_ = false;  // guarded by delivery_: the sink is not to be called any more
+  bool muted_ = false;             // guarded by delivery_: the sink is not to be called any more
+  duration negotiated_timeout_{};  // guarded by delivery_
 
   detail::spinning_mutex mutex_;  // guards all that follows
   std::condition_variable_any idle_;

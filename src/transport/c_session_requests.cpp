@@ -373,6 +373,8 @@ void c_session::report_session(c_handle& handle, zhandle_t* zh, const session_no
       sink_.on_session_event(end);
     }
     sink_.on_session_event(event);
+    if (notice.what == kind::connected) negotiated_timeout_ = notice.session_timeout;
+    if (notice.what == kind::disconnected) limit_attempt(event);
     fail(given_up, notice.what == kind::expired       ? errc::session_expired
                    : notice.what == kind::auth_failed ? errc::auth_failed
                                                       : errc::connection_loss);

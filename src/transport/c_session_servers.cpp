@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "core/event_loop.hpp"
+#include "transport/attempts.hpp"
 #include "transport/c_session.hpp"
 #include "transport/peer_socket.hpp"
 #include "wire/tcp.hpp"
@@ -18,12 +19,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-bool contains(const std::vector<server_address>& all, const server_address& one) {
-  return std::find(all.begin(), all.end(), one) != all.end();
-}
-
 bool same_set(const std::vector<server_address>& a, const std::vector<server_address>& b) {
-  return a.size() == b.size() && std::all_of(a.begin(), a.end(), [&](const auto& one) { return contains(b, one); });
+  return a.size() == b.size() && std::all_of(a.begin(), a.end(), [&](const auto& one) { return is_listed(b, one); });
 }
 
 }  // namespace
@@ -31,7 +28,7 @@ bool same_set(const std::vector<server_address>& a, const std::vector<server_add
 result<void> c_session::set_servers(const std::string& hosts) {
   auto servers = parse_hosts(hosts);
   if (!servers) return std::move(servers).error();
-  auto found = resolve(*servers, names_);
+  auto found = resolve(*servers, names_, addresses());
   if (!found) return std::move(found).error();
   c_handle* handle = nullptr;
   zhandle_t* zh = nullptr;
@@ -56,7 +53,7 @@ result<void> c_session::set_servers(const std::string& hosts) {
     const auto at = peer_of(zh);
     const std::scoped_lock lock(mutex_);
     // A connection that has ended meanwhile has given the list to the library, or will.
-    if (connected_ && addresses_changed_ && (!at || !contains(addresses_, *at))) leaving_ = true;
+    if (connected_ && addresses_changed_ && (!at || !is_listed(addresses_, *at))) leaving_ = true;
     if (--handle->users == 0) idle_.notify_all();
   }
   pump();
@@ -102,6 +99,29 @@ bool c_session::leave_server() {
   const std::scoped_lock lock(mutex_);
   if (--handle->users == 0) idle_.notify_all();
   return gone;
+}
+
+// With delivery_ held, after a disconnect. The library would wait for a silent server until the lease has run out.
+void c_session::limit_attempt(const session_event& loss) {
+  const auto now = clock_.now();
+  const auto until = now + attempts::limit_of_holder(now - loss.at, negotiated_timeout_);
+  if (muted_ || until >= sink_.lease_ends()) return;
+  clock_.schedule(until, [weak = weak_from_this(), loss] {
+    const auto self = weak.lock();
+    if (!self) return;
+    {
+      const std::scoped_lock delivering(self->delivery_);
+      if (const std::scoped_lock lock(self->mutex_); self->connection_ != loss.connection) return;
+      self->limit_attempt(loss);
+    }
+    (void)self->leave_server();
+  });
+}
+
+std::vector<server_address> c_session::addresses() {
+  if (!is_own_process()) return {};
+  const std::scoped_lock lock(mutex_);
+  return addresses_;
 }
 
 // Gives the library the list that it does not have yet, if this is the moment.
@@ -159,6 +179,7 @@ void c_session::report_left() {
   }
   event.at = clock_.now();
   sink_.on_session_event(event);
+  limit_attempt(event);
   fail(given_up, errc::connection_loss);
 }
 
@@ -179,32 +200,35 @@ void c_session::look_names_up() {
   const auto report = [weak = weak_from_this(), servers](const lookup_progress& progress) {
     if (const auto self = weak.lock()) self->on_lookup(servers, progress);
   };
-  if (resolve_in_background(servers, names_, report)) return;
-  lookup_progress nothing;
-  nothing.failure.emplace(errc::resolve_failed, "connect", "", "cannot start a thread to resolve the host names");
-  on_lookup(servers, nothing);
+  if (!resolve_in_background(servers, names_, report)) on_lookup(servers, progress_without_thread(servers));
 }
 
 void c_session::on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress) {
   bool is_first = false;
+  bool has_addresses = false;
   {
     const std::scoped_lock lock(mutex_);
     if (progress.complete()) looking_up_ = false;
     if (closing_ || over_) return;
     if (servers == servers_) {
       is_first = addresses_.empty();
-      auto merged = progress.merged_with(addresses_);
-      if (!same_set(addresses_, merged)) {
-        addresses_ = std::move(merged);
-        addresses_changed_ = true;
-      }
+      auto merged = is_first ? progress.first_list(addresses_of(servers, options_.known_addresses))
+                             : progress.merged_with(addresses_);
+      if (!same_set(addresses_, merged)) addresses_changed_ = true;
+      addresses_ = std::move(merged);
     }
     // The log uses the scheduler, which may be gone as soon as the lock is released.
-    log_problems(progress.failure && !is_first ? std::vector{progress.failure->detail()} : progress.problems);
-    if (is_first && !progress.failure) busy_ = true;
-    if (progress.complete() && !addresses_.empty()) arm_lookup();
+    if (progress.complete()) log_problems(progress.problems);
+    has_addresses = !addresses_.empty();
+    if (is_first && has_addresses) busy_ = true;
+    if (progress.complete() && (has_addresses || !progress.unanswered.empty())) arm_lookup();
   }
-  if (is_first && progress.failure) return report_open_failure(*progress.failure);
+  if (!has_addresses) {
+    if (progress.unanswered.empty()) return report_open_failure(*progress.failure);
+    const std::scoped_lock delivering(delivery_);
+    if (!muted_) sink_.on_trouble(describe_failed_lookup(progress.problems.front()));
+    return;
+  }
   if (is_first) return start_first_handle();
   pump();
 }

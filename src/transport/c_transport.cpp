@@ -32,6 +32,7 @@ class c_transport final : public transport {
     return session_->submit(id, of, watch);
   }
   dialer current_server() override { return session_->current_server(); }
+  std::vector<server_address> addresses() override { return session_->addresses(); }
   bool leave_server() override { return session_->leave_server(); }
   result<void> set_servers(const std::string& hosts) override { return session_->set_servers(hosts); }
   void close(unique_function<void()> done) override {

@@ -14,9 +14,10 @@ namespace zkr::transport {
 
 /// A connection, or an attempt at one.
 struct native_session::connection {
-  explicit connection(server_address where) : to(std::move(where)) {}
+  connection(server_address where, time_point now) : to(std::move(where)), began(now) {}
 
   const server_address to;
+  const time_point began;
   std::shared_ptr<wire::stream> wire;   ///< Set once, before anything is sent.
   std::atomic<bool> many_came = false;  ///< With the last read: as many requests are likely to follow.
 

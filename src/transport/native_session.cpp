@@ -58,7 +58,7 @@ result<void> native_session::open() {
     if (self->link_) return;
     if (resolved) return self->connect();
     self->to_sink([&](sink& to) { to.on_trouble(describe_pending_lookup(servers)); });
-    self->look_names_up();
+    self->find_first_addresses();
   });
   return {};
 }
@@ -80,7 +80,7 @@ bool native_session::leave_server() {
 result<void> native_session::set_servers(const std::string& hosts) {
   auto servers = parse_hosts(hosts);
   if (!servers) return std::move(servers).error();
-  auto found = resolve(*servers, here_.names);
+  auto found = resolve(*servers, here_.names, addresses());
   if (!found) return std::move(found).error();
   {
     const std::scoped_lock lock(mutex_);
@@ -90,7 +90,8 @@ result<void> native_session::set_servers(const std::string& hosts) {
     leaving_ = link_ && std::find(addresses_.begin(), addresses_.end(), link_->to) == addresses_.end();
   }
   here_.clock.post([self = shared_from_this(), problems = std::move(found->problems)] {
-    for (const auto& problem : problems) self->log(4, "cannot resolve a server address: " + problem);
+    for (const auto& problem : self->failures_.set_lookup_problems(problems))
+      self->log(4, describe_failed_lookup(problem));
     if (self->link_) return self->leave_if_answered();
     self->stop_timer();  // a pause was for other servers
     self->connect();
@@ -150,6 +151,7 @@ void native_session::finish_closing() {
   const auto waiting = farewell_.lock();
   stop_timer();
   drop_link();
+  drop_overdue();
   {
     const std::scoped_lock lock(mutex_);
     (void)protocol_.lost();

@@ -10,6 +10,7 @@
 #include "core/spinning_mutex.hpp"
 #include "transport/addresses/background_resolver.hpp"
 #include "transport/addresses/connect_failures.hpp"
+#include "transport/addresses/session_vote.hpp"
 #include "transport/attempts.hpp"
 #include "transport/login.hpp"
 #include "transport/protocol.hpp"
@@ -50,6 +51,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   errc submit(std::uint64_t id, const wire::request& of, watch_mode watch);
   bool leave_server();
   [[nodiscard]] dialer current_server();
+  [[nodiscard]] std::vector<server_address> addresses() const;
   result<void> set_servers(const std::string& hosts);
   /// Ends the session, and calls `done` when it has, on the scheduler's thread: 1.5 s later where a server does not answer.
   void close(unique_function<void()> done);
@@ -65,7 +67,16 @@ class native_session final : public std::enable_shared_from_this<native_session>
   using farewell = std::vector<unique_function<void()>>;
 
   // On the scheduler's thread:
+  [[nodiscard]] attempts::situation situation();
+  [[nodiscard]] server_address take_next_address(time_point now);
   void connect();
+  void on_late_reply(const connection* from);
+  void on_attempt_overdue();
+  void drop_overdue();
+  [[nodiscard]] bool seek_witness();
+  void on_denial();
+  [[nodiscard]] bool conclude_vote();
+  void warn_of_stranger(const server_address& at);
   void on_connected();
   void wait_readable();
   void wait_writable();
@@ -81,13 +92,16 @@ class native_session final : public std::enable_shared_from_this<native_session>
   void greet(const session_event& event);
   void leave_if_answered();
   void count_refusal(const std::string& why);
-  enum class parting : std::uint8_t { unwanted, wanted };
+  enum class parting : std::uint8_t { unwanted, wanted, denied };
   void lose_connection(const std::string& why, parting how = parting::unwanted);
   void end(session_event why);
   void set_timer(time_point at, void (*then)(native_session&));
   void stop_timer();
   void arm();
   void look_after();
+  /// How long a decision waits for the name server before it relies on the known addresses.
+  [[nodiscard]] duration lookup_wait() const noexcept { return protocol_.timeout() / 10; }
+  void find_first_addresses();
   void look_names_up();
   void on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress);
   void on_leave_wanted(const link& from, bool behind_one_name);
@@ -125,6 +139,9 @@ class native_session final : public std::enable_shared_from_this<native_session>
   std::size_t next_address_ = 0;
   bool looking_up_ = false;
   attempts attempts_;
+  std::vector<link> overdue_;  // abandoned attempts, which stay open only to show whether their servers are slow
+  session_vote vote_;
+  bool needs_witness_ = options_.follows_session;
   connect_failures failures_;  // since the last connection
   std::shared_ptr<wire::sasl_login> login_;
   session_event greeting_;    // not told before the login is done
@@ -133,7 +150,6 @@ class native_session final : public std::enable_shared_from_this<native_session>
   std::vector<server_address> refused_by_;
   std::string refusal_;  // the last of those reasons
   bool quiet_ = false;   // a second round through the servers says nothing new
-  time_point attempt_at_;
   time_point attempt_until_;
   scheduler::timer timer_ = 0;
   std::uint64_t timers_ = 0;  // how many there were

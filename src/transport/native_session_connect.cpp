@@ -8,24 +8,36 @@ namespace zkr::transport {
 
 // ---- connections ----------------------------------------------------------------------------------------------------
 
+attempts::situation native_session::situation() {
+  auto lease_ends = time_point::min();
+  to_sink([&](sink& to) { lease_ends = to.lease_ends(); });
+  const std::scoped_lock lock(mutex_);
+  return {.now = here_.clock.now(),
+          .servers = std::max<std::size_t>(addresses_.size(), 1),
+          .timeout = protocol_.timeout(),
+          .session_ends = protocol_.ends_at(),
+          .lease_ends = lease_ends,
+          .was_denied = !vote_.deniers().empty()};
+}
+
 void native_session::connect() {
   link on;
-  const auto now = attempt_at_ = here_.clock.now();
+  const auto at = situation();
   {
     const std::scoped_lock lock(mutex_);
     if (over_) return;
-    link_ = on = std::make_shared<connection>(addresses_[next_address_++ % addresses_.size()]);
+    link_ = on = std::make_shared<connection>(take_next_address(at.now), at.now);
     leaving_ = false;
-    attempt_until_ = now + attempts_.begin(now, addresses_.size(), protocol_.timeout(), protocol_.ends_at());
   }
+  attempt_until_ = deadline_after(at.now, attempts_.begin(at));
   arm();
   on->wire = here_.connect(on->to);
-  on->wire->when_writable([weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->on_connected();
+  // A closed stream calls nothing back, so the pointer is that of the current link or of an overdue one.
+  on->wire->when_writable([weak = weak_from_this(), from = on.get()] {
+    if (const auto self = weak.lock()) from == self->link_.get() ? self->on_connected() : self->on_late_reply(from);
   });
 }
 
-// A stream that was closed calls nothing back: what runs here is of the present link.
 dialer native_session::current_server() {
   const std::scoped_lock lock(mutex_);
   if (!link_) return {};
@@ -42,6 +54,51 @@ void native_session::on_connected() {
   wait_readable();
 }
 
+// ---- slow servers ---------------------------------------------------------------------------------------------------
+
+void native_session::on_attempt_overdue() {
+  constexpr std::size_t most_overdue = 2;  // The first one may be at a stalled server.
+  const auto at = situation();
+  if (at.has_lease() && (attempts_.in_a_hurry(at.now) || count_servers(addresses()) == 1))
+    attempts_.hurry(at.now, at.timeout);
+  if (!overdue_.empty() && at.now > overdue_.front()->began + at.timeout / 2) {
+    overdue_.front()->wire->close();
+    overdue_.erase(overdue_.begin());
+  }
+  if (overdue_.size() < most_overdue) overdue_.push_back(link_);
+  lose_connection(connect_failures::handshake_timed_out);
+}
+
+// The server is slow, but it works. Its connection is of no use, because the handshakes that were sent since will take the
+// session away from it. The session therefore connects to that server again, and waits long enough.
+void native_session::on_late_reply(const connection* from) {
+  const auto late = *std::find_if(overdue_.begin(), overdue_.end(), [&](const link& one) { return one.get() == from; });
+  char first = 0;
+  const auto got = late->wire->read(&first, 1);
+  if (!got.over && got.bytes == 0 && late->has_handshake) {  // TLS has received a message of its own.
+    return late->wire->when_readable([weak = weak_from_this(), from] {
+      if (const auto self = weak.lock()) self->on_late_reply(from);
+    });
+  }
+  late->wire->close();
+  std::erase(overdue_, late);
+  const auto all = addresses();
+  if (got.over || !is_listed(all, late->to)) return;
+  drop_overdue();
+  if (!link_ || link_->to != late->to) {
+    drop_link();
+    next_address_ = static_cast<std::size_t>(std::find(all.begin(), all.end(), late->to) - all.begin());
+    connect();
+  }
+  const auto limit = attempts::limit_of_slow_server(here_.clock.now() - late->began, protocol_.timeout());
+  attempt_until_ = std::max(attempt_until_, link_->began + limit);
+  arm();
+}
+
+void native_session::drop_overdue() {
+  for (const auto& one : std::exchange(overdue_, {})) one->wire->close();
+}
+
 // ---- losses -----------------------------------------------------------------------------------------------------------
 
 /// The connection goes once all is answered, where its server is in the list no more.
@@ -54,12 +111,7 @@ void native_session::leave_if_answered() {
 }
 
 void native_session::on_leave_wanted(const link& from, bool behind_one_name) {
-  if (behind_one_name) {
-    const auto now = here_.clock.now();
-    const bool limits_itself = attempts_.in_a_hurry(attempt_at_) && !protocol_.connected();
-    attempts_.hurry(now, protocol_.timeout());
-    if (limits_itself) return;
-  }
+  if (behind_one_name) attempts_.hurry(here_.clock.now(), protocol_.timeout());
   if (from && link_ == from) lose_connection("switching to another server", parting::wanted);
 }
 
@@ -73,9 +125,8 @@ void native_session::count_refusal(const std::string& why) {
     ++refusals_;
     return;
   }
-  const auto is_ipv6 = [](const server_address& one) { return one.ip.find(':') != std::string::npos; };
   const bool same_host = std::any_of(refused_by_.begin(), refused_by_.end(), [&](const server_address& one) {
-    return one.name == tried.name && one.port == tried.port && is_ipv6(one) != is_ipv6(tried);
+    return one != tried && may_be_same_server(one, tried);
   });
   refusals_ = same_host ? refusals_ + 1 : 0;
 }
@@ -87,6 +138,7 @@ void native_session::lose_connection(const std::string& why, parting how) {
   std::size_t servers = 0;
   const auto where = host_and_port(link_->to.ip, link_->to.port) + ": ";
   count_refusal(why);
+  vote_.failed(link_->to);
   {
     const std::scoped_lock lock(mutex_);
     connected = open_;
@@ -94,7 +146,7 @@ void native_session::lose_connection(const std::string& why, parting how) {
   }
   if (connected) {
     failures_.clear();
-  } else if (how == parting::unwanted) {
+  } else if (how != parting::wanted) {
     failures_.add(link_->to, why, link_->wire && link_->wire->refused());
   }
   drop_link();
@@ -104,6 +156,7 @@ void native_session::lose_connection(const std::string& why, parting how) {
     servers = addresses_.size();
   }
   if (connected || !quiet_) log(connected ? 4 : 6, where + why);
+  if (conclude_vote()) return;
   if (!connected) to_sink([&](sink& to) { to.on_trouble(failures_.most_telling()); });
   // Who has a session may find a server that takes him, or get another certificate in time. Who has none yet is told at once.
   if (refusals_ >= servers && protocol_.connection() == 0) {
@@ -118,7 +171,8 @@ void native_session::lose_connection(const std::string& why, parting how) {
   });
   const auto now = here_.clock.now();
   if (connected) attempts_.lost(now, protocol_.timeout(), how == parting::wanted);
-  const auto pause = attempts_.pause(now, servers, protocol_.timeout(), here_.random);
+  const bool turned_away = !connected && how == parting::unwanted && connect_failures::was_accepted(why);
+  const auto pause = attempts_.pause(situation(), turned_away, here_.random);
   if (connected || pause > duration::zero()) look_names_up();
   if (pause == duration::zero()) return connect();
   // None has answered: they are tried again later, by then under other addresses perhaps.
@@ -129,6 +183,7 @@ void native_session::lose_connection(const std::string& why, parting how) {
 void native_session::end(session_event why) {
   std::deque<protocol::question> unanswered;
   drop_link();
+  drop_overdue();
   {
     const std::scoped_lock lock(mutex_);
     over_ = true;
@@ -152,7 +207,7 @@ void native_session::drop_link() {
   }
   login_.reset();
   received_.clear();
-  if (last && last->wire) last->wire->close();
+  if (last && last->wire && (overdue_.empty() || overdue_.back() != last)) last->wire->close();
 }
 
 // ---- time -----------------------------------------------------------------------------------------------------------
@@ -181,7 +236,7 @@ void native_session::arm() {
 void native_session::look_after() {
   if (!link_) return;
   const auto now = here_.clock.now();
-  if (!protocol_.connected()) return lose_connection(connect_failures::handshake_timed_out);
+  if (!protocol_.connected()) return on_attempt_overdue();
   {
     std::unique_lock lock(mutex_);
     const auto due = protocol_.due(now);
@@ -194,47 +249,6 @@ void native_session::look_after() {
     }
   }
   arm();
-}
-
-// ---- host names -----------------------------------------------------------------------------------------------------
-
-void native_session::look_names_up() {
-  std::vector<server_name> servers;
-  {
-    const std::scoped_lock lock(mutex_);
-    if (over_ || looking_up_ || !has_host_names(servers_)) return;
-    servers = servers_;
-  }
-  const auto report = [back = back_, weak = weak_from_this(), servers](const lookup_progress& progress) {
-    const std::scoped_lock lock(back->mutex);
-    if (back->clock == nullptr) return;
-    back->clock->post([weak, servers, progress] {
-      if (const auto self = weak.lock()) self->on_lookup(servers, progress);
-    });
-  };
-  looking_up_ = true;
-  if (here_.start_lookups(servers, here_.names, report)) return;
-  lookup_progress nothing;
-  nothing.failure.emplace(errc::resolve_failed, "connect", "", "cannot start a thread to resolve the host names");
-  on_lookup(servers, nothing);
-}
-
-void native_session::on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress) {
-  if (progress.complete()) looking_up_ = false;
-  bool is_first = false;
-  {
-    const std::scoped_lock lock(mutex_);
-    if (over_ || servers != servers_) return;
-    is_first = addresses_.empty();
-    addresses_ = progress.merged_with(addresses_);
-  }
-  if (protocol_.connection() == 0 && !quiet_) {
-    for (const auto& problem : progress.problems) log(4, "cannot resolve a server address: " + problem);
-  }
-  if (!is_first) return;
-  if (progress.failure) return to_sink([&](sink& to) { to.on_open_failed(*progress.failure); });
-  to_sink([](sink& to) { to.on_trouble({}); });
-  connect();
 }
 
 }  // namespace zkr::transport

@@ -18,11 +18,15 @@ void native_session::on_handshake(std::string_view frame) {
   if (event->what == session_event::kind::disconnected) {
     return lose_connection("ClickHouse Keeper rejected the connection; it may have no leader, or be overloaded");
   }
-  if (event->what == session_event::kind::expired) return end(*event);
+  attempts_.answered(event->at - link_->began);
+  if (event->what == session_event::kind::expired) return on_denial();
+  drop_overdue();
+  if (!event->resumed && seek_witness()) return;
+  for (const auto& one : vote_.deniers()) warn_of_stranger(one);
+  vote_ = {};
   // TLS and Kerberos need the server's name. The address is better otherwise, because a name can stand for several servers.
   const bool by_name = (options_.tls || options_.kerberos) && !link_->to.name.empty();
   event->server = host_and_port(by_name ? link_->to.name : link_->to.ip, link_->to.port);
-  attempts_.answered(event->at - attempt_at_);
   quiet_ = false;
   refusals_ = 0;
   arm();

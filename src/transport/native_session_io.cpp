@@ -111,15 +111,15 @@ void native_session::flush(const link& on, std::unique_lock<detail::spinning_mut
 }
 
 void native_session::wait_readable() {
-  link_->wire->when_readable([weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->read();
+  link_->wire->when_readable([weak = weak_from_this(), on = link_.get()] {
+    if (const auto self = weak.lock()) on == self->link_.get() ? self->read() : self->on_late_reply(on);
   });
 }
 
 void native_session::wait_writable() {
-  link_->wire->when_writable([weak = weak_from_this()] {
+  link_->wire->when_writable([weak = weak_from_this(), on = link_.get()] {
     const auto self = weak.lock();
-    if (!self) return;
+    if (!self || on != self->link_.get()) return;
     std::unique_lock lock(self->mutex_);
     self->link_->full = false;
     self->flush(self->link_, std::move(lock));

@@ -21,6 +21,9 @@ class native_transport : public transport {
   errc submit(std::uint64_t id, const wire::request& of, watch_mode watch) override;
   bool leave_server() override;
   [[nodiscard]] dialer current_server() override { return session_ ? session_->current_server() : nullptr; }
+  [[nodiscard]] std::vector<server_address> addresses() override {
+    return session_ && session_->is_own_process() ? session_->addresses() : std::vector<server_address>();
+  }
   result<void> set_servers(const std::string& hosts) override;
   void close(unique_function<void()> done) override;
 
@@ -35,7 +38,7 @@ class native_transport : public transport {
 /// What it does with what the seam leaves open:
 /// - Host names are resolved in the background: at first, after a lost connection, and whenever all addresses have failed.
 /// - Each attempt to connect has `handshake_timeout` (2/3 of the session time-out where that is zero or less), from the
-///   first packet to the answer, and less where a session's time runs out: see `attempts`, also for the pauses.
+///   first packet to the answer, unless a rule of docs/design/connecting.md changes that limit.
 /// - Watches and credentials are the client's to repeat.
 /// - A sequential create of "/" under a chroot is an invalid_path: it would leave the chroot.
 ///

@@ -41,11 +41,11 @@ std::optional<session_event> protocol::greeted(std::string_view frame, time_poin
   if (reply->protocol_version == wire::keeper_rejection_version) {
     return session_event{.what = session_event::kind::disconnected, .connection = connection_, .at = now};
   }
-  last_answer_ = now;
   const bool another = session_id_ != 0 && reply->session_id != session_id_;
   if (reply->session_id == 0 || reply->timeout_ms <= 0 || another) {
     return session_event{.what = session_event::kind::expired, .connection = connection_, .at = now};
   }
+  last_answer_ = now;
   session_event event{.what = session_event::kind::connected, .connection = ++connection_, .at = now};
   event.resumed = session_id_ != 0;
   session_id_ = reply->session_id;

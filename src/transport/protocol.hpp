@@ -58,6 +58,17 @@ class protocol {
   /// asked for (ClickHouse Keeper does); or `disconnected` if the server cannot serve now. Nothing: it is no answer.
   [[nodiscard]] std::optional<session_event> greeted(std::string_view frame, time_point now);
 
+  /// The client will not use the current connection, so the next one gets its number.
+  void discount_connection() noexcept { --connection_; }
+  /// The next handshake asks for a new session. The current one must not have been used.
+  void forget_session() noexcept {
+    session_id_ = 0;
+    password_ = {};
+  }
+  [[nodiscard]] bool has_session() const noexcept { return session_id_ != 0; }
+  /// Whether any server could resume the session. ClickHouse Keeper's sessions have no password, and end with their connection.
+  [[nodiscard]] bool is_resumable() const noexcept { return password_ != session_password{}; }
+
   /// Notes a request and appends its frame; not where that is larger than the options allow (`too_large`). xids grow over the
   /// whole session, for an ensemble matches commits to requests by session and xid alone, also to those of an earlier
   /// connection.

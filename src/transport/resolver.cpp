@@ -5,7 +5,9 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
+#include <map>
 #include <memory>
 #include <random>
 
@@ -66,6 +68,29 @@ result<server_name> parse_entry(std::string_view entry) {
 
 }  // namespace
 
+bool is_listed(const std::vector<server_address>& all, const server_address& one) {
+  return std::find(all.begin(), all.end(), one) != all.end();
+}
+
+bool may_be_same_server(const server_address& a, const server_address& b) {
+  return a == b || (a.name == b.name && a.port == b.port && is_ipv6(a.ip) != is_ipv6(b.ip));
+}
+
+std::size_t count_servers(const std::vector<server_address>& addresses) {
+  std::map<std::string, std::array<std::size_t, 2>> by_family;
+  for (const auto& one : addresses) ++by_family[host_and_port(one.name, one.port)][is_ipv6(one.ip) ? 1 : 0];
+  std::size_t count = 0;
+  for (const auto& entry : by_family) count += std::max(entry.second[0], entry.second[1]);
+  return count;
+}
+
+std::vector<server_address> addresses_of(const std::vector<server_name>& servers, std::vector<server_address> known) {
+  std::erase_if(known, [&](const server_address& one) {
+    return one.withdrawn || std::find(servers.begin(), servers.end(), server_name{one.name, one.port}) == servers.end();
+  });
+  return known;
+}
+
 result<std::vector<server_name>> parse_hosts(std::string_view hosts) {
   std::vector<server_name> servers;
   for (std::size_t start = 0; start <= hosts.size();) {
@@ -94,7 +119,9 @@ result<std::vector<std::string>> look_up(const std::string& host) {
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* raw = nullptr;
   if (const int failed = getaddrinfo(host.c_str(), nullptr, &hints, &raw); failed != 0) {
-    return error(errc::resolve_failed, "connect", {}, host + ": " + gai_strerror(failed));
+    const bool is_temporary = failed == EAI_AGAIN || failed == EAI_SYSTEM || failed == EAI_MEMORY;
+    return error(is_temporary ? errc::io_error : errc::resolve_failed, "connect", {},
+                 host + ": " + gai_strerror(failed));
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> found(raw, &freeaddrinfo);
   std::vector<std::string> ips;
@@ -114,20 +141,21 @@ void shuffle(std::vector<server_address>& addresses) {
   std::shuffle(addresses.begin(), addresses.end(), std::mt19937(seed()));
 }
 
-result<resolved_servers> resolve(const std::vector<server_name>& servers, const resolver& how) {
+result<resolved_servers> resolve(const std::vector<server_name>& servers, const resolver& how,
+                                 const std::vector<server_address>& known) {
   resolved_servers all;
+  const auto add = [&](const server_address& one) {
+    if (!is_listed(all.addresses, one)) all.addresses.push_back(one);
+  };
   for (const auto& server : servers) {
     auto ips = how.find(server.host);
-    if (!ips) {
-      all.problems.push_back(ips.error().detail().empty() ? server.host : ips.error().detail());
+    if (ips) {
+      for (auto& ip : *ips) add({std::move(ip), server.port, server.host});
       continue;
     }
-    for (auto& ip : *ips) {
-      server_address address{std::move(ip), server.port, server.host};
-      if (std::find(all.addresses.begin(), all.addresses.end(), address) == all.addresses.end()) {
-        all.addresses.push_back(std::move(address));
-      }
-    }
+    all.problems.push_back(ips.error().detail().empty() ? server.host : ips.error().detail());
+    if (ips.error().code() == errc::resolve_failed) continue;
+    for (const auto& one : addresses_of({server}, known)) add(one);
   }
   if (all.addresses.empty()) {
     return error(errc::resolve_failed, "connect", {},

@@ -27,11 +27,21 @@ struct server_name {
 struct server_address {
   std::string ip;  ///< IPv6 without brackets, with its scope where it has one ("fe80::1%eth0").
   std::uint16_t port = default_port;
-  std::string name = {};  ///< As the user has it; of two the first. What a certificate has to have.
+  std::string name = {};   ///< As the user has it; of two the first. What a certificate has to have.
+  bool withdrawn = false;  ///< The name server has since said that the name does not exist.
 
   /// Whether they are the same server.
   friend bool operator==(const server_address& a, const server_address& b) { return a.ip == b.ip && a.port == b.port; }
 };
+
+[[nodiscard]] bool is_listed(const std::vector<server_address>& all, const server_address& one);
+/// Whether the addresses are equal, or are an IPv4 and an IPv6 address of one name.
+[[nodiscard]] bool may_be_same_server(const server_address& a, const server_address& b);
+/// Counts an IPv4 and an IPv6 address of one name as one server.
+[[nodiscard]] std::size_t count_servers(const std::vector<server_address>& addresses);
+/// Returns the `known` addresses that belong to `servers` and have not been withdrawn.
+[[nodiscard]] std::vector<server_address> addresses_of(const std::vector<server_name>& servers,
+                                                       std::vector<server_address> known);
 
 /// Splits a host list: "name", "name:port", "[IPv6]" or "[IPv6]:port", separated by commas; blanks around an entry are
 /// ignored, nothing else is.
@@ -42,7 +52,8 @@ struct server_address {
 /// Formats a server as parse_hosts() reads it: "host:port", or "[IPv6]:port".
 [[nodiscard]] std::string host_and_port(const std::string& host, std::uint16_t port);
 
-/// The numeric addresses of a host, of all families. Blocks.
+/// The numeric addresses of a host, of all families. Blocks. The error is `resolve_failed` if the name does not exist, and
+/// `io_error` if the failure may be temporary.
 using lookup = std::function<result<std::vector<std::string>>(const std::string& host)>;
 /// getaddrinfo.
 [[nodiscard]] result<std::vector<std::string>> look_up(const std::string& host);
@@ -61,10 +72,11 @@ struct resolved_servers {
   std::vector<std::string> problems;      ///< A line for each host that has no address at present.
 };
 
-/// Looks up all hosts. Blocks as long as the lookups do.
+/// Looks up all hosts. Blocks as long as the lookups do. After a temporary failure, a host keeps its `known` addresses.
 ///
 /// @par Errors  resolve_failed where no host has an address; the message names the first, and why.
-[[nodiscard]] result<resolved_servers> resolve(const std::vector<server_name>& servers, const resolver& how);
+[[nodiscard]] result<resolved_servers> resolve(const std::vector<server_name>& servers, const resolver& how,
+                                               const std::vector<server_address>& known = {});
 
 /// What was found now, in the order of `before` as far as it was there, so that a list that is gone through stays one.
 [[nodiscard]] std::vector<server_address> in_order_of(const std::vector<server_address>& before,

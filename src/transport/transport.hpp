@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "transport/resolver.hpp"
 #include "wire/messages.hpp"
 #include "wire/stream.hpp"
 #include "zkrecipes/result.hpp"
@@ -91,8 +92,10 @@ class sink {
   virtual void on_log(int level, std::string_view line) = 0;
   /// There is no connection yet, and `what` is the best explanation so far.
   virtual void on_trouble(std::string_view /*what*/) {}
-  /// None of the host names given to open() could be resolved. The transport makes no further attempt.
+  /// None of the host names given to open() exists. The transport makes no further attempt.
   virtual void on_open_failed(const error& /*why*/) {}
+  /// Returns when the client's locks run out, or a time in the past if it has none. Attempts to reconnect are short until then.
+  [[nodiscard]] virtual time_point lease_ends() { return time_point::min(); }
 };
 
 struct transport_options {
@@ -107,6 +110,9 @@ struct transport_options {
   std::optional<tls_options> tls = {};
   std::optional<login_options> login = {};
   std::optional<kerberos_options> kerberos = {};
+  std::vector<server_address> known_addresses =
+      {};                        ///< Those of the previous transport, in case the name server fails.
+  bool follows_session = false;  ///< The client has had a session, and must stay with that ensemble.
 };
 
 class transport {
@@ -136,6 +142,9 @@ class transport {
 
   /// Returns a dialer for the server of the current connection, or an empty one if there is no connection.
   [[nodiscard]] virtual dialer current_server() { return {}; }
+
+  /// Returns the current addresses of the servers. The caller may hold any lock.
+  [[nodiscard]] virtual std::vector<server_address> addresses() { return {}; }
 
   /// Goes to other servers from now on; `hosts` as in transport_options. The session stays. The connection stays where
   /// its server is among them; else it is left as soon as nothing is outstanding on it. Blocks as lookups of names do.

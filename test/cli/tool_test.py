@@ -159,7 +159,7 @@ class no_server(tool_test):
         self.server.send(signal.SIGTERM)
         self.assertEqual(self.server.wait(), 0)
         self.fails(1, "Connection refused)", "--timeout", "300ms", "get", "/a")
-        self.fails(1, "no.such.host.invalid", "--servers", "no.such.host.invalid", "--timeout", "20s", "get", "/a")
+        self.fails(1, "no.such.host..invalid", "--servers", "no.such.host..invalid", "--timeout", "20s", "get", "/a")
         self.fails(1, "port", "--servers", "127.0.0.1:99999", "get", "/a")
 
 

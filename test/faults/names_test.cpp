@@ -30,6 +30,7 @@ struct slow_lookups {
   std::condition_variable changed;
   bool blocked = false;  // guarded by mutex
   std::atomic<int> waiting = 0;
+  std::atomic<bool> failing = false;  ///< Whether the lookups of "flaky-host" fail temporarily.
 
   static slow_lookups& get() {
     static auto* const all = new slow_lookups;  // never destroyed, because a lookup may outlive main()
@@ -57,6 +58,7 @@ extern "C" __attribute__((visibility("default"))) int getaddrinfo(const char* na
   static const auto real = reinterpret_cast<function>(::dlsym(RTLD_NEXT, "getaddrinfo"));
   const std::string_view asked = name != nullptr ? name : "";
   if (asked.starts_with("slow")) slow_lookups::get().pass();
+  if (asked == "flaky-host" && slow_lookups::get().failing) return EAI_AGAIN;
   addrinfo numeric = hints != nullptr ? *hints : addrinfo{};
   numeric.ai_flags |= AI_NUMERICHOST;
   return real(asked.find("host") != std::string_view::npos ? "127.0.0.1" : name, service, &numeric, found);
@@ -144,6 +146,26 @@ TEST_P(slow_name_server, reports_an_unknown_name_as_soon_as_it_answers) {
     ASSERT_EQ(code_of(failed), errc::resolve_failed);
     EXPECT_THAT(failed.error().detail(), HasSubstr("slow-unknown"));
   }
+}
+
+TEST_P(slow_name_server, is_waited_for_while_it_fails_and_is_not_needed_for_a_later_session) {
+  auto options = at("flaky-host" + port);
+  options.session_timeout = 3s * time_factor();
+  lookups.failing = true;
+  EXPECT_TRUE(eventually([&] {
+    const auto failed = client::connect(options, {.timeout = 200ms * time_factor()});
+    EXPECT_EQ(code_of(failed), errc::timed_out);
+    return failed.error().detail().find("DNS lookup of flaky-host") != std::string::npos;
+  }));
+  options.start = start_mode::background;
+  auto zk = client::connect(options).value();
+  EXPECT_EQ(code_of(zk.exists("/", {}, {.timeout = 100ms})), errc::timed_out);
+  lookups.failing = false;
+  ASSERT_TRUE(zk.exists("/"));
+  lookups.failing = true;
+  EXPECT_TRUE(zk.set_servers(options.hosts));
+  ASSERT_TRUE(zookeeper.expire_session(zk.session().id));
+  EXPECT_TRUE(eventually([&] { return zk.session().generation >= 2 && zk.exists("/"); }));
 }
 
 INSTANTIATE_TEST_SUITE_P(transports, slow_name_server, ::testing::ValuesIn(zkr::testing::client_transports()));

@@ -125,7 +125,7 @@ TEST(changed_servers, a_bad_list_is_named_and_changes_nothing) {
   EXPECT_EQ(zk.set_servers("h:99999").error().message(),
             "set_servers: invalid_argument (host list: \"h:99999\": the port is not a number from 1 to 65535)");
   EXPECT_EQ(zk.set_servers("127.0.0.1/app").error().code(), errc::invalid_argument);
-  EXPECT_EQ(zk.set_servers("no-such-host.invalid").error().code(), errc::resolve_failed);
+  EXPECT_EQ(zk.set_servers("no-such-host..invalid").error().code(), errc::resolve_failed);
   zookeeper.drop_connections();
   EXPECT_TRUE(zk.get("/"));
   EXPECT_EQ(zk.session().generation, 1U);
@@ -248,15 +248,16 @@ TEST(background_start, close_returns_at_once) {
   EXPECT_TRUE(eventually([&] { return closed == 1; }));
 }
 
+// A name with an empty label is unknown even on a host that cannot reach a name server.
 TEST(background_start, names_may_be_unknown_yet) {
-  auto zk = client::connect(in_background("no-such-host.invalid")).value();
+  auto zk = client::connect(in_background("no-such-host..invalid")).value();
   std::atomic<bool> made = false;
   zk.async_create("/b", "", {}, [&](const result<created>& done) { made = done.has_value(); });
   EXPECT_EQ(zk.get("/", {}, {.timeout = 300ms}).error().code(), errc::timed_out);  // over some attempts
   auto zookeeper = server::start({.tick_time = 50ms}).value();
   ASSERT_TRUE(zk.set_servers(zookeeper.connect_string()));
   EXPECT_TRUE(eventually([&] { return made.load(); }));
-  EXPECT_EQ(client::connect({.hosts = "no-such-host.invalid"}).error().code(), errc::resolve_failed);
+  EXPECT_EQ(client::connect({.hosts = "no-such-host..invalid"}).error().code(), errc::resolve_failed);
 }
 
 // ---- a session that the client has given up --------------------------------------------------------------------------

@@ -11,6 +11,7 @@
 #include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
+#include "transport/addresses/background_resolver.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -35,6 +36,9 @@ class command_loop::loop_observer final : public observer {
 
   void on_log(log_level level, std::string_view line) override {
     if (verbose_) verbose_->on_log(level, line);
+    if (line.starts_with(transport::failed_lookup_prefix)) {
+      post_([&loop = loop_, text = fmt::format(" ({})", printable(line))] { loop.failed_lookup_ = text; });
+    }
   }
   void on_session(const session_info& session) override {
     if (verbose_) verbose_->on_session(session);
@@ -160,14 +164,15 @@ time_point command_loop::explain_wait() {
   const bool is_connected = state == session_state::connected;
   if (std::exchange(was_connected_, is_connected) != is_connected) explain_at_ = now + (on_terminal ? 1s : 4s);
   if (is_connected && std::exchange(has_reported_outage_, false)) print_message("a server has answered");
+  if (is_connected) failed_lookup_.clear();
   if (now < explain_at_) return explain_at_;
   explain_at_ = no_deadline;
   if (is_rejected_) return no_deadline;
   if (!is_connected) {
     has_reported_outage_ = true;
-    print_message("{} at {}; still waiting",
+    print_message("{} at {}{}; still waiting",
                   connecting_ ? "no server has answered yet" : "the connection was lost, and no server answers",
-                  printable(connection_.servers));
+                  printable(connection_.servers), failed_lookup_);
   } else if (on_terminal && !options_.awaited.empty() && !std::exchange(has_waited_, true)) {
     // Waiting for another holder is normal, and cron would mail this line.
     print_message("waiting for {}", options_.awaited);

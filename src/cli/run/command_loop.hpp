@@ -142,8 +142,9 @@ class command_loop {
   bool is_wait_interrupted_ = false;  ///< The user has pressed Ctrl-C, and no COMMAND has received it.
   int forwarded_ = 0;                 ///< The last SIGHUP or SIGQUIT that this run has received.
   time_point forwarded_at_{};
-  bool continued_ = false;    ///< SIGCONT has arrived.
-  std::string last_warning_;  ///< It is printed again only after a minute without it.
+  bool continued_ = false;     ///< SIGCONT has arrived.
+  std::string failed_lookup_;  ///< The message about an outage includes it.
+  std::string last_warning_;   ///< It is printed again only after a minute without it.
   time_point warned_at_{};
   std::optional<bool> was_connected_;
   time_point explain_at_ = no_deadline;

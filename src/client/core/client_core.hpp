@@ -102,6 +102,7 @@ class client_core final : private session_effects, public std::enable_shared_fro
 
   // The reports of a transport. The core ignores those of a transport that it has closed.
   void on_session_event(const session_link& from, const transport::session_event& event);
+  [[nodiscard]] time_point reconnect_by() const;
   void on_trouble(const session_link& from, std::string_view what);
   void on_open_failed(const session_link& from, const error& why);
   void on_watch_event(const session_link& from, const transport::watch_event& event);

@@ -102,6 +102,7 @@ std::shared_ptr<session_link> client_core::take_link() {
 
 void client_core::close_transport(credentials first, task then) {
   if (!link_) return;
+  course_.remember(link_->wire().addresses());
   afterwards([this, link = take_link(), first = std::move(first), then = std::move(then)](zkr::observer&) mutable {
     link->send_credentials(first);
     link->close([this, then = std::move(then)]() mutable {  // The link keeps the core alive.
@@ -158,6 +159,11 @@ void client_core::record_session(const session_link& from, const transport::sess
                       "session_file: " + options_.session_file +
                           ": cannot be written; after a crash, the next client cannot close this session");
   }
+}
+
+time_point client_core::reconnect_by() const {
+  const std::scoped_lock lock(mutex_);
+  return keeper_.reconnect_by();
 }
 
 void client_core::on_trouble(const session_link& from, std::string_view what) {

@@ -58,6 +58,7 @@ class session_link final : public transport::sink, public std::enable_shared_fro
     core_->observer().on_log(kind, line);
   }
   void on_trouble(std::string_view what) override { core_->on_trouble(*this, what); }
+  time_point lease_ends() override { return core_->reconnect_by(); }
   void on_open_failed(const error& why) override {
     const deferred_work here;
     core_->on_open_failed(*this, why);

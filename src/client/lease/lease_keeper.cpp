@@ -49,9 +49,7 @@ void lease_keeper::disconnected() {
   forget_beat();
   lease_.disconnected();
   premises_.disconnected();
-  lost_at_ = tried_since_ = out_.now();
   plan();
-  watch_server();
 }
 
 void lease_keeper::session_over(const error& why) {
@@ -276,37 +274,26 @@ void lease_keeper::heartbeat_done(std::uint64_t number, const error* problem, co
 
 bool lease_keeper::take_leave() {
   const auto now = out_.now();
-  const auto at = leave_at(now);
+  const auto at = leave_at();
   if (at == no_deadline) return false;
   if (now < at) {
     watch_server();
     return false;
   }
-  if (connected_) {
-    stall_.left(now, lease_.timeout());
-    beat_sent_ = no_deadline;
-  } else {
-    tried_since_ = now;
-    watch_server();
-  }
+  stall_.left(now, lease_.timeout());
+  beat_sent_ = no_deadline;
   return true;
 }
 
-// When the server that we are with, or try to come back to, is to be left; no_deadline: no reason to.
-time_point lease_keeper::leave_at(time_point now) const noexcept {
-  if (!can_leave_ || (connected_ && beat_sent_ == no_deadline)) return no_deadline;
-  const auto valid_until = cell_->valid_until.load();
-  const bool holds = given() != 0;
-  if (connected_) {
-    return stall_.leave_at(beat_sent_, lease_.timeout(), holds ? valid_until : time_point::min(), warn_before());
-  }
-  const auto next = std::max(now, stall_rule::next_attempt_at(lost_at_, tried_since_, lease_.timeout()));
-  return holds && next < valid_until ? next : no_deadline;
+// Returns when to leave the current server, or no_deadline if there is no reason to.
+time_point lease_keeper::leave_at() const noexcept {
+  if (!can_leave_ || beat_sent_ == no_deadline) return no_deadline;
+  return stall_.leave_at(beat_sent_, lease_.timeout(), reconnect_by(), warn_before());
 }
 
 // Sets the alarm for the moment at which the server has not answered for too long. One that stands is early at worst, and
 // sets itself anew.
-void lease_keeper::watch_server() { out_.set_alarm_by(alarm::leave_server, leave_at(out_.now())); }
+void lease_keeper::watch_server() { out_.set_alarm_by(alarm::leave_server, leave_at()); }
 
 // Sets the alarm for the next warning or end of lease that a grant has to be told of.
 void lease_keeper::arm_loss() {

@@ -57,6 +57,10 @@ class lease_keeper {
 
   /// Whether the transport can go to another server by itself; until then it cannot.
   void can_leave_server(bool can) noexcept { can_leave_ = can; }
+  /// Until when a new connection can save the grants. The time is in the past if there are none.
+  [[nodiscard]] time_point reconnect_by() const noexcept {
+    return can_leave_ && given() != 0 ? valid_until() : time_point::min();
+  }
 
   // What recipes want.
   /// Adds a grant: the keeper notifies `who` when it gives or ends the grant.
@@ -134,7 +138,7 @@ class lease_keeper {
   [[nodiscard]] std::size_t given() const noexcept { return holders_.size() - waiting_.size(); }
   void forget_beat();
   time_point plan();
-  [[nodiscard]] time_point leave_at(time_point now) const noexcept;
+  [[nodiscard]] time_point leave_at() const noexcept;
   void watch_server();
   void arm_loss();
 
@@ -168,8 +172,6 @@ class lease_keeper {
   bool can_leave_ = false;
   stall_rule stall_;
   time_point beat_sent_ = no_deadline;  ///< When the first transaction was sent that has no answer; no_deadline: none.
-  time_point lost_at_ = time_point::min();      ///< When the connection was lost,
-  time_point tried_since_ = time_point::min();  ///< and since when the same server is tried.
 };
 
 }  // namespace zkr::detail

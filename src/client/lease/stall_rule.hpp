@@ -42,15 +42,6 @@ class stall_rule {
     if (took < timeout / 20) interval_ = duration::zero();
   }
 
-  /// The same for a server that leaves a handshake unanswered, while a lease runs out: it is frozen perhaps, or waits for a
-  /// leader that is. One of the others gets its turn after T/20; after a longer and longer time where none of them answers,
-  /// for then they all are slow.
-  /// @param lost   when the connection was lost.
-  /// @param tried  since when this server is tried.
-  [[nodiscard]] static time_point next_attempt_at(time_point lost, time_point tried, duration timeout) noexcept {
-    return tried + std::max(timeout / 20, (tried - lost) / 3);
-  }
-
  private:
   duration interval_ = duration::zero();
   time_point heard_ = time_point::min();

@@ -32,6 +32,8 @@ transport::transport_options session_course::plan_transport() {
   using std::chrono::milliseconds;
   transport::transport_options how;
   how.hosts = servers_;
+  how.known_addresses = addresses_;
+  how.follows_session = machine_.current().id != 0;
   how.chroot = chroot_;
   how.session_timeout = options_.session_timeout;
   how.handshake_timeout = options_.handshake_timeout.value_or(

@@ -71,6 +71,10 @@ class session_course {
   void close();
 
   void set_servers(std::string servers) { servers_ = std::move(servers); }
+  /// Keeps the addresses of a transport for the next one.
+  void remember(std::vector<transport::server_address> addresses) {
+    if (!addresses.empty()) addresses_ = std::move(addresses);
+  }
   void add_auth(const auth_entry& entry) { auth_.push_back(entry); }
   void remove_auth(const auth_entry& entry);
   void adopt() noexcept { is_adopted_ = true; }
@@ -114,6 +118,7 @@ class session_course {
   const client_options& options_;
   const std::string chroot_;
   std::string servers_;
+  std::vector<transport::server_address> addresses_;
   std::vector<auth_entry> auth_;
   session_machine machine_;
   std::optional<transport::session_event> unused_session_;  ///< See awaits_chroot().

@@ -45,7 +45,6 @@ void run_lookups(const std::vector<server_name>& servers, const resolver& how,
   for (const auto& server : servers) {
     if (hosts.insert(server.host).second) start_lookup(round, server, how.find);
   }
-  std::set<std::string> reported_problems;
   for (lookup_answers seen; seen.size() < hosts.size();) {
     {
       std::unique_lock lock(round->mutex);
@@ -55,7 +54,6 @@ void run_lookups(const std::vector<server_name>& servers, const resolver& how,
     }
     auto progress = progress_of(servers, seen, how);
     if (progress.addresses.empty() && !progress.complete()) continue;
-    std::erase_if(progress.problems, [&](const std::string& one) { return !reported_problems.insert(one).second; });
     report(progress);
   }
 }
@@ -67,16 +65,20 @@ lookup_progress progress_of(const std::vector<server_name>& servers, const looku
   lookup_progress progress;
   std::vector<server_name> finished;
   for (const auto& server : servers) {
-    if (answers.contains(server.host)) {
-      finished.push_back(server);
-    } else {
+    const auto answer = answers.find(server.host);
+    if (answer == answers.end()) {
       progress.pending.push_back(server.host);
+      continue;
     }
+    finished.push_back(server);
+    if (answer->second) continue;
+    const auto& why = answer->second.error();
+    (why.code() == errc::resolve_failed ? progress.unknown : progress.unanswered).push_back(server.host);
+    progress.problems.push_back(why.detail());
   }
   auto found = resolve(finished, {[&](const std::string& host) { return answers.at(host); }, how.arrange});
   if (found) {
     progress.addresses = std::move(found->addresses);
-    progress.problems = std::move(found->problems);
   } else if (progress.complete()) {
     progress.failure = std::move(found).error();
   }
@@ -84,13 +86,30 @@ lookup_progress progress_of(const std::vector<server_name>& servers, const looku
 }
 
 std::vector<server_address> lookup_progress::merged_with(const std::vector<server_address>& known) const {
-  if (failure) return known;
   auto all = addresses;
-  for (const auto& one : known) {
-    const bool is_pending = std::find(pending.begin(), pending.end(), one.name) != pending.end();
-    if (is_pending && std::find(all.begin(), all.end(), one) == all.end()) all.push_back(one);
+  for (auto one : known) {
+    const auto is_in = [&](const auto& names) {
+      return std::find(names.begin(), names.end(), one.name) != names.end();
+    };
+    if (is_in(unknown)) one.withdrawn = true;
+    if ((is_in(pending) || is_in(unanswered) || is_in(unknown)) && !is_listed(all, one)) all.push_back(std::move(one));
   }
   return in_order_of(known, std::move(all));
+}
+
+std::vector<server_address> lookup_progress::first_list(const std::vector<server_address>& known) const {
+  auto all = in_order_of(addresses, merged_with(known));
+  std::erase_if(all, [](const server_address& one) { return one.withdrawn; });
+  return all;
+}
+
+lookup_progress progress_without_thread(const std::vector<server_name>& servers) {
+  lookup_answers answers;
+  for (const auto& one : servers) {
+    answers.emplace(
+        one.host, error(errc::io_error, "connect", {}, one.host + ": cannot start a thread to resolve the host names"));
+  }
+  return progress_of(servers, answers, {});
 }
 
 bool resolve_in_background(std::vector<server_name> servers, resolver how,
@@ -115,7 +134,7 @@ std::string describe_pending_lookup(const std::vector<server_name>& servers) {
   for (const auto& server : servers) {
     if (needs_lookup(server)) names.append(names.empty() ? "" : ", ").append(server.host);
   }
-  return "the name server has not yet returned an address for " + names;
+  return "the DNS name server has not yet returned an address for " + names;
 }
 
 }  // namespace zkr::transport

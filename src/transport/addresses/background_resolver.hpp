@@ -16,12 +16,16 @@ namespace zkr::transport {
 struct lookup_progress {
   std::vector<server_address> addresses;  ///< Arranged, without duplicates.
   std::vector<std::string> pending;       ///< The names whose lookups are still running.
-  std::vector<std::string> problems;      ///< The failures since the previous report.
+  std::vector<std::string> unanswered;    ///< The names whose lookups have failed temporarily.
+  std::vector<std::string> unknown;       ///< The names that do not exist.
+  std::vector<std::string> problems;      ///< A line for each failure of either kind.
   std::optional<error> failure;           ///< Set if all lookups have finished and none has found an address.
 
   [[nodiscard]] bool complete() const noexcept { return pending.empty(); }
-  /// Returns the list that replaces `known`. A pending name keeps its old addresses, and a failure changes nothing.
+  /// Returns the list that replaces `known`. A name keeps its old addresses until a lookup of it succeeds.
   [[nodiscard]] std::vector<server_address> merged_with(const std::vector<server_address>& known) const;
+  /// Like merged_with(), but for a new transport: the list has a new order, and no withdrawn addresses.
+  [[nodiscard]] std::vector<server_address> first_list(const std::vector<server_address>& known) const;
 };
 
 using lookup_answers = std::map<std::string, result<std::vector<std::string>>>;
@@ -29,6 +33,9 @@ using lookup_answers = std::map<std::string, result<std::vector<std::string>>>;
 /// Summarizes the lookups that have finished.
 [[nodiscard]] lookup_progress progress_of(const std::vector<server_name>& servers, const lookup_answers& answers,
                                           const resolver& how);
+
+/// The report to use if resolve_in_background() has returned false.
+[[nodiscard]] lookup_progress progress_without_thread(const std::vector<server_name>& servers);
 
 /// Looks up each name on a thread of its own, and calls `report` from another thread, one call at a time.
 ///
@@ -41,6 +48,13 @@ using lookup_answers = std::map<std::string, result<std::vector<std::string>>>;
 
 /// Whether any server of the list has a host name instead of a numeric address.
 [[nodiscard]] bool has_host_names(const std::vector<server_name>& servers);
+
+inline constexpr std::string_view failed_lookup_prefix = "cannot resolve a server address: DNS lookup of ";
+
+/// Describes one of lookup_progress::problems for the user.
+[[nodiscard]] inline std::string describe_failed_lookup(const std::string& problem) {
+  return std::string(failed_lookup_prefix) + problem;
+}
 
 /// Describes a connection attempt that has to wait for the lookups of `servers`.
 [[nodiscard]] std::string describe_pending_lookup(const std::vector<server_name>& servers);

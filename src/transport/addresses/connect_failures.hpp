@@ -5,9 +5,10 @@
 #include <cstdint>
 #include <string>
 #include <system_error>
+#include <utility>
 #include <vector>
 
-#include "transport/resolver.hpp"
+#include "transport/addresses/background_resolver.hpp"
 
 namespace zkr::transport {
 
@@ -28,13 +29,28 @@ class connect_failures {
       return std::find(addresses.begin(), addresses.end(), one.at) == addresses.end();
     });
   }
-  void clear() noexcept { latest_.clear(); }
+  void clear() noexcept {
+    latest_.clear();
+    lookups_.clear();
+  }
+  /// Replaces the failures of the previous lookups, and returns those that are new.
+  [[nodiscard]] std::vector<std::string> set_lookup_problems(std::vector<std::string> problems) {
+    const auto before = std::exchange(lookups_, problems);
+    std::erase_if(problems,
+                  [&](const auto& one) { return std::find(before.begin(), before.end(), one) != before.end(); });
+    return problems;
+  }
+  /// Whether an attempt that failed for this reason had reached a running server.
+  [[nodiscard]] static bool was_accepted(const std::string& why) { return stage_of(why) == stage::accepted; }
 
-  /// Returns "ADDRESS: REASON" for the attempt that got furthest, and for the newest of several such attempts.
+  /// Returns "ADDRESS: REASON" for the attempt that got furthest, and for the newest of several such attempts. A failed
+  /// lookup follows it.
   [[nodiscard]] std::string most_telling() const {
     const auto best = std::max_element(latest_.begin(), latest_.end(),
                                        [](const failure& a, const failure& b) { return a.reached < b.reached; });
-    return best == latest_.end() ? std::string() : host_and_port(best->at.ip, best->at.port) + ": " + best->why;
+    auto text = best == latest_.end() ? std::string() : host_and_port(best->at.ip, best->at.port) + ": " + best->why;
+    if (!lookups_.empty()) text.append(text.empty() ? "" : "; ").append(describe_failed_lookup(lookups_.front()));
+    return text;
   }
 
  private:
@@ -54,6 +70,7 @@ class connect_failures {
   }
 
   std::vector<failure> latest_;  // the newest first
+  std::vector<std::string> lookups_;
 };
 
 }  // namespace zkr::transport

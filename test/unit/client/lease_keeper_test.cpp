@@ -332,18 +332,10 @@ TEST(lease_keeper, a_connection_that_is_lost_takes_its_stall_along) {
   EXPECT_FALSE(at.keeper.take_leave());
 }
 
-TEST(lease_keeper, a_server_that_does_not_take_a_holder_back_in_time_is_left_for_the_next) {
+TEST(lease_keeper, a_holder_must_reconnect_before_its_lease_ends) {
   keeper_beside_other_servers at;
-  EXPECT_FALSE(at.keeper.take_leave());
   at.keeper.disconnected();
-  EXPECT_FALSE(at.keeper.take_leave());
-  at.clock.at += 500ms;
-  EXPECT_TRUE(at.keeper.take_leave());
-  EXPECT_FALSE(at.keeper.take_leave()) << "the next has its time, too";
-  at.clock.at += 500ms;
-  EXPECT_TRUE(at.keeper.take_leave());
-  at.clock.at = at.start + 9s;
-  EXPECT_FALSE(at.keeper.take_leave()) << "no lease is left to save";
+  EXPECT_EQ(at.keeper.reconnect_by(), at.keeper.valid_until());
 }
 
 TEST(lease_keeper, who_holds_nothing_is_patient_with_a_handshake) {
@@ -351,8 +343,7 @@ TEST(lease_keeper, who_holds_nothing_is_patient_with_a_handshake) {
   at.keeper.can_leave_server(true);
   at.keeper.keep_warm(1);
   at.keeper.disconnected();
-  at.clock.at += 5s;
-  EXPECT_FALSE(at.keeper.take_leave());
+  EXPECT_EQ(at.keeper.reconnect_by(), time_point::min());
 }
 
 TEST(lease_keeper, a_read_that_stalls_is_no_reason_to_leave) {

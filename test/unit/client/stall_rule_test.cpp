@@ -70,16 +70,5 @@ TEST(stall_rule, a_move_that_has_helped_is_followed_by_the_next_after_T) {
   EXPECT_EQ(rule.leave_at(now + T, T, no_lease, warn), now + T + 2 * T) << "the answer was slow";
 }
 
-TEST(stall_rule, handshakes_without_an_answer_are_given_longer_and_longer) {
-  auto tried = sent;
-  std::vector<duration> patience;
-  for (int i = 0; i < 6; ++i) {
-    const auto next = stall_rule::next_attempt_at(sent, tried, T);
-    patience.push_back(next - tried);
-    tried = next;
-  }
-  EXPECT_EQ(patience, (std::vector<duration>{3s, 3s, 3s, 3s, 4s, duration(16s) / 3}));
-}
-
 }  // namespace
 }  // namespace zkr::detail

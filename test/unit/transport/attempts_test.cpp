@@ -23,12 +23,12 @@ struct searching {
   attempts tested{longest};
 
   explicit searching(std::size_t count) : servers(count) {
-    (void)tested.begin(now - 1min, servers, timeout, {});
+    (void)tested.begin({now - 1min, servers, timeout});
     tested.answered(1ms);
     tested.lost(now, timeout, false);
   }
-  duration pause() { return tested.pause(now, servers, timeout, least_chance); }
-  duration begin() { return tested.begin(now, servers, timeout, lost_at + timeout); }
+  duration pause() { return tested.pause({now, servers, timeout}, false, least_chance); }
+  duration begin() { return tested.begin({now, servers, timeout, lost_at + timeout}); }
 };
 
 TEST(attempts, after_a_loss_all_servers_are_tried_at_once) {
@@ -61,7 +61,7 @@ TEST(attempts, chance_spreads_pauses) {
   (void)at.begin();
   const auto least = at.pause();
   (void)at.begin();
-  const auto most = at.tested.pause(at.now, at.servers, timeout, most_chance);
+  const auto most = at.tested.pause({at.now, at.servers, timeout}, false, most_chance);
   EXPECT_GT(most, least * 19 / 10);
   EXPECT_LT(most, least * 2);
 }
@@ -105,7 +105,7 @@ TEST(attempts, a_server_has_as_long_as_the_last_one_took_and_more) {
 
 TEST(attempts, nothing_hurries_where_no_session_can_be_saved) {
   searching at(3);
-  EXPECT_EQ(at.tested.begin(at.now, 3, timeout, {}), longest);
+  EXPECT_EQ(at.tested.begin({at.now, 3, timeout}), longest);
   at.now += timeout;
   EXPECT_EQ(at.begin(), longest);
 }

@@ -64,6 +64,9 @@ struct kept_watch {
 /// Keeps what a transport reports, checks that reports come one at a time, and lets a test wait for them.
 class recording_sink final : public sink {
  public:
+  std::atomic<bool> has_lease = false;
+
+  time_point lease_ends() override { return has_lease ? no_deadline : time_point::min(); }
   void on_session_event(const session_event& event) override {
     const one_at_a_time check(*this);
     {

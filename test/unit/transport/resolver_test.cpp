@@ -99,10 +99,10 @@ TEST(look_up, knows_numeric_addresses_and_this_host) {
 }
 
 TEST(look_up, names_what_it_does_not_find) {
-  const auto found = look_up("no-such-host.invalid");
+  const auto found = look_up("no-such-host..invalid");
   ASSERT_FALSE(found.has_value());
   EXPECT_EQ(found.error().code(), errc::resolve_failed);
-  EXPECT_THAT(found.error().message(), HasSubstr("no-such-host.invalid"));
+  EXPECT_THAT(found.error().message(), HasSubstr("no-such-host..invalid"));
 }
 
 TEST(shuffle, keeps_all_and_gives_each_its_turn_at_the_front) {

@@ -123,9 +123,9 @@ TEST_P(any_transport_servers, a_bad_list_is_refused_and_the_old_one_stays) {
   ASSERT_TRUE(sink.wait_connected());
   EXPECT_EQ(tested->set_servers("").error().code(), errc::invalid_argument);
   EXPECT_EQ(tested->set_servers("127.0.0.1:0").error().code(), errc::invalid_argument);
-  const auto unknown = tested->set_servers("no-such-host.invalid:2181");
+  const auto unknown = tested->set_servers("no-such-host..invalid:2181");
   EXPECT_EQ(unknown.error().code(), errc::resolve_failed);
-  EXPECT_THAT(unknown.error().message(), HasSubstr("no-such-host.invalid"));
+  EXPECT_THAT(unknown.error().message(), HasSubstr("no-such-host..invalid"));
   EXPECT_THAT(sink.kinds(), ElementsAre(kind::connected));
   server.cut();
   ASSERT_TRUE(sink.wait_connected(2));
@@ -203,6 +203,21 @@ TEST_P(any_transport_servers, a_server_that_is_left_loses_what_is_outstanding_an
   EXPECT_TRUE(testing::eventually([&] { return ask(wire::remove_request{"/b"}).code == errc::ok; }));
   expect_same_session();
   EXPECT_GE(other.connections(), 1);
+  close();
+}
+
+TEST_P(any_transport_servers, a_holder_does_not_wait_long_for_a_silent_server) {
+  std::optional<scripted_server> one(std::in_place);
+  const reserved_port mute[2];
+  for (const auto& port : mute) port.listen();
+  scripted_server other;
+  options.session_timeout = options.handshake_timeout = 10s * testing::time_factor();
+  sink.has_lease = true;
+  ASSERT_TRUE(open(one->address() + "," + mute[0].address() + "," + mute[1].address() + "," + other.address()));
+  ASSERT_TRUE(sink.wait_connected());
+  one.reset();
+  ASSERT_TRUE(sink.wait_connected(2));
+  EXPECT_LT(sink.sessions()[2].at - sink.sessions()[1].at, options.session_timeout * 37 / 100);
   close();
 }
 

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "transport/resolver.hpp"
+#include "zkrecipes/clock.hpp"
+
+namespace zkr::transport {
+
+/// Collects the servers' replies about one session until a server resumes it. Any address may have passed to another ensemble,
+/// which calls our sessions expired and creates sessions that our servers do not know. See docs/design/connecting.md.
+class session_vote {
+ public:
+  /// Keeps the attempts away from a server that has created a session which no other server has confirmed.
+  void avoid(const server_address& creator, time_point until) {
+    avoided_ = creator;
+    avoided_until_ = until;
+  }
+  [[nodiscard]] const std::optional<server_address>& avoided() const noexcept { return avoided_; }
+  [[nodiscard]] bool excludes(const server_address& one, time_point now) const {
+    return avoided_ && now < avoided_until_ && may_be_same_server(*avoided_, one);
+  }
+
+  /// Records that a server has called the session expired.
+  void denied(const server_address& by, time_point now) {
+    if (deniers_.empty()) first_denial_ = now;
+    if (!is_listed(deniers_, by)) deniers_.push_back(by);
+  }
+  /// Records that an attempt has failed for any reason.
+  void failed(const server_address& at) {
+    if (!deniers_.empty() && !is_listed(asked_, at)) asked_.push_back(at);
+  }
+  [[nodiscard]] const std::vector<server_address>& deniers() const noexcept { return deniers_; }
+  [[nodiscard]] time_point first_denial() const noexcept { return first_denial_; }
+
+  /// Whether most of the `current` servers have denied the session. If its timeout has passed, one denial is enough once all
+  /// servers have been tried.
+  [[nodiscard]] bool shows_expiry(const std::vector<server_address>& current, bool timeout_has_passed) const {
+    auto votes = current;
+    std::erase_if(votes,
+                  [&](const auto& one) { return !is_listed(deniers_, one) || (one.withdrawn && !timeout_has_passed); });
+    if (2 * count_servers(votes) > count_servers(current)) return true;
+    return timeout_has_passed && !votes.empty() &&
+           std::all_of(current.begin(), current.end(), [&](const auto& one) { return is_listed(asked_, one); });
+  }
+
+ private:
+  std::optional<server_address> avoided_;
+  time_point avoided_until_;
+  std::vector<server_address> deniers_;
+  std::vector<server_address> asked_;  // since the first denial
+  time_point first_denial_;
+};
+
+}  // namespace zkr::transport

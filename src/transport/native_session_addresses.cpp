@@ -1,0 +1,135 @@
+#include <utility>
+
+#include "transport/native_connection.hpp"
+
+// Host names, and addresses that may belong to another ensemble. See docs/design/connecting.md.
+namespace zkr::transport {
+
+std::vector<server_address> native_session::addresses() const {
+  const std::scoped_lock lock(mutex_);
+  return addresses_;
+}
+
+// With mutex_ held. If no address is suitable, any address will do.
+server_address native_session::take_next_address(time_point now) {
+  for (auto left = addresses_.size();; --left) {
+    const auto& next = addresses_[next_address_++ % addresses_.size()];
+    const bool is_suitable = !vote_.excludes(next, now) && (protocol_.has_session() || !next.withdrawn);
+    if (is_suitable || left == 0) return next;
+  }
+}
+
+// ---- the vote on a session ------------------------------------------------------------------------------------------
+
+// A server has created a session. Returns true if the connection was closed, so that another server confirms the session.
+bool native_session::seek_witness() {
+  {
+    const std::scoped_lock lock(mutex_);
+    const bool is_possible = protocol_.is_resumable() && has_host_names(servers_) && count_servers(addresses_) >= 3;
+    if (!std::exchange(needs_witness_, false) || !is_possible) return false;
+    protocol_.discount_connection();
+  }
+  vote_.avoid(link_->to, here_.clock.now() + protocol_.timeout() / 2);
+  lose_connection("asking another server to confirm the new session", parting::wanted);
+  return true;
+}
+
+void native_session::on_denial() {
+  if (!protocol_.is_resumable()) return end({.what = session_event::kind::expired});
+  look_names_up();
+  vote_.denied(link_->to, here_.clock.now());
+  lose_connection("the server does not know the session", parting::denied);
+}
+
+// Returns true if the vote has ended the session, or has replaced one that was never used.
+bool native_session::conclude_vote() {
+  const auto now = here_.clock.now();
+  if (vote_.deniers().empty() || (looking_up_ && now < vote_.first_denial() + lookup_wait())) return false;
+  const bool age_is_unknown = options_.session_id != 0 && protocol_.connection() == 0;
+  if (!vote_.shows_expiry(addresses(), age_is_unknown || now >= protocol_.ends_at())) return false;
+  const auto vote = std::exchange(vote_, {});
+  if (!vote.avoided()) {
+    end({.what = session_event::kind::expired});
+    return true;
+  }
+  warn_of_stranger(*vote.avoided());
+  drop_link();
+  drop_overdue();
+  {
+    const std::scoped_lock lock(mutex_);
+    protocol_.forget_session();
+  }
+  vote_.avoid(*vote.avoided(), no_deadline);
+  connect();
+  return true;
+}
+
+void native_session::warn_of_stranger(const server_address& at) {
+  log(4,
+      host_and_port(at.ip, at.port) +
+          " does not share its sessions with the other servers; unless they have localSessionsEnabled, it belongs to "
+          "another ensemble, so check the DNS record or the list entry " +
+          at.name);
+}
+
+// ---- host names -----------------------------------------------------------------------------------------------------
+
+void native_session::find_first_addresses() {
+  set_timer(here_.clock.now() + lookup_wait(), [](native_session& self) {
+    {
+      const std::scoped_lock lock(self.mutex_);
+      if (!self.addresses_.empty()) return;
+      self.addresses_ = addresses_of(self.servers_, self.options_.known_addresses);
+      if (self.addresses_.empty()) return;
+    }
+    self.connect();
+  });
+  look_names_up();
+}
+
+void native_session::look_names_up() {
+  std::vector<server_name> servers;
+  {
+    const std::scoped_lock lock(mutex_);
+    if (over_ || looking_up_ || !has_host_names(servers_)) return;
+    servers = servers_;
+  }
+  const auto report = [back = back_, weak = weak_from_this(), servers](const lookup_progress& progress) {
+    const std::scoped_lock lock(back->mutex);
+    if (back->clock == nullptr) return;
+    back->clock->post([weak, servers, progress] {
+      if (const auto self = weak.lock()) self->on_lookup(servers, progress);
+    });
+  };
+  looking_up_ = true;
+  if (!here_.start_lookups(servers, here_.names, report)) report(progress_without_thread(servers));
+}
+
+void native_session::on_lookup(const std::vector<server_name>& servers, const lookup_progress& progress) {
+  if (progress.complete()) looking_up_ = false;
+  std::vector<server_address> before;
+  std::vector<server_address> after;
+  {
+    const std::scoped_lock lock(mutex_);
+    if (over_ || servers != servers_) return;
+    before = addresses_;
+    after = addresses_ = before.empty() ? progress.first_list(addresses_of(servers, options_.known_addresses))
+                                        : progress.merged_with(before);
+  }
+  if (after.empty() && progress.unanswered.empty()) {
+    stop_timer();
+    return to_sink([&](sink& to) { to.on_open_failed(*progress.failure); });
+  }
+  for (const auto& problem : failures_.set_lookup_problems(progress.problems)) log(4, describe_failed_lookup(problem));
+  if (protocol_.connected()) return;
+  to_sink([&](sink& to) { to.on_trouble(failures_.most_telling()); });
+  if (after.empty()) {  // The name server is waited for like an absent server.
+    const auto at = situation();
+    (void)attempts_.begin(at);
+    return set_timer(at.now + attempts_.pause(at, false, here_.random),
+                     [](native_session& self) { self.look_names_up(); });
+  }
+  if (!conclude_vote() && before.empty()) connect();
+}
+
+}  // namespace zkr::transport

@@ -11,6 +11,7 @@ target_sources(
     exploration/locks.cpp
     exploration/meeting_faults.cpp
     exploration/node_lease.cpp
+    exploration/network/connection_faults.cpp
     exploration/operator.cpp
     exploration/participant.cpp
     exploration/picture.cpp
@@ -48,6 +49,7 @@ target_sources(
     sim_leader.cpp
     sim_lone_server.cpp
     sim_member.cpp
+    sim_names.cpp
     sim_narrow_link.cpp
     sim_network.cpp
     sim_process.cpp

@@ -35,6 +35,9 @@ struct sim_host final : detail::work_owner {
   login_failure logins = login_failure::none;
   bool handlers_blocked = false;  ///< The handlers of its clients wait in `blocked_handlers`.
   std::vector<unique_function<void()>> blocked_handlers = {};
+  duration handshake_delay = {};  ///< How long its handshakes wait at the servers.
+  std::size_t connections = 0;    ///< How many it has tried to open.
+  bool knows_ensemble = false;    ///< See sim_names::route().
 
   void run(unique_function<void()>& work) override {
     if (dead) return;

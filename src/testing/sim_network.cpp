@@ -48,6 +48,7 @@ time_point sim_network::arrival(const std::deque<message>& behind) {
 sim_network::link sim_network::open(const std::shared_ptr<sim_host>& from, std::size_t server,
                                     std::weak_ptr<sim_peer> to) {
   const auto on = ++last_link_;
+  ++from->connections;
   links_[on] = {.host = from, .peer = std::move(to), .server = server};
   post(on, &connection::to_server, {});  // an empty frame before all others: the connection request
   return on;
@@ -67,6 +68,7 @@ void sim_network::close(link on) {
 void sim_network::post(link on, direction way, message what) {
   auto& queue = links_.at(on).*way;
   what.due = arrival(queue);
+  if (!what.frame.empty() && queue.empty() && !links_.at(on).greeted) what.due += links_.at(on).host->handshake_delay;
   queue.push_back(std::move(what));
   world_.clock.schedule(queue.back().due, [this, on, way] { arrive(on, way); });
 }

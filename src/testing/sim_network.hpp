@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "testing/sim_host.hpp"
+#include "testing/sim_names.hpp"
 #include "testing/sim_server.hpp"
 #include "testing/sim_world.hpp"
 #include "zkrecipes/testing/cut_way.hpp"
@@ -34,6 +35,11 @@ class sim_network {
 
   /// Servers are named by the order in which they come, from 0; they outlive the network's last call.
   void add(sim_server& one) { servers_.push_back({&one, {}}); }
+
+  /// Clients that connect from now on use host names. Call it once, after the servers have been added.
+  sim_names& use_names() { return *(names_ = std::make_unique<sim_names>(world_, *this, servers_.size())); }
+  /// Returns null before use_names().
+  [[nodiscard]] sim_names* names() const noexcept { return names_.get(); }
 
   using link = std::uint64_t;  ///< Names a connection; never used twice.
 
@@ -98,6 +104,7 @@ class sim_network {
   std::vector<endpoint> servers_;
   std::map<link, connection> links_;
   link last_link_ = 0;
+  std::unique_ptr<sim_names> names_;
 };
 
 }  // namespace zkr::testing

@@ -26,6 +26,7 @@ class sim_process final : public simulation::process {
   [[nodiscard]] std::optional<std::size_t> server() const override { return network_.server_of(*host_); }
 
   [[nodiscard]] sim_host& host() noexcept { return *host_; }
+  [[nodiscard]] sim_network& network() noexcept { return network_; }
   void block_handlers(bool on);
 
  private:

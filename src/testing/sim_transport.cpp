@@ -1,5 +1,7 @@
 #include "testing/sim_transport.hpp"
 
+#include <cerrno>
+#include <system_error>
 #include <utility>
 
 #include "testing/sim_narrow_link.hpp"
@@ -48,7 +50,14 @@ class sim_stream final : public wire::stream, public sim_peer, public std::enabl
     writable_ = nullptr;
   }
 
-  void on_open() override { call(writable_); }
+  [[nodiscard]] std::string why_over() const override {
+    return was_open_ ? stream::why_over() : std::generic_category().message(ECONNREFUSED);
+  }
+
+  void on_open() override {
+    was_open_ = true;
+    call(writable_);
+  }
   void on_frame(std::string_view frame) override {
     wire::writer(received_).int32(static_cast<std::int32_t>(frame.size()));
     received_.append(frame);
@@ -69,6 +78,7 @@ class sim_stream final : public wire::stream, public sim_peer, public std::enabl
   scheduler& clock_;
   sim_network::link link_ = 0;
   std::string received_;
+  bool was_open_ = false;
   bool over_ = false;
   handler readable_;
   handler writable_;
@@ -99,18 +109,26 @@ std::unique_ptr<transport::transport> make_sim_transport(transport::transport_op
                                                          const std::vector<std::size_t>& servers,
                                                          std::mt19937_64& random, bool load_balancer) {
   options.hosts = load_balancer ? hosts_of({0}) : hosts_of(servers);
-  const auto connect = [&network, &clock, &random, host = std::move(host), servers,
+  auto* const names = load_balancer ? nullptr : network.names();
+  if (names != nullptr) options.hosts = sim_names::host_list(servers);
+  const auto connect = [names, &network, &clock, &random, host = std::move(host), servers,
                         load_balancer](const transport::server_address& to) {
     auto made = std::make_shared<sim_stream>(network, clock);
-    made->connect(host, load_balancer ? servers[random() % servers.size()] : to.port - first_port);
+    const auto addressed = names != nullptr ? names->route(*host, to.ip) : to.port - first_port;
+    made->connect(host, load_balancer ? servers[random() % servers.size()] : addressed);
     return with_bandwidth(made, clock, host->bytes_per_second);
+  };
+  const auto look_up = [names](const auto& wanted, const transport::resolver&, auto report) {
+    names->look_up(wanted, std::move(report));
+    return true;
   };
   return std::make_unique<sim_transport>(std::make_shared<transport::native_session>(
       options, reports_to,
       transport::surroundings{.clock = clock,
                               .connect = connect,
                               .names = {.find = transport::look_up, .arrange = [](auto&) {}},
-                              .random = [&random] { return static_cast<std::uint32_t>(random()); }}));
+                              .random = [&random] { return static_cast<std::uint32_t>(random()); },
+                              .start_lookups = look_up}));
 }
 
 }  // namespace zkr::testing

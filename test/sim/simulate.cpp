@@ -58,10 +58,14 @@ std::vector<exploration_subject> known_subjects() {
 constexpr bool has_rare_events(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 0; }
 /// Every recipe must survive the events of a real network.
 constexpr bool has_real_network(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 3; }
+constexpr bool has_connection_faults(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 5; }
 
 std::vector<step_kind> events_for(const exploration_subject& recipe, std::uint64_t seed, std::string_view wanted) {
   if (wanted == "all" || (wanted.empty() && has_rare_events(seed))) return recipe.rare_events;
   if (wanted.empty() && has_real_network(seed)) return {step_kind::load};
+  if (wanted == "connecting" || (wanted.empty() && has_connection_faults(seed))) {
+    return {step_kind::slow_handshakes, step_kind::dns_outage, step_kind::move_server};
+  }
   auto named = all_rare_events();
   std::erase_if(named, [wanted](step_kind one) { return to_string(one) != wanted; });
   return named;
@@ -317,11 +321,12 @@ int run(int argc, char** argv) {
   app.add_option("--compat", profile,
                  "Server profile in every run, or all to run each seed on every profile (default: chosen by the seed)")
       ->check(CLI::IsMember(profiles));
-  std::vector<std::string> events{"all", "none"};
+  std::vector<std::string> events{"all", "none", "connecting"};
   for (const auto one : all_rare_events()) events.emplace_back(to_string(one));
   app.add_option("--events", what.events,
-                 "Rare events in every run: all that the recipe asks for, none, or this one kind (default: all, in the "
-                 "seeds above 10000 that are multiples of 7, and those of the network three seeds later)")
+                 "Rare events in every run: all that the recipe asks for, none, those that hinder connecting, or this "
+                 "one kind (default: all, in the "
+                 "seeds above 10000 that are multiples of 7, and those of the network three and five seeds later)")
       ->check(CLI::IsMember(events));
   app.add_option("--threads", what.threads, "Number of threads (default: 2)")->check(CLI::Range(1, 1024));
   app.add_option("--failures", what.failures, "Stop after this many failures (default: 20)")

@@ -129,9 +129,18 @@ enum class step_kind : std::uint8_t {
   /// Rare event: the contender loads a tree into a cache (`count` is 0), reads all its znodes at once (1), or writes as
   /// much data at once (2). The seed chooses the sizes. It needs simulation_options::bytes_per_second.
   load,
+  /// Rare event: the contender's connection closes, and for `span`, its handshakes take `offset` longer. The servers process
+  /// abandoned handshakes too.
+  slow_handshakes,
+  /// Rare event: the contender's connection closes. For `span`, DNS lookups take `offset` longer, and fail for all servers
+  /// from number `count` on. If only the first of several names resolves, its server refuses the contender.
+  dns_outage,
+  /// Rare event: the contender's connection closes, server `count` gets a new address, and another ensemble inherits the
+  /// old one. DNS is stale for `span`. It needs three servers.
+  move_server,
 };
 /// The number of values of step_kind.
-inline constexpr std::size_t step_kinds = 31;
+inline constexpr std::size_t step_kinds = 34;
 /// Returns the name of a kind of step.
 [[nodiscard]] std::string_view to_string(step_kind which) noexcept;
 /// Returns true for a fault, and false for a contender's own action.
@@ -162,7 +171,7 @@ struct step {
   duration span{};        ///< A duration, whose meaning depends on `kind`.
   std::size_t count = 0;  ///< A number, whose meaning depends on `kind`.
   grant_mode mode = grant_mode::exclusive;  ///< Which kind of grant to acquire, if the recipe has both.
-  duration offset{};                        ///< How far a wall clock steps forward, or back if it is negative.
+  duration offset{};                        ///< A delay, or how far a wall clock steps (back if it is negative).
 
   /// Compares all members.
   friend bool operator==(const step&, const step&) = default;

@@ -23,6 +23,7 @@ bool rare_events::start(std::size_t place) {
 bool rare_events::start(std::size_t place, participant& whom) {
   const auto& one = schedule_.steps[place];
   if (one.kind == step_kind::load) return loads_.start(one, whom);
+  if (connection_faults::handles(one.kind)) return connections_.start(place, whom);
   auto& process = whom.process();
   auto& errors = into_.judge().aftermath().errors;
   if (one.kind == step_kind::throttle) {
@@ -50,6 +51,7 @@ void rare_events::finish(std::size_t place) {
   if (one.kind == step_kind::server_clock)
     return world_.step_server_clock(one.whom % world_.server_count(), -one.offset);
   if (one.kind == step_kind::quota) return quota_->lift();
+  if (connection_faults::handles(one.kind)) return connections_.finish(place);
   if (const auto ended = outages_.extract(place)) return end_outage(one, ended.mapped());
   begin_loss();
   into_.judge().restored();

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "testing/exploration/network/bulk_loads.hpp"
+#include "testing/exploration/network/connection_faults.hpp"
 #include "testing/exploration/participant.hpp"
 #include "testing/exploration/quota_keeper.hpp"
 
@@ -31,6 +32,7 @@ class rare_events {
   /// To be called after every event of the simulation.
   void look() {
     if (world_.now() >= leases_pass_at_) end_excuse();
+    connections_.look();
     if (quota_) quota_->look();
     if (loads_.is_busy()) loads_.look();
   }
@@ -67,6 +69,7 @@ class rare_events {
   time_point insist_after_{};                     ///< From then on, the operator deletes only with transactions.
   std::optional<std::size_t> deleting_;           ///< The place of the step that the operator is carrying out.
   client operator_;
+  connection_faults connections_{schedule_, world_, into_};
   std::optional<quota_keeper> quota_;
   bulk_loads loads_{schedule_, world_, into_};
   time_point leases_pass_at_ = no_deadline;

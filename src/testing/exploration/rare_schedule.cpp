@@ -23,6 +23,10 @@ class event_author {
     const auto second = random_.one_in(4) ? choose(allowed) : first;
     add(first);
     if (second != first) add(second);
+    for (auto& one : into_.steps) {  // A server that has moved and one that refuses would leave only a minority.
+      if (one.kind == step_kind::move_server && (first == step_kind::dns_outage || second == step_kind::dns_outage))
+        one.count = 0;
+    }
     // This one moves the steps after it, so it comes last.
     if (first == step_kind::age_versions || second == step_kind::age_versions) age_versions();
     std::stable_sort(into_.steps.begin(), into_.steps.end(), [](const step& a, const step& b) { return a.at < b.at; });
@@ -99,6 +103,9 @@ class event_author {
         into_.steps.push_back(one);
         return;
       case step_kind::load: return load();
+      case step_kind::slow_handshakes:
+      case step_kind::dns_outage:
+      case step_kind::move_server: return hinder_reconnect(one);
       case step_kind::throttle: return throttle();
       case step_kind::rewrite: return rewrite(one.at);
       case step_kind::host_clock:
@@ -119,6 +126,37 @@ class event_author {
       into_.steps.push_back(
           {.at = some_time(), .kind = step_kind::load, .whom = somebody(), .count = random_.below(4) % 3});
     }
+  }
+
+  /// The faults go up to the limits of docs/client/sessions.md.
+  void hinder_reconnect(step one) {
+    auto& world = into_.world;
+    world.least_latency = simulation_options().least_latency;
+    world.most_latency = simulation_options().most_latency;
+    one.whom = somebody();
+    one.span = random_.until(3 * timeout_);
+    one.count = random_.below(3);
+    if (one.kind == step_kind::slow_handshakes) {
+      one.offset = timeout_ * 3 / 20 - random_.of_any_size(timeout_ * 3 / 20);
+    } else if (one.kind == step_kind::dns_outage) {
+      if (random_.one_in(3)) one.offset = random_.until(timeout_);
+      into_.steps.push_back({.at = one.at + one.span / 4, .kind = step_kind::drop, .whom = one.whom});
+    } else {
+      // The client tells the ensembles apart only if most of its own servers can resume a session.
+      if (world.compatibility >= server_compatibility::keeper) return;
+      world.servers = std::max<std::size_t>(world.servers, 3);
+      std::erase_if(into_.steps, [](const step& other) {
+        return is_of_server(other.kind) || other.kind == step_kind::strand || other.kind == step_kind::cut ||
+               other.kind == step_kind::pause;
+      });
+      if (random_.one_in(2)) {  // The session really expires, so the client needs a new one.
+        const auto kind = random_.one_in(2) ? step_kind::cut : step_kind::pause;
+        into_.steps.push_back(
+            {.at = one.at + duration(1), .kind = kind, .whom = one.whom, .span = timeout_ + random_.until(timeout_)});
+      }
+    }
+    into_.steps.push_back(one);
+    go_on_after(one.at);
   }
 
   void throttle() {

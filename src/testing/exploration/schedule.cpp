@@ -157,7 +157,8 @@ bool lasts(step_kind which) noexcept {
   return which == step_kind::close || which == step_kind::cut || which == step_kind::crash ||
          which == step_kind::pause || which == step_kind::strand || is_of_server(which) ||
          which == step_kind::restore || which == step_kind::fail_login || which == step_kind::drop_replies ||
-         which == step_kind::host_clock || which == step_kind::server_clock || which == step_kind::quota;
+         which == step_kind::host_clock || which == step_kind::server_clock || which == step_kind::quota ||
+         which == step_kind::slow_handshakes || which == step_kind::dns_outage || which == step_kind::move_server;
 }
 
 std::string_view to_string(step_kind which) noexcept {
@@ -193,6 +194,9 @@ std::string_view to_string(step_kind which) noexcept {
     case step_kind::server_clock: return "server_clock";
     case step_kind::quota: return "quota";
     case step_kind::load: return "load";
+    case step_kind::slow_handshakes: return "slow_handshakes";
+    case step_kind::dns_outage: return "dns_outage";
+    case step_kind::move_server: return "move_server";
   }
   return "?";
 }

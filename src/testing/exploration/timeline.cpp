@@ -59,6 +59,14 @@ std::string describe(const step& one) {
     case step_kind::quota: return fmt::format("a hard quota has room for {} more znodes for {}", one.count, span);
     case step_kind::load:
       return one.count == 0 ? "load a cache" : one.count == 1 ? "read a whole tree" : "write a lot of data";
+    case step_kind::slow_handshakes:
+      return fmt::format("reconnect, while handshakes take {} s for {}", in_seconds(one.offset), span);
+    case step_kind::dns_outage:
+      return fmt::format("reconnect, while lookups take {} s and fail from server {} on for {}", in_seconds(one.offset),
+                         one.count, span);
+    case step_kind::move_server:
+      return fmt::format("reconnect, after another ensemble has got the address of server {}; DNS is stale for {}",
+                         one.count, span);
     case step_kind::host_clock: return fmt::format("the wall clock steps by {} s for {}", in_seconds(one.offset), span);
     case step_kind::server_clock:
       return fmt::format("the wall clock of {} steps by {} s for {}", server_name(one.whom), in_seconds(one.offset),

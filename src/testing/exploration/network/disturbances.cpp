@@ -54,6 +54,12 @@ duration disturbances::outage_since(std::size_t whom, duration from, duration re
       case step_kind::crash: break;
       case step_kind::cut:
       case step_kind::pause: count(one.at + one.span, one.span); break;
+      // Handshakes within their limit use up the whole allowance, so they excuse a loss only together with another fault.
+      case step_kind::slow_handshakes:
+        count(one.at + one.span, one.offset <= timeout * 3 / 20 ? std::max(reconnect, timeout / 10) : timeout);
+        break;
+      case step_kind::dns_outage:
+      case step_kind::move_server:
       case step_kind::drop: count(one.at, reconnect); break;
       // These faults wait for a later request, and an idle client pings every T/3.
       case step_kind::lose_request:

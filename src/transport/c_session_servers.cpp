@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "core/event_loop.hpp"
-#include "transport/attempts.hpp"
+#include "transport/addresses/attempts.hpp"
 #include "transport/c_session.hpp"
 #include "transport/peer_socket.hpp"
 #include "wire/tcp.hpp"

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "core/spinning_mutex.hpp"
+#include "transport/addresses/attempts.hpp"
 #include "transport/addresses/background_resolver.hpp"
 #include "transport/addresses/connect_failures.hpp"
 #include "transport/addresses/session_vote.hpp"
-#include "transport/attempts.hpp"
 #include "transport/login.hpp"
 #include "transport/protocol.hpp"
 #include "transport/resolver.hpp"

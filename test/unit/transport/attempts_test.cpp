@@ -1,4 +1,4 @@
-#include "transport/attempts.hpp"
+#include "transport/addresses/attempts.hpp"
 
 #include <gtest/gtest.h>
 

@@ -24,7 +24,7 @@ class client : public operations {
   ///   token. It is ignored with start_mode::background.
   /// @par Errors
   /// - `invalid_argument`: an option is invalid. The message names it.
-  /// - `resolve_failed`: none of the host names could be resolved.
+  /// - `resolve_failed`: none of the host names exists. The client retries after a temporary DNS failure.
   /// - `no_chroot`: the chroot does not exist.
   /// - `timed_out`: no session was established in time. The message says why the last attempt failed.
   /// - `cancelled`: a stop was requested.

@@ -214,6 +214,9 @@ void c_session::on_lookup(const std::vector<server_name>& servers, const lookup_
       is_first = addresses_.empty();
       auto merged = is_first ? progress.first_list(addresses_of(servers, options_.known_addresses))
                              : progress.merged_with(addresses_);
+      // libzookeeper believes any server that calls the session expired, and another ensemble may inherit these addresses.
+      const auto is_withdrawn = [](const server_address& one) { return one.withdrawn; };
+      if (!std::all_of(merged.begin(), merged.end(), is_withdrawn)) std::erase_if(merged, is_withdrawn);
       if (!same_set(addresses_, merged)) addresses_changed_ = true;
       addresses_ = std::move(merged);
     }

@@ -76,7 +76,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   [[nodiscard]] bool seek_witness();
   void on_denial();
   [[nodiscard]] bool conclude_vote();
-  void warn_of_stranger(const server_address& at);
+  void log_stranger(int level, const server_address& at);
   void on_connected();
   void wait_readable();
   void wait_writable();
@@ -141,7 +141,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   attempts attempts_;
   std::vector<link> overdue_;  // abandoned attempts, which stay open only to show whether their servers are slow
   session_vote vote_;
-  bool needs_witness_ = options_.follows_session;
+  bool needs_witness_ = options_.follows_session && !(options_.tls && options_.tls->check_names);
   connect_failures failures_;  // since the last connection
   std::shared_ptr<wire::sasl_login> login_;
   session_event greeting_;    // not told before the login is done

@@ -46,13 +46,19 @@ bool native_session::conclude_vote() {
   const auto now = here_.clock.now();
   if (vote_.deniers().empty() || (looking_up_ && now < vote_.first_denial() + lookup_wait())) return false;
   const bool age_is_unknown = options_.session_id != 0 && protocol_.connection() == 0;
-  if (!vote_.shows_expiry(addresses(), age_is_unknown || now >= protocol_.ends_at())) return false;
+  // The client names an earlier session for only T/2. T/3 outlasts an election or a slow handshake at the other servers.
+  const auto minority_decides_at =
+      age_is_unknown ? vote_.first_denial() + protocol_.timeout() / 3 : protocol_.ends_at();
+  if (!vote_.shows_expiry(addresses(), now >= minority_decides_at)) {
+    vote_.tied();
+    return false;
+  }
   const auto vote = std::exchange(vote_, {});
   if (!vote.avoided()) {
     end({.what = session_event::kind::expired});
     return true;
   }
-  warn_of_stranger(*vote.avoided());
+  log_stranger(6, *vote.avoided());  // This is normal with local sessions.
   drop_link();
   drop_overdue();
   {
@@ -64,8 +70,8 @@ bool native_session::conclude_vote() {
   return true;
 }
 
-void native_session::warn_of_stranger(const server_address& at) {
-  log(4,
+void native_session::log_stranger(int level, const server_address& at) {
+  log(level,
       host_and_port(at.ip, at.port) +
           " does not share its sessions with the other servers; unless they have localSessionsEnabled, it belongs to "
           "another ensemble, so check the DNS record or the list entry " +

@@ -32,9 +32,8 @@ void native_session::connect() {
   attempt_until_ = deadline_after(at.now, attempts_.begin(at));
   arm();
   on->wire = here_.connect(on->to);
-  // A closed stream calls nothing back, so the pointer is that of the current link or of an overdue one.
-  on->wire->when_writable([weak = weak_from_this(), from = on.get()] {
-    if (const auto self = weak.lock()) from == self->link_.get() ? self->on_connected() : self->on_late_reply(from);
+  on->wire->when_writable([weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->on_connected();
   });
 }
 
@@ -65,7 +64,8 @@ void native_session::on_attempt_overdue() {
     overdue_.front()->wire->close();
     overdue_.erase(overdue_.begin());
   }
-  if (overdue_.size() < most_overdue) overdue_.push_back(link_);
+  // A late TCP connection would prove nothing, because the kernel accepts it for a stalled server too.
+  if (link_->has_handshake && overdue_.size() < most_overdue) overdue_.push_back(link_);
   lose_connection(connect_failures::handshake_timed_out);
 }
 
@@ -74,16 +74,12 @@ void native_session::on_attempt_overdue() {
 void native_session::on_late_reply(const connection* from) {
   const auto late = *std::find_if(overdue_.begin(), overdue_.end(), [&](const link& one) { return one.get() == from; });
   char first = 0;
-  const auto got = late->wire->read(&first, 1);
-  if (!got.over && got.bytes == 0 && late->has_handshake) {  // TLS has received a message of its own.
-    return late->wire->when_readable([weak = weak_from_this(), from] {
-      if (const auto self = weak.lock()) self->on_late_reply(from);
-    });
-  }
+  // A read would continue a TLS handshake and send the buffered request, which takes the session from the current attempt.
+  const bool has_closed = !options_.tls && late->wire->read(&first, 1).over;
   late->wire->close();
   std::erase(overdue_, late);
   const auto all = addresses();
-  if (got.over || !is_listed(all, late->to)) return;
+  if (has_closed || !is_listed(all, late->to)) return;
   drop_overdue();
   if (!link_ || link_->to != late->to) {
     drop_link();
@@ -159,7 +155,7 @@ void native_session::lose_connection(const std::string& why, parting how) {
   if (conclude_vote()) return;
   if (!connected) to_sink([&](sink& to) { to.on_trouble(failures_.most_telling()); });
   // Who has a session may find a server that takes him, or get another certificate in time. Who has none yet is told at once.
-  if (refusals_ >= servers && protocol_.connection() == 0) {
+  if (refusals_ >= servers && protocol_.connection() == 0 && !vote_.avoided()) {
     return end({.what = session_event::kind::auth_failed, .reason = refusal_});
   }
   to_sink([&](sink& to) {

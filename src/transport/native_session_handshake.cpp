@@ -22,7 +22,7 @@ void native_session::on_handshake(std::string_view frame) {
   if (event->what == session_event::kind::expired) return on_denial();
   drop_overdue();
   if (!event->resumed && seek_witness()) return;
-  for (const auto& one : vote_.deniers()) warn_of_stranger(one);
+  for (const auto& one : vote_.deniers()) log_stranger(4, one);
   vote_ = {};
   // TLS and Kerberos need the server's name. The address is better otherwise, because a name can stand for several servers.
   const bool by_name = (options_.tls || options_.kerberos) && !link_->to.name.empty();

@@ -111,6 +111,7 @@ void native_session::flush(const link& on, std::unique_lock<detail::spinning_mut
 }
 
 void native_session::wait_readable() {
+  // A closed stream calls nothing back, so the pointer is that of the current link or of an overdue one.
   link_->wire->when_readable([weak = weak_from_this(), on = link_.get()] {
     if (const auto self = weak.lock()) on == self->link_.get() ? self->read() : self->on_late_reply(on);
   });

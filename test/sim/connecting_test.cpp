@@ -97,8 +97,9 @@ TEST(connecting, a_stale_name_does_not_get_the_next_session) {
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     named_world at(seed);
     at.names.move(0);
+    at.names.delay = seed % 2 == 0 ? 0s : 10s;
     at.world.expire_sessions(at.one.process);
-    ASSERT_TRUE(at.world.run_until([&] { return at.has_new_session(); }, 1s)) << seed;
+    ASSERT_TRUE(at.world.run_until([&] { return at.has_new_session(); }, 1s + at.names.delay)) << seed;
     EXPECT_FALSE(at.names.is_foreign(at.one.zk.session().id)) << seed;
     EXPECT_EQ(at.one.zk.session().connection, 1U);
     EXPECT_FALSE(at.one.zk.session().resumed);
@@ -110,6 +111,49 @@ TEST(connecting, a_client_that_reaches_only_one_server_gets_its_next_session) {
   for (std::size_t i = 0; i < 3; ++i) at.one.process.refuse(i, i != at.one.process.server());
   at.world.expire_sessions(at.one.process);
   EXPECT_TRUE(at.world.run_until([&] { return at.has_new_session(); }, 40s));
+}
+
+// With local sessions, the replies are the same whenever one server is down.
+TEST(connecting, a_tied_vote_delays_the_next_session_only_briefly) {
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    named_world at(seed);
+    const auto own = at.one.process.server().value();
+    at.names.move((own + 1) % 3);
+    at.one.process.refuse((own + 2) % 3, true);
+    at.world.expire_sessions(at.one.process);
+    EXPECT_TRUE(at.world.run_until([&] { return at.has_new_session(); }, 2s)) << seed;
+  }
+}
+
+TEST(connecting, an_inherited_address_does_not_end_the_session_of_a_ticket) {
+  named_world at(1);
+  const auto id = at.one.zk.session().id;
+  const auto ticket = at.one.zk.ticket().value();
+  at.one.process.crash();
+  at.names.move(0);
+  auto& heir = static_cast<sim_process&>(at.world.add_process());
+  heir.host().knows_ensemble = true;
+  for (const std::size_t server : {1U, 2U}) heir.refuse(server, true);
+  const auto zk = heir.connect({.resume = ticket}).value();
+  at.world.run_for(3s);
+  for (const std::size_t server : {1U, 2U}) heir.refuse(server, false);
+  ASSERT_TRUE(at.world.run_until([&] { return zk.session().state == session_state::connected; }));
+  EXPECT_EQ(zk.session().id, id);
+}
+
+TEST(connecting, a_late_tcp_connection_does_not_draw_a_holder_to_a_stalled_server) {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    named_world at(seed);
+    const auto stalled = (at.world.leader().value() + 1) % 3;
+    if (stalled == at.one.process.server()) continue;
+    at.one.process.host().handshake_delay = 700ms;
+    at.one.process.cut(stalled, cut_way::back);
+    at.world.drop_connections(at.one.process);
+    at.world.run_for(1200ms);
+    at.world.pause_server(stalled);
+    at.one.process.heal();
+    EXPECT_TRUE(at.world.run_until([&] { return at.one.zk.session().connection == 2; }, 1s)) << seed;
+  }
 }
 
 TEST(connecting, addresses_outlive_failed_lookups_and_sessions) {

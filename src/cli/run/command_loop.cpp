@@ -37,7 +37,11 @@ class command_loop::loop_observer final : public observer {
   void on_log(log_level level, std::string_view line) override {
     if (verbose_) verbose_->on_log(level, line);
     if (line.starts_with(transport::failed_lookup_prefix)) {
-      post_([&loop = loop_, text = fmt::format(" ({})", printable(line))] { loop.failed_lookup_ = text; });
+      post_([&loop = loop_, text = fmt::format(" ({})", printable(line))] {
+        // A lookup at a silent name server fails only after the outage has been reported.
+        if (loop.has_reported_outage_ && loop.failed_lookup_.empty()) loop.explain_at_ = boot_clock::now();
+        loop.failed_lookup_ = text;
+      });
     }
   }
   void on_session(const session_info& session) override {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <optional>
 #include <vector>
 
@@ -19,6 +20,12 @@ class session_vote {
     avoided_until_ = until;
   }
   [[nodiscard]] const std::optional<server_address>& avoided() const noexcept { return avoided_; }
+  /// Records that there is no majority yet. A lasting tie ends the exclusion, because with local sessions, the vote is tied
+  /// whenever one of three servers is down.
+  void tied() noexcept {
+    constexpr std::size_t most_rounds = 3;
+    if (rounds_ >= most_rounds) avoided_until_ = time_point::min();
+  }
   [[nodiscard]] bool excludes(const server_address& one, time_point now) const {
     return avoided_ && now < avoided_until_ && may_be_same_server(*avoided_, one);
   }
@@ -27,6 +34,7 @@ class session_vote {
   void denied(const server_address& by, time_point now) {
     if (deniers_.empty()) first_denial_ = now;
     if (!is_listed(deniers_, by)) deniers_.push_back(by);
+    if (by == deniers_.front()) ++rounds_;
   }
   /// Records that an attempt has failed for any reason.
   void failed(const server_address& at) {
@@ -52,6 +60,7 @@ class session_vote {
   std::vector<server_address> deniers_;
   std::vector<server_address> asked_;  // since the first denial
   time_point first_denial_;
+  std::size_t rounds_ = 0;  // how often the first denier has replied
 };
 
 }  // namespace zkr::transport

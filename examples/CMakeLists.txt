@@ -42,7 +42,7 @@ foreach(
   # What all of them include is compiled once; not in the presets dev and tidy, which notice a missing #include.
   if(name STREQUAL "election")
     zkr_precompile_headers(example_${name} <iostream> <thread> <zkrecipes/client.hpp>)
-  else()
+  elseif(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
     target_precompile_headers(example_${name} REUSE_FROM example_election)
   endif()
 endforeach()

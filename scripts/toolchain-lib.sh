@@ -47,7 +47,7 @@ from_debian() (
 # configure SOURCE BUILD CMAKE_ARGUMENT...
 # The system's libraries are hidden, because they were built for another C or C++ library.
 configure() {
-  "$tools/bin/cmake" -S "$1" -B "$2" -G Ninja --log-level=WARNING --no-warn-unused-cli -DCMAKE_BUILD_TYPE=Debug \
+  "$tools/bin/cmake" -S "$1" -B "$2" -G Ninja --log-level=WARNING -DCMAKE_BUILD_TYPE=Debug \
     -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_PREFIX_PATH="$tools" -DCMAKE_IGNORE_PREFIX_PATH='/;/usr;/usr/local' "${@:3}"
 }
 

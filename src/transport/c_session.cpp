@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "core/per_process.hpp"
+#include "core/platform/system_calls.hpp"
 #include "core/thread.hpp"
 #include "transport/option_check.hpp"
 
@@ -45,7 +46,7 @@ result<void> check_room_for_threads() {
     for (std::size_t i = 0; i < threads.size(); ++i) {
       threads[i] = detail::start_thread("zkr-connect", [&, i] {
         const std::scoped_lock lock(until_all_run);
-        ids[i] = ::syscall(SYS_gettid);
+        ids[i] = platform::thread_id();
       });
     }
   } catch (const std::system_error& problem) {

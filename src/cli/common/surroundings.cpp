@@ -14,6 +14,7 @@
 
 #include "cli/common/signals.hpp"
 #include "cli/files/temporary_directory.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -59,7 +60,7 @@ void let_errors_be_lost() {
   std::FILE* const errors = ::fopencookie(nullptr, "w", functions);
   if (errors == nullptr) return;
   std::setvbuf(errors, nullptr, _IONBF, 0);
-  stderr = errors;
+  platform::error_stream() = errors;
 }
 
 void limit_waits_for_stderr() noexcept { limits_stderr_waits = true; }

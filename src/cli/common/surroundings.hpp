@@ -8,7 +8,7 @@
 // The standard streams and the directories that the tool shares with the commands that it runs.
 namespace zkr::cli {
 
-/// Makes every write to `stderr` succeed, so that a closed terminal or a full disk never ends the tool's work.
+/// Makes every write to platform::error_stream() succeed, so that a closed terminal or a full disk never ends the tool.
 void let_errors_be_lost();
 /// Also drops the messages that a stalled reader of `stderr` does not take, so that it cannot block an event loop.
 void limit_waits_for_stderr() noexcept;

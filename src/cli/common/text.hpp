@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "core/duration_text.hpp"
+#include "core/platform/system_calls.hpp"
 #include "core/shell_word.hpp"
 #include "zkrecipes/clock.hpp"
 
@@ -27,7 +28,7 @@ using detail::shell_word;
 /// Prints a line on standard error, after the tool's name.
 template <typename... Values>
 void print_message(fmt::format_string<Values...> text, Values&&... values) {
-  fmt::print(stderr, "zkr: {}\n", fmt::format(text, std::forward<Values>(values)...));
+  fmt::print(platform::error_stream(), "zkr: {}\n", fmt::format(text, std::forward<Values>(values)...));
 }
 /// Prints such a line, and returns `status`.
 template <typename... Values>

@@ -16,6 +16,7 @@
 #include "cli/common/progress.hpp"
 #include "cli/common/text.hpp"
 #include "cli/trees/tree_listing.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -159,7 +160,7 @@ class tree_acl_setter {
 
   int report() {
     const auto checked = check_denied();
-    fmt::print(stderr, "{}", problem_lines_);
+    fmt::print(platform::error_stream(), "{}", problem_lines_);
     if (problems_ > max_problems_printed) {
       print_message("acl: {} more problems are not shown", problems_ - max_problems_printed);
     }

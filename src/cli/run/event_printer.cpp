@@ -8,6 +8,7 @@
 
 #include "cli/common/surroundings.hpp"
 #include "cli/common/text.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -83,7 +84,7 @@ void event_printer::leads(const std::optional<participant>& leader, time_point a
 }
 
 void event_printer::line(std::string text) {
-  if (style_ == style::text && where_ == output::error) return fmt::print(stderr, "{}\n", text);
+  if (style_ == style::text && where_ == output::error) return fmt::print(platform::error_stream(), "{}\n", text);
   works_ = works_ && print_line(std::move(text), announced_end_);
 }
 

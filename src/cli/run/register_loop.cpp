@@ -8,6 +8,7 @@
 #include "cli/common/text.hpp"
 #include "cli/run/command_loop.hpp"
 #include "cli/run/register.hpp"
+#include "core/platform/system_calls.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/service_discovery.hpp"
 
@@ -164,7 +165,7 @@ void register_loop::print_status(const std::string& line, bool is_warning) {
   if (command_ == nullptr) {
     output_works_ = output_works_ && print_line(printable(line));
   } else if (connection_.verbose || is_warning) {
-    fmt::print(stderr, "{}{}\n", connection_.verbose ? "" : "zkr: ", printable(line));
+    fmt::print(platform::error_stream(), "{}{}\n", connection_.verbose ? "" : "zkr: ", printable(line));
   }
 }
 

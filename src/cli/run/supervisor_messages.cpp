@@ -10,6 +10,7 @@
 #include <cstdio>
 
 #include "cli/common/text.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -64,7 +65,7 @@ void report_survivors(int socket) {
   const auto line = fmt::format(
       "zkr: cannot kill all processes of the command{}; they may belong to another user or be blocked in the kernel\n",
       process_names(list_descendants(best_child_lookup())));
-  std::fputs(line.c_str(), stderr);
+  std::fputs(line.c_str(), platform::error_stream());
   notify_tool(socket, {.what = from_supervisor::kind::survivors});
 }
 
@@ -73,7 +74,7 @@ void report_cut_off(const std::vector<process_info>& processes) {
       "zkr: terminated the processes that the command left running{}; make the command wait for them if they have to "
       "finish\n",
       process_names(processes));
-  std::fputs(line.c_str(), stderr);
+  std::fputs(line.c_str(), platform::error_stream());
 }
 
 }  // namespace zkr::cli

@@ -27,7 +27,7 @@ class descriptor_message {
     header_.msg_iov = &part_;
     header_.msg_iovlen = 1;
     header_.msg_control = control_.data();
-    header_.msg_controllen = control_.size();
+    header_.msg_controllen = sizeof control_;
   }
   descriptor_message(const descriptor_message&) = delete;
   descriptor_message& operator=(const descriptor_message&) = delete;

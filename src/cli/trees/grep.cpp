@@ -14,6 +14,7 @@
 #include "cli/common/text.hpp"
 #include "cli/trees/tree_commands.hpp"
 #include "cli/trees/tree_listing.hpp"
+#include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -49,8 +50,7 @@ class pattern {
 
   [[nodiscard]] bool matches(std::string_view line) const {
     if (fixed_) return line.find(text_) != std::string_view::npos;
-    regmatch_t range[1] = {{0, static_cast<regoff_t>(line.size())}};
-    return ::regexec(&compiled_, line.data(), 1, range, REG_STARTEND) == 0;
+    return platform::regex_matches(compiled_, line);
   }
 
  private:

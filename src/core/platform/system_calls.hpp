@@ -2,13 +2,17 @@
 
 #include <fcntl.h>
 #include <malloc.h>
+#include <regex.h>
 #include <sched.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
+#include <string>
+#include <string_view>
 
 #include "core/descriptor.hpp"
 
@@ -73,6 +77,32 @@ inline void close_from(int first) noexcept {
   return ::strerrordesc_np(number);
 #else
   return std::strerror(number);
+#endif
+}
+
+/// The stream for error messages, which a program can replace. Only glibc allows that for `stderr` itself.
+[[nodiscard]] inline std::FILE*& error_stream() noexcept {
+#ifdef __GLIBC__
+  return stderr;
+#else
+  static std::FILE* stream = stderr;
+  return stream;
+#endif
+}
+
+/// Searches a text that may contain zero bytes. With musl, a match cannot include such a byte.
+[[nodiscard]] inline bool regex_matches(const regex_t& pattern, std::string_view text) {
+#ifdef REG_STARTEND
+  regmatch_t range{0, static_cast<regoff_t>(text.size())};
+  return ::regexec(&pattern, text.data(), 1, &range, REG_STARTEND) == 0;
+#else
+  const std::string terminated(text);
+  for (std::size_t start = 0, end = 0; start <= text.size(); start = end + 1) {
+    end = std::min(text.find('\0', start), text.size());
+    const int flags = (start > 0 ? REG_NOTBOL : 0) | (end < text.size() ? REG_NOTEOL : 0);
+    if (::regexec(&pattern, &terminated[start], 0, nullptr, flags) == 0) return true;
+  }
+  return false;
 #endif
 }
 

@@ -107,6 +107,12 @@ class defaults_reader final : public CLI::ConfigINI {
            std::ranges::any_of(option.get_excludes(), [](const CLI::Option* other) { return other->count() != 0; });
   }
 
+  /// As a list, `[ ! -e FILE ]` would lose its brackets and become another command.
+  static bool is_unquoted_shell_test(const CLI::Option& option, std::string_view value) {
+    return (option.check_lname("check") || option.check_lname("command") || option.check_lname("exec")) &&
+           (value.starts_with("[ ") || value.starts_with("[\t") || value.starts_with("[["));
+  }
+
   static bool is_repeatable(const CLI::Option& option) {
     return option.get_items_expected_max() > 1 || option.get_multi_option_policy() == CLI::MultiOptionPolicy::TakeAll;
   }
@@ -169,6 +175,10 @@ class defaults_reader final : public CLI::ConfigINI {
     if (!entry.value && is_flag) return std::vector<std::string>{"true"};
     if (!entry.value || entry.value->empty()) {
       return error_in_line(entry.line, fmt::format("'{}' has no value; give one, or remove the line", entry.key));
+    }
+    if (is_unquoted_shell_test(option, *entry.value)) {
+      return error_in_line(entry.line,
+                           fmt::format("'{}' would be read as a list; put the shell command in quotes", entry.key));
     }
     const list_kind kind = is_flag || !is_repeatable(option) ? list_kind::single
                            : option.check_lname("auth")      ? list_kind::credentials

@@ -140,6 +140,7 @@ class advice(contenders_test):
         report = self.doctor("/jobs")
         self.assertEqual((report["problems"], [one["about"] for one in report["warnings"]]), ([], ["/jobs/a", "/jobs/b", "/jobs/c"]))
         self.assertIn("mixes different kinds of locks", report["warnings"][0]["problem"])
+        self.assertIn("recreate a container", str(report["warnings"][0]))
 
 
 class breaking(contenders_test):

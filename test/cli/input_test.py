@@ -182,6 +182,13 @@ class defaults(input_test):
         run = self.zkr("--config", self.write("defaults", "lock.wait = 1h"), "lock", "/l", "--try", "--", "true")
         self.assertEqual((run.returncode, run.stderr), (110, b""))
 
+    def test_a_shell_test_is_not_a_list(self):
+        for key in ("elect.check", "lock.command", "watch.exec"):
+            for value in ("[ ! -e / ]", '[ "$A" ]', "[[ -e / ]]", "[ -e / ] && true", "[ -e / ] && true\n[lock]"):
+                self.fails(2, "in quotes", "--config", self.write("defaults", f"{key} = {value}"), "ls", "/")
+        for value in ("'[ -e / ] && echo yes'", '["echo yes"]'):
+            self.assertEqual(self.succeeds("--config", self.write("defaults", f"lock.command = {value}"), "lock", "/l"), "yes\n")
+
     def test_a_flag_that_is_off_conflicts_with_nothing(self):
         self.succeeds("--config", self.write("defaults", "lock.shared = false"), "lock", "/l", "--permits", "2", "--", "true")
 

@@ -64,6 +64,7 @@ class patterns(contenders_test):
             wait_until(lambda: name in queue(), "the candidate")
         self.assertEqual((queue(), self.findings("/e"), candidates["a"].events("granted")), (["host-1", "a", "b"], [], []))
         self.fails(1, "host-1", "handoff", "/e", "--to", "a")  # The stranger leads.
+        self.assertIn("host-1 leads", self.succeeds("elect", "/e", "--observe", "--once"))
         self.zkr("rm", stranger)
         wait_until(lambda: candidates["a"].events("granted"), "the leader")
         self.assertEqual(self.zkr("lock", "/e", "--try", "--", "true").returncode, 110)

@@ -549,6 +549,13 @@ class other_processes(tool_test):
         one.exits_with(0)
         self.assertEqual(self.succeeds("get", "/a"), "two")
 
+    def test_ctrl_c_that_kills_the_editor_ends_edit(self):
+        one = self.edit_on_terminal(f'echo "$1" >{self.folder}/name; echo "<ready>"; read line')
+        one.says("<ready>")
+        os.write(one.screen, b"\x03")
+        one.exits_with(-signal.SIGINT)
+        self.assertFalse(os.path.exists((self.folder / "name").read_text().strip()))
+
     def test_editor_gets_the_terminal_under_a_lock(self):
         one = self.edit_on_terminal('head -n 1 >"$1"', line=f"set -m; {ZKR} lock /l -- {{}}; exit $?")
         os.write(one.screen, b"two\n")

@@ -103,7 +103,7 @@ result<std::vector<default_entry>> parse_defaults(std::string_view text) {
     if (equals != std::string_view::npos) {
       std::string value(skip_spaces(line.substr(equals + 1)));
       for (const bool is_array = starts_array(value); is_array && !value.ends_with(']'); ++number) {
-        if (text.empty()) return error_in_line(entry.line, "the list has no closing ]");
+        if (text.empty()) return error_in_line(entry.line, "the list has no closing ]; put other values in quotes");
         value.append(" ").append(without_comment(take_first_line(text)));
       }
       entry.value = std::move(value);

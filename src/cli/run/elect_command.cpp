@@ -11,6 +11,7 @@
 #include "cli/run/crash_options.hpp"
 #include "cli/run/event_printer.hpp"
 #include "cli/run/holder.hpp"
+#include "cli/status/recognition.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -38,6 +39,7 @@ SIGTERM, and zkr resigns when it has exited. Add --restart to stay in the electi
 
 Curator's LeaderLatch waits for zkr. Its LeaderSelector does so only with --own-pattern lock-, and
 kazoo's Election only with --own-pattern __lock__. Without that option, two processes can lead.
+Give --observe the pattern too. Otherwise it learns only those of the candidates at its start.
 
 The command of --check runs with /bin/sh, both while zkr waits and while it leads. Its environment
 contains ZKR_PATH and ZKR_ID, and ZKR_FENCING_TOKEN only while zkr leads. A waiting candidate leaves
@@ -126,8 +128,13 @@ int run_observe(const connection_settings& connection, const holder_settings& se
   };
   event_printer printer(settings.events ? event_printer::style::events : event_printer::style::text,
                         event_printer::output::standard, settings.acquisition, settings.path, {});
-  const auto begin = [&](const client& connected, inbox<observation>& seen) {
-    any_election election(connected, kind, settings);
+  const auto begin = [&](client& connected, inbox<observation>& seen) {
+    contender_options observed = static_cast<const contender_options&>(settings);
+    if (kind == election_kind::queue) {
+      const auto children = connected.children(settings.path);  // The observation reports a lasting error.
+      if (children) observed.extra_patterns = with_own_patterns(settings.extra_patterns, children->names);
+    }
+    any_election election(connected, kind, observed);
     auto watching = election.observe([&seen](const leader_change& change) { seen.put({change, boot_clock::now()}); });
     return std::pair(std::move(election), std::move(watching));
   };

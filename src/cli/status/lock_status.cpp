@@ -153,12 +153,13 @@ void judge_names(const std::string& path, const lock_status& lock, recipe_findin
     if (is_in_a_queue(one.path)) examples.emplace(naming_scheme(one.path), node_name(one.path));
   }
   if (examples.size() < 2) return;
-  found.push_back({recipe_level::warning, "mixed_locks", path,
-                   fmt::format("its queue mixes different kinds of locks, such as {} and {}; Curator and kazoo do not "
-                               "wait for all other kinds, so two processes may hold the lock at once",
-                               examples.begin()->second, examples.rbegin()->second),
-                   "if Curator or kazoo uses this path, make all clients use the same kind of lock, or give zkr their "
-                   "pattern with --own-pattern"});
+  found.push_back(
+      {recipe_level::warning, "mixed_locks", path,
+       fmt::format("its queue mixes different kinds of locks, such as {} and {}; Curator and kazoo do not "
+                   "wait for all other kinds, so two processes may hold the lock at once",
+                   examples.begin()->second, examples.rbegin()->second),
+       "if Curator or kazoo uses this path, make all clients use the same kind of lock, or give zkr their "
+       "pattern with --own-pattern; for kazoo, also recreate a container as a persistent znode while it is unused"});
 }
 
 /// ZooKeeper keeps no history, so only the average over the election's whole life is known.

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <cstring>
 
@@ -85,6 +86,7 @@ class editor_loop final : public command_loop {
   node before;
   edited_file file;
   std::optional<int> editor_status;  ///< Set if the editor was started. It is not 0 if the tool has terminated it.
+  bool is_interrupted = false;       ///< Ctrl-C has ended the editor.
 
  private:
   /// The supervisor is forked before the file exists, so it gets the file's name in the environment. The traps
@@ -103,6 +105,7 @@ class editor_loop final : public command_loop {
     editor_status = exit_status::signalled + SIGKILL;  // if its supervisor is killed
     start(*command_, {.environment = {{"ZKR_FILE", file.name()}}, .on_end = [this](const command_end& end) {
                         editor_status = end.terminated ? exit_status::signalled + stop_signal_ : end.status;
+                        is_interrupted = end.interrupt == SIGINT;
                         status_ = exit_status::ok;
                       }});
     return exit_status::ok;
@@ -141,16 +144,8 @@ int complain_of_text(const edited_file& file, const std::string& why) {
                    printable(file.name()));
 }
 
-}  // namespace
-
-int edit_node(const connection_settings& settings, const std::string& path, const inherited_signals& signals) {
-  auto for_any_size = settings;
-  for_any_size.other.max_request_bytes = unlimited_request_bytes;
-  editor_loop editing(for_any_size, path, signals);
-  editing.run();  // The signals stay blocked, so none ends the tool before the file is dealt with.
-  if (!editing.editor_status && editing.stop_signal_ != 0) end_by(editing.stop_signal_);  // stops a calling script too
-  if (!editing.editor_status) return exit_status::failure;
-  const int ended = *editing.editor_status;
+/// Writes the edited text to the znode if the editor's exit status, `ended`, is 0.
+int finish_edit(const connection_settings& settings, const std::string& path, editor_loop& editing, int ended) {
   const node& before = editing.before;
   edited_file& file = editing.file;
   auto after = read_file(file.name());
@@ -179,6 +174,26 @@ int edit_node(const connection_settings& settings, const std::string& path, cons
   if (!written) return complain_of_text(file, written.error().message());
   file.keep(false);
   return print_after_change(fmt::format("{}\n", written->version), path + " was written");
+}
+
+}  // namespace
+
+int edit_node(const connection_settings& settings, const std::string& path, const inherited_signals& signals) {
+  auto for_any_size = settings;
+  for_any_size.other.max_request_bytes = unlimited_request_bytes;
+  int status = exit_status::failure;
+  {
+    editor_loop editing(for_any_size, path, signals);
+    editing.run();  // The signals stay blocked, so none ends the tool before the file is dealt with.
+    if (!editing.editor_status && editing.stop_signal_ != 0)
+      end_by(editing.stop_signal_);  // stops a calling script too
+    if (!editing.editor_status) return exit_status::failure;
+    status = finish_edit(settings, path, editing, *editing.editor_status);
+    if (!editing.is_interrupted) return status;
+  }                   // This removes the file, which a signal would leave behind.
+  ::kill(0, SIGINT);  // The editor had the terminal, so a calling script has not received the signal.
+  end_by(SIGINT);
+  return status;
 }
 
 }  // namespace zkr::cli

@@ -47,7 +47,7 @@ int main(int argc, char** argv) try {
   auto client = zkr::client::connect({.hosts = argv[1], .session_timeout = 6s}).value();
 
   // sample
-  const std::string znode = wait_until_first(client);  // your protocol
+  const std::string znode = wait_until_first(client);  // sequential
   const zkr::grant lease = zkr::lease_node(client, znode, {.remove_on_release = true}).value();
   for (; steps > 0 && lease.held(); --steps) work(lease.fencing_token());
   // end

@@ -13,6 +13,12 @@ namespace zkr {
 /// Options for lease_node().
 struct node_lease_options {
   /// Whether the client deletes the znode when the grant is released or lost. A call that fails never deletes it.
+  ///
+  /// The znode must be sequential, because the server deletes by name and a successor may reuse a fixed name. The client checks
+  /// only that the name ends in ten digits. A recreated parent restarts the sequence, so keep the parent or leave the znode's
+  /// deletion to the client.
+  ///
+  /// The grant must be the only one on the znode. After a release or a loss, create a new znode.
   bool remove_on_release = false;
 };
 
@@ -28,7 +34,7 @@ struct node_lease_options {
 /// - **A deletion** ends the grant as soon as the client hears of it, even if the znode is created again. Another process may
 ///   hear of it first, so release the grant before you delete the znode.
 /// - **The znode outlasts the grant**, unless you set node_lease_options::remove_on_release. The session may survive a lost
-///   grant, so either delete the znode then or call this function again.
+///   grant, so without that option either delete the znode then or call this function again.
 /// - **A transaction with transaction::only_while()** must be committed by the same client, because another session may reuse
 ///   the znode's name. It fails with `ownership_lost` if the grant has ended, and with `session_lost` if the session ends before
 ///   the transaction is sent. The server checks only the name. If a successor recreates a deleted znode before this client hears
@@ -36,8 +42,9 @@ struct node_lease_options {
 ///
 /// @par Errors
 /// - `no_node`: the znode does not exist.
-/// - `invalid_argument`: the znode is not ephemeral.
+/// - `invalid_argument`: the znode is not ephemeral, or `remove_on_release` is set and the znode is not sequential.
 /// - `ownership_lost`: the znode belongs to another session, has the mark of `zkr break`, or was deleted during the call.
+///   The call also fails if the znode has another lease, or an unfinished release, and either call sets `remove_on_release`.
 /// - `session_lost`: the session ended during the call.
 /// - `no_auth`: this client may not read the znode.
 /// @par Blocking

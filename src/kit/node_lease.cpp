@@ -1,5 +1,10 @@
 #include "zkrecipes/node_lease.hpp"
 
+#include <map>
+#include <mutex>
+#include <optional>
+#include <tuple>
+
 #include "client/core/access.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
@@ -11,12 +16,61 @@ namespace {
 
 constexpr std::string_view lease_node_name = "lease_node";
 
+/// The server does not record that a znode is sequential, so only the name can show it.
+bool has_sequential_name(std::string_view path) {
+  constexpr std::size_t digits = 10;
+  return path.size() > digits && path.find_first_not_of("0123456789", path.size() - digits) == std::string_view::npos;
+}
+
+/// An entry in the process's record of leased znodes. A lease that deletes its znode must be the only lease on that znode.
+class lease_claim {
+ public:
+  /// The address of the client's core, the znode's czxid and its path.
+  using znode = std::tuple<const void*, std::int64_t, std::string>;
+
+  lease_claim() = default;
+  lease_claim(const lease_claim&) = delete;
+  lease_claim& operator=(const lease_claim&) = delete;
+  ~lease_claim() { drop(); }
+
+  /// Returns false if another lease conflicts with this one.
+  [[nodiscard]] bool take(znode leased, bool removes) {
+    const std::scoped_lock lock(record_->guard);
+    const auto other = record_->removes.find(leased);
+    if (other != record_->removes.end() && (removes || other->second)) return false;
+    entry_ = record_->removes.emplace(std::move(leased), removes);
+    return true;
+  }
+
+  void drop() {
+    if (!entry_) return;
+    const std::scoped_lock lock(record_->guard);
+    record_->removes.erase(*entry_);
+    entry_.reset();
+  }
+
+ private:
+  struct record {
+    std::mutex guard;
+    std::multimap<znode, bool> removes;
+  };
+
+  /// The record is never destroyed, because a client may outlive the static objects.
+  static record* of_process() {
+    static auto* const all = new record;
+    return all;
+  }
+
+  record* record_ = of_process();
+  std::optional<std::multimap<znode, bool>::iterator> entry_;
+};
+
 /// Holds a grant on the application's znode. Its name need not be unique, and a lease renewal cannot tell it from a later znode
 /// with the same name. The machine therefore watches the znode, and recognizes it by its czxid.
 class node_lease_machine final : public recipes::settled_machine {
  public:
-  node_lease_machine(std::string path, node_lease_options options)
-      : settled_machine(lease_node_name, std::move(path)), options_(options) {}
+  node_lease_machine(const void* core, std::string path, node_lease_options options)
+      : settled_machine(lease_node_name, std::move(path)), core_(core), options_(options) {}
   [[nodiscard]] bool seeks_grant() const noexcept override { return true; }
 
  private:
@@ -33,6 +87,12 @@ class node_lease_machine final : public recipes::settled_machine {
     if (detail::is_marked(*found))
       return fail(own_error(errc::ownership_lost, "an operator has marked the znode with zkr break; delete it"));
     if (czxid_ != 0 && !is_ours(found->stat)) return on_deleted();
+    if (options_.remove_on_release && !has_sequential_name(path()))
+      return fail(
+          own_error(errc::invalid_argument, "remove_on_release needs a sequential znode; delete this znode yourself"));
+    if (czxid_ == 0 && !claim_.take({core_, found->stat.czxid, path()}, options_.remove_on_release))
+      return fail(own_error(errc::ownership_lost,
+                            "the znode has another lease, and remove_on_release allows only one; create a new znode"));
     czxid_ = found->stat.czxid;
     ask_for_grant({path(), czxid_, path(), any_version});
     watch();
@@ -63,6 +123,7 @@ class node_lease_machine final : public recipes::settled_machine {
   void on_session_over() override { is_over() ? end() : fail(own_error(errc::session_lost)); }
   void on_grant_ended() override { is_over() ? leave() : begin(); }
   void on_cancel() override { leave(); }
+  void on_end() override { claim_.drop(); }
 
   void leave() {
     if (!was_granted() || !options_.remove_on_release) return end();
@@ -71,7 +132,7 @@ class node_lease_machine final : public recipes::settled_machine {
     ask(recipes::check_exists{path()}, &node_lease_machine::remove_if_ours);
   }
 
-  /// give_back() would repeat the deletion after a lost reply, when a successor may already have the same name.
+  /// give_back() would repeat the deletion after a lost reply, when a recreated parent may have reused the name.
   void remove_if_ours(recipes::settled<stat_t> found) {
     if (found ? !is_ours(*found) : found.is(errc::no_node)) return may_have_removed_ ? end() : on_deleted();
     if (!found) return give_up_removal(found.error());
@@ -92,7 +153,9 @@ class node_lease_machine final : public recipes::settled_machine {
     fail(why);
   }
 
+  const void* core_;
   const node_lease_options options_;
+  lease_claim claim_;
   std::int64_t czxid_ = 0;
   bool may_have_removed_ = false;
 };
@@ -104,7 +167,7 @@ void start_node_lease(operations client, std::string path, node_lease_options op
   const auto& core = recipe_access::core(client);
   if (!core || client.session().state == session_state::closed) return done(error(errc::closed, lease_node_name, path));
   if (!wait.timeout) wait.timeout = core->options().operation_timeout;
-  recipes::run_machine(client, std::make_unique<node_lease_machine>(std::move(path), options), std::move(done),
+  recipes::run_machine(client, std::make_unique<node_lease_machine>(&*core, std::move(path), options), std::move(done),
                        std::move(wait), [](recipes::verdict end) {
                          detail::grant_access::state(end.held)->note_reusable_name();
                          return std::move(end.held);

@@ -19,6 +19,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr const char* numbered = "/leader0000000000";
+
 struct sharing : ::testing::TestWithParam<client_transport> {
   server zk = server::start({.reap_interval = 20ms}).value();
   client one = connect();
@@ -27,7 +29,9 @@ struct sharing : ::testing::TestWithParam<client_transport> {
   [[nodiscard]] client connect() const {
     return client::connect({.hosts = zk.connect_string(), .session_timeout = 30s, .transport = GetParam()}).value();
   }
-  static created claim(client& by) { return by.create("/leader", "", {.mode = create_mode::ephemeral}).value(); }
+  static created claim(client& by, const char* path = "/leader") {
+    return by.create(path, "", {.mode = create_mode::ephemeral}).value();
+  }
   static transaction guarded(const grant& by) {
     transaction writes;
     writes.only_while(by).set("/", "written");
@@ -91,17 +95,17 @@ TEST_P(sharing, a_lease_survives_writes_and_leaves_its_znode) {
 
 TEST_P(sharing, a_recreated_znode_ends_the_lease_and_is_not_deleted) {
   for (const bool offline : {false, true}) {
-    claim(one);
-    auto lease = lease_node(one, "/leader", {.remove_on_release = true}).value();
-    one.exists("/leader").value();  // The watch is set by now.
+    claim(one, numbered);
+    auto lease = lease_node(one, numbered, {.remove_on_release = true}).value();
+    one.exists(numbered).value();  // The watch is set by now.
     if (offline) cut_off();
     transaction replace;
-    replace.remove("/leader").create("/leader", "", {.mode = create_mode::ephemeral});
+    replace.remove(numbered).create(numbered, "", {.mode = create_mode::ephemeral});
     two.commit(replace).value();
     zk.faults().clear();
     EXPECT_TRUE(eventually([&] { return lease.lost().stop_requested(); }, 10s));
     EXPECT_EQ(code_of(lease.release({})), errc::ownership_lost);
-    EXPECT_TRUE(one.remove("/leader"));
+    EXPECT_TRUE(one.remove(numbered));
   }
 }
 
@@ -129,11 +133,31 @@ TEST_P(sharing, the_mark_of_a_break_ends_the_lease) {
   EXPECT_EQ(code_of(lease_node(one, "/leader")), errc::ownership_lost);
 }
 
+TEST_P(sharing, remove_on_release_rejects_a_fixed_name) {
+  claim(one);
+  EXPECT_EQ(code_of(lease_node(one, "/leader", {.remove_on_release = true})), errc::invalid_argument);
+  EXPECT_TRUE(lease_node(one, "/leader"));
+}
+
+TEST_P(sharing, a_lease_that_deletes_its_znode_is_the_only_one) {
+  for (const bool first : {false, true}) {
+    for (const bool second : {false, true}) {
+      const auto path = one.create("/n", "", {.mode = create_mode::ephemeral_sequential}).value().path;
+      const auto can_lease = [&] { return lease_node(one, path, {.remove_on_release = second}).has_value(); };
+      auto lease = lease_node(one, path, {.remove_on_release = first}).value();
+      EXPECT_EQ(can_lease(), !first && !second);
+      EXPECT_TRUE(lease.held());
+      (void)lease.release();
+      EXPECT_EQ(can_lease(), !first);
+    }
+  }
+}
+
 TEST_P(sharing, remove_on_release_deletes_the_znode_whatever_is_lost) {
-  at_every_request([&] { claim(one); },
+  at_every_request([&] { claim(one, numbered); },
                    [&] {
-                     EXPECT_TRUE(lease_node(one, "/leader", {.remove_on_release = true}).value().release({}));
-                     EXPECT_EQ(code_of(two.exists("/leader")), errc::no_node);
+                     EXPECT_TRUE(lease_node(one, numbered, {.remove_on_release = true}).value().release({}));
+                     EXPECT_EQ(code_of(two.exists(numbered)), errc::no_node);
                    });
 }
 

@@ -140,27 +140,30 @@ operation release_both(const operation& acquire) {
   return made;
 }
 
-// ---- lease_node, for an application whose leader is the owner of a znode with a fixed name ----
+// ---- lease_node, for an application whose leader is the owner of a znode ----
+
+/// The name is sequential, and the successor reuses it as it would under a recreated parent.
+constexpr const char* leased_path = "/lock0000000000";
 
 void start_lease(party& p) {
-  async_lease_node(p.client, lock_path, {.remove_on_release = true}, acquires<grant>(p), p.wait);
+  async_lease_node(p.client, leased_path, {.remove_on_release = true}, acquires<grant>(p), p.wait);
 }
 
 void create_own(party& p) {
-  p.world.erase(lock_path);  // A call that has failed leaves the znode.
+  p.world.erase(leased_path);  // A call that has failed leaves the znode.
   p.run({.name = "create", .start = [](party& owner) {
-           owner.client.async_create(lock_path, "", {.mode = create_mode::ephemeral}, owner.done<created>());
+           owner.client.async_create(leased_path, "", {.mode = create_mode::ephemeral}, owner.done<created>());
          }});
 }
 
-void write_leased(party& p) { p.client.async_set(lock_path, p.token(), any_version, p.done<stat_t>(), p.wait); }
+void write_leased(party& p) { p.client.async_set(leased_path, p.token(), any_version, p.done<stat_t>(), p.wait); }
 
 /// Takes the name if it is free. A repeated deletion of the former owner must not hit the new znode.
 void take_name(party& p) {
   const auto stays = [&p](created&) {
-    p.eventually("the successor keeps its znode", [&p] { return p.world.exists(lock_path); });
+    p.eventually("the successor keeps its znode", [&p] { return p.world.exists(leased_path); });
   };
-  p.client.async_create(lock_path, "", {.mode = create_mode::ephemeral}, p.done<created>(stays), p.wait);
+  p.client.async_create(leased_path, "", {.mode = create_mode::ephemeral}, p.done<created>(stays), p.wait);
 }
 
 // ---- A holder without a lease, such as one of Curator ----

@@ -29,6 +29,8 @@ class read_batcher {
   [[nodiscard]] bool has_due(urgency when) const noexcept {
     return !queue_.empty() && (when == urgency::at_once || !replying_);
   }
+  /// A read must be due.
+  [[nodiscard]] const std::string& next_path() const noexcept { return queue_.front().path; }
   /// Takes the next reads to send. The result is empty if no read is due.
   /// @param window How many reads the connection's send window admits at once.
   [[nodiscard]] batch take(urgency when, std::size_t chroot_bytes, std::size_t window);

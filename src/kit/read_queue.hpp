@@ -25,6 +25,7 @@ class read_queue {
 
   void add(read one) { waiting_.push_back(std::move(one)); }
   [[nodiscard]] bool empty() const noexcept { return waiting_.empty(); }
+  [[nodiscard]] const read& front() const noexcept { return waiting_.front(); }
 
   /// Takes the first reads that fit the budget, up to `most`. The result is empty if not even one fits.
   [[nodiscard]] batch take(std::size_t chroot_bytes, std::size_t most);

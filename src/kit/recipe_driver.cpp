@@ -309,7 +309,7 @@ class machine_driver final : public driver,
 
   void send_reads(read_batcher::urgency when) {
     while (reading_->reads.has_due(when)) {
-      auto batch = reading_->reads.take(when, core_->chroot().size(), core_->read_window());
+      auto batch = reading_->reads.take(when, core_->chroot().size(), core_->read_window(reading_->reads.next_path()));
       if (batch.empty()) return;
       if (reading_->reads.shares_requests()) {
         send_batch(std::move(batch));

@@ -159,6 +159,24 @@ TEST_F(narrow_link, a_reconnect_during_a_load_does_not_delay_other_calls) {
   EXPECT_TRUE(world.run_until([&] { return cache.snapshot()->state == freshness::fresh; }, allowed / 2));
 }
 
+TEST_F(narrow_link, polling_a_small_znode_does_not_widen_the_window_for_large_ones) {
+  (void)fill(std::vector<std::size_t>(60, 250'000));
+  acquire();
+  for (const auto interval : {100ms, 10ms}) {
+    for (const auto& exclude : {std::vector<std::string>(), std::vector<std::string>{"one watch for each znode"}}) {
+      tree_cache cache(holder, {.path = "/t", .exclude = exclude});
+      cache.async_start({});
+      for (const auto end = world.now() + 1min; cache.snapshot()->state != freshness::fresh; world.run_for(interval)) {
+        ASSERT_LT(world.now(), end);
+        holder.async_get("/t", {});
+      }
+      world.run_for(5s);
+    }
+  }
+  expect_undisturbed();
+  EXPECT_FALSE(held.at_risk().stop_requested());
+}
+
 TEST_F(narrow_link, closing_sends_the_writes_that_wait_for_the_window) {
   (void)fill({0});
   acquire();

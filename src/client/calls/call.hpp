@@ -43,7 +43,7 @@ class call : public std::enable_shared_from_this<call> {
     using wire::opcode;
     const bool reads = type == opcode::get_data || type == opcode::get_children || type == opcode::get_children2;
     constexpr std::size_t overhead = 80;  // the headers, and a stat in the reply
-    return {reads ? 1 : payload.reads, overhead + path.size() + payload.bytes};
+    return {reads ? 1 : payload.reads, overhead + path.size() + payload.bytes, large_reads};
   }
 
   // What is asked; set before the call is submitted, constant afterwards.
@@ -80,6 +80,8 @@ class call : public std::enable_shared_from_this<call> {
   support_role role = support_role::none;             ///< In the latest attempt.
   wire::opcode sent_as = wire::opcode::notification;  ///< `type`, or its replacement if the server lacks that.
   std::size_t ephemeral_bytes = 0;  ///< What the request has reserved in the session's ephemeral_budget.
+  std::size_t directory = 0;        ///< The directory_key() of the first znode whose data it reads, or 0.
+  std::size_t large_reads = 0;      ///< See request_weight. It is constant while the call is in flight.
   send_window::stamp stamp;         ///< Of the latest attempt.
 
   struct stopper {

@@ -96,8 +96,16 @@ void call_pipeline::drop_window() noexcept {
   queue_.replied();
 }
 
-std::size_t call_pipeline::read_window() const noexcept {
-  return has_window() ? window_.most_reads(in_flight_.weight(), out_.now()) : std::numeric_limits<std::size_t>::max();
+std::size_t call_pipeline::read_window(std::string_view path) const noexcept {
+  if (!has_window()) return std::numeric_limits<std::size_t>::max();
+  const auto most = window_.most_reads(in_flight_.weight(), out_.now());
+  return window_.has_large_znodes(directory_key(path)) ? std::min(most, window_.most_large_reads()) : most;
+}
+
+bool call_pipeline::fits_window(call& one) const noexcept {
+  if (one.type == wire::opcode::get_data) one.directory = directory_key(one.path);
+  one.large_reads = window_.has_large_znodes(one.directory) ? one.weight().reads : 0;
+  return window_.admits(one.weight(), in_flight_.weight(), out_.now());
 }
 
 // ---- failures -------------------------------------------------------------------------------------------------------
@@ -173,7 +181,7 @@ bool call_pipeline::admit(call_ptr& one) {
   }
   server_support::plan plan{step::send, one->type};
   if (!one->urgent) {
-    const bool fits = !has_window() || window_.admits(one->weight(), in_flight_.weight(), out_.now());
+    const bool fits = !has_window() || fits_window(*one);
     plan = fits ? support_.next(one->type, in_flight_.load(), one->submitted)
                 : server_support::plan{step::wait, one->type};
   }
@@ -227,12 +235,13 @@ call_pipeline::call_ptr call_pipeline::take_sent(std::uint64_t id) {
   return one;
 }
 
-void call_pipeline::measure(const call& one, const call_reply& reply) noexcept {
+void call_pipeline::measure(const call& one, const call_reply& reply) {
   if (reply.code == errc::ok && wire::is_transaction(one.type))
     window_.on_write(reply.info.received - reply.info.submitted);
   if (one.stamp.in_flight.bytes != 0) {
-    window_.on_reply(one.weight(), one.stamp, size_on_wire(reply.body), reply.info.received,
-                     out_.current_session().timeout);
+    const auto bytes = size_on_wire(reply.body);
+    if (one.directory != 0) window_.on_read(one.directory, bytes / std::max<std::size_t>(1, one.weight().reads));
+    window_.on_reply(one.weight(), one.stamp, bytes, reply.info.received, out_.current_session().timeout);
   } else {
     window_.on_other_reply(reply.info.received);
   }

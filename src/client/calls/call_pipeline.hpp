@@ -51,8 +51,8 @@ class call_pipeline {
   void set_has_grants(bool has) noexcept { has_grants_ = has; }
   /// The client is about to close, so the calls that wait only for the send window leave now.
   void drop_window() noexcept;
-  /// Returns how many reads the send window admits at once.
-  [[nodiscard]] std::size_t read_window() const noexcept;
+  /// Returns how many reads of this znode and its siblings the send window admits at once.
+  [[nodiscard]] std::size_t read_window(std::string_view path) const noexcept;
   void on_deadline_alarm();
   void on_retry_alarm();
 
@@ -85,7 +85,7 @@ class call_pipeline {
   /// Returns the call that a reply belongs to, or null.
   [[nodiscard]] call_ptr take_sent(std::uint64_t id);
   /// Shows the send window a reply that the server has sent.
-  void measure(const call& one, const call_reply& reply) noexcept;
+  void measure(const call& one, const call_reply& reply);
   /// Learns from a reply what the server supports. Returns false if the caller has nothing more to do for the call.
   [[nodiscard]] bool learn_support(const call_ptr& one, const call_reply& reply);
   void fail_or_retry(const call_ptr& one, const call_reply& reply);
@@ -102,6 +102,7 @@ class call_pipeline {
   };
 
   [[nodiscard]] bool has_window() const noexcept { return (has_grants_ || contenders_ > 0) && !is_closing_; }
+  [[nodiscard]] bool fits_window(call& one) const noexcept;
   void fail_as_unsupported(const call_ptr& one);
 
   effects& out_;

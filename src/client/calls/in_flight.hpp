@@ -75,6 +75,7 @@ class in_flight_table {
     };
     const auto weight = one.weight();
     change(weight_.reads, weight.reads);
+    change(weight_.large_reads, weight.large_reads);
     change(weight_.bytes, weight.bytes);
     change(load_.all);
     if (wire::is_transaction(one.type)) change(load_.writes);

@@ -1,6 +1,8 @@
 #include "client/calls/send_window.hpp"
 
 #include <algorithm>
+#include <cmath>
+#include <functional>
 #include <variant>
 
 namespace zkr::detail {
@@ -8,9 +10,12 @@ namespace {
 
 /// The next znodes may be larger than the measured ones, so one round trip widens the window by at most this factor.
 constexpr double most_window_growth = 4;
+constexpr std::size_t large_read_bytes = send_window::initial.bytes / send_window::initial.reads;
+constexpr std::size_t most_large_directories = 16;
 
+/// Rounds up, so that a window of one read can grow.
 std::size_t scaled(std::size_t amount, double factor) noexcept {
-  return static_cast<std::size_t>(static_cast<double>(amount) * std::min(factor, most_window_growth));
+  return static_cast<std::size_t>(std::ceil(static_cast<double>(amount) * std::min(factor, most_window_growth)));
 }
 
 template <typename Reply>
@@ -25,20 +30,39 @@ std::size_t size_of_result(const Reply& one) noexcept {
 
 }  // namespace
 
+std::size_t directory_key(std::string_view path) noexcept {
+  return std::hash<std::string_view>()(path.substr(0, path.rfind('/') + 1));
+}
+
+bool send_window::has_large_znodes(std::size_t directory) const noexcept {
+  return std::find(large_directories_.begin(), large_directories_.end(), directory) != large_directories_.end();
+}
+
+void send_window::on_read(std::size_t directory, std::size_t bytes) {
+  std::erase(large_directories_, directory);
+  if (bytes > large_read_bytes) large_directories_.push_back(directory);
+  if (large_directories_.size() > most_large_directories) large_directories_.erase(large_directories_.begin());
+}
+
 std::size_t send_window::most_reads(request_weight in_flight, time_point now) const noexcept {
   if (now < stale_at_) return size_.reads;
   return in_flight.reads == 0 ? initial.reads : std::min(size_.reads, initial.reads);
 }
 
 bool send_window::admits(request_weight one, request_weight in_flight, time_point now) const noexcept {
-  return in_flight.bytes < size_.bytes &&
-         (one.reads == 0 || in_flight.reads == 0 || in_flight.reads + one.reads <= most_reads(in_flight, now));
+  const auto fits = [](std::size_t added, std::size_t sent, std::size_t most) {
+    return added == 0 || sent == 0 || sent + added <= most;
+  };
+  return in_flight.bytes < size_.bytes && fits(one.reads, in_flight.reads, most_reads(in_flight, now)) &&
+         fits(one.large_reads, in_flight.large_reads, size_.large_reads);
 }
 
 send_window::stamp send_window::on_sending(request_weight one, request_weight in_flight, time_point now) noexcept {
   size_.reads = most_reads(in_flight, now);
   if (in_flight.bytes == 0) progress_at_ = now;
-  return {{in_flight.reads + one.reads, in_flight.bytes + one.bytes}, received_bytes_, progress_at_};
+  return {{in_flight.reads + one.reads, in_flight.bytes + one.bytes, in_flight.large_reads + one.large_reads},
+          received_bytes_,
+          progress_at_};
 }
 
 void send_window::on_write(duration took) noexcept {
@@ -61,6 +85,10 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
 
   size_.bytes = std::max(initial.bytes, in_target(sent.in_flight.bytes, now - sent.began));
   if (sent.in_flight.reads == 0) return;
+  if (one.reads != 0 && reply_bytes / one.reads > large_read_bytes) {
+    size_.large_reads =
+        std::max<std::size_t>(1, in_target(std::max(one.reads, sent.in_flight.large_reads), now - sent.began));
+  }
   // Where one znode was huge, others may be. The window expects another one within as many reads as it has seen since.
   const auto measured =
       std::min(in_target(sent.in_flight.reads, now - sent.began), in_target(reads_since_long_reply_, long_reply_));

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
+#include <vector>
 
 #include "wire/messages.hpp"
 #include "zkrecipes/clock.hpp"
@@ -9,16 +11,20 @@ namespace zkr::detail {
 
 /// How much one or more requests ask of a connection. The client cannot know the size of a reply, so it counts reads instead.
 struct request_weight {
-  std::size_t reads = 0;  ///< The znodes whose data or children the replies carry.
-  std::size_t bytes = 0;  ///< The size of the requests.
+  std::size_t reads = 0;        ///< The znodes whose data or children the replies carry.
+  std::size_t bytes = 0;        ///< The size of the requests.
+  std::size_t large_reads = 0;  ///< Those of the reads whose directory has just returned a large znode.
 };
+
+/// Returns the number by which the send window recognizes the parent of a znode.
+[[nodiscard]] std::size_t directory_key(std::string_view path) noexcept;
 
 /// The flow control of a connection. A lease renewal cannot overtake earlier requests, so the window admits only as much as the
 /// connection has just shown that it delivers within a target delay. docs/design/core.md explains the rule.
 class send_window {
  public:
   /// This much fits while the window has no recent measurement.
-  static constexpr request_weight initial{.reads = 4, .bytes = std::size_t{32} << 10U};
+  static constexpr request_weight initial{.reads = 4, .bytes = std::size_t{32} << 10U, .large_reads = 4};
 
   /// The state of the connection when a request left.
   struct stamp {
@@ -28,6 +34,11 @@ class send_window {
   };
 
   [[nodiscard]] std::size_t most_reads(request_weight in_flight, time_point now) const noexcept;
+  /// Reads of large znodes have a limit of their own, so that the quick replies to other reads cannot widen it.
+  [[nodiscard]] std::size_t most_large_reads() const noexcept { return size_.large_reads; }
+  [[nodiscard]] bool has_large_znodes(std::size_t directory) const noexcept;
+  /// Records the mean size of the znodes in a reply.
+  void on_read(std::size_t directory, std::size_t bytes);
   /// A request always fits if no other one is in flight.
   [[nodiscard]] bool admits(request_weight one, request_weight in_flight, time_point now) const noexcept;
   [[nodiscard]] stamp on_sending(request_weight one, request_weight in_flight, time_point now) noexcept;
@@ -40,6 +51,7 @@ class send_window {
 
  private:
   request_weight size_ = initial;
+  std::vector<std::size_t> large_directories_;  ///< The latest one is last.
   std::size_t received_bytes_ = 0;
   duration long_reply_{};  ///< The duration of the latest reply that blocked the connection for more than T/20.
   std::size_t reads_since_long_reply_ = 0;

@@ -117,9 +117,9 @@ void client_core::cancel(const std::shared_ptr<call>& one) {
   calls_.fail(one, errc::cancelled);
 }
 
-std::size_t client_core::read_window() const {
+std::size_t client_core::read_window(std::string_view path) const {
   const std::scoped_lock lock(mutex_);
-  return calls_.read_window();
+  return calls_.read_window(path);
 }
 
 // Sends the queued calls. One thread does so at a time, and releases the lock for each request.

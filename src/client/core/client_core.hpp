@@ -51,7 +51,7 @@ class client_core final : private session_effects, public std::enable_shared_fro
   void submit(const std::shared_ptr<call>& one, const call_options& wait);
   void cancel(const std::shared_ptr<call>& one);
   /// See call_pipeline::read_window().
-  [[nodiscard]] std::size_t read_window() const;
+  [[nodiscard]] std::size_t read_window(std::string_view path) const;
 
   // The session_course.
   [[nodiscard]] session_info session() const;

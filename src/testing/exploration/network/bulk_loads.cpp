@@ -38,13 +38,13 @@ void bulk_loads::draw_sizes() {
   const auto within = [&](duration span) { return std::min(largest_bulk_znode, bytes_within(schedule_.world, span)); };
   const auto timeout = schedule_.session_timeout;
   if (random.one_in(2)) {
-    const auto count = 20 + random.below(1 + random.below(400));
+    const auto count = 40 + random.below(1 + random.below(400));
     return sizes_.assign(count, within(timeout) / count);
   }
   sizes_.assign(200 + random.below(200), random.below(200));
   const auto large = 1 + random.below(4);
   const auto among = random.one_in(2) ? large : sizes_.size();
-  for (std::size_t i = 0; i < large; ++i) sizes_[random.below(among)] = within(timeout / 5) / large;
+  for (std::size_t i = 0; i < large; ++i) sizes_[random.below(among)] = within(timeout / 10) / large;
 }
 
 void bulk_loads::create_znodes() {

@@ -79,7 +79,7 @@ TEST_F(moved_client, stays_open_exactly_as_long_as_any_object_that_took_it) {
   expect_owned(
       "async_operations", [](client& zk) { return zkr::async(std::move(zk)); }, keep);
   expect_owned(
-      "on_machine_thread", [](client& zk) { return recipes::on_machine_thread(std::move(zk)); }, keep);
+      "on_machine_thread", [](client& zk) { return recipes::on_machine_thread(operations(std::move(zk))); }, keep);
   expect_owned(
       "claim",
       [](client& zk) { return claim_election(std::move(zk), {.path = "/claim"}).get_or_become_leader().value(); },

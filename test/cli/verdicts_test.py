@@ -340,6 +340,17 @@ class certificates(fake_ensemble):
         self.expect(1, "client: the certificate", self.server_with(90), "--cert", self.issue(3), "check")
         self.expect(1, "CN=ca expires", self.server_with(900), "check", "--cert-days", "500")
 
+    def test_the_expiry_is_a_metric(self):
+        out = self.expect(0, "", self.server_with(20), "check", "--prometheus")
+        expires, = (value for name, value in samples(out).items() if name.startswith("zkr_certificate_expiry"))
+        self.assertAlmostEqual(expires, time.time() + 20 * 86400, delta=600)
+        subprocess.run([program("promtool"), "check", "metrics"], input=out.encode(), check=True)
+
+
+class metrics(fake_ensemble):
+    def scrape(self, servers):
+        return self.expect(0, "", servers, *SHORT, "check", "--prometheus")
+
     def test_all_views_agree_and_none_counts_an_observer_as_a_voter(self):
         servers = self.make(4, members=(1, 2, 3, 4), observers=(4,))
         healthy = {number: one.answers for number, one in servers.items()}
@@ -366,17 +377,6 @@ class certificates(fake_ensemble):
             self.assertEqual(re.search(alert, rules)[1], re.search(constant, source)[1], alert)
 
     @unittest.skipUnless(program("promtool"), "needs scripts/setup --foreign")
-    def test_the_expiry_is_a_metric(self):
-        out = self.expect(0, "", self.server_with(20), "check", "--prometheus")
-        expires, = (value for name, value in samples(out).items() if name.startswith("zkr_certificate_expiry"))
-        self.assertAlmostEqual(expires, time.time() + 20 * 86400, delta=600)
-        subprocess.run([program("promtool"), "check", "metrics"], input=out.encode(), check=True)
-
-
-class metrics(fake_ensemble):
-    def scrape(self, servers):
-        return self.expect(0, "", servers, *SHORT, "check", "--prometheus")
-
     def test_values_follow_the_state_and_an_unknown_quorum_is_nan(self):
         servers = self.make()
         names = ("zkr_check_status", "zkr_ensemble_quorum", "zkr_check_complete",

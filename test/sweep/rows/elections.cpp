@@ -87,10 +87,8 @@ struct verbs {
 
   [[nodiscard]] operation set_data() const {
     const auto has_data = [](party& p) { return contains(p.world.data(p.target), p.token()); };
-    // A follower can apply this write and the deletion after a break in one event.
-    const auto may_have_had_data = [has_data](party& p) {
-      return has_data(p) || (p.world.sim.server_count() > 1 && target_is_gone(p));
-    };
+    // A server applies this write and the deletion after a break in one event if they arrive together.
+    const auto may_have_had_data = [has_data](party& p) { return has_data(p) || target_is_gone(p); };
     return {.name = "leadership.set_data/" + name,
             .prepare = resign().prepare,
             .start = [](party& p) { p.get<leadership>().async_set_data(p.token(), p.done(), p.wait); },

@@ -59,6 +59,7 @@ TEST(leader_flapping, needs_many_short_terms_and_a_new_leader) {
   const auto flaps = [](std::int64_t departures, std::int64_t age, std::int64_t term) {
     lock_status election{.recipe = "leader_election", .contenders = {{}}, .unknown = {}, .departures = departures};
     election.contenders.front().node.stat.ctime = age - term;
+    election.contenders.front().now = contender_status::state::holds;
     return !judge_lock("/e", election, age).empty();
   };
   EXPECT_TRUE(flaps(10, 9 * minute, second));

@@ -86,8 +86,8 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
   size_.bytes = std::max(initial.bytes, in_target(sent.in_flight.bytes, now - sent.began));
   if (sent.in_flight.reads == 0) return;
   if (one.reads != 0 && reply_bytes / one.reads > large_read_bytes) {
-    size_.large_reads =
-        std::max<std::size_t>(1, in_target(std::max(one.reads, sent.in_flight.large_reads), now - sent.began));
+    size_.large_reads = std::max(initial.bytes * one.reads / reply_bytes,
+                                 in_target(std::max(one.reads, sent.in_flight.large_reads), now - sent.began));
   }
   // Where one znode was huge, others may be. The window expects another one within as many reads as it has seen since.
   const auto measured =

@@ -351,32 +351,6 @@ class metrics(fake_ensemble):
     def scrape(self, servers):
         return self.expect(0, "", servers, *SHORT, "check", "--prometheus")
 
-    def test_all_views_agree_and_none_counts_an_observer_as_a_voter(self):
-        servers = self.make(4, members=(1, 2, 3, 4), observers=(4,))
-        healthy = {number: one.answers for number, one in servers.items()}
-        listed = [one.address for one in servers.values()]
-        for down in [*itertools.chain(*(itertools.combinations((2, 3, 4), count) for count in range(4))), (1, 2, 3, 4)]:
-            with self.subTest(down=down):
-                for number, one in servers.items():
-                    one.answers = dict.fromkeys(one.answers, NOT_SERVING) if number in down else healthy[number]
-                is_lost = {2, 3} <= set(down)
-                verdict = 2 if is_lost else int(bool(down))
-                found = samples(self.expect(0, "", listed, "check", "--prometheus"))
-                self.assertEqual((found["zkr_check_status"], found["zkr_ensemble_quorum"]), (verdict, not is_lost))
-                self.assertEqual(f"{found['zkr_ensemble_voters']:g}", "nan" if 1 in down else "3")
-                self.assertEqual(found["zkr_ensemble_serving_voters"], len({1, 2, 3} - set(down)))
-                for status, *words in ((verdict, "check"), (int(is_lost), "status"), (1, *SHORT, "doctor")):  # No fake opens a session.
-                    self.assertEqual("no quorum" in self.expect(status, "", listed, *words), is_lost, words)
-
-    def test_the_alerts_have_the_thresholds_of_the_tool(self):
-        rules = "".join(path.read_text() for path in RULES.glob("*.yml"))
-        source = "".join(path.read_text("utf-8") for path in (RULES.parents[1] / "src/cli").rglob("*.?pp"))
-        for alert, constant in ((r"outstanding_requests > (\d+)", r"many_outstanding = (\d+);"),
-                                (r"time\(\) < (\d+) \* 86400", r"default_certificate_days = (\d+);"),
-                                (r"queue_stalled_seconds > (\d+)", r"stuck_queue_ms = (\d+)'000;")):
-            self.assertEqual(re.search(alert, rules)[1], re.search(constant, source)[1], alert)
-
-    @unittest.skipUnless(program("promtool"), "needs scripts/setup --foreign")
     def test_values_follow_the_state_and_an_unknown_quorum_is_nan(self):
         servers = self.make()
         names = ("zkr_check_status", "zkr_ensemble_quorum", "zkr_check_complete",

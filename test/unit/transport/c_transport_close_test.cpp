@@ -19,6 +19,7 @@ class c_transport_close : public transport_test {};
 
 TEST_F(c_transport_close, completes_every_request_in_flight_exactly_once) {
   scripted_server server(mute());
+  options.session_timeout = 10min;  // The library must not give up on the mute server while the requests pile up.
   ASSERT_TRUE(open(server.address()));
   ASSERT_TRUE(sink.wait_connected());
   std::uint64_t accepted = 0;

@@ -36,6 +36,7 @@ class sim_stream final : public wire::stream, public sim_peer, public std::enabl
   }
   progress write(std::string_view bytes) override {
     if (bytes.size() == 4) over_ = true;  // the simulated servers have no four-letter commands
+    if (over_) received_.clear();         // A closed socket answers with a reset, and drops what it has not delivered.
     auto rest = bytes;
     for (auto next = wire::split_frame(rest, bytes.size()); next.status == wire::frame_status::complete;
          next = wire::split_frame(rest, bytes.size())) {

@@ -22,11 +22,18 @@ class participant::listener final : public zkr::observer {
   void on_machine_step(const recipes::machine_step& step) override {
     of_.into_.transitions.add(in_words(step));
     const auto* const ended = std::get_if<recipes::grant_ended>(&step.what);
-    if (ended != nullptr && ended->why.detail() == detail::lease_keeper::lapsed_message) of_.demand_cause("lease");
+    if (ended == nullptr || ended->why.detail() != detail::lease_keeper::lapsed_message) return;
+    if (!of_.into_.faults.explain_early_loss(of_.number_, holds_since_)) of_.demand_cause("lease");
+  }
+  void on_grant(std::string_view /*path*/, std::int64_t /*fencing_token*/, bool given) override {
+    if (given && grants_ == 0) holds_since_ = of_.into_.elapsed();
+    grants_ += given ? 1 : -1;
   }
 
  private:
   participant& of_;
+  int grants_ = 0;
+  duration holds_since_{};
 };
 
 participant::participant(const exploration_schedule& schedule, simulation& world, recorder& into, std::size_t number)

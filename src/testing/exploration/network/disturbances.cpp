@@ -17,6 +17,14 @@ bool disturbances::explain_loss(std::size_t whom, duration now) const {
   return !settings_allow_lease(whom) || outage_since(whom, now - 2 * timeout, timeout / 20) > timeout / 10;
 }
 
+bool disturbances::explain_early_loss(std::size_t whom, duration granted) const {
+  const auto timeout = schedule_.session_timeout;
+  return std::any_of(faults_.begin(), faults_.end(), [&](const step& one) {
+    return one.kind == step_kind::slow_handshakes && one.whom == whom && one.offset > timeout / 20 &&
+           one.at >= granted && one.at < granted + timeout / 2;
+  });
+}
+
 bool disturbances::explain_delay(std::size_t whom, duration from) const {
   return !settings_allow_lease(whom) || outage_since(whom, from, duration::zero()) > duration::zero();
 }
@@ -39,6 +47,10 @@ duration disturbances::outage_since(std::size_t whom, duration from, duration re
   const auto election = static_cast<int>(world.sync_limit + 1) * world.tick_time + exploration_bounds().election;
   // ClickHouse Keeper cannot resume a session.
   if (world.compatibility >= server_compatibility::keeper || !world.mixed_versions.empty()) reconnect = timeout;
+  // Every client may still have the old address of a server, and spend a handshake on it.
+  const bool has_moved =
+      std::any_of(faults_.begin(), faults_.end(), [](const step& one) { return one.kind == step_kind::move_server; });
+  const auto slowest_handshake = has_moved ? timeout / 20 : timeout * 3 / 20;
   duration sum{};
   for (const auto& one : faults_) {
     if (one.whom != whom && one.whom != history_entry::nobody) continue;
@@ -56,7 +68,7 @@ duration disturbances::outage_since(std::size_t whom, duration from, duration re
       case step_kind::pause: count(one.at + one.span, one.span); break;
       // Handshakes within their limit use up the whole allowance, so they excuse a loss only together with another fault.
       case step_kind::slow_handshakes:
-        count(one.at + one.span, one.offset <= timeout * 3 / 20 ? std::max(reconnect, timeout / 10) : timeout);
+        count(one.at + one.span, one.offset <= slowest_handshake ? std::max(reconnect, timeout / 10) : timeout);
         break;
       case step_kind::dns_outage:
       case step_kind::move_server:

@@ -84,7 +84,7 @@ void detail::async_read_all(const operations& from, std::vector<std::string> pat
           return all;
         },
         [shared](const wire::reply& body) { return nodes_of(*shared, body); });
-    if (!shared->empty()) one->directory = directory_key(shared->front());
+    if (!shared->empty()) one->groups = groups_of_read(shared->front(), to.internal);
     one->payload.reads = shared->size();
     for (const auto& path : *shared) one->payload.bytes += path.size();
     send(*core, one, std::move(refused), std::move(to), wait);

@@ -6,6 +6,7 @@
 
 #include "testing/exploration/subjects.hpp"
 #include "testing/sim_process.hpp"
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
@@ -19,7 +20,7 @@ constexpr std::size_t four_megabits = 500'000;
 constexpr auto round_trip = 80ms;
 
 struct narrow_link : ::testing::Test {
-  static std::string path_of(std::size_t number) { return "/t/" + std::to_string(10'000 + number); }
+  std::string path_of(std::size_t number) const { return "/t/" + std::to_string(10'000 + number) + leaf; }
 
   /// Creates the znodes, and returns the time within which a client must have read them.
   duration fill(const std::vector<std::size_t>& sizes) {
@@ -29,6 +30,7 @@ struct narrow_link : ::testing::Test {
     writer.async_create("/t", {}, {}, {});
     std::size_t bytes = 0;
     for (const auto size : sizes) {
+      if (!leaf.empty()) writer.async_create(std::string(parent_path(path_of(znodes))), {}, {}, {});
       writer.async_create(path_of(znodes++), std::string(size, 'x'), {}, {});
       bytes += size + 100;
     }
@@ -71,6 +73,7 @@ struct narrow_link : ::testing::Test {
   mutex lock{holder, {.path = "/lock"}};
   held_lock held;
   std::size_t znodes = 0;
+  std::string leaf;  ///< If it is not empty, each znode has this name under a parent of its own.
 };
 
 struct tree_shape {
@@ -159,8 +162,15 @@ TEST_F(narrow_link, a_reconnect_during_a_load_does_not_delay_other_calls) {
   EXPECT_TRUE(world.run_until([&] { return cache.snapshot()->state == freshness::fresh; }, allowed / 2));
 }
 
-TEST_F(narrow_link, polling_a_small_znode_does_not_widen_the_window_for_large_ones) {
+/// The parameters are the leaf and the polled znode.
+struct narrow_link_polls : narrow_link, ::testing::WithParamInterface<std::tuple<std::string, std::string>> {};
+INSTANTIATE_TEST_SUITE_P(layouts, narrow_link_polls,
+                         ::testing::Combine(::testing::Values("", "/data"), ::testing::Values("/t", "/t/version")));
+
+TEST_P(narrow_link_polls, do_not_widen_the_window_for_large_znodes) {
+  leaf = std::get<0>(GetParam());
   (void)fill(std::vector<std::size_t>(60, 250'000));
+  writer.async_create("/t/version", "1", {}, {});
   acquire();
   for (const auto interval : {100ms, 10ms}) {
     for (const auto& exclude : {std::vector<std::string>(), std::vector<std::string>{"one watch for each znode"}}) {
@@ -168,7 +178,7 @@ TEST_F(narrow_link, polling_a_small_znode_does_not_widen_the_window_for_large_on
       cache.async_start({});
       for (const auto end = world.now() + 1min; cache.snapshot()->state != freshness::fresh; world.run_for(interval)) {
         ASSERT_LT(world.now(), end);
-        holder.async_get("/t", {});
+        holder.async_get(std::get<1>(GetParam()), {});
       }
       world.run_for(5s);
     }
@@ -184,6 +194,31 @@ TEST_F(narrow_link, closing_sends_the_writes_that_wait_for_the_window) {
   holder.close();
   world.run_for(5s);
   EXPECT_EQ(world.find(path_of(0))->stat.version, 100);
+}
+
+TEST(distant_server, fills_the_link_of_a_waiter_that_has_not_written_since_it_reconnected) {
+  simulation world{{.least_latency = round_trip / 2, .most_latency = round_trip / 2}};
+  auto first = world.add_process().connect({.session_timeout = 4s}).value();
+  first.async_create("/data", std::string(20'000, 'x'), {}, {});
+  held_lock held;
+  mutex ahead(first, {.path = "/lock"});
+  for (int i = 0; i < 4; ++i) ahead.async_acquire([&](auto got) { held = got ? *std::move(got) : held_lock(); });
+  world.run_for(2s);
+  auto& host = world.add_process();
+  auto waiter = host.connect({.session_timeout = 4s}).value();
+  mutex behind(waiter, {.path = "/lock"});
+  behind.async_acquire({});
+  world.run_for(10s);
+  world.drop_connections(host);
+  world.run_for(2s);
+
+  int read = 0;
+  for (int i = 0; i < 100; ++i) waiter.async_get("/data", [&](const result<node>& got) { read += got ? 1 : 0; });
+  world.run_for(10 * round_trip);
+  EXPECT_EQ(read, 100);
+  waiter.close();
+  first.close();
+  world.run_for(5s);
 }
 
 TEST(random_loads, cost_no_holder_its_lease) {

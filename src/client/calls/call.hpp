@@ -80,7 +80,7 @@ class call : public std::enable_shared_from_this<call> {
   support_role role = support_role::none;             ///< In the latest attempt.
   wire::opcode sent_as = wire::opcode::notification;  ///< `type`, or its replacement if the server lacks that.
   std::size_t ephemeral_bytes = 0;  ///< What the request has reserved in the session's ephemeral_budget.
-  std::size_t directory = 0;        ///< The directory_key() of the first znode whose data it reads, or 0.
+  read_groups groups{};             ///< Those of the first znode whose data it reads, if any.
   std::size_t large_reads = 0;      ///< See request_weight. It is constant while the call is in flight.
   send_window::stamp stamp;         ///< Of the latest attempt.
 

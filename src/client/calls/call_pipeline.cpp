@@ -99,12 +99,12 @@ void call_pipeline::drop_window() noexcept {
 std::size_t call_pipeline::read_window(std::string_view path) const noexcept {
   if (!has_window()) return std::numeric_limits<std::size_t>::max();
   const auto most = window_.most_reads(in_flight_.weight(), out_.now());
-  return window_.has_large_znodes(directory_key(path)) ? std::min(most, window_.most_large_reads()) : most;
+  return window_.has_large_znodes(groups_of_read(path, true)) ? std::min(most, window_.most_large_reads()) : most;
 }
 
 bool call_pipeline::fits_window(call& one) const noexcept {
-  if (one.type == wire::opcode::get_data) one.directory = directory_key(one.path);
-  one.large_reads = window_.has_large_znodes(one.directory) ? one.weight().reads : 0;
+  if (one.type == wire::opcode::get_data) one.groups = groups_of_read(one.path, one.internal);
+  one.large_reads = window_.has_large_znodes(one.groups) ? one.weight().reads : 0;
   return window_.admits(one.weight(), in_flight_.weight(), out_.now());
 }
 
@@ -236,11 +236,11 @@ call_pipeline::call_ptr call_pipeline::take_sent(std::uint64_t id) {
 }
 
 void call_pipeline::measure(const call& one, const call_reply& reply) {
-  if (reply.code == errc::ok && wire::is_transaction(one.type))
-    window_.on_write(reply.info.received - reply.info.submitted);
+  if (reply.code == errc::ok)
+    window_.on_round_trip(reply.info.received - reply.info.submitted, wire::is_transaction(one.type));
   if (one.stamp.in_flight.bytes != 0) {
     const auto bytes = size_on_wire(reply.body);
-    if (one.directory != 0) window_.on_read(one.directory, bytes / std::max<std::size_t>(1, one.weight().reads));
+    if (one.groups != read_groups{}) window_.on_read(one.groups, one.weight().reads, bytes);
     window_.on_reply(one.weight(), one.stamp, bytes, reply.info.received, out_.current_session().timeout);
   } else {
     window_.on_other_reply(reply.info.received);

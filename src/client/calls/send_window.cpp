@@ -11,7 +11,7 @@ namespace {
 /// The next znodes may be larger than the measured ones, so one round trip widens the window by at most this factor.
 constexpr double most_window_growth = 4;
 constexpr std::size_t large_read_bytes = send_window::initial.bytes / send_window::initial.reads;
-constexpr std::size_t most_large_directories = 16;
+constexpr std::size_t most_large_groups = 32;
 
 /// Rounds up, so that a window of one read can grow.
 std::size_t scaled(std::size_t amount, double factor) noexcept {
@@ -30,18 +30,25 @@ std::size_t size_of_result(const Reply& one) noexcept {
 
 }  // namespace
 
-std::size_t directory_key(std::string_view path) noexcept {
-  return std::hash<std::string_view>()(path.substr(0, path.rfind('/') + 1));
+read_groups groups_of_read(std::string_view path, bool is_of_recipe) noexcept {
+  const auto depth = static_cast<std::size_t>(std::count(path.begin(), path.end(), '/'));
+  return {std::hash<std::string_view>()(path.substr(0, path.rfind('/') + 1)), 2 * depth + (is_of_recipe ? 1 : 0)};
 }
 
-bool send_window::has_large_znodes(std::size_t directory) const noexcept {
-  return std::find(large_directories_.begin(), large_directories_.end(), directory) != large_directories_.end();
+bool send_window::has_large_znodes(const read_groups& groups) const noexcept {
+  return std::ranges::find_first_of(large_groups_, groups, {}, &large_group::key) != large_groups_.end();
 }
 
-void send_window::on_read(std::size_t directory, std::size_t bytes) {
-  std::erase(large_directories_, directory);
-  if (bytes > large_read_bytes) large_directories_.push_back(directory);
-  if (large_directories_.size() > most_large_directories) large_directories_.erase(large_directories_.begin());
+void send_window::on_read(const read_groups& groups, std::size_t reads, std::size_t bytes) {
+  const bool is_large = bytes > reads * large_read_bytes;
+  for (const auto key : groups) {
+    if (const auto known = std::ranges::find(large_groups_, key, &large_group::key); known != large_groups_.end()) {
+      known->small_reads += reads;
+      if (is_large || known->small_reads >= initial.reads) large_groups_.erase(known);
+    }
+    if (is_large) large_groups_.push_back({key, 0});
+    if (large_groups_.size() > most_large_groups) large_groups_.erase(large_groups_.begin());
+  }
 }
 
 std::size_t send_window::most_reads(request_weight in_flight, time_point now) const noexcept {
@@ -65,19 +72,21 @@ send_window::stamp send_window::on_sending(request_weight one, request_weight in
           progress_at_};
 }
 
-void send_window::on_write(duration took) noexcept {
-  if (quickest_write_ == duration::zero() || took < quickest_write_) quickest_write_ = took;
+void send_window::on_round_trip(duration took, bool is_write) noexcept {
+  if (has_written_ && !is_write) return;
+  if (round_trip_ == duration::zero() || took < round_trip_ || is_write != has_written_) round_trip_ = took;
+  has_written_ = is_write;
 }
 
 void send_window::on_reply(request_weight one, const stamp& sent, std::size_t reply_bytes, time_point now,
                            duration session_timeout) noexcept {
-  const auto target = quickest_write_ + std::min(quickest_write_, session_timeout / 40) + session_timeout / 100;
+  const auto target = round_trip_ + std::min(round_trip_, session_timeout / 40) + session_timeout / 100;
   const auto in_target = [target](std::size_t amount, duration took) {
     return scaled(amount, std::chrono::duration<double>(target) / std::max(took, duration(1)));
   };
   received_bytes_ += reply_bytes;
   reads_since_long_reply_ += one.reads;
-  if (reply_bytes > initial.bytes && now - progress_at_ > quickest_write_ + session_timeout / 20) {
+  if (reply_bytes > initial.bytes && now - progress_at_ > round_trip_ + session_timeout / 20) {
     long_reply_ = now - progress_at_;
     reads_since_long_reply_ = 0;
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <string_view>
 #include <vector>
@@ -13,11 +14,13 @@ namespace zkr::detail {
 struct request_weight {
   std::size_t reads = 0;        ///< The znodes whose data or children the replies carry.
   std::size_t bytes = 0;        ///< The size of the requests.
-  std::size_t large_reads = 0;  ///< Those of the reads whose directory has just returned a large znode.
+  std::size_t large_reads = 0;  ///< Those of the reads whose group has just returned a large znode.
 };
 
-/// Returns the number by which the send window recognizes the parent of a znode.
-[[nodiscard]] std::size_t directory_key(std::string_view path) noexcept;
+/// The two groups in which the send window expects reads of similar sizes: the reads of a znode's siblings, and those at its depth.
+using read_groups = std::array<std::size_t, 2>;
+/// @param is_of_recipe Recipes have their own groups for each depth, so that the application's polls do not hide a cache's load.
+[[nodiscard]] read_groups groups_of_read(std::string_view path, bool is_of_recipe) noexcept;
 
 /// The flow control of a connection. A lease renewal cannot overtake earlier requests, so the window admits only as much as the
 /// connection has just shown that it delivers within a target delay. docs/design/core.md explains the rule.
@@ -36,9 +39,9 @@ class send_window {
   [[nodiscard]] std::size_t most_reads(request_weight in_flight, time_point now) const noexcept;
   /// Reads of large znodes have a limit of their own, so that the quick replies to other reads cannot widen it.
   [[nodiscard]] std::size_t most_large_reads() const noexcept { return size_.large_reads; }
-  [[nodiscard]] bool has_large_znodes(std::size_t directory) const noexcept;
-  /// Records the mean size of the znodes in a reply.
-  void on_read(std::size_t directory, std::size_t bytes);
+  [[nodiscard]] bool has_large_znodes(const read_groups& groups) const noexcept;
+  /// Records the sizes in a reply. A group counts as large until it has returned as many small znodes as a first window holds.
+  void on_read(const read_groups& groups, std::size_t reads, std::size_t bytes);
   /// A request always fits if no other one is in flight.
   [[nodiscard]] bool admits(request_weight one, request_weight in_flight, time_point now) const noexcept;
   [[nodiscard]] stamp on_sending(request_weight one, request_weight in_flight, time_point now) noexcept;
@@ -46,18 +49,24 @@ class send_window {
                 duration session_timeout) noexcept;
   /// Records the reply to a request that left while the window did not apply.
   void on_other_reply(time_point now) noexcept { progress_at_ = now; }
-  /// Records the round trip of a write. A renewal is a write, so it cannot be quicker than the quickest one.
-  void on_write(duration took) noexcept;
+  /// Records the round trip of a request. A renewal is a write, so it cannot be quicker than the quickest write.
+  void on_round_trip(duration took, bool is_write) noexcept;
 
  private:
+  struct large_group {
+    std::size_t key;
+    std::size_t small_reads;  ///< Since its last large one.
+  };
+
   request_weight size_ = initial;
-  std::vector<std::size_t> large_directories_;  ///< The latest one is last.
+  std::vector<large_group> large_groups_;  ///< The latest one is last.
   std::size_t received_bytes_ = 0;
   duration long_reply_{};  ///< The duration of the latest reply that blocked the connection for more than T/20.
   std::size_t reads_since_long_reply_ = 0;
-  duration quickest_write_{};  ///< It is zero before the first write.
-  time_point progress_at_;     ///< The time of the last reply, or of a later request to an idle connection.
-  time_point stale_at_;        ///< From this time on, the measurement behind `size_.reads` no longer counts.
+  duration round_trip_{};  ///< That of the quickest write or, before the first write, of the quickest read.
+  bool has_written_ = false;
+  time_point progress_at_;  ///< The time of the last reply, or of a later request to an idle connection.
+  time_point stale_at_;     ///< From this time on, the measurement behind `size_.reads` no longer counts.
 };
 
 /// Returns about how many bytes a reply had on the wire.

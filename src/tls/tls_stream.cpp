@@ -202,6 +202,9 @@ class tls_stream final : public wire::stream, public std::enable_shared_from_thi
     return {taken, over_};
   }
 
+  // A read would continue the TLS handshake, and send the buffered request.
+  [[nodiscard]] bool peer_has_closed() override { return below_->peer_has_closed(); }
+
   [[nodiscard]] std::string why_over() const override {
     const std::scoped_lock lock(mutex_);
     return problem_.empty() ? below_->why_over() : problem_;

@@ -73,9 +73,7 @@ void native_session::on_attempt_overdue() {
 // session away from it. The session therefore connects to that server again, and waits long enough.
 void native_session::on_late_reply(const connection* from) {
   const auto late = *std::find_if(overdue_.begin(), overdue_.end(), [&](const link& one) { return one.get() == from; });
-  char first = 0;
-  // A read would continue a TLS handshake and send the buffered request, which takes the session from the current attempt.
-  const bool has_closed = !options_.tls && late->wire->read(&first, 1).over;
+  const bool has_closed = late->wire->peer_has_closed();
   late->wire->close();
   std::erase(overdue_, late);
   const auto all = addresses();
@@ -225,7 +223,7 @@ void native_session::set_timer(time_point at, void (*then)(native_session&)) {
 
 void native_session::arm() {
   auto at = attempt_until_;
-  if (const std::scoped_lock lock(mutex_); protocol_.connected()) at = protocol_.next_due();
+  if (const std::scoped_lock lock(mutex_); protocol_.connected()) at = std::min(at, protocol_.next_due());
   set_timer(at, [](native_session& self) { self.look_after(); });
 }
 
@@ -233,6 +231,7 @@ void native_session::look_after() {
   if (!link_) return;
   const auto now = here_.clock.now();
   if (!protocol_.connected()) return on_attempt_overdue();
+  if (now >= attempt_until_) return lose_connection("the server did not answer the SASL authentication in time");
   {
     std::unique_lock lock(mutex_);
     const auto due = protocol_.due(now);

@@ -29,6 +29,7 @@ void native_session::on_handshake(std::string_view frame) {
   event->server = host_and_port(by_name ? link_->to.name : link_->to.ip, link_->to.port);
   quiet_ = false;
   refusals_ = 0;
+  attempt_until_ = no_deadline;
   arm();
   if (!options_.login && !options_.kerberos) return greet(*event);
   greeting_ = *event;
@@ -46,6 +47,8 @@ void native_session::on_handshake(std::string_view frame) {
 // ---- the login: nothing else is under way meanwhile, for its answers overtake others ----------------------------------
 
 void native_session::send_token(std::string_view token) {
+  attempt_until_ = attempts::deadline_of_sasl_reply(situation());
+  arm();
   std::unique_lock lock(mutex_);
   (void)protocol_.ask(link_->out, 0, wire::sasl_request{token}, here_.clock.now());
   flush(link_, std::move(lock));
@@ -53,6 +56,7 @@ void native_session::send_token(std::string_view token) {
 
 void native_session::on_login_answer(const protocol::arrival& what) {
   if (closing_ || what.what != protocol::arrival::kind::reply) return;  // to a ping
+  attempt_until_ = no_deadline;
   if (what.header.code == errc::throttled) return lose_connection("the server throttled the SASL authentication");
   std::optional<std::string_view> token;
   if (what.header.code == errc::ok) {

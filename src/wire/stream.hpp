@@ -42,6 +42,11 @@ class stream {
   virtual void when_writable(handler then) = 0;
   [[nodiscard]] virtual progress read(char* into, std::size_t size) = 0;
   [[nodiscard]] virtual progress write(std::string_view bytes) = 0;
+  /// Whether the connection has ended before its next byte. The call may consume that byte, so close the stream afterwards.
+  [[nodiscard]] virtual bool peer_has_closed() {
+    char first = 0;
+    return read(&first, 1).over;
+  }
   /// For log lines, once it is over.
   [[nodiscard]] virtual std::string why_over() const { return "connection closed by the peer"; }
   /// Whether the next attempt will end as this one: the other end's certificate is refused, or ours is.

@@ -1,3 +1,5 @@
+#include "wire/tls.hpp"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -158,6 +160,31 @@ TEST_F(tls, a_port_that_says_nothing_is_waited_for_no_longer_than_asked) {
   const auto listening = wire::listen_tcp(silent, {"127.0.0.1", 0}).value();
   const auto how = options("127.0.0.1:" + std::to_string(listening->local().port));
   EXPECT_EQ(code_of(connect_natively(how, {.timeout = 300ms})), errc::timed_out);
+}
+
+TEST_F(tls, an_abandoned_attempt_tells_a_late_close_from_a_late_reply_and_sends_nothing) {
+  struct late_peer final : wire::stream {
+    void when_readable(handler /*then*/) override {}
+    void when_writable(handler /*then*/) override {}
+    progress read(char* /*into*/, std::size_t /*size*/) override { return std::exchange(next, {}); }
+    progress write(std::string_view bytes) override {
+      ++writes;
+      return {bytes.size(), false};
+    }
+    void close() override {}
+    progress next;
+    int writes = 0;
+  };
+  detail::boot_scheduler clock{"zkr-test-clock"};
+  const auto wrapper = wire::find_tls()({.files = {.ca_file = ours.file()}}, clock);
+  for (const bool closes : {true, false}) {
+    const auto peer = std::make_shared<late_peer>();
+    const auto secure = wrapper->wrap(peer, "localhost");
+    const int writes = peer->writes;
+    peer->next = {closes ? 0U : 1U, closes};
+    EXPECT_EQ(secure->peer_has_closed(), closes);
+    EXPECT_EQ(peer->writes, writes);
+  }
 }
 
 TEST_F(tls, large_and_many_requests_from_several_threads) {

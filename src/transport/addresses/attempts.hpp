@@ -35,6 +35,10 @@ class attempts {
   [[nodiscard]] static duration limit_of_slow_server(duration took, duration timeout) noexcept {
     return std::min(3 * took, timeout / 2);
   }
+  /// A holder waits as long for a SASL reply as for a lease renewal, which it cannot send before it has authenticated.
+  [[nodiscard]] static time_point deadline_of_sasl_reply(const situation& at) noexcept {
+    return at.has_lease() ? at.now + at.timeout * 3 / 20 : no_deadline;
+  }
 
   /// Records a disconnect. The backoff goes on if the previous one was recent, unless the client wanted this one.
   void lost(time_point now, duration timeout, bool wanted) noexcept {

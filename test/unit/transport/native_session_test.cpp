@@ -3,6 +3,7 @@
 #include <mutex>
 #include <optional>
 
+#include "support/eventually.hpp"
 #include "unit/transport/scripted_server.hpp"
 #include "unit/transport/transport_fixture.hpp"
 
@@ -78,6 +79,17 @@ TEST_F(native_session_test, finds_the_last_good_server_behind_silent_ones_while_
   const auto sessions = sink.sessions();
   EXPECT_LT(sessions[2].at - sessions[1].at, options.session_timeout);
   EXPECT_EQ(last.connections(), 1);
+}
+
+TEST_F(native_session_test, a_holder_leaves_a_server_that_stalls_during_sasl_authentication) {
+  const scripted_server stalled(mute());
+  const scripted_server next(mute());
+  options.login = {"ann", "secret"};
+  sink.has_lease = true;
+  ASSERT_TRUE(open(stalled.address() + "," + next.address()));
+  EXPECT_TRUE(testing::eventually([&] { return stalled.requests() > 0 && next.requests() > 0; }));
+  EXPECT_EQ(stalled.pings(), 0);
+  close();
 }
 
 TEST_F(native_session_test, pauses_before_a_server_that_closes_each_connection_after_the_handshake) {

@@ -6,6 +6,7 @@
 
 #include "client/grant_limit.hpp"
 #include "core/either_stop.hpp"
+#include "zkrecipes/process_local.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/timer.hpp"
@@ -43,6 +44,7 @@ struct watchdog_state {
     }
   }
 
+  const process_origin origin;
   const operations client;
   const duration timeout;
   const watchdog_scope scope;
@@ -85,7 +87,7 @@ watchdog::watchdog(operations client, duration timeout, watchdog_scope scope)
       state_(std::make_shared<detail::watchdog_state>(std::move(client), timeout, scope)) {}
 
 void watchdog::feed() const noexcept {
-  if (!state_) return;
+  if (!state_ || state_->origin.inherited()) return;
   const auto until = state_->next_deadline();
   if (state_->scope == watchdog_scope::always) return state_->candidate->move_to(until);
   state_->move_terms_to(until);
@@ -93,7 +95,7 @@ void watchdog::feed() const noexcept {
 }
 
 void watchdog::fail() const noexcept {
-  if (!state_) return;
+  if (!state_ || state_->origin.inherited()) return;
   state_->candidate->move_to(detail::grant_limit::passed);  // begin_term() relies on this order
   state_->move_terms_to(detail::grant_limit::passed);
 }

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "client/core/access.hpp"
+#include "core/per_process.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/kit/ownership.hpp"
@@ -43,7 +44,7 @@ class lease_claim {
   }
 
   void drop() {
-    if (!entry_) return;
+    if (!entry_ || record_ != of_process()) return;
     const std::scoped_lock lock(record_->guard);
     record_->removes.erase(*entry_);
     entry_.reset();
@@ -57,8 +58,8 @@ class lease_claim {
 
   /// The record is never destroyed, because a client may outlive the static objects.
   static record* of_process() {
-    static auto* const all = new record;
-    return all;
+    static detail::per_process<record> all;
+    return &all.get();
   }
 
   record* record_ = of_process();

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdlib>
 #include <functional>
 #include <future>
 #include <memory>
@@ -16,6 +17,9 @@
 #include "recipes/common/per_client.hpp"
 #include "support/eventually.hpp"
 #include "transport/zk_log.hpp"
+#include "zkrecipes/client.hpp"
+#include "zkrecipes/server.hpp"
+#include "zkrecipes/watchdog.hpp"
 
 // A forked child must not wait for a process-wide lock that another thread of its parent held at the fork.
 namespace zkr::testing::fork_locks {
@@ -76,6 +80,33 @@ TEST_F(process_wide_locks, of_per_client_state) {
   locked.get_future().wait();
   EXPECT_TRUE(returns_in_child(use));
   forked.set_value();
+}
+
+TEST_F(process_wide_locks, of_a_watchdog) {
+  const auto zookeeper = server::start({}).value();
+  const auto zk = client::connect({.hosts = zookeeper.connect_string()}).value();
+  const watchdog health(zk, std::chrono::hours(1), watchdog_scope::while_leading);
+  EXPECT_TRUE(returns_in_every_child([&] {
+    health.fail();
+    health.feed();
+  }));
+}
+
+TEST_F(process_wide_locks, of_a_client_whose_call_the_child_cancels) {
+  struct aborts_in_child final : observer {
+    void on_operation(std::string_view /*name*/, duration /*latency*/, const error* /*problem*/) override {
+      if (::getpid() != parent) std::abort();
+    }
+    pid_t parent = ::getpid();
+  };
+  auto zookeeper = server::start({}).value();
+  auto zk =
+      client::connect({.hosts = zookeeper.connect_string(), .observer = std::make_shared<aborts_in_child>()}).value();
+  std::stop_source stop;
+  zookeeper.pause();
+  zk.async_get("/", {}, {}, {.stop = stop.get_token()});
+  EXPECT_TRUE(returns_in_child([&] { stop.request_stop(); }));
+  zookeeper.resume();
 }
 
 TEST_F(process_wide_locks, of_log_lines) {

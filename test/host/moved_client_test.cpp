@@ -6,12 +6,14 @@
 #include "support/eventually.hpp"
 #include "support/public_objects.hpp"
 #include "zkrecipes/asio.hpp"
+#include "zkrecipes/node_lease.hpp"
 #include "zkrecipes/pollable_executor.hpp"
 #include "zkrecipes/recipes/barrier.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/lockable_mutex.hpp"
+#include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/scheduled_job.hpp"
 #include "zkrecipes/recipes/service_discovery.hpp"
@@ -80,6 +82,13 @@ TEST_F(moved_client, stays_open_exactly_as_long_as_any_object_that_took_it) {
       "async_operations", [](client& zk) { return zkr::async(std::move(zk)); }, keep);
   expect_owned(
       "on_machine_thread", [](client& zk) { return recipes::on_machine_thread(operations(std::move(zk))); }, keep);
+  expect_owned(
+      "lease_node",
+      [](client& zk) {
+        EXPECT_TRUE(zk.create("/own", "", {.mode = create_mode::ephemeral}));
+        return lease_node(operations(std::move(zk)), "/own").value();
+      },
+      [](const grant& got) { EXPECT_TRUE(got.held()); });
   expect_owned(
       "claim",
       [](client& zk) { return claim_election(std::move(zk), {.path = "/claim"}).get_or_become_leader().value(); },
@@ -177,6 +186,22 @@ TEST_F(moved_client, has_stored_a_checkpoint_when_its_group_is_destroyed) {
     }
     EXPECT_FALSE(is_open());
   }
+}
+
+TEST_F(moved_client, ends_with_its_last_owner_in_the_callback_of_a_stop_token) {
+  auto lock =
+      mutex(client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 4s}).value(), {.path = "/m"})
+          .acquire()
+          .value();
+  auto other = connect();
+  const auto path = "/m/" + other.children("/m").value().names.front();
+  std::promise<std::size_t> sessions;
+  const std::stop_callback on_loss(lock.lost(), [&] {
+    lock = {};
+    sessions.set_value(zookeeper.sessions().size());
+  });
+  ASSERT_TRUE(other.remove(path));
+  EXPECT_EQ(sessions.get_future().get(), 1U);
 }
 
 TEST_F(moved_client, ends_with_a_job_that_has_run) {

@@ -102,7 +102,7 @@ void client_core::on_alarm(alarm which, time_point at) {
 void call::stopper::operator()() const {
   const auto to = core.lock();
   const auto one = target.lock();
-  if (to && one) to->cancel(one);
+  if (to && one && !to->forked()) to->cancel(one);
 }
 
 void client_core::submit(const std::shared_ptr<call>& one, const call_options& wait) {

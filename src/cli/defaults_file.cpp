@@ -107,10 +107,16 @@ class defaults_reader final : public CLI::ConfigINI {
            std::ranges::any_of(option.get_excludes(), [](const CLI::Option* other) { return other->count() != 0; });
   }
 
-  /// As a list, `[ ! -e FILE ]` would lose its brackets and become another command.
+  /// As a list, `[ ! -e FILE ]` would lose its brackets and become another command. A test of one constant would be
+  /// pointless, so `[ "cmd" ]` is a list.
   static bool is_unquoted_shell_test(const CLI::Option& option, std::string_view value) {
-    return (option.check_lname("check") || option.check_lname("command") || option.check_lname("exec")) &&
-           (value.starts_with("[ ") || value.starts_with("[\t") || value.starts_with("[["));
+    if (!option.check_lname("check") && !option.check_lname("command") && !option.check_lname("exec")) return false;
+    if (value.starts_with("[[")) return true;
+    if (!value.starts_with("[ ") && !value.starts_with("[\t")) return false;
+    const auto first = value.substr(std::min(value.size(), value.find_first_not_of("[ \t")));
+    if (first.starts_with('"') || first.starts_with('\'')) return first.starts_with("\"$") || first.starts_with("\"`");
+    return first.find_first_of("$`") != std::string_view::npos ||
+           first.find_first_not_of(" \t]", first.find_first_of(" \t")) != std::string_view::npos;
   }
 
   static bool is_repeatable(const CLI::Option& option) {

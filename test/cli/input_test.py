@@ -186,8 +186,12 @@ class defaults(input_test):
         for key in ("elect.check", "lock.command", "watch.exec"):
             for value in ("[ ! -e / ]", '[ "$A" ]', "[[ -e / ]]", "[ -e / ] && true", "[ -e / ] && true\n[lock]"):
                 self.fails(2, "in quotes", "--config", self.write("defaults", f"{key} = {value}"), "ls", "/")
-        for value in ("'[ -e / ] && echo yes'", '["echo yes"]'):
+        for value in ("'[ -e / ] && echo yes'", '["echo yes"]', '[ "echo yes" ]', '[\n  "echo yes"\n]'):
             self.assertEqual(self.succeeds("--config", self.write("defaults", f"lock.command = {value}"), "lock", "/l"), "yes\n")
+
+    def test_a_shell_test_that_begins_like_a_list_is_rejected(self):
+        for value in ('[ "a" = "$B" ]', '[ "a" = b ]', "[ 'a' != 'b' ]"):
+            self.fails(2, "command", "--config", self.write("defaults", f"lock.command = {value}"), "lock", "/l")
 
     def test_a_flag_that_is_off_conflicts_with_nothing(self):
         self.succeeds("--config", self.write("defaults", "lock.shared = false"), "lock", "/l", "--permits", "2", "--", "true")

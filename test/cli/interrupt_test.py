@@ -71,6 +71,14 @@ class interrupts(tool_test):
                 status, said = network.run(self.script(line), env, other=interrupter(lambda: self.interrupt(how)))
                 self.assertIn(status, [-signal.SIGINT] if how == CTRL_C else [100, 101], said)
 
+    def test_ctrl_c_stops_the_script_of_an_unfinished_task_although_the_command_handles_it(self):
+        self.succeeds("queue", "put", "/q", "task")
+        line = """queue work /q --until-empty -- sh -c 'trap "exit 130" INT; echo ready; while :; do sleep 0.05; done'"""
+        shell = self.start(*self.script(line), env=self.env)
+        wait_until(shell.out, "the command")
+        self.interrupt(CTRL_C)
+        self.assertEqual(shell.wait(), -signal.SIGINT, shell.err())
+
     def test_every_stop_signal_is_the_normal_end_of_a_command_that_follows(self):
         self.succeeds("config", "set", "/config", "a=b")
         for line, how in itertools.product(FOLLOWING, (CTRL_C, signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)):

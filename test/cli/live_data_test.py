@@ -208,6 +208,12 @@ class live_directory(unittest.TestCase):
         self.data("log")
         self.is_incomplete(gap, "log", "--from", str(first))
 
+    def test_a_gap_between_the_last_log_and_a_snapshot_is_reported(self):
+        snapshot, _ = self.stopped_directory()
+        snapshot.rename(snapshot.with_suffix(".ffffff"))
+        self.is_incomplete("no readable log has the transactions from", "log")
+        self.data("log", "--to", "5")
+
     def test_a_snapshot_that_is_ahead_of_the_logs_is_reported(self):
         snapshot, _ = self.stopped_directory()
         snapshot.rename(snapshot.with_suffix(f".{int(snapshot.suffix[1:], 16) - 1:x}"))

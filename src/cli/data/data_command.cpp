@@ -150,8 +150,10 @@ int log(const folder_request& asked) {
       at.probe());
   int status = out.flush();
   if (!logs) return complain(logs.error());
-  if (previous == asked.from - 1 && end_of_gap(at.folder(), asked.from - 1, std::nullopt)) {
-    print_message("data: warning: no readable log has the transactions from {} on", hex(asked.from));
+  // A running server may have written a snapshot after the last transaction was read.
+  if (previous && *previous < asked.to && end_of_gap(at.folder(), *previous, std::nullopt) &&
+      (previous == asked.from - 1 || !at.probe()())) {
+    print_message("data: warning: no readable log has the transactions from {} on", hex(*previous + 1));
     is_complete = false;
   }
   for (const file_report& one : *logs) {

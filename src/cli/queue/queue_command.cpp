@@ -65,7 +65,7 @@ SIGTERM and SIGINT are forwarded to COMMAND. Its task then returns to the queue,
 The exit status is 0 after a signal, --max-tasks or --until-empty, even if tasks have failed. It is
 110 if no task arrived within --timeout, 126 or 127 if COMMAND cannot be started, and 1 if COMMAND
 fails while this host has a fault, such as a closed standard output; the attempt then does not count.
-If Ctrl-C kills COMMAND, or ends the wait of a worker that would exit by itself, zkr ends by SIGINT
+If Ctrl-C kills COMMAND, or stops a worker that would exit by itself, zkr ends by SIGINT
 too (status 130).
 
 Examples:

@@ -105,7 +105,7 @@ int command_loop::run() {
   connecting_.reset();
   client_.close();
   if (command_ != nullptr) command_->runner().end_like_command();
-  if (!is_wait_interrupted_ || !options_.is_script_step) accept_ctrl_c();
+  if (!is_interrupted_ || !options_.is_script_step) accept_ctrl_c();
   return failure_.value_or(*status_);
 }
 
@@ -233,8 +233,9 @@ void command_loop::on_signal(int number) {
         exit_without_release("exiting although processes of the command are still running", command->resource());
     }
     const bool is_forwarded = options_.forwards_stop && command_runs();
-    if (number == SIGINT && signals_.typed() && !is_forwarded) is_wait_interrupted_ = true;
-    if (!is_forwarded || options_.records_success || role_of(number) == signal_role::stop) return stop(number);
+    const bool leaves_work_undone = !is_forwarded || options_.records_success;
+    if (number == SIGINT && signals_.typed() && leaves_work_undone) is_interrupted_ = true;
+    if (leaves_work_undone || role_of(number) == signal_role::stop) return stop(number);
     forwarded_ = number;
     forwarded_at_ = boot_clock::now();
     command_->forward(number, signals_.typed());

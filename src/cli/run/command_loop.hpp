@@ -35,7 +35,7 @@ class command_loop {
     time_limit default_wait = std::nullopt;  ///< The limit of remaining_wait() without --timeout.
     time_limit warn_before = std::nullopt;
     bool uses_output = false;     ///< The tool writes to standard output, and has to exit when the reader closes it.
-    bool is_script_step = false;  ///< A script relies on COMMAND having run, so Ctrl-C during a wait must stop it too.
+    bool is_script_step = false;  ///< A script relies on COMMAND having run, so Ctrl-C must stop it too.
     bool forwards_stop = true;    ///< COMMAND gets a termination request as it is, and may survive it.
     /// Status 0 marks a job or task as done. After a termination request, the tool cannot know whether that is true.
     bool records_success = false;
@@ -138,9 +138,9 @@ class command_loop {
   std::stop_source give_up_;
   std::optional<background_connect> connecting_;
   time_point deadline_ = no_deadline;
-  std::optional<int> failure_;        ///< The status of the first failure.
-  bool is_wait_interrupted_ = false;  ///< The user has pressed Ctrl-C, and no COMMAND has received it.
-  int forwarded_ = 0;                 ///< The last SIGHUP or SIGQUIT that this run has received.
+  std::optional<int> failure_;   ///< The status of the first failure.
+  bool is_interrupted_ = false;  ///< The user has pressed Ctrl-C, and the work counts as not done.
+  int forwarded_ = 0;            ///< The last SIGHUP or SIGQUIT that this run has received.
   time_point forwarded_at_{};
   bool continued_ = false;     ///< SIGCONT has arrived.
   std::string failed_lookup_;  ///< The message about an outage includes it.

@@ -84,6 +84,27 @@ result<void> check_queue_merge(importer& work, std::string_view top) {
   return {};
 }
 
+/// An equal task in the target may be the copy that an interrupted move has made, or another task. Only the user knows.
+result<void> check_tasks_are_new(importer& work) {
+  const recipes::tasks::layout queue("");
+  const auto& entries = work.source().entries();
+  std::set<std::size_t> seen;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    const std::size_t parent = entries[i].parent;
+    if (parent == node_source::no_parent || work.is_missing(i)) continue;
+    if (node_name(entries[parent].path) != node_name(queue.tasks) || !seen.insert(parent).second) continue;
+    const auto is_queue = is_queue_at_either_end(work, parent_path(entries[parent].path));
+    if (!is_queue.has_value()) return is_queue.error();
+    if (!*is_queue) continue;
+    return error(
+        errc::invalid_state, {}, {},
+        fmt::format("the target already has the task {}; if an interrupted move has copied it, finish that queue "
+                    "with zkr cp --keep and then delete its source with zkr rm -r; otherwise choose another path",
+                    entries[i].path));
+  }
+  return {};
+}
+
 }  // namespace
 
 result<void> check_queue_merges(importer& work) {
@@ -101,7 +122,7 @@ result<void> check_queue_merges(importer& work) {
   for (const auto top : tops) {
     if (auto checked = check_queue_merge(work, top); !checked) return checked;
   }
-  return {};
+  return work.is_move() ? check_tasks_are_new(work) : result<void>();
 }
 
 }  // namespace zkr::cli

@@ -8,11 +8,13 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
 set(ZKRECIPES_UNITY_GROUPS ON)
 
 # The libraries are tested and measured with -O2, which compiles sooner than CMake's default. A host's own flags stay as they are.
-if(CMAKE_CXX_FLAGS_RELEASE STREQUAL "-O3 -DNDEBUG")
+if(CMAKE_CXX_FLAGS_RELEASE STREQUAL "-O3 -DNDEBUG" AND NOT CMAKE_CXX_FLAGS MATCHES "(^| )-O")
   set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 endif()
-# GCC compiles a large file faster if it collects its garbage less often. The value is in KiB.
-add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
+# GCC compiles a large file faster if it collects its garbage less often. The value is in KiB. clang-tidy rejects the flag.
+if(NOT CMAKE_CXX_CLANG_TIDY)
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
+endif()
 
 # project() and GNUInstallDirs create cache entries, which would change the host's version and the destinations of its install rules.
 get_property(new_entries DIRECTORY PROPERTY CACHE_VARIABLES)

@@ -18,6 +18,7 @@
 #include "zkrecipes/recipes/scheduled_job.hpp"
 #include "zkrecipes/recipes/service_discovery.hpp"
 #include "zkrecipes/server.hpp"
+#include "zkrecipes/turn.hpp"
 #include "zkrecipes/watchdog.hpp"
 
 namespace zkr::testing::moved_client_test {
@@ -202,6 +203,21 @@ TEST_F(moved_client, ends_with_its_last_owner_in_the_callback_of_a_stop_token) {
   });
   ASSERT_TRUE(other.remove(path));
   EXPECT_EQ(sessions.get_future().get(), 1U);
+}
+
+TEST_F(moved_client, ends_with_a_term_whose_warning_is_still_running) {
+  std::stop_source stop;
+  auto term = recipes::make_term(mutex(connect(), {.path = "/m"}).acquire().value(), {.stop = stop.get_token()},
+                                 std::nullopt, {});
+  std::atomic<bool> is_warned = false;
+  const std::stop_callback on_warning(term.at_risk(), [&] {
+    is_warned = true;
+    EXPECT_TRUE(eventually([&] { return !is_open(); }));
+  });
+  stop.request_stop();
+  ASSERT_TRUE(eventually([&] { return is_warned.load(); }));
+  term = {};
+  EXPECT_FALSE(is_open());
 }
 
 TEST_F(moved_client, ends_with_a_job_that_has_run) {

@@ -23,7 +23,7 @@ class participant::listener final : public zkr::observer {
     of_.into_.transitions.add(in_words(step));
     const auto* const ended = std::get_if<recipes::grant_ended>(&step.what);
     if (ended == nullptr || ended->why.detail() != detail::lease_keeper::lapsed_message) return;
-    if (!of_.into_.faults.explain_early_loss(of_.number_, holds_since_)) of_.demand_cause("lease");
+    if (!of_.into_.faults.explain_early_loss(of_.number_, holds_since_, of_.into_.elapsed())) of_.demand_cause("lease");
   }
   void on_grant(std::string_view /*path*/, std::int64_t /*fencing_token*/, bool given) override {
     if (given && grants_ == 0) holds_since_ = of_.into_.elapsed();

@@ -17,11 +17,11 @@ bool disturbances::explain_loss(std::size_t whom, duration now) const {
   return !settings_allow_lease(whom) || outage_since(whom, now - 2 * timeout, timeout / 20) > timeout / 10;
 }
 
-bool disturbances::explain_early_loss(std::size_t whom, duration granted) const {
+bool disturbances::explain_early_loss(std::size_t whom, duration granted, duration now) const {
   const auto timeout = schedule_.session_timeout;
   return std::any_of(faults_.begin(), faults_.end(), [&](const step& one) {
     return one.kind == step_kind::slow_handshakes && one.whom == whom && one.offset > timeout / 20 &&
-           one.at >= granted && one.at < granted + timeout / 2;
+           one.at >= granted && one.at < granted + timeout / 2 && now < one.at + timeout;
   });
 }
 

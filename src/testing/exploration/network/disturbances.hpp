@@ -20,7 +20,7 @@ class disturbances {
   /// connection, a short silence and the client's own traffic cannot.
   [[nodiscard]] bool explain_loss(std::size_t whom, duration now) const;
   /// Whether slow handshakes have met a grant before its lease had the full reserve; see docs/client/sessions.md.
-  [[nodiscard]] bool explain_early_loss(std::size_t whom, duration granted) const;
+  [[nodiscard]] bool explain_early_loss(std::size_t whom, duration granted, duration now) const;
   /// Whether a fault other than a closed connection can have delayed the participant since `from`.
   [[nodiscard]] bool explain_delay(std::size_t whom, duration from) const;
 

@@ -391,14 +391,15 @@ class live_applications(transfer_test):
         self.fails(1, "another state of the work queue /moved (see /moved/tasks/", "mv", "/q", "/moved", "--replace")
         self.assertEqual(self.here.tree(), before)
 
-    def test_a_move_does_not_take_an_equal_task_for_its_own_copy(self):
+    def test_a_move_asks_before_it_takes_an_equal_task_for_its_own_copy(self):
         self.succeeds("queue", "put", "/moved", "same")
         for task in ("same", "other"):
             self.succeeds("queue", "put", "/q", task)
             before = self.here.tree()
-            self.fails(1, "the target already has the task /moved/tasks/1", "mv", "/q", "/moved", "--replace")
-            self.fails(1, "nothing was done", "mv", "/q", "/moved")
+            self.fails(1, "the target already has the task /moved/tasks/1", "mv", "/q", "/moved")
             self.assertEqual(self.here.tree(), before)
+        self.warnings("mv", "/q", "/moved", "--replace")
+        self.assertEqual(self.succeeds("ls", "/moved/tasks"), "1\n2\n")
 
     def test_two_states_of_a_queue_are_not_mixed(self):
         self.succeeds("queue", "put", "/q", "first")
@@ -456,9 +457,9 @@ class live_applications(transfer_test):
         status, said = self.beside(lambda: self.here.succeed([delete("/q/tasks/1")]), lambda frame: b"/moved/tasks/2" in frame,
                                    "mv", "/q", "/moved")
         self.assertEqual(status, 1)
-        self.assertIn("delete TARGET, whose copy of the work queue /q may be inconsistent, and run the command again", said)
-        self.succeeds("rm", "-r", "/moved")
-        self.warnings("mv", "/q", "/moved")
+        self.assertIn("correct the copy of the work queue /q with zkr mirror, and run the command again", said)
+        self.warnings("mirror", "/q", "/moved")
+        self.warnings("mv", "/q", "/moved", "--replace")
         self.assertEqual(list(self.data("/moved/tasks")), ["/moved/tasks", "/moved/tasks/2"])
 
     def test_a_wiped_ensemble_with_the_same_zxids_suspends_its_mirror(self):

@@ -62,8 +62,7 @@ int report_changed_source(const live_tree& tree, bool is_new_target) {
   // A second run would keep the copies of finished tasks, for example.
   std::string then = "and run the command again with --replace";
   if (!recipe.empty() && is_new_target) {
-    then = fmt::format("delete TARGET, whose copy of {} may be inconsistent, and run the command again",
-                       printable(recipe));
+    then = fmt::format("correct the copy of {} with zkr mirror, {}", printable(recipe), then);
   } else if (!recipe.empty()) {
     then = fmt::format(
         "and move SOURCE to another path, because the copy of {} may be inconsistent; do not mirror or delete TARGET, "

@@ -84,7 +84,8 @@ result<void> check_queue_merge(importer& work, std::string_view top) {
   return {};
 }
 
-/// An equal task in the target may be the copy that an interrupted move has made, or another task. Only the user knows.
+}  // namespace
+
 result<void> check_tasks_are_new(importer& work) {
   const recipes::tasks::layout queue("");
   const auto& entries = work.source().entries();
@@ -96,16 +97,13 @@ result<void> check_tasks_are_new(importer& work) {
     const auto is_queue = is_queue_at_either_end(work, parent_path(entries[parent].path));
     if (!is_queue.has_value()) return is_queue.error();
     if (!*is_queue) continue;
-    return error(
-        errc::invalid_state, {}, {},
-        fmt::format("the target already has the task {}; if an interrupted move has copied it, finish that queue "
-                    "with zkr cp --keep and then delete its source with zkr rm -r; otherwise choose another path",
-                    entries[i].path));
+    return error(errc::invalid_state, {}, {},
+                 fmt::format("the target already has the task {}; if an interrupted move has copied it, add --replace; "
+                             "otherwise choose another path, because one of the two tasks would be lost",
+                             entries[i].path));
   }
   return {};
 }
-
-}  // namespace
 
 result<void> check_queue_merges(importer& work) {
   std::set<std::string_view> tops;
@@ -122,7 +120,7 @@ result<void> check_queue_merges(importer& work) {
   for (const auto top : tops) {
     if (auto checked = check_queue_merge(work, top); !checked) return checked;
   }
-  return work.is_move() ? check_tasks_are_new(work) : result<void>();
+  return {};
 }
 
 }  // namespace zkr::cli

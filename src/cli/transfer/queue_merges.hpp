@@ -5,8 +5,13 @@
 namespace zkr::cli {
 
 /// Checks that `work` does not mix a work queue with another state of a queue that the target already has. The head and the tail
-/// of the result would not fit its tasks. A move also fails if the target has one of its tasks, which may only look the same.
+/// of the result would not fit its tasks. A move that continues an interrupted one passes if no client has used the queue since.
 /// @par Errors  invalid_state: its detail names the queue and says what to do.
 [[nodiscard]] result<void> check_queue_merges(importer& work);
+
+/// Checks that the target has none of the source's tasks. An equal task may be the copy that an interrupted move has made, or
+/// another task, and only the user knows which.
+/// @par Errors  invalid_state: its detail names the task and says what to do.
+[[nodiscard]] result<void> check_tasks_are_new(importer& work);
 
 }  // namespace zkr::cli

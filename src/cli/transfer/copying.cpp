@@ -113,10 +113,6 @@ std::string ephemerals_left_out(const node_source& from) {
 
 std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy_purpose& purpose, progress& shown) {
   const std::size_t total = work.source().entries().size();
-  if (work.is_move() && how.existing() == existing_nodes::refused) {
-    if (const auto checked = check_tasks_are_new(work); !checked)
-      return stop_before_writing(purpose.verb, checked.error(), shown);
-  }
   if (const auto in_the_way = work.in_the_way(); in_the_way > 0 && how.existing() == existing_nodes::refused) {
     shown.end();
     return refuse_copy(purpose.verb, fmt::format("{} of {} znodes {} (the first is {}); use {}", in_the_way, total,

@@ -11,6 +11,7 @@
 #include "cli/transfer/copy_commands.hpp"
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/live_tree.hpp"
+#include "cli/transfer/queue_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
 
 // `zkr mv`: a copy, a check that neither end has changed, and then the deletion of the source.
@@ -134,6 +135,7 @@ std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_wishes
   auto looked = work.look();
   if (looked) looked = work.compare(true);  // An interrupted move has already created some znodes.
   if (looked) looked = work.examine_root();
+  if (looked && !how.replace) looked = check_tasks_are_new(work);
   if (looked && (how.replace || work.in_the_way() == 0)) looked = work.require_persistent_leaves(!how.dry_run);
   if (!looked) return stop_before_writing(to_move.verb, looked.error(), shown);
   is_new_target = !tree.entries().empty() && work.is_missing(0);

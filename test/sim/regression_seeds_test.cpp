@@ -42,6 +42,12 @@ TEST(regression_seeds, the_write_of_a_closed_client_may_be_applied_last) {
   expect_seeds_pass("config_value", {205194});
 }
 
+/// The send window overlooked the bytes of earlier reads, and took their delay for that of a slow server.
+TEST(regression_seeds, a_load_that_began_before_the_acquisition_costs_no_lease) {
+  expect_seeds_pass("scheduled_job", {408761}, {.rare_events = {step_kind::load}});
+  expect_seeds_pass("leader_election_ranked", {409202}, {.rare_events = {step_kind::load}});
+}
+
 /// The broker replaces its older znode just as the client learns that the session has ended.
 TEST(regression_seeds, a_broker_may_replace_its_own_znode) { expect_seeds_pass("broker_registry", {505445}); }
 

@@ -243,7 +243,7 @@ void call_pipeline::measure(const call& one, const call_reply& reply) {
     if (one.groups != read_groups{}) window_.on_read(one.groups, one.weight().reads, bytes);
     window_.on_reply(one.weight(), one.stamp, bytes, reply.info.received, out_.current_session().timeout);
   } else {
-    window_.on_other_reply(reply.info.received);
+    window_.on_other_reply(has_window() ? size_on_wire(reply.body) : 0, reply.info.received);
   }
 }
 

@@ -47,8 +47,11 @@ class send_window {
   [[nodiscard]] stamp on_sending(request_weight one, request_weight in_flight, time_point now) noexcept;
   void on_reply(request_weight one, const stamp& sent, std::size_t reply_bytes, time_point now,
                 duration session_timeout) noexcept;
-  /// Records the reply to a request that left while the window did not apply.
-  void on_other_reply(time_point now) noexcept { progress_at_ = now; }
+  /// Records the reply to a request that left while the window did not apply. Measured requests may have waited for it.
+  void on_other_reply(std::size_t reply_bytes, time_point now) noexcept {
+    received_bytes_ += reply_bytes;
+    progress_at_ = now;
+  }
   /// Records the round trip of a request. A renewal is a write, so it cannot be quicker than the quickest write.
   void on_round_trip(duration took, bool is_write) noexcept;
 

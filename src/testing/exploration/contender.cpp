@@ -153,8 +153,9 @@ bool contender::rewrite() {
   return true;
 }
 
+// A closing client first waits for accepted work, such as a guaranteed_remove().
 void contender::hurry() {
-  if (acquiring_) due_ = std::min(due_, into().now());
+  if (acquiring_) due_ = std::min(due_, end_of(client_options().close_timeout / 2));
 }
 
 void contender::excuse() {

@@ -11,6 +11,16 @@ namespace {
 
 sim_host& machine_of(participant& one) { return static_cast<sim_process&>(one.process()).host(); }
 
+/// Such a client may know only one address, and so cannot tell that another ensemble has got it.
+bool starts_client_in_dns_outage(const exploration_schedule& schedule) {
+  return std::ranges::any_of(schedule.steps, [&](const step& outage) {
+    return outage.kind == step_kind::dns_outage && std::ranges::any_of(schedule.steps, [&](const step& one) {
+             const auto starts = one.at + one.span;
+             return one.kind == step_kind::close && starts >= outage.at && starts <= outage.at + outage.span;
+           });
+  });
+}
+
 }  // namespace
 
 connection_faults::connection_faults(const exploration_schedule& schedule, simulation& world, recorder& into)
@@ -32,7 +42,7 @@ bool connection_faults::start(std::size_t place, participant& whom) {
     names_->delay = one.offset;
     if (one.count == 1 && servers > 1) whom.process().refuse(0, true);
   } else {
-    if (servers < 3) return false;
+    if (servers < 3 || starts_client_in_dns_outage(schedule_)) return false;
     names_->move(one.count % servers);
   }
   check(victims_.emplace(place, victim{&whom}).first->second);

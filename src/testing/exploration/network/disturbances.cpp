@@ -21,7 +21,7 @@ bool disturbances::explain_early_loss(std::size_t whom, duration granted, durati
   const auto timeout = schedule_.session_timeout;
   return std::any_of(faults_.begin(), faults_.end(), [&](const step& one) {
     return one.kind == step_kind::slow_handshakes && one.whom == whom && one.offset > timeout / 20 &&
-           one.at >= granted && one.at < granted + timeout / 2 && now < one.at + timeout;
+           one.at < granted + timeout / 2 && now < one.at + timeout;
   });
 }
 

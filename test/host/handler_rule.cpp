@@ -60,7 +60,8 @@ void client_record::execute(unique_function<void()> work) {
 void handler_record::on_call() {
   const auto fail = [this](const std::string& how) { client.log.fail(name + " runs " + how); };
   if (innermost != nullptr) {
-    if (innermost->permits != this && innermost->permits != &client) fail("inside " + innermost->name);
+    if (innermost->permits != this && innermost->permits != &client && !may_follow(innermost->permits))
+      fail("inside " + innermost->name);
   } else if (client.loop != nullptr || !thread_name().starts_with("zkr-dispatch")) {
     fail("on the thread " + thread_name());
   } else if (client.destroyed) {

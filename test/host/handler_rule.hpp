@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <utility>
@@ -70,6 +71,8 @@ struct handler_record {
   client_record& client;
   const std::string name;
   runs expected;
+  /// Whether the handler may also run, at this moment, inside a call that was made for another one.
+  std::function<bool(const void*)> may_follow = [](const void* /*other*/) { return false; };
   std::atomic<int> calls = 0;
   std::atomic<bool> unsubscribed = false;
   std::atomic<bool> freed = false;  ///< The library has destroyed the handler.

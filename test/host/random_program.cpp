@@ -214,6 +214,12 @@ class program {
     auto& made = add(source != nullptr ? source->of : any_connection(), numbered("subscription"));
     const auto reports = expect(made.of, made.name, runs::repeatedly);
     made.subscriber = reports.get();
+    if (source != nullptr && source->parser != nullptr) {
+      // Another thread may destroy the client during a blocking call of this configuration.
+      reports->may_follow = [&of = made.of, parser = source->parser](const void* other) {
+        return other == parser && of.handle.session().state == session_state::closed;
+      };
+    }
     const auto report = [reports](const auto&...) { reports->on_call(); };
     const auto calling =
         call("create " + made.name + " on " + (source != nullptr ? source->name : made.of.record.name), reports.get());

@@ -20,8 +20,9 @@ bool disturbances::explain_loss(std::size_t whom, duration now) const {
 bool disturbances::explain_early_loss(std::size_t whom, duration granted, duration now) const {
   const auto timeout = schedule_.session_timeout;
   return std::any_of(faults_.begin(), faults_.end(), [&](const step& one) {
-    return one.kind == step_kind::slow_handshakes && one.whom == whom && one.offset > timeout / 20 &&
-           one.at < granted + timeout / 2 && now < one.at + timeout;
+    auto delay = one.kind == step_kind::slow_handshakes ? one.offset : duration::zero();
+    if (one.kind == step_kind::cut || one.kind == step_kind::pause) delay = one.span;
+    return one.whom == whom && delay > timeout / 20 && one.at < granted + timeout / 2 && now < one.at + timeout;
   });
 }
 

@@ -37,6 +37,8 @@ function(install_library target about)
     NAMESPACE zkrecipes::
     DESTINATION "${config_dir}"
     COMPONENT development)
+  # A host project can export one of its targets from its build tree only if the libraries that it links are exported too.
+  export(EXPORT zkrecipes-${component} FILE "${PROJECT_BINARY_DIR}/zkrecipes-${component}.cmake" NAMESPACE zkrecipes::)
 
   string(REPLACE "_" "-" name "${target}")
   set(needs "${arg_NEEDS}")

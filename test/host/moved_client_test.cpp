@@ -17,7 +17,6 @@
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/scheduled_job.hpp"
 #include "zkrecipes/recipes/service_discovery.hpp"
-#include "zkrecipes/runtime.hpp"
 #include "zkrecipes/server.hpp"
 #include "zkrecipes/turn.hpp"
 #include "zkrecipes/watchdog.hpp"
@@ -190,37 +189,40 @@ TEST_F(moved_client, has_stored_a_checkpoint_when_its_group_is_destroyed) {
   }
 }
 
-TEST_F(moved_client, leaves_the_executor_with_its_last_owner_on_the_loss_thread) {
-  const auto loop = pollable_executor::create().value();
-  const auto threads = runtime::create();
-  client_options options{.hosts = zookeeper.connect_string(), .callback_executor = loop.get()};
-  options.runtime = threads;
-  held_lock lock;
-  subscription requests;
-  {
-    mutex owner(client::connect(options).value(), {.path = "/m"});
-    lock = owner.acquire().value();
-    requests = owner.on_revocation_request(lock, [] {});
-    EXPECT_TRUE(eventually([&] { return loop->run_pending() == 0; }));
-  }
-  std::atomic<bool> is_dropped = false;
-  std::atomic<bool> is_drained = false;
-  threads->clock().post([&] {  // The scheduler stays busy, so it can destroy the client only after the loop has run.
-    threads->loss_clock().post([&] {
-      lock = {};
-      is_dropped = true;
-    });
-    EXPECT_TRUE(eventually([&] { return is_drained.load(); }));
+TEST_F(moved_client, ends_with_its_last_owner_in_the_callback_of_a_stop_token) {
+  auto lock =
+      mutex(client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 4s}).value(), {.path = "/m"})
+          .acquire()
+          .value();
+  auto other = connect();
+  const auto path = "/m/" + other.children("/m").value().names.front();
+  std::promise<std::size_t> sessions;
+  const std::stop_callback on_loss(lock.lost(), [&] {
+    lock = {};
+    sessions.set_value(zookeeper.sessions().size());
   });
-  EXPECT_TRUE(eventually([&] { return is_dropped.load(); }));
-  EXPECT_TRUE(eventually([&] { return loop->run_pending() == 0; }));
-  is_drained = true;
-  EXPECT_TRUE(eventually([&] { return !is_open(); }));
-  std::promise<void> passed;
-  const auto has_passed = passed.get_future();
-  threads->clock().post([passed = std::move(passed)]() mutable { passed.set_value(); });
-  has_passed.wait();
-  EXPECT_EQ(loop->run_pending(), 0U);
+  ASSERT_TRUE(other.remove(path));
+  EXPECT_EQ(sessions.get_future().get(), 1U);
+}
+
+TEST_F(moved_client, has_run_its_last_handlers_when_a_stop_callback_has_dropped_it) {
+  std::promise<void> dropped;
+  std::promise<bool> was_late;
+  const auto has_dropped = dropped.get_future().share();
+  operations zk = client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 4s}).value();
+  auto lock = mutex(zk, {.path = "/m"}).acquire().value();
+  const auto events = zk.watch_session([&, has_dropped](const session_info& now) {
+    if (now.state != session_state::closed) return;
+    was_late.set_value(has_dropped.wait_for(200ms) == std::future_status::ready);
+  });
+  zk = {};
+  auto other = connect();
+  const std::stop_callback on_loss(lock.lost(), [&] {
+    lock = {};
+    dropped.set_value();
+  });
+  ASSERT_TRUE(other.remove("/m/" + other.children("/m").value().names.front()));
+  EXPECT_FALSE(was_late.get_future().get());
 }
 
 TEST_F(moved_client, ends_with_a_term_whose_warning_is_still_running) {

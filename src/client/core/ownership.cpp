@@ -1,7 +1,6 @@
 #include "zkrecipes/recipes/kit/ownership.hpp"
 
 #include "client/core/access.hpp"
-#include "client/dispatch/runtime_here.hpp"
 
 namespace zkr {
 namespace {
@@ -24,15 +23,7 @@ void operations::take_over(client&& owned) {
   if (auto* const lent = std::get_deleter<client_loan>(loan)) lent->owners = core_;
 }
 
-void detail::client_owner::operator()(std::nullptr_t) {
-  auto last = std::move(*this);
-  // The client's destructor would make the loss thread wait for the servers and the handlers.
-  const auto core = recipe_access::core(*last.owned);
-  if (!core || !on_loss_thread()) return;
-  last.owned->close();
-  core->dispatch().leave_executors(false);  // The application may destroy them as soon as its last owner is gone.
-  core->runtime().clock().post([last = std::move(last)] {});
-}
+void detail::client_owner::operator()(std::nullptr_t) { const auto last = std::move(*this); }
 
 std::shared_ptr<void> detail::take_share(operations& client) noexcept {
   auto& pointer = recipe_access::pointer(client);

@@ -218,6 +218,7 @@ void dispatcher::retire() noexcept {
   retired_ = true;
   if (transports_ended && handlers_ended) threads.swap(threads_);
   const auto waits = std::move(last_waits_);
+  const auto all = strands_;
   lock.unlock();
   if (handlers_ended) {
     // Another thread may just have made a call. Its work must leave the scheduler while its handler still has an executor.
@@ -225,17 +226,9 @@ void dispatcher::retire() noexcept {
     for (const auto& one : {inner_strand_, step_strand_}) (void)one->await_idle(fresh_deadline());
     complete_open(true);
   }
-  leave_executors(handlers_ended);
-}
-
-void dispatcher::leave_executors(bool also_own) noexcept {
-  std::unique_lock lock(mutex_);
-  const auto all = strands_;
-  lock.unlock();
   for (const auto& [where, one] : all) {
     const bool is_nested = where == one.get();
-    if (is_nested || (is_own(where) && !also_own) || one->detach(deadline_after(boot_clock::now(), shutdown_wait())))
-      continue;
+    if (is_nested || (is_own(where) && !handlers_ended) || one->detach(fresh_deadline())) continue;
     report_loudly(
         error(errc::timed_out, "close", {},
               "the client is destroyed, but a call of executor::execute has not returned; it must not block"));

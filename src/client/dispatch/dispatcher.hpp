@@ -44,8 +44,6 @@ class dispatcher {
   void count_closing_transport(int change);
   /// Ends the use of the threads and executors, for client::~client(). Call it after the client has been closed.
   void retire() noexcept;
-  /// From now on, the client does not call the application's executors. With `also_own`, the same holds for its own.
-  void leave_executors(bool also_own) noexcept;
   [[nodiscard]] bool is_retired() const noexcept { return retired_; }
 
   /// Whether this thread is doing the internal work of any client, and so must not wait for one.

@@ -76,6 +76,25 @@ class removing(tool_test):
         self.assertNotIn("warning", said)
         self.assertEqual(said.count("zkr: asking "), len(places), said)
 
+    def test_without_create_permission_a_lock_is_deleted_only_if_it_becomes_free(self):
+        self.client.add_auth("digest", "user:secret")
+        acl = [make_acl("world", "anyone", read=True, write=True, delete=True), make_acl("auth", "", all=True)]
+        self.client.create("/app/lock", acl=acl)
+        lock = (TOOL, "--auth", "digest:user:secret", "lock", "/app/lock")
+        holders = [self.start(*lock, "--restart", "--", "sleep", "600", env=self.env) for _ in range(3)]
+        wait_until(lambda: len(self.client.get_children("/app/lock")) == 3, "the contenders")
+        run = self.zkr("rm", "-r", "/app")
+        self.assertEqual(run.returncode, 1, run.stderr)
+        self.assertIn(b"needs CREATE permission", run.stderr)
+        self.assertEqual(self.client.get("/app/data")[0], b"old")
+
+        for one in holders:
+            one.send(signal.SIGTERM)
+            one.wait()
+        last = self.start(*lock, "-c", "echo held; sleep 600", env=self.env)
+        wait_until(last.out, "the holder")
+        self.assertNotIn("warning", self.remove())
+
     def test_a_mutex_and_a_shared_mutex_on_one_path_have_one_queue(self):
         processes = self.contenders("mutex", 1)
         for kind in ("shared_mutex", "mutex"):

@@ -97,6 +97,7 @@ takeover::takeover(const connection_settings& settings, client& with, operations
 
 bool takeover::advance(const scanned_tree& tree) {
   has_acted_ = false;
+  denied_.reset();
   const auto& root = tree.znodes.front().path;
   // An election and a lock can share a directory. Each has its own queue there, with its own holders.
   std::map<std::string, std::set<std::string_view>> queues;
@@ -211,6 +212,11 @@ bool takeover::add_blockers(const std::string& directory, std::string_view marke
   }
   const auto added = on_.commit(std::move(writes));
   has_acted_ = has_acted_ || added || added.error().outcome() == outcome::unknown;
+  if (code_of(added) == errc::no_auth) {
+    denied_ = error(errc::no_auth, "create", directory,
+                    "clients keep taking this lock, and holding them back needs CREATE permission on its path; "
+                    "authenticate with --auth, or stop them");
+  }
   return added.has_value();
 }
 

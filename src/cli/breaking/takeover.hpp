@@ -40,6 +40,8 @@ class takeover {
   ///
   /// @return False if no step was due. The znodes of the scan may then be deleted.
   [[nodiscard]] bool advance(const scanned_tree& tree);
+  /// The error, if the last step was not allowed to join a queue. Its contenders can then take the lock again and again.
+  [[nodiscard]] const std::optional<error>& denied() const noexcept { return denied_; }
   /// Warns of the ephemeral znodes whose owners cannot be asked.
   void warn_of_others(const scanned_tree& tree);
 
@@ -83,6 +85,7 @@ class takeover {
   std::set<std::string, std::less<>> groups_;  // the partition groups that have been found
   std::vector<detail::break_request> requests_;
   std::vector<std::string> locks_;  // of `requests_`
+  std::optional<error> denied_;
   bool has_acted_ = false;
   bool has_warned_of_others_ = false;
 };

@@ -99,7 +99,9 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
     if (!tree) return round > 0 && tree.error().code() == errc::no_node ? result<void>() : tree.error();
     if (!tree->ephemerals.empty()) {
       if (!locks) locks.emplace(settings_, with_, on, signals(), stop_);
-      if (locks->advance(*tree)) continue;
+      const bool has_acted = locks->advance(*tree);
+      if (const auto& denied = locks->denied(); denied && ++denials == most_denials) return *denied;
+      if (has_acted) continue;
       locks->warn_of_others(*tree);
     }
     progress shown;

@@ -29,7 +29,8 @@ std::string describe_record(const job_record& one) {
                       : one.outcome == job_outcome::timed_out ? "exceeded its time limit"
                       : one.outcome == job_outcome::failed    ? fmt::format("failed with status {}", one.status)
                                                               : "was interrupted";
-  return fmt::format("the run that {} started at {} {}", one.id, job_time_text(one.started), result);
+  return fmt::format("the run that {} started at {} {}", one.id.empty() ? "a host" : one.id, job_time_text(one.started),
+                     result);
 }
 
 /// When the next run has to start. A first attempt that is going on counts as a success, but a retry does not.

@@ -51,6 +51,11 @@ class removing(tool_test):
         for (_, valid_until), (next_start, _) in zip(terms, terms[1:]):
             self.assertGreater(next_start, valid_until)
 
+    def deny_create(self, path):
+        """Only `self.client` and others with its credentials may still create children."""
+        self.client.add_auth("digest", "user:secret")
+        self.client.set_acls(path, [make_acl("world", "anyone", read=True, write=True, delete=True), make_acl("auth", "", all=True)])
+
     def remove(self):
         run = self.zkr("rm", "-r", "/app")
         self.assertEqual(run.returncode, 0, run.stderr)
@@ -77,9 +82,7 @@ class removing(tool_test):
         self.assertEqual(said.count("zkr: asking "), len(places), said)
 
     def test_without_create_permission_a_lock_is_deleted_only_if_it_becomes_free(self):
-        self.client.add_auth("digest", "user:secret")
-        acl = [make_acl("world", "anyone", read=True, write=True, delete=True), make_acl("auth", "", all=True)]
-        self.client.create("/app/lock", acl=acl)
+        self.deny_create(self.client.create("/app/lock"))
         lock = (TOOL, "--auth", "digest:user:secret", "lock", "/app/lock")
         holders = [self.start(*lock, "--restart", "--", "sleep", "600", env=self.env) for _ in range(3)]
         wait_until(lambda: len(self.client.get_children("/app/lock")) == 3, "the contenders")
@@ -154,7 +157,7 @@ class removing(tool_test):
         self.assertNotIn("warning", run.err())
         self.assert_deleted()
 
-    def lose_every_race(self):
+    def lose_every_race(self, message="taking the place of a"):
         """Starts the command beside followers that leave it no gap. Returns it, and a time before it replaced the leader."""
         self.client.create("/app/leader_epoch", b"0")
         self.client.create("/app/leader", ephemeral=True)
@@ -168,8 +171,9 @@ class removing(tool_test):
             claim.set_data("/app/leader_epoch", epoch)
             written = claim.commit()[-1].version
             run = run or self.start(TOOL, "rm", "-r", "/app", env=self.env)
-            wait_until(lambda: getattr(self.client.exists("/app/leader_epoch"), "version", None) != written, "the next step")
-        wait_until(lambda: "taking the place of a" in run.err(), "the replacement")
+            wait_until(lambda: getattr(self.client.exists("/app/leader_epoch"), "version", None) != written or not run.running(),
+                       "the next step")
+        wait_until(lambda: message in run.err(), message)
         return run, began
 
     def assert_occupied_for_a_lease(self, began):
@@ -182,6 +186,12 @@ class removing(tool_test):
         self.assertEqual(run.wait(), 0)
         self.assertNotIn("warning", run.err())
         self.assert_deleted()
+
+    def test_a_claim_that_may_not_be_replaced_keeps_the_tree(self):
+        self.deny_create("/app")
+        run, _ = self.lose_every_race("needs CREATE and DELETE permission")
+        self.assertEqual(run.wait(), 1)
+        self.assertEqual(sorted(self.client.get_children("/app")), ["data", "leader", "leader_epoch"])
 
     def test_a_replaced_claim_stays_occupied_after_an_interruption(self):
         run, began = self.lose_every_race()

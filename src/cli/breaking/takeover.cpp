@@ -83,6 +83,13 @@ std::string_view without_leases(std::string_view lock) {
   return node_name(lock) == "leases" ? parent_path(lock) : lock;
 }
 
+error cannot_hold_back(const std::string& lock, std::string_view needed) {
+  return error(
+      errc::no_auth, "create", lock,
+      fmt::format("clients keep taking it, and holding them back needs {}; authenticate with --auth, or stop them",
+                  needed));
+}
+
 }  // namespace
 
 takeover::takeover(const connection_settings& settings, client& with, operations on, signal_source& signals,
@@ -212,11 +219,7 @@ bool takeover::add_blockers(const std::string& directory, std::string_view marke
   }
   const auto added = on_.commit(std::move(writes));
   has_acted_ = has_acted_ || added || added.error().outcome() == outcome::unknown;
-  if (code_of(added) == errc::no_auth) {
-    denied_ = error(errc::no_auth, "create", directory,
-                    "clients keep taking this lock, and holding them back needs CREATE permission on its path; "
-                    "authenticate with --auth, or stop them");
-  }
+  if (code_of(added) == errc::no_auth) denied_ = cannot_hold_back(directory, "CREATE permission on its path");
   return added.has_value();
 }
 
@@ -292,8 +295,11 @@ bool takeover::replace_claim(const std::string& claim, const std::string& epoch_
   has_acted_ = true;
   const auto name = name_of(claim);
   const auto fail = [&](const error& why) {
-    if (!occupant_ || why.code() == errc::no_auth)
+    if (!occupant_) {
       give_up(claim, name, "it could not be replaced: " + printable(why.message()));
+    } else if (why.code() == errc::no_auth) {
+      denied_ = cannot_hold_back(claim, "CREATE and DELETE permission on its parent");
+    }
     return false;
   };
   if (!occupant_) {

@@ -40,7 +40,7 @@ class takeover {
   ///
   /// @return False if no step was due. The znodes of the scan may then be deleted.
   [[nodiscard]] bool advance(const scanned_tree& tree);
-  /// The error, if the last step was not allowed to join a queue. Its contenders can then take the lock again and again.
+  /// The error, if the last step was not allowed to join a queue or to replace a claim. Contenders can then keep winning.
   [[nodiscard]] const std::optional<error>& denied() const noexcept { return denied_; }
   /// Warns of the ephemeral znodes whose owners cannot be asked.
   void warn_of_others(const scanned_tree& tree);

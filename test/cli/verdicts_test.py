@@ -344,7 +344,8 @@ class certificates(fake_ensemble):
         out = self.expect(0, "", self.server_with(20), "check", "--prometheus")
         expires, = (value for name, value in samples(out).items() if name.startswith("zkr_certificate_expiry"))
         self.assertAlmostEqual(expires, time.time() + 20 * 86400, delta=600)
-        subprocess.run([program("promtool"), "check", "metrics"], input=out.encode(), check=True)
+        if program("promtool"):
+            subprocess.run([program("promtool"), "check", "metrics"], input=out.encode(), check=True)
 
 
 class metrics(fake_ensemble):

@@ -171,6 +171,7 @@ TEST_P(sharing, an_own_pattern_names_one_znode_whatever_is_lost) {
                      has_one("-lock-as-__lock__[0-9]{10}$");
                      EXPECT_FALSE(mutex(two, {.path = "/l"}).try_acquire().value())
                          << "a mutex without the pattern waits too";
+                     EXPECT_TRUE(eventually([&] { return two.children("/l").value().names.size() == 1; }));
                      lock.release({}).value();
                      auto lead = leader_election(one, {.path = "/l", .own_lock_pattern = "n_"}).campaign().value();
                      has_one("-latch-as-n_[0-9]{10}$");

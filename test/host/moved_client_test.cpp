@@ -189,22 +189,6 @@ TEST_F(moved_client, has_stored_a_checkpoint_when_its_group_is_destroyed) {
   }
 }
 
-TEST_F(moved_client, ends_with_its_last_owner_in_the_callback_of_a_stop_token) {
-  auto lock =
-      mutex(client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 4s}).value(), {.path = "/m"})
-          .acquire()
-          .value();
-  auto other = connect();
-  const auto path = "/m/" + other.children("/m").value().names.front();
-  std::promise<std::size_t> sessions;
-  const std::stop_callback on_loss(lock.lost(), [&] {
-    lock = {};
-    sessions.set_value(zookeeper.sessions().size());
-  });
-  ASSERT_TRUE(other.remove(path));
-  EXPECT_EQ(sessions.get_future().get(), 1U);
-}
-
 TEST_F(moved_client, has_run_its_last_handlers_when_a_stop_callback_has_dropped_it) {
   std::promise<void> dropped;
   std::promise<bool> was_late;
@@ -223,6 +207,7 @@ TEST_F(moved_client, has_run_its_last_handlers_when_a_stop_callback_has_dropped_
   });
   ASSERT_TRUE(other.remove("/m/" + other.children("/m").value().names.front()));
   EXPECT_FALSE(was_late.get_future().get());
+  EXPECT_TRUE(eventually([&] { return zookeeper.sessions().size() == 1; }));
 }
 
 TEST_F(moved_client, ends_with_a_term_whose_warning_is_still_running) {

@@ -1,6 +1,7 @@
 #include "zkrecipes/recipes/kit/ownership.hpp"
 
 #include "client/core/access.hpp"
+#include "client/dispatch/runtime_here.hpp"
 
 namespace zkr {
 namespace {
@@ -23,7 +24,10 @@ void operations::take_over(client&& owned) {
   if (auto* const lent = std::get_deleter<client_loan>(loan)) lent->owners = core_;
 }
 
-void detail::client_owner::operator()(std::nullptr_t) { const auto last = std::move(*this); }
+void detail::client_owner::operator()(std::nullptr_t) {
+  const auto last = std::move(*this);
+  if (on_loss_thread()) last.owned->close();  // Otherwise the destructor would wait for the server's reply.
+}
 
 std::shared_ptr<void> detail::take_share(operations& client) noexcept {
   auto& pointer = recipe_access::pointer(client);

@@ -211,7 +211,7 @@ bool dispatcher::await_handlers(time_point deadline) {
 void dispatcher::retire() noexcept {
   if (in_internal_work()) return;  // Such work destroys only clients that the application no longer owns.
   const auto fresh_deadline = [this] { return deadline_after(boot_clock::now(), shutdown_wait()); };
-  const bool transports_ended = await_transports(fresh_deadline());
+  const bool transports_ended = !on_loss_thread() && await_transports(fresh_deadline());
   const bool handlers_ended = await_handlers(fresh_deadline());
   std::shared_ptr<zkr::runtime> threads;  // If no other client uses them, they are joined at the end of this function.
   std::unique_lock lock(mutex_);

@@ -5,7 +5,7 @@ if(TARGET zkr)
   math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
   foreach(name IN ITEMS tool recipe)
     zkr_add_unittest(compatibility.${name} ${name}_test.py $<TARGET_FILE:zkr>)
-    set_tests_properties(compatibility.${name} PROPERTIES LABELS compatibility TIMEOUT ${timeout} ENVIRONMENT
+    set_tests_properties(compatibility.${name} PROPERTIES LABELS compatibility COST 10 TIMEOUT ${timeout} ENVIRONMENT
                                                           "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support")
   endforeach()
 endif()

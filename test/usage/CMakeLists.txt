@@ -7,7 +7,7 @@ math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
 # CI checks GCC in the release build, and Clang in the build with the address sanitizer.
 if(NOT ZKRECIPES_SANITIZE STREQUAL "thread")
   zkr_add_unittest(usage.warnings warnings_test.py "${CMAKE_CXX_COMPILER}")
-  set_tests_properties(usage.warnings PROPERTIES LABELS usage TIMEOUT ${timeout})
+  set_tests_properties(usage.warnings PROPERTIES LABELS usage COST 10 TIMEOUT ${timeout})
 endif()
 
 if(NOT ZKRECIPES_SANITIZE)
@@ -16,7 +16,7 @@ if(NOT ZKRECIPES_SANITIZE)
     list(APPEND skipped_headers asio)
   endif()
   zkr_add_unittest(usage.host_macros host_macros_test.py "${CMAKE_CXX_COMPILER}" ${skipped_headers})
-  set_tests_properties(usage.host_macros PROPERTIES LABELS usage TIMEOUT ${timeout})
+  set_tests_properties(usage.host_macros PROPERTIES LABELS usage COST 10 TIMEOUT ${timeout})
 endif()
 
 add_library(zkr_other_client OBJECT EXCLUDE_FROM_ALL other_client.cpp)

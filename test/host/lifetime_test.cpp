@@ -148,7 +148,9 @@ TEST_F(lifetime, no_shared_thread_waits_for_a_moved_client_whose_server_is_silen
         zk = operations();
         took.set_value(boot_clock::now() - began);
       });
-      EXPECT_LT(took.get_future().get(), 1400ms) << "a transport waits 1.5 s for the server";
+      const auto waited = took.get_future().get();
+      EXPECT_LT(waited, 1400ms) << "a transport waits 1.5 s for the server";
+      EXPECT_TRUE(thread == &runtime::clock || waited >= 90ms) << "the request must leave before the process exits";
     }
   }
 }

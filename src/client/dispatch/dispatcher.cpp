@@ -14,6 +14,9 @@
 namespace zkr::detail {
 namespace {
 
+/// The loss thread must not wait for a silent server, but the process may exit as soon as a client is destroyed.
+constexpr std::chrono::milliseconds time_to_send_close{100};
+
 /// Prints only the exceptions of handlers, which the application could not learn of in any other way.
 struct silent_observer final : zkr::observer {
   void on_callback_exception(std::string_view what) override { stderr_observer().on_callback_exception(what); }
@@ -211,7 +214,8 @@ bool dispatcher::await_handlers(time_point deadline) {
 void dispatcher::retire() noexcept {
   if (in_internal_work()) return;  // Such work destroys only clients that the application no longer owns.
   const auto fresh_deadline = [this] { return deadline_after(boot_clock::now(), shutdown_wait()); };
-  const bool transports_ended = !on_loss_thread() && await_transports(fresh_deadline());
+  const bool transports_ended =
+      await_transports(on_loss_thread() ? boot_clock::now() + time_to_send_close : fresh_deadline());
   const bool handlers_ended = await_handlers(fresh_deadline());
   std::shared_ptr<zkr::runtime> threads;  // If no other client uses them, they are joined at the end of this function.
   std::unique_lock lock(mutex_);

@@ -108,7 +108,7 @@ TEST(result, tells_googletest_why_there_is_no_value) {
 }
 
 TEST(result, what_it_does_not_have_ends_the_program_with_a_message) {
-  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  ::testing::GTEST_FLAG(death_test_style) = "threadsafe";
   zkr::result<std::string> failed = zkr::error(zkr::errc::no_node, "get", "/a");
   EXPECT_DEATH((void)*failed, "a result that holds an error: get /a: no_node");
   EXPECT_DEATH((void)failed->size(), "get /a: no_node");

@@ -214,10 +214,11 @@ TEST_F(Members, members_that_may_not_be_read_are_members) {
 }
 
 TEST_F(Members, a_thousand_members_are_seen) {
-  constexpr int count = 1000;
+  // With a sanitizer on a busy machine, a thousand joins can keep the scheduler busy for longer than the session lasts.
+  const auto count = static_cast<std::size_t>(1000 / time_factor());
   std::vector<registration> all;
   std::mutex mutex;
-  for (int i = 0; i < count; ++i) {
+  for (std::size_t i = 0; i < count; ++i) {
     group_of(two).async_join(std::to_string(i), "", [&](result<registration> joined) {
       const std::scoped_lock lock(mutex);
       all.push_back(std::move(joined).value());

@@ -219,7 +219,8 @@ bool takeover::add_blockers(const std::string& directory, std::string_view marke
   }
   const auto added = on_.commit(std::move(writes));
   has_acted_ = has_acted_ || added || added.error().outcome() == outcome::unknown;
-  if (code_of(added) == errc::no_auth) denied_ = cannot_hold_back(directory, "CREATE permission on its path");
+  if (!added && added.error().code() == errc::no_auth)
+    denied_ = cannot_hold_back(directory, "CREATE permission on its path");
   return added.has_value();
 }
 

@@ -134,7 +134,7 @@ TEST_F(lifetime, a_blocking_call_runs_the_parser_of_its_own_configuration_and_no
 
 TEST_F(lifetime, no_shared_thread_waits_for_a_moved_client_whose_server_is_silent) {
   for (const auto transport : client_transports()) {
-    for (const auto thread : {&runtime::clock, &runtime::loss_clock}) {
+    for (const bool is_loss_thread : {false, true}) {
       auto silent = zkr::server::start({}).value();
       const auto threads = runtime::create();
       client_options options{.hosts = silent.connect_string(), .close_timeout = 1h};
@@ -143,14 +143,14 @@ TEST_F(lifetime, no_shared_thread_waits_for_a_moved_client_whose_server_is_silen
       operations zk = client::connect(options).value();
       silent.pause();
       std::promise<duration> took;
-      ((*threads).*thread)().post([&] {
+      (is_loss_thread ? threads->loss_clock() : threads->clock()).post([&] {
         const auto began = boot_clock::now();
         zk = operations();
         took.set_value(boot_clock::now() - began);
       });
       const auto waited = took.get_future().get();
       EXPECT_LT(waited, 1400ms) << "a transport waits 1.5 s for the server";
-      EXPECT_TRUE(thread == &runtime::clock || waited >= 90ms) << "the request must leave before the process exits";
+      EXPECT_TRUE(!is_loss_thread || waited >= 90ms) << "the request must leave before the process exits";
     }
   }
 }

@@ -33,6 +33,7 @@ if(ZKRECIPES_SANITIZE MATCHES "address" AND TARGET zkr AND TARGET example_electi
   set(files "")
   foreach(program IN ITEMS dangling_sample ${programs})
     target_sources(${program} PRIVATE $<TARGET_OBJECTS:zkr_other_client>)
+    target_link_libraries(${program} PRIVATE zkrecipes)  # Some examples link only a part of it.
     target_link_options(
       ${program} PRIVATE LINKER:--wrap=_ZN3zkr6client7connectENS_14client_optionsENS_12call_optionsE
       LINKER:--wrap=_ZN3zkr16connect_nativelyENS_14client_optionsENS_12call_optionsE

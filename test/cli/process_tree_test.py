@@ -15,7 +15,7 @@ from pathlib import Path
 
 from tool import FACTOR, SESSION_MS, TOOL, alive, boot_ns, tool_test, wait_until
 
-LONG_SESSION_MS = 20000 * FACTOR
+LONG_SESSION_MS = min(20000 * FACTOR, 60000)  # An election warns if it asks for more than the server's maximum.
 
 # Each worker leaves the command's process group in another way. All of them ignore SIGTERM.
 WORKERS = ("timeout", "setsid", "nohup", "double_fork", "job_control", "stopped")

@@ -170,6 +170,9 @@ void member_hub::on_joined() {
   std::exchange(joining_, nullptr)(result<void>());
 }
 
+/// The server handles a session's requests in order, so the znode in the planner's election is gone before the member's last one.
+void member_hub::on_withdrawing() { planning_.request_stop(); }
+
 void member_hub::on_emit(const emit& what) {
   if (what.what == emit_failed && what.problem && verdict_) verdict_ = *what.problem;
 }

@@ -39,6 +39,7 @@ class member_hub final : public driver::listener,
   void on_finish() override;
 
   void on_joined() override;
+  void on_withdrawing() override;
   void on_plan(const member_plan& plan) override;
   void on_claimed(std::vector<std::shared_ptr<claim>> claims, std::int64_t session, std::string guard) override;
   void on_claim_over(const std::shared_ptr<claim>& one) override;

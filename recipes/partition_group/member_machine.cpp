@@ -357,6 +357,7 @@ void member_machine::retire(phase next) {
 
 /// Deletes the routes and the member's znode. The routes count as ours only while no other member has the ID.
 void member_machine::withdraw() {
+  events_->on_withdrawing();
   const std::vector reads{paths().of("members", options_.id), paths().of("routes", options_.id)};
   auto on_read = [this, reads](std::vector<std::optional<node>>& found) {
     const auto& record = found[0];

@@ -18,6 +18,8 @@ class member_events {
  public:
   virtual ~member_events() = default;
   virtual void on_joined() = 0;
+  /// The member needs no further plan, and starts to delete its znodes. The machine may call this function repeatedly.
+  virtual void on_withdrawing() = 0;
   virtual void on_plan(const member_plan& plan) = 0;
   /// One transaction of this session has claimed these partitions. Each claim must be released with tell_member().
   /// The claims end with the znode `guard`.

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "core/either_stop.hpp"
 #include "recipes/partition_group/group_machine.hpp"
 #include "recipes/partition_group/planner.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -261,10 +262,11 @@ class planner_machine final : public group_machine {
 
 void run_planner(const operations& client, const std::string& root, const std::string& id, const acl_list& acl,
                  const std::stop_token& stop, const std::function<void(const error&)>& on_failure) {
-  auto lead = [client, root, acl](leadership term) {
-    call_options wait{.stop = term.at_risk()};
+  auto lead = [client, root, acl, stop](leadership term) {
+    // `stop` also fires at_risk(), but on another thread, which could delay the release until the member has left.
+    const auto until = std::make_shared<zkr::detail::either_stop>(term.at_risk(), stop);
     run_machine(client, std::make_unique<planner_machine>(root, acl, std::move(term)),
-                handler<void>([](const result<void>&) {}), std::move(wait));
+                handler<void>([until](const result<void>&) {}), {.stop = until->token()});
   };
   auto ended = [client, root, id, acl, stop, on_failure](const result<void>& how) {
     if (how || stop.stop_requested() || how.error().code() == errc::closed) return;

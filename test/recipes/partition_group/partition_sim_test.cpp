@@ -232,6 +232,29 @@ TEST_F(partitions, stay_reserved_for_a_crashed_member_that_has_a_grace) {
   EXPECT_EQ(assignments, 12 + 6 + 6);
 }
 
+// The process may exit without closing its client. A znode that it left in the election would stop all moves.
+TEST_F(partitions, of_a_member_that_has_left_are_not_planned_by_it) {
+  enum class role { alone, planner, candidate };
+  for (const auto as : {role::alone, role::planner, role::candidate}) {
+    for (const bool restarts : {false, true}) {
+      for (const auto stay : {0ms, 1ms, 3ms, 10ms, 300ms}) {
+        const auto path = "/g" + std::to_string(brokers.size());
+        if (as == role::candidate) add({.path = path});
+        auto& one = start({.path = path});
+        ASSERT_TRUE(world.run_until([&] { return one.joined.has_value(); }));
+        if (as == role::planner) start({.path = path});
+        world.run_for(stay);
+        const auto leave = [&](auto done) {
+          restarts ? one.group->async_leave_for_restart(2s, std::move(done)) : one.group->async_drain(std::move(done));
+        };
+        ASSERT_EQ(call(leave), errc::ok);
+        for (const auto& left : world.nodes(path + "/"))
+          EXPECT_NE(world.find(left).value().stat.ephemeral_owner, one.zk->session().id) << left;
+      }
+    }
+  }
+}
+
 TEST_F(partitions, are_taken_from_an_owner_that_hangs) {
   auto& first = add({.drain_timeout = 1s});
   first.hangs = true;

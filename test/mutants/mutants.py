@@ -59,9 +59,12 @@ def check(root):
             if not mutant.get(key):
                 wrong.append(f"{mutant['name']}: no `{key}`")
         for file, code, becomes, _ in edits(mutant):
-            times = (root / file).read_text(encoding="utf-8").count(code) if (root / file).exists() else 0
+            text = (root / file).read_text(encoding="utf-8") if (root / file).exists() else ""
+            times = text.count(code)
             if times != 1:
                 wrong.append(f"{mutant['name']}: its code stands {times} times in {file}, not once")
+            elif text.partition(code)[0].endswith((".", "->", "::")) or code.endswith(("||", "&&", "=", ",", "(")):
+                wrong.append(f"{mutant['name']}: its code is not a whole statement or expression, so its switch would not compile")
             if code == becomes:
                 wrong.append(f"{mutant['name']}: it changes nothing")
     print("\n".join(wrong) or f"{len(names)} mutants")

@@ -36,6 +36,7 @@ LEFT_OUT = {"build", ".git"}
 
 MINUTES = os.environ.get("ZKR_MINUTES", "10")  # Of exploration, at most, of each mutant; it ends with the first violation.
 GIVES_UP_S = 150
+BASELINE_TIMEOUT_S = 1800  # Without a mutant, the simulation runs all its default seeds, whatever MINUTES is.
 
 
 def mutants():
@@ -166,7 +167,7 @@ class program:
             command += [*self.option, recipe]
         try:
             done = subprocess.run(command, env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                  timeout=self.gives_up_s, check=False)
+                                  timeout=self.gives_up_s if mutant["name"] else BASELINE_TIMEOUT_S, check=False)
         except subprocess.TimeoutExpired:
             return "hangs"
         if done.returncode == 0:
@@ -280,8 +281,8 @@ def run(copy, names, first):
         for one, said in healthy:
             if said is not None:
                 print(f"mutants: {one.label} fails without a mutant: {said}", file=sys.stderr)
-        there = [one for one, said in healthy if said is None]
-        wrong = len(healthy) - len(there)
+                return 1
+        wrong = 0
         print("| mutant | noticed by | not by |\n|---|---|---|", flush=True)
         wanted = [known[name] for name in names or known]
         if first:

@@ -12,6 +12,7 @@ mutants.py targets               what `run` needs to be built
 
 import os
 import re
+import signal
 import subprocess
 import sys
 import time
@@ -147,10 +148,11 @@ class program:
     """Something that may notice a mutant; `folders`: where the code stands that it runs."""
 
     def __init__(self, label, path, arguments, pattern, text, folders=None, simulates=True,
-                 option=None, gives_up_s=GIVES_UP_S):
+                 option=None, gives_up_s=GIVES_UP_S, may_fork=False):
         self.label, self.path, self.arguments, self.pattern, self.text = label, path, arguments, pattern, text
         self.folders = folders or (*EXPLORED, "src/")
         self.gives_up_s = gives_up_s
+        self.may_fork = may_fork  # It gets its own process group, so that a timeout ends its children too. Ctrl-C does not reach it.
         self.option = option  # What stands before the name of a single recipe; None: it cannot be told.
         self.simulates = simulates  # Or it compares single steps with a table, which any change of a step breaks.
 
@@ -165,14 +167,16 @@ class program:
         command = [copy / "build/check/test" / self.path, *limits]
         for recipe in recipes_of(mutant) if self.option is not None else []:
             command += [*self.option, recipe]
-        try:
-            done = subprocess.run(command, env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                  timeout=self.gives_up_s if mutant["name"] else BASELINE_TIMEOUT_S, check=False)
-        except subprocess.TimeoutExpired:
-            return "hangs"
+        with subprocess.Popen(command, env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              start_new_session=self.may_fork) as done:
+            try:
+                output, _ = done.communicate(timeout=self.gives_up_s if mutant["name"] else BASELINE_TIMEOUT_S)
+            except subprocess.TimeoutExpired:
+                (os.killpg if self.may_fork else os.kill)(done.pid, signal.SIGKILL)
+                return "hangs"
         if done.returncode == 0:
             return None
-        found = re.findall(self.pattern, done.stdout)
+        found = re.findall(self.pattern, output)
         return self.text(found) if found else "crashes" if done.returncode < 0 else f"ends with {done.returncode}"
 
 
@@ -239,7 +243,7 @@ def unknown(names):
 
 def shown_by(mutant):
     path, tests_of_it = mutant["shown_by"].split()
-    return program(path.split("/")[-1], path, [f"--gtest_filter={tests_of_it}"], GTEST, tests, gives_up_s=60)
+    return program(path.split("/")[-1], path, [f"--gtest_filter={tests_of_it}"], GTEST, tests, gives_up_s=60, may_fork=True)
 
 
 def seeing(mutant, there):

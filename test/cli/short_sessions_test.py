@@ -17,6 +17,7 @@ from tool import wait_until
 HOLDER = sys.argv.pop(1)
 TICKS = [int(word) for word in os.environ.get("ZKR_TEST_TICKS", "1000").split()]
 SESSIONS_IN_TICKS = (0.25, 0.5, 1, 1.5, 2, 4, 10)
+GRANTED_UNCHECKED_FROM_MS = 4000
 
 
 class short_sessions(local_ensemble):
@@ -25,6 +26,11 @@ class short_sessions(local_ensemble):
         def contend(port, timeout):
             return self.start(HOLDER, f"127.0.0.1:{port}", "mutex", f"/{transport}-{ticks}", str(int(timeout)), env={"ZKRECIPES_TRANSPORT": transport})
 
+        if ticks < 2 and tick * ticks >= GRANTED_UNCHECKED_FROM_MS:  # The manual requires the option tick_time for such a tick.
+            run = self.zkr("--servers", f"zk://127.0.0.1:{followers[0]}?tick_time={tick}ms", "--session-timeout", f"{int(tick * ticks)}ms",
+                           "lock", f"/{transport}-{ticks}", "--", "true", env={"ZKRECIPES_TRANSPORT": transport})
+            self.assertNotEqual(run.returncode, 0, (ticks, transport))
+            return run.stderr.decode()
         limit = 30 + 20 * tick / 1000
         holder = contend(followers[0], tick * ticks)
         wait_until(lambda: holder.out() or not holder.running(), f"the lock or an error with {ticks} ticks on {transport}", limit)
@@ -49,6 +55,8 @@ class short_sessions(local_ensemble):
                 with concurrent.futures.ThreadPoolExecutor(len(cells)) as pool:
                     errors = list(pool.map(lambda cell: self.outcome(tick, *cell, followers), cells))
                 for (ticks, transport), error in zip(cells, errors):
+                    if ticks >= 2 and "connect: session_lost" in (error or ""):  # New servers can take 200 ms for their first replies.
+                        error = self.outcome(tick, ticks, transport, followers)
                     if error and ticks > 2 and allowed == "srvr":  # All cells at once can slow new servers too much for a measurement.
                         self.assertIn("tick_time", error)
                         error = self.outcome(tick, ticks, transport, followers)

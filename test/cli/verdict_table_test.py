@@ -12,6 +12,7 @@ import shlex
 import signal
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 from ensemble_config_test import local_ensemble
 from faulty_relay import fault, relays
@@ -78,6 +79,8 @@ class lost_reconfig(fault):
 
 @unittest.skipUnless(os.environ.get("ZKR_TEST_APACHE") == "1", "only with scripts/test --apache")
 class verdict_table(local_ensemble):
+    timeout_s = 10 * FACTOR  # New servers take seconds for their first TLS handshakes.
+
     def configure(self, *options, more=""):
         printed = self.init(*options)
         self.env["ZKR_SERVERS"] = ",".join(self.address(number) for number in (1, 2, 3))
@@ -121,7 +124,8 @@ class verdict_table(local_ensemble):
         try:
             for pid in pids:
                 os.kill(pid, signal.SIGSTOP)
-            yield
+            with mock.patch.object(self, "timeout_s", 2 * FACTOR):  # Each command waits this long for a frozen server.
+                yield
         finally:
             for pid in pids:
                 os.kill(pid, signal.SIGCONT)
@@ -132,8 +136,8 @@ class verdict_table(local_ensemble):
             words = COMMANDS[name] + (["--dir", self.folder] if name == "ensemble" else [])
             if name in ("who", "watchers") and row is not QUORUM_LOST:
                 # The client may try a frozen server first, and gives it a share of the session timeout.
-                return self.run_tool("--session-timeout", "4s", "--timeout", f"{2 + 3 * FACTOR}s", *words)
-            return self.run_tool("--timeout", f"{2 * FACTOR}s", *words)
+                return self.run_tool("--session-timeout", "4s", "--timeout", f"{self.timeout_s + 2 + FACTOR}s", *words)
+            return self.run_tool("--timeout", f"{self.timeout_s}s", *words)
 
         with ThreadPoolExecutor(len(row)) as pool:
             runs = dict(zip(row, pool.map(run, row)))

@@ -12,6 +12,8 @@ target_sources(
     exploration/meeting_faults.cpp
     exploration/node_lease.cpp
     exploration/network/connection_faults.cpp
+    exploration/network/follower_stalls.cpp
+    exploration/network/stall_schedule.cpp
     exploration/operator.cpp
     exploration/participant.cpp
     exploration/picture.cpp
@@ -46,6 +48,7 @@ target_sources(
     exploration/works/several_locks.cpp
     exploration/works/shared_value.cpp
     sim_ensemble.cpp
+    sim_held_write.cpp
     sim_leader.cpp
     sim_lone_server.cpp
     sim_member.cpp

@@ -44,6 +44,10 @@ const sim_member& sim_ensemble::foremost() const {
   });
 }
 
+void sim_ensemble::occupy_leader(duration span) {
+  if (const auto leading = leader()) member(*leading).leadership()->occupy(span);
+}
+
 std::size_t sim_ensemble::take_snapshot() {
   snapshots_.push_back(foremost().applied_log());
   return snapshots_.size() - 1;
@@ -64,10 +68,20 @@ void sim_ensemble::look(sim_member& who) {
   who.later(world_.clock.now() + wait, [this, &who] { try_once(who); });
 }
 
+void sim_ensemble::find_master(sim_member& observer) {
+  for (const auto& other : members_) {
+    const bool is_follower = votes(other->id()) && other->doing() == role::following && other->serves();
+    if (is_follower && is_there(*other, observer) && other->epoch() >= observer.epoch())
+      return observer.follow(other->id());
+  }
+  observer.later(world_.clock.now() + between_attempts, [this, &observer] { find_master(observer); });
+}
+
 // Follows a leader that is there and not behind; becomes one where it has the best history of a majority that looks for
 // one. Between its election and its first follower's acknowledgement a leader may have been overtaken: its followers-to-be
 // have followed another in the meantime and hold what that one has committed.
 void sim_ensemble::try_once(sim_member& who) {
+  if (has_master(who.id())) return find_master(who);
   const auto history = [](const sim_member& of) { return std::pair(of.epoch(), of.last_zxid()); };
   const auto rank = [&](const sim_member& of) { return std::pair(history(of), of.id()); };
   std::size_t with = 1;

@@ -18,6 +18,7 @@ class sim_ensemble {
     std::size_t members;
     std::size_t sync_limit;
     std::size_t observers = 0;
+    bool observer_masters = false;
   };
   /// @param has_output  called with the member that has something to send.
   sim_ensemble(sim_world& world, settings rules, std::function<void(std::size_t)> has_output);
@@ -30,6 +31,9 @@ class sim_ensemble {
   /// The member that has applied most.
   [[nodiscard]] const sim_member& foremost() const;
 
+  /// Requests wait in the leader's queue for this long from now on, while handshakes overtake them.
+  void occupy_leader(duration span);
+
   [[nodiscard]] std::size_t take_snapshot();
   /// All members must have been killed. The next leader begins an epoch that no client has seen.
   void restore_snapshot(std::size_t which);
@@ -41,6 +45,8 @@ class sim_ensemble {
   void note_expiry() noexcept { ++expirations_; }
   [[nodiscard]] std::size_t majority() const noexcept { return (members_.size() - rules_.observers) / 2 + 1; }
   [[nodiscard]] bool votes(std::size_t member) const noexcept { return member + rules_.observers < members_.size(); }
+  /// Whether the member is an observer that follows a follower.
+  [[nodiscard]] bool has_master(std::size_t member) const noexcept { return rules_.observer_masters && !votes(member); }
   [[nodiscard]] std::int64_t sync_limit() const noexcept { return static_cast<std::int64_t>(rules_.sync_limit); }
   /// How long leader and follower bear each other's silence.
   [[nodiscard]] duration patience() const { return sync_limit() * world_.rules.tick_time; }
@@ -51,6 +57,7 @@ class sim_ensemble {
 
  private:
   void try_once(sim_member& who);
+  void find_master(sim_member& observer);
   [[nodiscard]] bool is_there(const sim_member& other, const sim_member& for_whom) const;
 
   sim_world& world_;

@@ -1,7 +1,10 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
+#include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "core/virtual_scheduler.hpp"
@@ -17,6 +20,9 @@ struct sim_host final : detail::work_owner {
     bool to_client = false;
     bool refused = false;  ///< No loss: new connections are closed at once.
   };
+
+  /// Sees a frame just before its server does. If it returns true, the connection breaks after that frame.
+  using tap = std::function<bool(std::size_t server, std::string_view frame, bool is_handshake)>;
 
   bool dead = false;
   bool paused = false;  ///< Nothing of it runs; what it has to do waits in `held`, what arrives in the network.
@@ -38,6 +44,9 @@ struct sim_host final : detail::work_owner {
   duration handshake_delay = {};  ///< How long its handshakes wait at the servers.
   std::size_t connections = 0;    ///< How many it has tried to open.
   bool knows_ensemble = false;    ///< See sim_names::route().
+  std::vector<std::weak_ptr<tap>> taps = {};
+  /// A load balancer sends its next connections to these servers, whichever address they ask for.
+  std::vector<std::size_t> detours = {};
 
   void run(unique_function<void()>& work) override {
     if (dead) return;

@@ -19,6 +19,16 @@ class nobody final : public backend::change_sink {
   void data_changed(std::string_view, backend::acl_id) override {}
 };
 
+/// Apache ZooKeeper checks the owner for each operation, so it does not for an empty transaction.
+bool needs_owner(std::string_view request) {
+  wire::reader body(request);
+  const auto type = wire::read_request_header(body).type;
+  if (type != wire::opcode::multi) return type != wire::opcode::close_session && type != wire::opcode::auth;
+  wire::multi_request asked;
+  wire::read(body, asked);
+  return !asked.operations.empty();
+}
+
 }  // namespace
 
 sim_leader::sim_leader(sim_ensemble& of, sim_world& world, sim_member& self, std::int64_t epoch)
@@ -37,13 +47,14 @@ void sim_leader::send(std::size_t member, sim_message what) {
   const auto to = followers_.find(member);
   if (to == followers_.end()) return;
   what.stream = to->second.stream;
-  of_.wires().send(self_.id(), member, std::move(what));
+  if (to->second.via != member) what.observer = member;
+  of_.wires().send(self_.id(), to->second.via, std::move(what));
 }
 
 // A new epoch begins with a majority that follows: who takes over the history of a leader that has none may outrank, in the
 // next election, what another leader has committed meanwhile.
-void sim_leader::take(std::size_t member, std::uint64_t stream) {
-  followers_[member] = {.stream = stream, .last_tick = half_ticks_ / 2, .waits_since = world_.clock.now()};
+void sim_leader::take(std::size_t member, std::size_t via, std::uint64_t stream) {
+  followers_[member] = {.stream = stream, .via = via, .last_tick = half_ticks_ / 2, .waits_since = world_.clock.now()};
   const auto voters =
       std::count_if(followers_.begin(), followers_.end(), [this](const auto& one) { return of_.votes(one.first); });
   if (static_cast<std::size_t>(voters) + 1 < of_.majority()) return;
@@ -58,7 +69,9 @@ void sim_leader::drop(std::size_t member) {
 }
 
 void sim_leader::on_message(std::size_t from, sim_message& what) {
-  if (what.what == kind::follow) return take(from, what.stream);
+  if (what.observer && !followers_.contains(from)) return;
+  const auto via = std::exchange(from, what.observer.value_or(from));
+  if (what.what == kind::follow) return take(from, via, what.stream);
   const auto found = followers_.find(from);
   if (found == followers_.end() || found->second.stream != what.stream) return;
   auto& peer = found->second;
@@ -146,8 +159,11 @@ void sim_leader::handshake(std::size_t member, backend::connection_id from, cons
   const auto asked = wire::decode_connect_request(frame);
   if (asked && !desk_->behavior().keeper && closing_.contains(asked->session_id)) return admit(0);
   const auto desk = desk_->open({}, world_.instant_of(self_.id()));
-  desks_[{member, from}] = desk;
   desk_->receive(desk, frame, world_.instant_of(self_.id()));
+  const auto session = desk_->connections().at(desk).last_session;
+  const auto owner = member == self_.id() ? member : followers_.at(member).via;
+  desks_[{member, from}] = {.at_desk = desk, .session = session, .owner = owner, .handshake = frame};
+  owners_[session] = owner;
   auto said = std::exchange(desk_->output(desk), {});
   if (!fresh_.empty()) {
     auto& created = *fresh_.back();
@@ -166,22 +182,52 @@ void sim_leader::handshake(std::size_t member, backend::connection_id from, cons
 
 void sim_leader::request(std::size_t member, backend::connection_id from, const std::string& frame) {
   if (!established_) return;
-  wire::reader body(frame);
-  if (wire::read_request_header(body).type == wire::opcode::sync) {
+  if (occupations_ == 0) return decide(member, from, frame);
+  queue_.push_back({member, from, frame});
+}
+
+void sim_leader::occupy(duration span) {
+  ++occupations_;
+  self_.later(world_.clock.now() + span, [this] {
+    if (--occupations_ > 0) return;
+    for (const auto& one : std::exchange(queue_, {})) decide(one.member, one.connection, one.frame);
+    of_.has_output(self_.id());
+  });
+}
+
+bool sim_leader::lives(backend::session_id which) const {
+  return desk_->sessions().find(which) != nullptr && !closing_.contains(which);
+}
+
+// The processor keeps only one connection of a session open. Changing to another must not renew the session.
+void sim_leader::reopen(client_connection& which) {
+  const auto before = *desk_->sessions().find(which.session);
+  auto last_renewal = world_.instant_of(self_.id());
+  last_renewal.now = before.deadline - before.timeout;
+  desk_->disconnect(which.at_desk);
+  which.at_desk = desk_->open({}, last_renewal);
+  desk_->admit(which.at_desk, which.handshake, which.session, last_renewal);
+  desk_->touch(which.session, before.timeout, last_renewal);
+  for (const auto& frame : which.credentials) desk_->receive(which.at_desk, frame, last_renewal);
+  desk_->output(which.at_desk).clear();
+}
+
+void sim_leader::decide(std::size_t member, backend::connection_id from, const std::string& frame) {
+  const auto type = header_of(frame).type;
+  if (type == wire::opcode::sync) {
     syncs_.push_back({self_.last_zxid(), member, from});
     return advance();
   }
   const auto desk = desks_.find({member, from});
   if (desk == desks_.end()) return;
-  const auto& asks = desk_->connections().at(desk->second);
-  if (asks.closing || closing_.contains(asks.last_session)) return refuse(member, from, frame);
-  desk_->receive(desk->second, frame, world_.instant_of(self_.id()));
-  auto said = std::exchange(desk_->output(desk->second), {});
-  if (fresh_.empty()) {
-    wire::reader again(frame);
-    if (wire::read_request_header(again).type != wire::opcode::auth) answer(member, from, std::move(said));
-    return;
-  }
+  auto& asks = desk->second;
+  if (!lives(asks.session) || (has_moved(asks.session, asks.owner) && needs_owner(frame)))
+    return refuse(member, from, frame);
+  if (desk_->is_closing(asks.at_desk)) reopen(asks);
+  desk_->receive(asks.at_desk, frame, world_.instant_of(self_.id()));
+  auto said = std::exchange(desk_->output(asks.at_desk), {});
+  if (type == wire::opcode::auth) return asks.credentials.push_back(frame);
+  if (fresh_.empty()) return answer(member, from, std::move(said));
   auto& made = *fresh_.back();
   made.member = member;
   made.connection = from;
@@ -189,22 +235,22 @@ void sim_leader::request(std::size_t member, backend::connection_id from, const 
   publish();
 }
 
-// The session has ended, or moved to another connection.
+// The session has ended, or moved to another server.
 void sim_leader::refuse(std::size_t member, backend::connection_id from, const std::string& frame) {
-  const auto& desk = desk_->connections().at(desks_.at({member, from}));
+  const auto session = desks_.at({member, from}).session;
   wire::reader body(frame);
   const auto header = wire::read_request_header(body);
-  const bool lives = desk_->sessions().find(desk.last_session) != nullptr && !closing_.contains(desk.last_session);
-  const auto code = lives ? errc::session_moved : errc::session_expired;
+  const auto code = lives(session) ? errc::session_moved : errc::session_expired;
   const auto now = world_.instant_of(self_.id());
-  const backend::transaction failed{{desk.last_session, header.xid, desk_->state().last_zxid() + 1, now.wall_ms},
+  const backend::transaction failed{{session, header.xid, desk_->state().last_zxid() + 1, now.wall_ms},
                                     backend::error_record{code}};
   append(failed);
   desk_->replay(failed, {}, 0, now);
   auto& made = *fresh_.back();
   made.member = member;
   made.connection = from;
-  made.ends_connection = lives;
+  made.ends_connection = code == errc::session_moved;
+  if (made.ends_connection) return publish();
   wire::writer reply(made.reply);
   const auto start = reply.begin_frame();
   const bool is_multi = header.type == wire::opcode::multi;
@@ -225,9 +271,9 @@ bool sim_leader::touch(backend::session_id which, duration timeout) {
   return established_ && !closing_.contains(which) && desk_->touch(which, timeout, world_.instant_of(self_.id()));
 }
 
-bool sim_leader::has_moved(std::size_t member, backend::connection_id which) const {
-  const auto desk = desks_.find({member, which});
-  return desk != desks_.end() && desk_->is_closing(desk->second);
+bool sim_leader::has_moved(backend::session_id which, std::size_t owner) const {
+  const auto found = owners_.find(which);
+  return found != owners_.end() && found->second != owner;
 }
 
 void sim_leader::expire(backend::session_id which) {

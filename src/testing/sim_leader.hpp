@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <map>
 #include <memory>
 #include <set>
@@ -14,7 +15,10 @@ namespace zkr::testing {
 /// a majority has, and counts the sessions' time.
 ///
 /// Decides with a processor of its own, which is ahead of what is committed and has one connection for each connection of
-/// a client anywhere: who comes back elsewhere takes its session away from the earlier one.
+/// a client anywhere.
+///
+/// As in Apache ZooKeeper, the owner of a session is a server, and not a connection. Every handshake sets the owner at once,
+/// and a write is accepted if its server is the owner when the write leaves the queue.
 class sim_leader final : private backend::journal {
  public:
   sim_leader(sim_ensemble& of, sim_world& world, sim_member& self, std::int64_t epoch);
@@ -31,8 +35,10 @@ class sim_leader final : private backend::journal {
   void handshake(std::size_t member, backend::connection_id from, const std::string& frame);
   void request(std::size_t member, backend::connection_id from, const std::string& frame);
   [[nodiscard]] bool touch(backend::session_id which, duration timeout);
-  /// Whether the session of a connection has moved to another.
-  [[nodiscard]] bool has_moved(std::size_t member, backend::connection_id which) const;
+  /// Whether a server other than `owner` owns the session.
+  [[nodiscard]] bool has_moved(backend::session_id which, std::size_t owner) const;
+  /// See sim_ensemble::occupy_leader().
+  void occupy(duration span);
   void expire(backend::session_id which);
   /// See simulation::set_version().
   bool set_version(std::string_view path, std::int32_t version);
@@ -40,6 +46,7 @@ class sim_leader final : private backend::journal {
  private:
   struct follower {
     std::uint64_t stream = 0;
+    std::size_t via = 0;       ///< The server itself, or the follower that relays its messages.
     bool has_history = false;  ///< It was sent.
     std::int64_t acked = -1;   ///< -1: not even the history.
     std::int64_t last_tick = 0;
@@ -50,17 +57,32 @@ class sim_leader final : private backend::journal {
     std::size_t member;
     backend::connection_id connection;
   };
+  struct client_connection {
+    backend::connection_id at_desk = 0;
+    backend::session_id session = 0;
+    std::size_t owner = 0;  ///< The server from which the leader receives its requests.
+    std::string handshake = {};
+    std::vector<std::string> credentials = {};  ///< Its `auth` requests.
+  };
+  struct queued_request {
+    std::size_t member;
+    backend::connection_id connection;
+    std::string frame;
+  };
   using desk_key = std::pair<std::size_t, backend::connection_id>;
 
   void append(const backend::transaction& what) override;
   void submit() override {}
   [[nodiscard]] std::int64_t durable() const noexcept override { return INT64_MAX; }
 
-  void take(std::size_t member, std::uint64_t stream);
+  void take(std::size_t member, std::size_t via, std::uint64_t stream);
   void drop(std::size_t member);
   void establish();
   void loop();
   [[nodiscard]] bool has_quorum() const noexcept;
+  [[nodiscard]] bool lives(backend::session_id which) const;
+  void decide(std::size_t member, backend::connection_id from, const std::string& frame);
+  void reopen(client_connection& which);
   void refuse(std::size_t member, backend::connection_id from, const std::string& frame);
   void end_sessions();
   void publish();
@@ -79,7 +101,10 @@ class sim_leader final : private backend::journal {
   std::int64_t half_ticks_ = 0;
   std::map<std::size_t, follower> followers_;
   std::unique_ptr<backend::processor> desk_;  ///< From the moment on when a majority follows.
-  std::map<desk_key, backend::connection_id> desks_;
+  std::map<desk_key, client_connection> desks_;
+  std::map<backend::session_id, std::size_t> owners_;
+  int occupations_ = 0;
+  std::deque<queued_request> queue_;  ///< It is empty unless the leader is occupied.
   std::vector<std::shared_ptr<sim_entry>> fresh_;
   std::vector<waiting_sync> syncs_;
   std::set<backend::session_id> closing_;  ///< Their time is over, and their ends are not proposed yet.

@@ -92,9 +92,16 @@ void sim_member::watch_leader() {
   });
 }
 
-void sim_member::leave() {
+void sim_member::hang_up() {
   if (role_ == role::following) to_leader({.what = kind::hangup});
   leader_.reset();
+  for (const auto& [observer, stream] : std::exchange(observers_, {})) {
+    of_.wires().send(id_, observer, {.what = kind::hangup, .stream = stream});
+  }
+}
+
+void sim_member::leave() {
+  hang_up();
   enter(role::looking);
   close_all();
   of_.look(*this);
@@ -115,8 +122,7 @@ void sim_member::close_all() {
 
 void sim_member::kill() {
   if (!running_) return;
-  if (role_ == role::following) to_leader({.what = kind::hangup});
-  leader_.reset();
+  hang_up();
   enter(role::looking);
   running_ = paused_ = false;
   held_.clear();
@@ -157,15 +163,15 @@ void sim_member::receive(backend::connection_id from, const std::string& frame, 
   if (found == serving_.connections().end() || found->second.closing) return;
   if (!serves_) return serving_.close(from);
   if (found->second.session == nullptr) return greet(from, frame);
-  if (!heard_of(found->second)) return;
-
   const auto header = header_of(frame);
+  const auto decides = who_decides(header.type);
+  if (!heard_of(found->second, decides == decision::leader)) return;
+
   // A server rejects an unknown request as soon as it reads it, ahead of earlier requests that wait for the leader.
   if (!serving_.behavior().knows(header.type)) {
     serving_.receive(from, frame, world_.instant_now());
     return;
   }
-  const auto decides = who_decides(header.type);
   throttled = throttled || (throttles_ && can_be_throttled(header.type));
   const bool elsewhere =
       !throttled && (decides == decision::leader || (decides == decision::sync && leader_ == nullptr));
@@ -187,13 +193,13 @@ void sim_member::receive(backend::connection_id from, const std::string& frame, 
 }
 
 // @return false where the packet goes unanswered.
-bool sim_member::heard_of(const backend::connection& from) {
+bool sim_member::heard_of(const backend::connection& from, bool is_write) {
   const auto session = from.session->id;
   if (leader_ == nullptr) {
     touches_[session] = from.session->timeout;
     return true;
   }
-  if (leader_->has_moved(id_, from.id)) {
+  if (!is_write && leader_->has_moved(session, id_)) {  // A write is checked when it leaves the leader's queue.
     serving_.close(from.id);
     return false;
   }
@@ -208,6 +214,7 @@ void sim_member::greet(backend::connection_id from, const std::string& hello) {
   } else if (asked->last_zxid_seen > serving_.state().last_zxid()) {
     return serving_.close(from);
   }
+  if (const auto* known = serving_.sessions().find(asked->session_id)) serving_.close(known->connection);
   std::string frame = hello;
   if (const auto most = static_cast<std::int32_t>(longest_session_ / std::chrono::milliseconds(1));
       most != 0 && asked->timeout_ms > most) {
@@ -339,6 +346,11 @@ void sim_member::on_message(std::size_t from, sim_message& what) {
   }
   if (leader_ != nullptr) {
     leader_->on_message(from, what);
+  } else if (role_ == role::following && of_.has_master(from)) {
+    relay_to_leader(from, what);
+  } else if (const auto observer = std::exchange(what.observer, std::nullopt)) {
+    const auto known = observers_.find(*observer);
+    if (known != observers_.end() && known->second == what.stream) of_.wires().send(id_, *observer, std::move(what));
   } else if (role_ == role::following && from == followed_ && what.stream == stream_) {
     last_heard_ = world_.clock.now();
     on_leaders_message(what);
@@ -346,6 +358,16 @@ void sim_member::on_message(std::size_t from, sim_message& what) {
     refuse();  // it does not lead (any more)
   }
   of_.has_output(id_);
+}
+
+// The activity of the observer's clients waits here for the leader's next ping.
+void sim_member::relay_to_leader(std::size_t observer, sim_message& what) {
+  if (what.what == kind::follow) observers_[observer] = what.stream;
+  const auto known = observers_.find(observer);
+  if (known == observers_.end() || known->second != what.stream) return;
+  for (const auto& [session, timeout] : std::exchange(what.touches, {})) touches_[session] = timeout;
+  what.observer = observer;
+  of_.wires().send(id_, followed_, std::move(what));
 }
 
 void sim_member::on_leaders_message(sim_message& what) {

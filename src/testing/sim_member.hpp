@@ -35,11 +35,15 @@ class sim_member final : public sim_server {
   void forget(backend::connection_id which) override;
   void expire(backend::session_id which) override;
 
+  [[nodiscard]] sim_ensemble& ensemble() noexcept { return of_; }
+
   // ---- for the ensemble
   [[nodiscard]] std::size_t id() const noexcept { return id_; }
   [[nodiscard]] role doing() const noexcept { return role_; }
   [[nodiscard]] bool takes_messages() const noexcept { return !running_ || !paused_; }  // a dead one: into the void
   [[nodiscard]] bool serves() const noexcept { return serves_; }
+  /// The server that it follows, or has followed last.
+  [[nodiscard]] std::size_t followed() const noexcept { return followed_; }
   [[nodiscard]] sim_leader* leadership() noexcept { return leader_.get(); }
   [[nodiscard]] const sim_log& log() const noexcept { return log_; }
   [[nodiscard]] std::int64_t last_zxid() const noexcept { return log_.empty() ? 0 : log_.back()->zxid(); }
@@ -86,7 +90,7 @@ class sim_member final : public sim_server {
   };
 
   void greet(backend::connection_id from, const std::string& hello);
-  [[nodiscard]] bool heard_of(const backend::connection& from);
+  [[nodiscard]] bool heard_of(const backend::connection& from, bool is_write);
   void to_leader(sim_message what);
   void serve_turn(backend::connection_id of);
   void in_order(unique_function<void()> work);
@@ -97,6 +101,8 @@ class sim_member final : public sim_server {
   void enter(role next);
   void watch_leader();
   void on_leaders_message(sim_message& what);
+  void relay_to_leader(std::size_t observer, sim_message& what);
+  void hang_up();
 
   sim_ensemble& of_;
   sim_world& world_;
@@ -128,6 +134,7 @@ class sim_member final : public sim_server {
   std::uint64_t stream_ = 0;
   time_point last_heard_;
   std::map<backend::session_id, duration> touches_;
+  std::map<std::size_t, std::uint64_t> observers_;  ///< The streams of the observers that follow this follower.
   std::unique_ptr<sim_leader> leader_;
 };
 

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,7 @@ struct sim_entry {
   backend::connection_id connection = 0;
   std::string reply = {};        ///< A whole frame.
   std::string handshake = {};    ///< Of a new session: the client's frame.
-  bool ends_connection = false;  ///< The session has moved: whoever asks here does so on an abandoned connection.
+  bool ends_connection = false;  ///< Another server owns the session, so the client gets no reply.
 
   [[nodiscard]] std::int64_t zxid() const noexcept { return what.header.zxid; }
 };
@@ -59,6 +60,8 @@ struct sim_message {
   std::shared_ptr<const sim_entry> entry = {};
   sim_log log = {};
   std::map<backend::session_id, duration> touches = {};
+  /// Between the leader and a follower, this names the observer for which the follower relays the message.
+  std::optional<std::size_t> observer = std::nullopt;
 };
 
 }  // namespace zkr::testing

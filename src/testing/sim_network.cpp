@@ -49,6 +49,10 @@ sim_network::link sim_network::open(const std::shared_ptr<sim_host>& from, std::
                                     std::weak_ptr<sim_peer> to) {
   const auto on = ++last_link_;
   ++from->connections;
+  if (!from->detours.empty()) {
+    server = from->detours.front();
+    from->detours.erase(from->detours.begin());
+  }
   links_[on] = {.host = from, .peer = std::move(to), .server = server};
   post(on, &connection::to_server, {});  // an empty frame before all others: the connection request
   return on;
@@ -124,11 +128,16 @@ void sim_network::at_server(link on, connection& way, const message& what) {
     if (what.frame.empty()) accept(on, way);
     return;  // what is not the first was sent to an end that is closed already
   }
+  bool breaks = false;
+  for (const auto& weak : way.host->taps) {
+    if (const auto tap = weak.lock()) breaks = (*tap)(way.server, what.frame, !way.greeted) || breaks;
+  }
   if (std::exchange(way.greeted, true)) {
     deliver_request(way, what.frame);
   } else {
     at.server->receive(way.at_server, what.frame, false);
   }
+  if (breaks) at.server->serving().close(way.at_server);
   collect(way.server);
 }
 

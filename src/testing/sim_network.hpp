@@ -36,6 +36,8 @@ class sim_network {
   /// Servers are named by the order in which they come, from 0; they outlive the network's last call.
   void add(sim_server& one) { servers_.push_back({&one, {}}); }
 
+  [[nodiscard]] sim_server& server(std::size_t which) const { return *servers_.at(which).server; }
+
   /// Clients that connect from now on use host names. Call it once, after the servers have been added.
   sim_names& use_names() { return *(names_ = std::make_unique<sim_names>(world_, *this, servers_.size())); }
   /// Returns null before use_names().

@@ -23,7 +23,7 @@ void sim_wires::send(std::size_t from, std::size_t to, sim_message what) {
 
 void sim_wires::arrive(std::size_t from, std::size_t to) {
   auto& via = at(from, to);
-  while (!via.cut && takes_(to) && !via.queue.empty() && via.queue.front().due <= world_.clock.now()) {
+  while (via.is_open() && takes_(to) && !via.queue.empty() && via.queue.front().due <= world_.clock.now()) {
     auto what = std::move(via.queue.front().what);
     via.queue.pop_front();
     deliver_(to, from, what);

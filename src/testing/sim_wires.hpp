@@ -21,8 +21,15 @@ class sim_wires {
   void send(std::size_t from, std::size_t to, sim_message what);
   void cut(std::size_t from, std::size_t to) { at(from, to).cut = true; }
   void heal();
+  /// Holds messages back until end_stall(). Stalls can overlap, and heal() does not end them.
+  void stall(std::size_t from, std::size_t to) { ++at(from, to).stalls; }
+  /// The end of the last stall delivers the waiting messages at once.
+  void end_stall(std::size_t from, std::size_t to) {
+    --at(from, to).stalls;
+    arrive(from, to);
+  }
   [[nodiscard]] bool joined(std::size_t one, std::size_t other) const {
-    return !at(one, other).cut && !at(other, one).cut;
+    return at(one, other).is_open() && at(other, one).is_open();
   }
   /// The member takes messages again: what waited comes within `most`.
   void released(std::size_t member, duration most);
@@ -36,7 +43,10 @@ class sim_wires {
   };
   struct way {
     bool cut = false;
+    int stalls = 0;
     std::deque<queued> queue = {};
+
+    [[nodiscard]] bool is_open() const noexcept { return !cut && stalls == 0; }
   };
 
   [[nodiscard]] way& at(std::size_t from, std::size_t to) { return wires_.at(from * members_ + to); }

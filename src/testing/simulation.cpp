@@ -33,7 +33,7 @@ class simulation::world {
       return;
     }
     ensemble = std::make_unique<sim_ensemble>(
-        base, sim_ensemble::settings{options.servers, options.sync_limit, options.observers},
+        base, sim_ensemble::settings{options.servers, options.sync_limit, options.observers, options.observer_masters},
         [this](std::size_t of) { network.collect(of); });
     for (std::size_t i = 0; i < options.servers; ++i) network.add(ensemble->member(i));
   }

@@ -66,6 +66,7 @@ std::vector<step_kind> events_for(const exploration_subject& recipe, std::uint64
   if (wanted == "connecting" || (wanted.empty() && has_connection_faults(seed))) {
     return {step_kind::slow_handshakes, step_kind::dns_outage, step_kind::move_server};
   }
+  if (wanted == "late") return {step_kind::stall_follower, step_kind::hold_write};
   auto named = all_rare_events();
   std::erase_if(named, [wanted](step_kind one) { return to_string(one) != wanted; });
   return named;
@@ -321,10 +322,11 @@ int run(int argc, char** argv) {
   app.add_option("--compat", profile,
                  "Server profile in every run, or all to run each seed on every profile (default: chosen by the seed)")
       ->check(CLI::IsMember(profiles));
-  std::vector<std::string> events{"all", "none", "connecting"};
+  std::vector<std::string> events{"all", "none", "connecting", "late"};
   for (const auto one : all_rare_events()) events.emplace_back(to_string(one));
   app.add_option("--events", what.events,
-                 "Rare events in every run: all that the recipe asks for, none, those that hinder connecting, or this "
+                 "Rare events in every run: all that the recipe asks for, none, those that hinder connecting, those "
+                 "that make writes late, or this "
                  "one kind (default: all, in the "
                  "seeds above 10000 that are multiples of 7, and those of the network three and five seeds later)")
       ->check(CLI::IsMember(events));

@@ -138,9 +138,15 @@ enum class step_kind : std::uint8_t {
   /// Rare event: the contender's connection closes, server `count` gets a new address, and another ensemble inherits the
   /// old one. DNS is stale for `span`. It needs three servers.
   move_server,
+  /// Rare event: for `span`, the link of the contender's server stalls towards the leader (`count` is 0), from the leader (1)
+  /// or both ways (2), or the server is paused (3). Then handshakes overtake the leader's queue for `offset`.
+  stall_follower,
+  /// Rare event: after `count` writes, the contender's server stalls with the next one, until `span` has passed at the latest.
+  /// The contender goes on at another server, and the write can be applied late. The seed chooses the details.
+  hold_write,
 };
 /// The number of values of step_kind.
-inline constexpr std::size_t step_kinds = 34;
+inline constexpr std::size_t step_kinds = 36;
 /// Returns the name of a kind of step.
 [[nodiscard]] std::string_view to_string(step_kind which) noexcept;
 /// Returns true for a fault, and false for a contender's own action.
@@ -258,7 +264,7 @@ struct history_entry {
   std::size_t whom = nobody;   ///< The contender concerned.
   std::int64_t number = 0;     ///< See `kind`.
   std::int64_t value = 0;      ///< See `kind`.
-  std::string_view word = {};  ///< The name of a workload's call, as a string literal.
+  std::string_view word = {};  ///< The name of a workload's call or a later effect of a step, as a string literal.
 
   /// Compares all members.
   friend bool operator==(const history_entry&, const history_entry&) = default;

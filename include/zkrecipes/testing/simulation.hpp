@@ -70,6 +70,9 @@ struct simulation_options {
   std::size_t observers = 0;
   /// The bandwidth of each connection of a client, in each direction. If it is 0, there is no limit.
   std::size_t bytes_per_second = 0;
+  /// If true, the observers follow a follower instead of the leader, as with ZooKeeper's `observerMasterPort`. At least two
+  /// servers must vote.
+  bool observer_masters = false;
 };
 
 /// How the SASL logins of a simulated process fail. The handshake comes first, and has already renewed the session.
@@ -89,6 +92,7 @@ enum class login_failure : std::uint8_t {
 /// - A follower that has not heard from the leader for `sync_limit` ticks closes its client connections and starts an
 ///   election. So does a leader that has had no quorum for that long, plus up to one tick. Until then, they serve their
 ///   current data.
+/// - The leader accepts a session's writes only from the server that passed on its latest handshake, even an abandoned one.
 /// - A new leader restarts the timeouts of all sessions.
 /// - The winner of an election follows Apache's rule (the highest epoch, then zxid, then server number, within a
 ///   connected quorum), but the election protocol itself is not simulated.

@@ -138,7 +138,7 @@ class canvas {
             end_calls(one.whom, one.at);
             end_session(one.whom, one.at);
           }
-          if (lasts(what.kind))
+          if (lasts(what.kind) && one.word.empty())
             bar(one.whom, one.at, std::min(end_, one.at + what.span), 11, 4, "#d9534f", describe(what));
           break;
         }

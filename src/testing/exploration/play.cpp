@@ -53,6 +53,7 @@ class player final : public stage {
     if (!failed()) (void)until([this] { return operator_.is_done(); }, std::chrono::minutes(2));
     if (!failed() && !operator_.is_done()) judge_.broken("one answer", "zkr break never ended");
     if (!failed()) calm_down();
+    if (!failed() && has_stalls_) everybody_rests();
     if (!failed()) everybody_acquires();
     if (!failed() && schedule_.world.first_sequence == 0) observers_agree();
     if (!failed() && schedule_.spectator) spectators_agree();
@@ -109,12 +110,22 @@ class player final : public stage {
                       "an acquisition was still pending after it timed out, was cancelled or its client was closed");
       }
     }
+    if (has_stalls_ && std::exchange(zxid_, world_.last_zxid()) != zxid_) look_for_znodes();
     if (shared > std::max<std::size_t>(shared_, 1)) ++run_.together;
     shared_ = shared;
     if (in_peace_ && recipe_.most_watchers > 0) look_for_herds();
     if (judge_.held_now(exclusive, shared)) {
       ++run_.overlaps;
       record_.note(kind::overlap, history_entry::nobody, static_cast<std::int64_t>(exclusive + shared));
+    }
+  }
+
+  /// A second holder follows such a deletion only if the first one's watch is slow, which is much rarer.
+  void look_for_znodes() {
+    if (schedule_.where != regime::inside || !schedule_.breaks.empty() || judge_.aftermath().lost_up_to != 0) return;
+    for (auto* const one : here_) {
+      if (!one->look() || world_.find(one->znode()) || !world_.has_session(one->client().session().id)) continue;
+      judge_.broken("holders keep their znodes", one->znode() + " was deleted while its grant was held");
     }
   }
 
@@ -148,6 +159,32 @@ class player final : public stage {
   /// Of the acquisitions that no step asks for: every other contender is a reader.
   [[nodiscard]] static grant_mode mode_of(std::size_t number) {
     return number % 2 == 0 ? grant_mode::exclusive : grant_mode::shared;
+  }
+
+  /// A client's next write would make it reconnect and find its strays. An idle client must find them too.
+  void everybody_rests() {
+    std::string stray;
+    std::int64_t seen = -1;
+    const auto is_clean = [&] {
+      for (auto* const one : here_) {
+        (void)one->withdraw();
+        (void)one->release();
+      }
+      if (std::exchange(seen, world_.last_zxid()) != seen) stray = any_ephemeral_znode();
+      return stray.empty();
+    };
+    if (!until(is_clean, recovery()) && !failed()) {
+      judge_.broken("no strays", stray + " stays, although no contender holds or wants a grant");
+    }
+  }
+
+  [[nodiscard]] std::string any_ephemeral_znode() const {
+    for (const auto& prefix : recipe_.own_nodes) {
+      for (const auto& path : world_.nodes(prefix)) {
+        if (const auto found = world_.find(path); found && found->stat.ephemeral_owner != 0) return path;
+      }
+    }
+    return {};
   }
 
   /// Everybody gets it, one after the other; the last one keeps it.
@@ -244,6 +281,8 @@ class player final : public stage {
 
   const exploration_subject& recipe_;
   const bool in_peace_;
+  const bool has_stalls_ = follower_stalls::occur_in(schedule_);
+  std::int64_t zxid_ = 0;        ///< At the last look.
   std::size_t expirations_ = 0;  ///< That were looked at.
   std::size_t shared_ = 0;       ///< Grants that were held at the last look.
   std::vector<contender*> here_;

@@ -24,6 +24,7 @@ bool rare_events::start(std::size_t place, participant& whom) {
   const auto& one = schedule_.steps[place];
   if (one.kind == step_kind::load) return loads_.start(one, whom);
   if (connection_faults::handles(one.kind)) return connections_.start(place, whom);
+  if (follower_stalls::handles(one.kind)) return stalls_.start(place, whom);
   auto& process = whom.process();
   auto& errors = into_.judge().aftermath().errors;
   if (one.kind == step_kind::throttle) {
@@ -52,6 +53,7 @@ void rare_events::finish(std::size_t place) {
     return world_.step_server_clock(one.whom % world_.server_count(), -one.offset);
   if (one.kind == step_kind::quota) return quota_->lift();
   if (connection_faults::handles(one.kind)) return connections_.finish(place);
+  if (follower_stalls::handles(one.kind)) return stalls_.finish(place);
   if (const auto ended = outages_.extract(place)) return end_outage(one, ended.mapped());
   begin_loss();
   into_.judge().restored();
@@ -169,7 +171,8 @@ void rare_events::end_outage(const step& one, const outage& of) {
 bool rare_events::is_overdue(const step& outage_step) const {
   const auto now = outage_step.at + outage_step.span;
   const auto is_recent = [&](const step& one) {
-    const bool of_servers = is_of_server(one.kind) || one.kind == step_kind::restore;
+    const bool of_servers =
+        is_of_server(one.kind) || follower_stalls::handles(one.kind) || one.kind == step_kind::restore;
     return of_servers && one.at < now && one.at + one.span + limits_.recovery > now;
   };
   return outage_step.span > limits_.abandoned &&

@@ -6,6 +6,7 @@
 
 #include "testing/exploration/network/bulk_loads.hpp"
 #include "testing/exploration/network/connection_faults.hpp"
+#include "testing/exploration/network/follower_stalls.hpp"
 #include "testing/exploration/participant.hpp"
 #include "testing/exploration/quota_keeper.hpp"
 
@@ -33,6 +34,7 @@ class rare_events {
   void look() {
     if (world_.now() >= leases_pass_at_) end_excuse();
     connections_.look();
+    stalls_.look();
     if (quota_) quota_->look();
     if (loads_.is_busy()) loads_.look();
   }
@@ -70,6 +72,7 @@ class rare_events {
   std::optional<std::size_t> deleting_;           ///< The place of the step that the operator is carrying out.
   client operator_;
   connection_faults connections_{schedule_, world_, into_};
+  follower_stalls stalls_{schedule_, world_, into_};
   std::optional<quota_keeper> quota_;
   bulk_loads loads_{schedule_, world_, into_};
   time_point leases_pass_at_ = no_deadline;

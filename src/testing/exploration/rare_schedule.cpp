@@ -5,6 +5,7 @@
 
 #include "server/requests/profile.hpp"
 #include "testing/exploration/dice.hpp"
+#include "testing/exploration/network/stall_schedule.hpp"
 
 namespace zkr::testing {
 namespace {
@@ -106,6 +107,8 @@ class event_author {
       case step_kind::slow_handshakes:
       case step_kind::dns_outage:
       case step_kind::move_server: return hinder_reconnect(one);
+      case step_kind::stall_follower:
+      case step_kind::hold_write: return draw_stalls(random_, into_, kind, one.at);
       case step_kind::throttle: return throttle();
       case step_kind::rewrite: return rewrite(one.at);
       case step_kind::host_clock:

@@ -158,7 +158,8 @@ bool lasts(step_kind which) noexcept {
          which == step_kind::pause || which == step_kind::strand || is_of_server(which) ||
          which == step_kind::restore || which == step_kind::fail_login || which == step_kind::drop_replies ||
          which == step_kind::host_clock || which == step_kind::server_clock || which == step_kind::quota ||
-         which == step_kind::slow_handshakes || which == step_kind::dns_outage || which == step_kind::move_server;
+         which == step_kind::slow_handshakes || which == step_kind::dns_outage || which == step_kind::move_server ||
+         which == step_kind::stall_follower || which == step_kind::hold_write;
 }
 
 std::string_view to_string(step_kind which) noexcept {
@@ -197,6 +198,8 @@ std::string_view to_string(step_kind which) noexcept {
     case step_kind::slow_handshakes: return "slow_handshakes";
     case step_kind::dns_outage: return "dns_outage";
     case step_kind::move_server: return "move_server";
+    case step_kind::stall_follower: return "stall_follower";
+    case step_kind::hold_write: return "hold_write";
   }
   return "?";
 }

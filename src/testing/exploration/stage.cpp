@@ -224,6 +224,8 @@ void stage::calm_down() {
   if (events_.is_busy() && !until([this] { return !events_.is_busy(); }, std::chrono::minutes(1))) {
     return judge_.broken("one answer", "the operator could not delete the recipe's znodes");
   }
+  // The writes that a stall has held back are still in flight.
+  if (follower_stalls::occur_in(schedule_)) (void)until([] { return false; }, 10 * schedule_.world.most_latency);
   record_.note(kind::calm, history_entry::nobody);
   // The holders keep their grants meanwhile, so that one that never notices the loss of its znode is found.
   const auto& after = judge_.aftermath();

@@ -67,6 +67,13 @@ std::string describe(const step& one) {
     case step_kind::move_server:
       return fmt::format("reconnect, after another ensemble has got the address of server {}; DNS is stale for {}",
                          one.count, span);
+    case step_kind::stall_follower: {
+      constexpr std::array ways = {"cannot send to the leader", "does not hear the leader", "has a stalled link",
+                                   "is paused"};
+      return fmt::format("its server {} for {}", ways.at(one.count % ways.size()), span);
+    }
+    case step_kind::hold_write:
+      return fmt::format("hold a write after {} others in a stalled server, within {}", one.count, span);
     case step_kind::host_clock: return fmt::format("the wall clock steps by {} s for {}", in_seconds(one.offset), span);
     case step_kind::server_clock:
       return fmt::format("the wall clock of {} steps by {} s for {}", server_name(one.whom), in_seconds(one.offset),
@@ -82,7 +89,7 @@ std::string describe(const history_entry& one, const exploration_schedule& of) {
   const auto step_of = [&] { return of.steps.at(static_cast<std::size_t>(one.number)); };
   const auto code = [&] { return to_string(static_cast<errc>(one.value)); };
   switch (one.what) {
-    case kind::step: return "* " + describe(step_of());
+    case kind::step: return "* " + (one.word.empty() ? describe(step_of()) : std::string(one.word));
     case kind::over: return fmt::format("* over: {}", to_string(step_of().kind));
     case kind::calm: return "* no more faults";
     case kind::session: return fmt::format("session {}", to_string(static_cast<session_state>(one.number)));
@@ -122,6 +129,11 @@ std::string timeline(const exploration_run& of) {
     text += fmt::format("a connection carries {} bytes per second, and a message takes up to {} s\n", bandwidth,
                         in_seconds(of.schedule.world.most_latency));
   }
+  if (const auto& world = of.schedule.world; world.observers != 0) {
+    text += fmt::format("the servers from {} on observe {}\n", world.servers - world.observers,
+                        world.observer_masters ? "a follower" : "the leader");
+  }
+  if (of.schedule.world.load_balancer) text += "the contenders connect through a load balancer\n";
   if (!of.schedule.world.super_user.empty()) text += "the contenders are super users\n";
   for (std::size_t i = 0; i < of.schedule.longest_sessions.size(); ++i) {
     text += fmt::format("server {} has maxSessionTimeout {} s\n", i, in_seconds(of.schedule.longest_sessions[i]));

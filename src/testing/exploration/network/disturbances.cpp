@@ -2,12 +2,13 @@
 
 #include <algorithm>
 
+#include "testing/exploration/network/follower_stalls.hpp"
 #include "testing/exploration/participant.hpp"
 
 namespace zkr::testing {
 
 void disturbances::add(step one, std::size_t whom) {
-  one.whom = one.kind == step_kind::wipe ? history_entry::nobody : whom;
+  one.whom = one.kind == step_kind::wipe || follower_stalls::handles(one.kind) ? history_entry::nobody : whom;
   if (is_fault(one.kind)) faults_.push_back(one);
 }
 

@@ -88,6 +88,7 @@ class partition_work final : public exploration_work {
   }
 
   void look() override {
+    if (std::exchange(zxid_, world_.last_zxid()) != zxid_) look_at_checkpoints();
     std::array<bool, last_partition_count> held = {};
     for (const auto* const one : all_) {
       for (const auto& each : one->owned) {
@@ -143,6 +144,18 @@ class partition_work final : public exploration_work {
   static std::size_t index_of(const partition& one) { return static_cast<std::size_t>(one.number()); }
   static std::size_t weight_of(const partition_worker& one) { return 1 + one.at.number % 2; }
   static partition_admin admin_of(const partition_worker& one) { return {one.at.client, "/g"}; }
+
+  /// The owner's next checkpoint would hide the loss from the next owner.
+  void look_at_checkpoints() {
+    for (std::size_t i = 0; i < histories_.size(); ++i) {
+      const auto& stored = histories_.at(i).stored;
+      if (stored.empty()) continue;
+      const auto value = number_at(world_, "/g/checkpoints/" + std::to_string(i));
+      if (value >= stored.back().value) continue;
+      broken("no checkpoint is lost", "the servers have " + std::to_string(value) + " after " +
+                                          std::to_string(stored.back().value) + " was stored");
+    }
+  }
 
   handler<void> answer_for(partition_worker& one) {
     ++one.calls;
@@ -270,6 +283,7 @@ class partition_work final : public exploration_work {
   const regime where_;
   const int standbys_;
   std::int64_t checkpoints_ = 0;
+  std::int64_t zxid_ = 0;  ///< At the last look.
   std::array<partition_history, last_partition_count> histories_;
   crew<partition_worker> all_;
 };

@@ -8,52 +8,23 @@ may end.
 ZKR_TEST_BALANCER_ROUNDS sets the number of rounds (default: 1). The test runs only with ZKR_TEST_APACHE=1.
 """
 
-import contextlib
 import os
 import pathlib
-import random
-import select
-import socket
-import socketserver
 import sys
 import tempfile
-import threading
 
 import held_leaderships as held
+from polling import wait_until
+from tcp_proxy import proxy
 
 FREEZE_S = 20
 
 
-class forwarder(socketserver.BaseRequestHandler):
-    def handle(self):
-        with contextlib.suppress(OSError), socket.create_connection(random.choice(self.server.targets)) as target:
-            other_end = {self.request: target, target: self.request}
-            for one in other_end:
-                one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while True:
-                for ready in select.select(list(other_end), [], [])[0]:
-                    data = ready.recv(65536)
-                    if not data:
-                        return
-                    other_end[ready].sendall(data)
-
-
-class proxy(socketserver.ThreadingTCPServer):
-    daemon_threads = True
-    request_queue_size = 128
-
-    def __init__(self, hosts):
-        super().__init__(("127.0.0.1", 0), forwarder)
-        self.targets = [("127.0.0.1", int(one.rpartition(":")[2])) for one in hosts]
-        self.address = f"127.0.0.1:{self.server_address[1]}"
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-
 def freeze_and_check(servers, member, holders):
     """Returns the holders that have lost their leadership."""
-    leader = held.wait_until(servers.leader, "three servers that serve")
+    leader = wait_until(servers.leader, "three servers that serve")
     began = held.now_ns()
-    held.wait_until(lambda: all(len(one.renewals(began)) >= 2 for one in holders if one.leads()), "renewals")
+    wait_until(lambda: all(len(one.renewals(began)) >= 2 for one in holders if one.leads()), "renewals")
     held.freeze(servers, member, FREEZE_S)
     margins = [left for one in holders for _, left in one.renewals(began)]
     lost = [one for one in holders if not one.leads()]
@@ -67,9 +38,9 @@ def play(folder, rounds):
     holders = []
     try:
         servers.start()
-        front = proxy(servers.hosts)
+        front = proxy(*servers.hosts)
         holders = [held.holder(number, folder, [front.address]) for number in range(held.HOLDERS)]
-        held.wait_until(lambda: all(one.leads() for one in holders), "eight leaderships")
+        wait_until(lambda: all(one.leads() for one in holders), "eight leaderships")
         for turn in range(3 * rounds):
             if lost := freeze_and_check(servers, turn % 3 + 1, holders):
                 print("\n".join(lost[0].log.read_text().splitlines()[-5:]))

@@ -13,48 +13,20 @@ import itertools
 import json
 import os
 import pathlib
-import select
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from held_leaderships import ZKR, ensemble, run, wait_until
+from held_leaderships import ZKR, ensemble, run
+from polling import wait_until
+from tcp_proxy import proxy
 
 LONGEST_SESSIONS_MS = (12_000, 8_000, 8_000)
 LIBRARY = ("mutex", "shared_mutex", "semaphore", "leader_election", "claim_election")
 TOOL = {"mutex": ["lock"], "leader_election": ["elect"], "claim_election": ["elect", "--claim"]}
-
-
-class proxy:
-    """Forwards connections to a server until `partitioned` is set. From then on it forwards nothing."""
-
-    def __init__(self, server):
-        self.target = ("127.0.0.1", int(server.rsplit(":", 1)[1]))
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
-        self.partitioned = threading.Event()
-        self.peers = {}
-        threading.Thread(target=self.forward, daemon=True).start()
-
-    def forward(self):
-        while not self.partitioned.is_set():
-            for one in select.select([self.listener, *self.peers], [], [], 0.05)[0]:
-                if one is self.listener:
-                    near, far = one.accept()[0], socket.create_connection(self.target)
-                    self.peers |= {near: far, far: near}
-                elif one in self.peers:
-                    try:
-                        data = one.recv(65536)
-                        self.peers[one].sendall(data)
-                    except OSError:
-                        data = b""
-                    if not data:
-                        self.peers.pop(self.peers.pop(one)).close()
 
 
 def steps(file):
@@ -91,7 +63,7 @@ def try_case(number, folder, hosts, case):
         if state == "stopped":
             holder.send_signal(signal.SIGSTOP)
         if state == "partitioned":
-            network.partitioned.set()
+            network.drops = "everything"
         began = time.monotonic()
         run("--servers", servers, "break", path)
         took = time.monotonic() - began
@@ -99,7 +71,7 @@ def try_case(number, folder, hosts, case):
         holder.send_signal(signal.SIGCONT)
         seen = len(steps(second))
         wait_until(lambda: len(steps(second)) > seen + 100, "the waiter to keep the lock")
-    network.partitioned.set()
+    network.heal()
     last_step, promised = steps(first)[-1]
     # An earlier release deletes its znode as soon as held() is false. This one also honours the last valid_until().
     gap_ms = (steps(second)[0][0] - (promised if holder_release == "this" else last_step)) / 1e6

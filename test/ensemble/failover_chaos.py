@@ -13,6 +13,7 @@ and each round also kills and restarts a server.
 
 import collections
 import dataclasses
+import functools
 import json
 import os
 import pathlib
@@ -24,6 +25,7 @@ import sys
 import tempfile
 import time
 
+import polling
 from held_leaderships import ZKR, ensemble, now_ns, run
 from servers import CURATOR, JARS, java
 
@@ -36,14 +38,7 @@ WITH_COMMAND = ("good", "worst")
 OLDER_ZKR = os.environ.get("ZKR_TEST_FAILOVER_OLDER")
 BOOT_MINUS_MONOTONIC_NS = now_ns() - time.monotonic_ns()
 
-
-def wait_until(holds, what):
-    deadline = time.monotonic() + PATIENCE_S
-    while not (value := holds()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited {PATIENCE_S:.0f} s for {what}")
-        time.sleep(0.01)
-    return value
+wait_until = functools.partial(polling.wait_until, timeout_s=PATIENCE_S, interval_s=0.01)
 
 
 @dataclasses.dataclass

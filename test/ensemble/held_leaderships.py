@@ -20,6 +20,8 @@ import sys
 import tempfile
 import time
 
+from polling import wait_until
+
 HOLDERS = 8
 PATIENCE_S = 120
 ZKR = os.path.abspath(sys.argv[1])
@@ -45,15 +47,6 @@ def free_ports(count):
             return first
         except OSError:
             continue
-
-
-def wait_until(holds, what):
-    end = time.monotonic() + PATIENCE_S
-    while not (value := holds()):
-        if time.monotonic() > end:
-            raise RuntimeError(f"waited {PATIENCE_S} s for {what}")
-        time.sleep(0.05)
-    return value
 
 
 class ensemble:

@@ -14,21 +14,21 @@ It runs only with ZKR_TEST_APACHE=1.
 import collections
 import contextlib
 import dataclasses
+import functools
 import json
 import os
 import pathlib
 import random
-import select
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 
+import polling
 from held_leaderships import ZKR, ensemble, now_ns
+from tcp_proxy import proxy
 
 MEMBERS = [os.path.abspath(one) for one in (sys.argv[2], os.environ.get("ZKR_TEST_PARTITION_OLDER", sys.argv[2]))]
 PATH = "/chaos"
@@ -39,71 +39,7 @@ SESSION_S = 4 if SECONDS else 2
 PATIENCE_S = 180 if SECONDS else 40 * float(os.environ.get("ZKR_TEST_TIME_FACTOR", "1"))
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ZKR_")}
 
-
-def wait_until(holds, what):
-    deadline = time.monotonic() + PATIENCE_S
-    while not (value := holds()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"waited {PATIENCE_S:.0f} s for {what}")
-        time.sleep(0.1)
-    return value
-
-
-class relay:
-    """One member's way to the servers. It can reset the connections, drop the replies, or drop everything."""
-
-    def __init__(self, ports):
-        self.listeners = {socket.create_server(("127.0.0.1", 0)): port for port in ports}
-        self.hosts = ",".join(f"127.0.0.1:{one.getsockname()[1]}" for one in self.listeners)
-        self.peers, self.to_servers = {}, set()
-        self.drops = None  # "replies" or "everything"
-        self.reset_wanted = False
-        threading.Thread(target=self.forward, daemon=True).start()
-
-    def heal(self):
-        self.reset_wanted = True  # A stream that has lost bytes must not continue.
-
-    def close(self, one):
-        other = self.peers.pop(one)
-        del self.peers[other]
-        self.to_servers -= {one, other}
-        one.close()
-        other.close()
-
-    def forward(self):
-        while True:
-            ready = select.select([*self.listeners, *self.peers], [], [], 0.2)[0]
-            if self.reset_wanted:
-                self.reset_wanted = False
-                while self.peers:
-                    self.close(next(iter(self.peers)))
-                self.drops = None
-            for source in ready:
-                if source in self.listeners:
-                    self.accept(source)
-                elif source in self.peers and not self.copy(source):
-                    self.close(source)
-
-    def accept(self, listener):
-        near = listener.accept()[0]
-        try:
-            far = socket.create_connection(("127.0.0.1", self.listeners[listener]), timeout=1)
-        except OSError:
-            return near.close()
-        for one in near, far:
-            one.settimeout(1)
-            one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.peers |= {near: far, far: near}
-        self.to_servers.add(far)
-
-    def copy(self, source):
-        try:
-            data = source.recv(65536)
-            if not (self.drops == "everything" or (self.drops == "replies" and source in self.to_servers)):
-                self.peers[source].sendall(data)
-            return bool(data)
-        except OSError:
-            return False
+wait_until = functools.partial(polling.wait_until, timeout_s=PATIENCE_S, interval_s=0.1)
 
 
 @dataclasses.dataclass
@@ -186,13 +122,13 @@ class chaos:
     def __init__(self, folder, servers, seed):
         self.folder, self.servers = folder, servers
         self.random = random.Random(seed)
-        self.relays = {name: relay([int(host.split(":")[1]) for host in servers.hosts]) for name in WEIGHTS}
+        self.proxies = {name: [proxy(host) for host in servers.hosts] for name in WEIGHTS}
         self.running, self.everyone = {}, []
         self.counts = collections.Counter()
         self.planners = set()
 
     def start(self, name):
-        self.running[name] = member(MEMBERS[len(self.everyone) % 2], name, self.relays[name].hosts,
+        self.running[name] = member(MEMBERS[len(self.everyone) % 2], name, ",".join(one.address for one in self.proxies[name]),
                                     self.folder / f"{len(self.everyone)}-{name}.events")
         self.everyone.append(self.running[name])
 
@@ -236,14 +172,18 @@ class chaos:
         return self.leave(name, "restart")
 
     def play_cut(self, name):
-        self.relays[name].drops = "everything"
+        for one in self.proxies[name]:
+            one.drops = "everything"
         yield
-        self.relays[name].heal()
+        for one in self.proxies[name]:
+            one.heal()
 
     def play_lost_replies(self, name):
-        self.relays[name].drops = "replies"
+        for one in self.proxies[name]:
+            one.drops = "replies"
         yield
-        self.relays[name].heal()
+        for one in self.proxies[name]:
+            one.heal()
 
     def play_operator(self, name):
         paused = self.random.random() < 0.3

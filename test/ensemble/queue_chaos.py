@@ -25,7 +25,8 @@ import tempfile
 import threading
 import time
 
-from held_leaderships import ENVIRONMENT, ZKR, ensemble, run, wait_until
+from held_leaderships import ENVIRONMENT, ZKR, ensemble, run
+from polling import wait_until
 
 WORKER = sys.argv[2]
 OLDER_WORKER = os.environ.get("ZKR_TEST_QUEUE_OLDER", WORKER)

@@ -82,9 +82,11 @@ TEST_F(faults, delay_request_holds_what_follows_until_the_clock_gets_there) {
 }
 
 TEST_F(faults, delay_request_ends_by_itself) {
-  const fault_id id = add({.action = fault_action::delay_request, .delay = 20ms});
+  const fault_id id = add({.action = fault_action::delay_request, .delay = 200ms});
+  const auto sent = std::chrono::steady_clock::now();
   client.send(make("/a"), 1);
   EXPECT_EQ(client.receive_code(), errc::ok);
+  EXPECT_GE(std::chrono::steady_clock::now() - sent, 200ms);
   EXPECT_TRUE(fired(id));
 }
 

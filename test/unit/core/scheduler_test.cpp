@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <future>
+#include <memory>
 #include <thread>
 #include <vector>
 
@@ -84,8 +85,14 @@ TEST(boot_scheduler, cancel_takes_work_back) {
 }
 
 TEST(boot_scheduler, ends_with_work_waiting) {
-  boot_scheduler clock("test");
-  clock.schedule(clock.now() + 1h, [] {});
+  const auto ran = std::make_shared<bool>(false);
+  {
+    boot_scheduler clock("test");
+    clock.schedule(clock.now() + 1h, [ran] { *ran = true; });
+    EXPECT_EQ(ran.use_count(), 2);
+  }
+  EXPECT_FALSE(*ran);
+  EXPECT_EQ(ran.use_count(), 1) << "the scheduler must destroy the work that it did not run";
 }
 
 }  // namespace

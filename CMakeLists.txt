@@ -40,6 +40,9 @@ include(zkr_library)
 
 add_subdirectory(src)
 add_subdirectory(recipes)
+if(ZKRECIPES_SPLIT_UNITY_GROUPS)
+  zkr_split_unity_groups(zkrecipes_client zkrecipes_locks zkrecipes zkrecipes_testing zkr_cli)
+endif()
 
 if(PROJECT_IS_TOP_LEVEL AND NOT ZKRECIPES_SANITIZE)
   include(header_checks)

@@ -35,6 +35,22 @@ function(zkr_link_optimised_first name)
   endforeach()
 endfunction()
 
+# CTest starts the tests in the order of their COST, and those of equal cost in the order of their programs. Tests that mostly wait would
+# then run together, and leave the CPUs idle. This spreads the cases of a program evenly over the costs from 10 down to 1.
+function(zkr_mix_with_other_tests name)
+  set(script "${CMAKE_CURRENT_BINARY_DIR}/${name}_costs.cmake")
+  file(CONFIGURE OUTPUT "${script}" @ONLY CONTENT [[
+    list(LENGTH @name@_TESTS count)
+    set(position 0)
+    foreach(case IN LISTS @name@_TESTS)
+      math(EXPR cost "9999 - 9000 * ${position} / ${count}")
+      math(EXPR position "${position} + 1")
+      set_tests_properties("${case}" PROPERTIES COST ${cost}e-3)
+    endforeach()
+  ]])
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES "${script}")
+endfunction()
+
 function(zkr_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "ONE_THREAD;LIBZOOKEEPER;FRESH" "TIMEOUT" "LIBS;PROPERTIES")
   if(arg_ONE_THREAD AND ZKRECIPES_SANITIZE STREQUAL "thread")
@@ -96,6 +112,7 @@ function(zkr_add_test name)
     endforeach()
     return()
   endif()
+  set_target_properties(${name} PROPERTIES FOLDER ${label})  # select_tests.py needs the label before the program is built.
   gtest_discover_tests(
     ${name}
     TEST_PREFIX "${prefix}."
@@ -108,6 +125,9 @@ function(zkr_add_test name)
       ENVIRONMENT "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}"
       ENVIRONMENT_MODIFICATION "ZKRECIPES_TRANSPORT=set:${transport}"  # a list would be taken apart on the way
       ${arg_PROPERTIES})
+  if(NOT COST IN_LIST arg_PROPERTIES)
+    zkr_mix_with_other_tests(${name})
+  endif()
 endfunction()
 
 # zkr_add_unittest(<test name> <script> [SYSTEM_PYTHON] [<argument>…])

@@ -39,7 +39,7 @@ foreach(
     set(library_of_${name} zkrecipes)
   endif()
   target_link_libraries(example_${name} PRIVATE zkrecipes::${library_of_${name}})
-  # What all of them include is compiled once; not in the presets dev and tidy, which notice a missing #include.
+  # What all of them include is compiled once; the stages dev and tidy do without that, to notice a missing #include.
   if(name STREQUAL "election")
     zkr_precompile_headers(example_${name} <iostream> <thread> <zkrecipes/client.hpp>)
   elseif(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)

@@ -19,18 +19,25 @@ last_release() { awk '/^[0-9]/ { last = $1 } END { print last }' "$root/test/com
 # release_commit VERSION
 release_commit() { awk -v version="$1" '$1 "" == version { print $2 }' "$root/test/compatibility/releases.txt"; }
 
+source_version() { awk '/^#define ZKRECIPES_VERSION_/ { print $3 }' "$root/include/zkrecipes/version.hpp" | paste -sd .; }
+
+# is_patch_of RELEASE: whether the version of the source differs from RELEASE only in its last number.
+is_patch_of() { [[ $(source_version) != "$1" && $(source_version) == "${1%.*}".* ]]; }
+
 build_jobs() { echo "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"; }
 
-# configure_and_build PRESET [TARGET…]
-configure_and_build() {
+# build_preset PRESET [TARGET…]
+build_preset() {
   local preset=$1
   shift
   # One clone's objects serve another one.
   export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros
   export NINJA_STATUS=${NINJA_STATUS-'[%f/%t, %e s] '}
-  cmake --preset "$preset" || return
   cmake --build --preset "$preset" --parallel "$(build_jobs)" ${1:+--target "$@"}
 }
+
+# configure_and_build PRESET [TARGET…]
+configure_and_build() { cmake --preset "$1" && build_preset "$@"; }
 
 # Prints the mirror from which this system gets the packages of its own Debian release.
 debian_mirror() {

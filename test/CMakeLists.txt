@@ -1,5 +1,5 @@
 # A folder a kind of test; zkr_add_test names each test <folder>.<suite>.<test> and labels it with the folder:
-# `ctest --preset dev -L unit`.
+# `scripts/test unit`.
 
 option(ZKRECIPES_PROPERTY_TESTS "Build the test files that need RapidCheck" ON)
 
@@ -9,6 +9,10 @@ if(ZKRECIPES_PROPERTY_TESTS)
   set(ZKRECIPES_PROPERTY_TESTS "${rapidcheck_FOUND}")
 endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
+# The python3 on the PATH may be a wrapper, such as that of pyenv, which would slow down the start of every script.
+execute_process(COMMAND "${Python3_EXECUTABLE}" -c "import sys; print(sys.executable, end='')" OUTPUT_VARIABLE interpreter
+                COMMAND_ERROR_IS_FATAL ANY)
+set_target_properties(Python3::Interpreter PROPERTIES IMPORTED_LOCATION "${interpreter}")
 
 set(ZKRECIPES_TEST_TIME_FACTOR 1 CACHE STRING "Multiplies every time limit of the tests; larger where they run slower")
 set(ZKRECIPES_TEST_TRANSPORT native CACHE STRING "Of the clients in tests that hold for each: native or libzookeeper")
@@ -19,7 +23,9 @@ include(quick.cmake)
 include(zkr_add_test)
 
 # What costs most is what each file includes.
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 24)
+if(NOT ZKRECIPES_SPLIT_UNITY_GROUPS)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 24)
+endif()
 
 # What is tested is optimised, the tests are not: they compile in half the time.
 if(ZKRECIPES_SANITIZE OR NOT CMAKE_BUILD_TYPE STREQUAL "Debug")

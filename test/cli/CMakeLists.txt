@@ -11,8 +11,11 @@ set(environment "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}" "PYTHONPATH
 function(add_python_test name script)
   math(EXPR timeout "180 * ${ZKRECIPES_TEST_TIME_FACTOR}")
   zkr_add_unittest(cli.${name} ${script} ${ARGN})
-  # They take long, and come first.
-  set_tests_properties(cli.${name} PROPERTIES LABELS cli COST 10 TIMEOUT ${timeout} ENVIRONMENT "${environment}")
+  # Most of them wait a lot, so costs between 3 and 10 mix them with the tests that compute; see zkr_mix_with_other_tests.
+  string(MD5 hash ${name})
+  string(SUBSTRING ${hash} 0 6 hash)
+  math(EXPR cost "3000 + 0x${hash} % 7000")
+  set_tests_properties(cli.${name} PROPERTIES LABELS cli COST ${cost}e-3 TIMEOUT ${timeout} ENVIRONMENT "${environment}")
 endfunction()
 
 add_python_test(check_terms check_terms_test.py "${PROJECT_SOURCE_DIR}/scripts/check-terms")
@@ -78,7 +81,7 @@ if(TARGET zkr)
   endforeach()
   if(NOT ZKRECIPES_SANITIZE)
     add_python_test(tree_property tree_property_test.py $<TARGET_FILE:zkr>)
-    # It starts about 2,000 short processes, which takes much longer if other tests keep the CPUs busy.
+    # It starts about ten short processes per seed, which takes much longer if other tests keep the CPUs busy.
     math(EXPR timeout "600 * ${ZKRECIPES_TEST_TIME_FACTOR}")
     set_tests_properties(cli.tree_property PROPERTIES TIMEOUT ${timeout} COST 20)
     add_python_test(tree_scale tree_scale_test.py $<TARGET_FILE:zkr>)

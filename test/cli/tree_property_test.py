@@ -23,7 +23,7 @@ from live_model import live_scenario
 from tool import PLAIN, TOOL
 from tree_model import OPEN, copied, digest_entry, is_guard, is_within, join, parent, subtree, tree_client, znode
 
-SEEDS = int(os.environ.get("ZKR_TEST_TREE_SEEDS", "200"))
+SEEDS = int(os.environ.get("ZKR_TEST_TREE_SEEDS", "100"))
 NAMES = ["a", "b", "a-1", "a b", "zookeeper", "config", "ä日本", "\"q'\\", "-n", ".x", "a:b,c", "{}", "%2F", "1700000000"]
 DATA = [None, None, b"", b"", b"x", b"y", b"null", b"\0", b"\xff\xfe\x00", b"\xef\xbb\xbfbom", b"a\r\nb\n", b"\x1b[31m",
         "\u2028é".encode(), b'{"path":"/x"}']

@@ -38,7 +38,7 @@ set_tests_properties(
 if(NOT ZKRECIPES_SANITIZE)
   foreach(profile IN ITEMS 3.5 3.8.4 3.9 optimized-watches keeper-25 keeper-26.1 keeper)
     add_test(NAME conformance.on_${profile} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/on_profile.py" $<TARGET_FILE:conformance> ${profile})
-    set_tests_properties(conformance.on_${profile} PROPERTIES LABELS conformance TIMEOUT 200 ENVIRONMENT
+    set_tests_properties(conformance.on_${profile} PROPERTIES LABELS conformance COST 5 TIMEOUT 200 ENVIRONMENT
                                                               "ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
   endforeach()
 endif()

@@ -23,7 +23,7 @@ set_tests_properties(structure.async_forms PROPERTIES LABELS structure TIMEOUT 6
 if(ZKRECIPES_HAS_ASIO_ADAPTER)
   add_test(NAME structure.asio_forms COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_asio_forms.py"
                                              "${PROJECT_SOURCE_DIR}" "${CMAKE_CXX_COMPILER}")
-  set_tests_properties(structure.asio_forms PROPERTIES LABELS structure TIMEOUT 300)
+  set_tests_properties(structure.asio_forms PROPERTIES LABELS structure COST 10 TIMEOUT 300)
 endif()
 zkr_add_unittest(structure.links_self_test check_links_test.py)
 zkr_add_unittest(structure.option_tables option_tables_test.py)

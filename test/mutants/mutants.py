@@ -7,7 +7,8 @@ mutants.py run COPY [NAME...]    runs what may notice, for each (or the named), 
 mutants.py first COPY [NAME...]  the same, but goes on to the next as soon as a simulation has noticed one
 mutants.py list                  their names, and what they protect
 mutants.py known [NAME...]       fails where a name is none of the list's
-mutants.py targets               what `run` needs to be built
+mutants.py changed COMMIT        the names of those whose entry or source file differs from COMMIT
+mutants.py targets [NAME...]     what `run` needs to be built
 """
 
 import os
@@ -71,6 +72,15 @@ def check(root):
                 wrong.append(f"{mutant['name']}: it changes nothing")
     print("\n".join(wrong) or f"{len(names)} mutants")
     return 1 if wrong else 0
+
+
+def changed_since(commit):
+    def git(*arguments):
+        return subprocess.check_output(["git", "-C", Path(__file__).parents[2], *arguments], encoding="utf-8")
+
+    files = git("diff", "--name-only", commit).splitlines()
+    earlier = tomllib.loads(git("show", f"{commit}:test/mutants/mutants.toml"))["mutant"]
+    return [mutant["name"] for mutant in mutants() if mutant not in earlier or any(file in files for file, *_ in edits(mutant))]
 
 
 def switched(name, code, becomes, statement):
@@ -250,6 +260,10 @@ def seeing(mutant, there):
     return [shown_by(mutant)] if "shown_by" in mutant else [one for one in there if one.sees(mutant)]
 
 
+def needed_for(names):
+    return [one for mutant in mutants() if not names or mutant["name"] in names for one in seeing(mutant, NOTICING)]
+
+
 def until_noticed(copy, mutant, there):
     """One after the other, until a simulation has noticed."""
     for one in seeing(mutant, there):
@@ -279,7 +293,8 @@ def run(copy, names, first):
         return 2
     known = {mutant["name"]: mutant for mutant in mutants()}
     began = time.monotonic()
-    there = [one for one in NOTICING if (copy / "build/check/test" / one.path).exists()]
+    needed = needed_for(names)
+    there = [one for one in NOTICING if one in needed and (copy / "build/check/test" / one.path).exists()]
     with ThreadPoolExecutor(max_workers=int(os.environ.get("ZKR_JOBS", "2"))) as pool:
         healthy = list(pool.map(lambda one: (one, one.run(copy, {"name": "", "file": ""})), there))
         for one, said in healthy:
@@ -318,8 +333,12 @@ def main(arguments):
             return 0
         case ["known", *names]:
             return 2 if unknown(names) else 0
-        case ["targets"]:
-            programs = [*NOTICING, *(shown_by(mutant) for mutant in mutants() if "shown_by" in mutant)]
+        case ["changed", commit]:
+            for name in changed_since(commit):
+                print(name)
+            return 0
+        case ["targets", *names]:
+            programs = needed_for(names)
             print(" ".join(dict.fromkeys(Path(one.path).name for one in programs)))
             return 0
     print(__doc__, file=sys.stderr)

@@ -1,0 +1,146 @@
+# shellcheck shell=bash
+# The stages of .ci/run: when each is due, what it reads and what it runs. test/stages.md describes them.
+# shellcheck disable=SC2034,SC2154  # .ci/run shares these variables
+
+for_changes=(lint docs tests demo simulation package tests_asan tests_tsan tidy)
+for_releases=(manual dev fuzz false_tool mutants optimized artifacts long_simulation long_chaos sanitizers toolchains bare)
+
+released=$(release_commit "$(last_release)")
+
+# changed PATH…: prints the files, other than pages, that differ from the last release. It fails if there are none.
+changed() { git diff --name-only --no-renames "$released" -- "$@" ':!*.md' ':!include/zkrecipes/version.hpp' | grep .; }
+
+# A patch release must not wait for the stages that take longest.
+is_feature_release() { ! is_patch_of "$(last_release)"; }
+
+# is_due STAGE: whether the next release needs the stage.
+is_due() {
+  case $1 in
+    dev) changed '*.[ch]pp' ;;
+    fuzz) changed src/wire src/server src/cli/files 'src/cli/*_text.*' 'src/cli/nodes/config_*' 'src/cli/trees/node_line.*' test/fuzz ;;
+    false_tool) changed 'test/*.py' ;;
+    mutants) changed_mutants | grep . ;;
+    long_simulation) is_feature_release && changed include recipes src/{core,client,kit,testing} ;;
+    long_chaos) is_feature_release && changed recipes src/{transport,client,kit,server/storage,cli/run,cli/inspect} test/ensemble ;;
+    sanitizers) is_feature_release && changed src/{tls,kerberos} 'test/support/*.supp' ;;
+    toolchains) changed src/core/platform cmake/{dependencies,subproject}.cmake 'cmake/Find*' 'scripts/toolchain*' ;;
+    bare) is_feature_release || changed scripts/setup ;;
+  esac >/dev/null
+}
+
+# ignored_by STAGE: prints a pattern for the files that cannot change the result of the stage.
+ignored_by() {
+  local pages='docs/.*|.*\.md'
+  case $1 in
+    docs | manual) ;;
+    package) echo "(?!docs/getting_started/install.md)($pages)" ;; # It runs the commands of that page.
+    *) echo "$pages" ;;
+  esac
+}
+
+# wait_for [PID]: a stage runs in a subshell, which cannot use `wait` for the background jobs.
+wait_for() { [[ -z $1 ]] || tail --pid="$1" -f /dev/null; }
+
+# ---- for every change ----------------------------------------------------------------------------------------------
+
+lint() {
+  local status=0 linter
+  for linter in lint_{format,shell,python,compose,scripts}; do "$linter" || status=1; done
+  return "$status"
+}
+lint_format() { scripts/format --check; }
+lint_scripts() { python3 -B test/structure/select_tests_test.py && python3 -B test/structure/release_test.py; }
+lint_shell() {
+  local scripts
+  mapfile -t scripts < <(grep -rlE '^#!.*\bbash|^# shellcheck shell=' .ci bench/build-time scripts test/compatibility test/package)
+  shellcheck -x "${scripts[@]}"
+}
+# What is older than this rule is left out, and tests need no types.
+lint_python() {
+  local all typed
+  mapfile -t all < <({ git ls-files '*.py'; git grep -lE '^#!.*\bpython3'; } | sort -u | grep -vxFf scripts/unchecked.txt)
+  mapfile -t typed < <(printf '%s\n' "${all[@]}" | grep -v '^test/')
+  pyflakes3 "${all[@]}" && mypy --disallow-untyped-defs --ignore-missing-imports --scripts-are-modules "${typed[@]}"
+}
+lint_compose() {
+  docker-compose -f compose/standalone.yml config -q && docker-compose -f compose/ensemble3.yml config -q &&
+    docker-compose -f compose/ensemble3.yml -f compose/fast.yml config -q
+}
+
+# Builds the site, which fails for an undocumented name or a broken link, then tests those checks and the search.
+docs() { scripts/docs && /usr/bin/python3 -B test/docs/site_test.py build/docs/html; }
+with_apache() { scripts/test --apache --strict --twice --preset check "$@"; }
+# With ZKR_TEST_STATES, the exhaustive search completes its small cases.
+tests() { ZKR_TEST_STATES=10000 ZKR_TEST_BOOTS=2 ZKR_TEST_CHAOS_RUNS=1 ZKR_TEST_REQUESTS=50000 with_apache; }
+demo() { scripts/demo; }
+# Each seed runs for each of 35 subjects: first on the default profiles, then on all eight.
+simulation() { scripts/simulate --coverage --seeds 9601-11500 && scripts/simulate --compat all --seeds 1-48; }
+package() { configure_and_build check && test/package/run build/check; }
+tests_asan() {
+  wait_for "$builds_pid"
+  scripts/test --preset asan-quick --strict
+}
+tests_tsan() { scripts/test --preset tsan-quick --strict; }
+# It has run beside the other stages; this is its verdict. Every file of the last release has passed clang-tidy.
+tidy() {
+  wait_for "$tidy_pid"
+  scripts/tidy --since "$released"
+}
+
+# ---- for releases --------------------------------------------------------------------------------------------------
+
+# Runs the tests that read a page.
+manual() {
+  local readers
+  mapfile -t readers < <(git grep -lE '\.md"|"docs["/]|import namespaces|from namespaces' test/{cli,compatibility,foreign}/*_test.py)
+  with_apache structure sweep.table "${readers[@]}"
+}
+
+# Compiles the changed sources one by one. If a header has lost an #include, any source of the product may have relied on it.
+dev() {
+  local build=build/separate file sources targets=()
+  cmake --preset dev -B "$build" -DCMAKE_UNITY_BUILD=OFF -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON -DCMAKE_CXX_FLAGS_DEBUG=-fsyntax-only || return
+  mapfile -t sources < <(changed '*.cpp')
+  if git diff "$released" -- {include,recipes,src}/'*.hpp' | grep '^-#include' >/dev/null; then
+    mapfile -t -O "${#sources[@]}" sources < <(git ls-files {recipes,src}/'*.cpp')
+  fi
+  for file in "${sources[@]}"; do
+    if grep -qF "\"$root/$file\"" "$build/compile_commands.json"; then targets+=("$root/$file^"); fi
+  done
+  if changed include >/dev/null; then targets+=(zkrecipes_header_check); fi
+  ((${#targets[@]} == 0)) || ninja -C "$build" -j "$(build_jobs)" -k 0 "${targets[@]}"
+}
+fuzz() { scripts/fuzz; }
+false_tool() { configure_and_build check all for_apache && ZKR_TEST_APACHE=1 python3 -B test/structure/check_false_tool.py build/check; }
+changed_mutants() { python3 -B test/mutants/mutants.py changed "$released"; }
+mutants() {
+  local names
+  mapfile -t names < <(changed_mutants)
+  ZKR_MINUTES=1 scripts/mutants --first "${names[@]}"
+}
+optimized() {
+  ZKRECIPES_ZOOKEEPER=system with_apache --preset release conformance recipes_any_server &&
+    python3 -B test/compatibility/abi_test.py && scripts/compare-release
+}
+artifacts() { scripts/package --lint && CXXFLAGS='' scripts/archive && test/package/bare bookworm archive installed; }
+
+# history_of PRESET: prints a hash of all events of some simulated runs.
+history_of() { configure_and_build "$1" simulate >&2 && "build/$1/test/sim/simulate" --seeds 1-20 | grep '^histories: '; }
+long_simulation() {
+  local gcc clang
+  gcc=$(history_of check) && clang=$(history_of asan-quick) || return
+  [[ $gcc == "$clang" ]] || fail "the same seeds gave '$gcc' with g++, but '$clang' with clang"
+  configure_and_build check sim_settings && ZKR_TEST_SETTING_SEEDS=5000 build/check/test/sim/sim_settings &&
+    scripts/simulate --seeds 100001-104000 && scripts/simulate --compat all --seeds 49-200
+}
+long_chaos() {
+  ZKR_TEST_FAILOVER_SECONDS=300 ZKR_TEST_QUEUE_SECONDS=300 ZKR_TEST_PARTITION_SECONDS=300 ZKR_TEST_KILLS=100 ZKR_TEST_JOB_SEEDS=60 \
+    with_apache ensemble.{failover,queue,partition}_chaos cli.durability recipes_jobs differential &&
+    build_preset check lock_holder &&
+    ZKR_TEST_APACHE=1 ZKR_TEST_TICKS='100 2000 10000' PYTHONPATH=test/support \
+      python3 -B test/cli/short_sessions_test.py build/check/{zkr,test/support/lock_holder} &&
+    ZKR_TEST_APACHE=1 ZKR_TEST_VERDICTS=all PYTHONPATH=test/support python3 -B test/cli/verdict_table_test.py build/check/zkr
+}
+sanitizers() { scripts/test --preset asan --strict && scripts/test --preset tsan --strict; }
+toolchains() { scripts/toolchains oldest gcc clang aarch64 musl && configure_and_build check && test/package/run build/check --full; }
+bare() { test/package/bare trixie demo test; }

@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 # Every Markdown file that matches one of these patterns becomes a page.
-MARKDOWN = ["*.md", *(f"{directory}/**/*.md" for directory in ["docs", "recipes", "compose", "src", "test", "bench"])]
+MARKDOWN = ["*.md", *(f"{directory}/**/*.md" for directory in ["docs", "recipes", "compose", "scripts", "src", "test", "bench"])]
 GLOSSARY = "docs/reference/glossary.md"
 
 
@@ -26,7 +26,7 @@ PAGE_GROUPS = [
     ("Examples", 0.3, ["examples/*"]),
     ("Recipe protocols", 0.5, ["recipes/*"]),
     ("Design", 0.5, ["docs/design/README.md", "docs/design/*"]),
-    ("The project", 0.3, ["docs/README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "src/*", "test/*", "bench/*"]),
+    ("The project", 0.3, ["docs/README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "scripts/*", "src/*", "test/*", "bench/*"]),
 ]
 UNSORTED = "More topics"
 

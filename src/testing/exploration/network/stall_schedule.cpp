@@ -27,7 +27,7 @@ class stall_author {
     const std::size_t voters = random_.one_in(5) ? 5 : 3;  // Five servers keep their quorum during two stalls.
     world.observers = random_.below(2);
     world.servers = voters + world.observers;
-    // docs/recipes/promises.md assumes a session of 8 ticks for such observers.
+    // A shorter session can expire behind such an observer without any fault.
     world.observer_masters = !random_.one_in(4) && timeout_ >= 8 * world.tick_time && into_.longest_sessions.empty();
     world.load_balancer = !random_.one_in(3);
     world.most_latency = std::clamp<duration>(timeout_ / 200, world.least_latency, world.most_latency);

@@ -72,7 +72,6 @@ class lease_run {
       client_options options{.session_timeout = session_timeout, .on_session_loss = session_loss::stay_closed};
       if (of.counts_by == lease_case::rule::asserted) {
         options.tick_time = session_timeout / of.ticks;
-        options.follower_timeout = follower_timeout_;
       }
       one.began = world_.now();
       one.zk = one.process->connect(std::move(options)).value();
@@ -99,12 +98,10 @@ class lease_run {
   }
 
  private:
-  // Leaders and followers bear each other's silence for T/2 where clients count on that, else for T/2, T or 2 T.
+  // Leaders and followers bear each other's silence for T/2, T or 2 T.
   duration follower_timeout(const lease_case& of) {
     const auto tick = session_timeout / of.ticks;
-    const auto wanted = of.counts_by == lease_case::rule::asserted
-                            ? session_timeout / 2
-                            : session_timeout / 2 * (std::int64_t{1} << random_() % 3);
+    const auto wanted = session_timeout / 2 * (std::int64_t{1} << random_() % 3);
     return std::max<std::int64_t>(1, wanted / tick) * tick;
   }
   duration between(double least, double most) {

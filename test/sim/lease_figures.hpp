@@ -12,7 +12,7 @@ namespace zkr::testing {
 struct lease_case {
   int ticks = 8;           ///< In a session time-out. 2 to 20.
   double clock_error = 0;  ///< Half of the clients' clocks are slow by this part of a second, half fast. 0 to 0.9.
-  /// Whether clients assert that ticks are at most T/4 and that followers leave a silent leader within T/2.
+  /// Whether clients assert that ticks are at most T/4.
   enum class rule : std::uint8_t { usual, asserted } counts_by = rule::usual;
 };
 

@@ -84,24 +84,22 @@ TEST(sim_options, tick_time_lets_heartbeats_go_out_twice_as_often) {
   EXPECT_LT((leading({.session_timeout = 8s, .tick_time = 4s}).least()), usual + 8s / 8) << "too long to be of use";
 }
 
-TEST(sim_options, follower_timeout_lets_one_heartbeat_renew_instead_of_two) {
+TEST(sim_options, follower_timeout_has_no_effect) {
   leading usual({.session_timeout = 8s});
   leading trusting({.session_timeout = 8s, .follower_timeout = 4s});
-  EXPECT_GE(trusting.least(), usual.least() - 100ms);
-  const auto needed = usual.transactions();
-  EXPECT_LT(trusting.transactions(), needed * 6 / 10);
-  EXPECT_GT((leading({.session_timeout = 8s, .follower_timeout = 5s}).transactions()), needed * 9 / 10) << "of no use";
+  EXPECT_EQ(trusting.least(), usual.least());
+  EXPECT_EQ(trusting.transactions(), usual.transactions());
 }
 
 TEST(sim_options, lease_margin_is_taken_off_each_lease) {
-  const auto usual = leading({.session_timeout = 8s, .follower_timeout = 4s}).least();
-  const auto wider = leading({.session_timeout = 8s, .follower_timeout = 4s, .lease_margin = 2s}).least();
+  const auto usual = leading({.session_timeout = 8s}).least();
+  const auto wider = leading({.session_timeout = 8s, .lease_margin = 2s}).least();
   EXPECT_NEAR(static_cast<double>((usual - wider).count()), static_cast<double>(duration(2s - 800ms).count()), 2e7);
 }
 
 TEST(sim_options, warn_before_is_when_at_risk_fires) {
   for (const duration before : {100ms, 1500ms}) {
-    leading at({.session_timeout = 8s, .follower_timeout = 4s, .warn_before = before});
+    leading at({.session_timeout = 8s, .warn_before = before});
     const auto at_risk = at.lead.at_risk();
     at.process.cut();
     ASSERT_TRUE(at.world.run_until([&] { return at_risk.stop_requested(); }));

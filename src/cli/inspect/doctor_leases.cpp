@@ -31,12 +31,6 @@ void examine_lease_premises(const check_context& context, diagnosis& found) {
       found.add(one.server.name, "its tickTime is longer than the client option tick_time says, so locks are unsafe",
                 fmt::format("use tick_time={}ms, or remove that option", *tick));
     }
-    if (const auto limit = *tick * setting("syncLimit").value_or(0);
-        client.follower_timeout && ms(*client.follower_timeout) < limit) {
-      found.add(one.server.name,
-                "its syncLimit x tickTime is longer than the client option follower_timeout says, so locks are unsafe",
-                fmt::format("use follower_timeout={}ms, or remove that option", limit));
-    }
   }
   if (ticks.size() > 1) {
     found.add(

@@ -50,10 +50,8 @@ client_core::client_core(client_options options, transport::factory make_transpo
               }),
       watches_(*this, *inner_strand(), chroot().size(),
                dispatcher_.is_observed() ? timer_for_observer(options_) : nullptr),
-      keeper_(*this, {.tick_time = options_.tick_time,
-                      .follower_timeout = options_.follower_timeout,
-                      .margin = options_.lease_margin,
-                      .warn_before = options_.warn_before}) {
+      keeper_(*this,
+              {.tick_time = options_.tick_time, .margin = options_.lease_margin, .warn_before = options_.warn_before}) {
   if (options_.resume) course_.resume_first({options_.resume->id(), client_access::secret(*options_.resume)});
 }
 

@@ -71,11 +71,7 @@ void lease::transaction_acked(time_point submitted, time_point received) noexcep
   }
   extend(firsts_.best(submitted));                                                                 // as k2
   if (const auto touched = requests_.best(submitted - spacing()); touched != time_point::min()) {  // as k1
-    if (rules_.follower_drops_early) {
-      extend(touched);
-    } else {
-      firsts_.add({touched, received}, duration(1));
-    }
+    firsts_.add({touched, received}, duration(1));
   }
   request_acked(submitted, received);  // as j
 }

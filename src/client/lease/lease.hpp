@@ -15,15 +15,14 @@ namespace zkr::detail {
 /// On one connection: j any acknowledged request; k1 a transaction of ours, submitted at least `spacing` after j's
 /// acknowledgement; k2 a transaction of ours, submitted after k1's acknowledgement. When k2 is acknowledged the session
 /// lives until submitted(j) + T, less the margin. (Why: j touched the session at the follower; the ping that carries the
-/// touch to the leader left before k1's commit came back, and arrived before k2.) Where the servers drop a follower that
-/// is silent for T/2, k1's acknowledgement is enough.
+/// touch to the leader left before k1's commit came back, and arrived before k2.) k1 alone proves nothing, because
+/// the leader can commit it without having heard the follower's reply to that ping.
 class lease {
  public:
   struct settings {
-    duration timeout{};                 ///< T, as negotiated.
-    duration margin{};                  ///< At least T/10 is used, whatever stands here.
-    bool tick_is_quarter = false;       ///< Asserted: tick <= T/4.
-    bool follower_drops_early = false;  ///< Asserted: syncLimit x tick <= T/2.
+    duration timeout{};            ///< T, as negotiated.
+    duration margin{};             ///< At least T/10 is used, whatever stands here.
+    bool tick_is_quarter = false;  ///< Asserted: tick <= T/4.
   };
 
   /// A new session's handshake was answered: its creation was committed.

@@ -12,8 +12,7 @@ namespace zkr::detail {
 lease::settings lease_keeper::rules_for(duration timeout) const noexcept {
   return {.timeout = timeout,
           .margin = rules_.margin.value_or(duration::zero()),
-          .tick_is_quarter = rules_.tick_time && *rules_.tick_time <= timeout / 4,
-          .follower_drops_early = rules_.follower_timeout && *rules_.follower_timeout <= timeout / 2};
+          .tick_is_quarter = rules_.tick_time && *rules_.tick_time <= timeout / 4};
 }
 
 // The last sixteenth of the reserve is for the round trips of the renewal.

@@ -32,7 +32,6 @@ class lease_keeper {
  public:
   struct settings {
     std::optional<duration> tick_time;
-    std::optional<duration> follower_timeout;
     std::optional<duration> margin;
     std::optional<duration> warn_before;
   };

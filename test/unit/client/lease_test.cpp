@@ -168,13 +168,6 @@ TEST(lease, asserted_tick_halves_the_distance) {
   EXPECT_EQ(one.valid_until(), at(timeout - margin));
 }
 
-TEST(lease, asserted_follower_timeout_needs_one_transaction_only) {
-  auto one = resumed({.timeout = timeout, .follower_drops_early = true});
-  one.request_acked(at(0ms), at(1ms));
-  one.transaction_acked(at(1021ms), at(1030ms));
-  EXPECT_EQ(one.valid_until(), at(timeout - margin));
-}
-
 TEST(lease, steady_heartbeats_leave_what_the_documents_say) {
   // With S = T/4 + 20 ms, one sent S after the last acknowledgement: about 0.40 T after one, 0.15 T before the next.
   auto one = resumed();

@@ -1,9 +1,9 @@
 #include "wire/tcp.hpp"
 
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <array>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
@@ -112,10 +112,10 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     ::shutdown(socket_.native_handle(), SHUT_WR);
     // Bytes that were not read would make the kernel answer with a reset, which can overtake the last reply. They are
     // thrown away without a copy (tcp(7), MSG_TRUNC): whoever sends garbage must not cost others more than that.
-    constexpr std::size_t most_unread = std::size_t{32} << 10U;
-    // (The thread sanitizer would take what recv() is given for written to.)
-    (void)::syscall(SYS_recvfrom, socket_.native_handle(), nullptr, most_unread, MSG_TRUNC | MSG_DONTWAIT, nullptr,
-                    nullptr);
+    // Memory checkers do not know that flag, so the call gets a real buffer.
+    std::array<char, std::size_t{32} << 10U>
+        unread;  // NOLINT(cppcoreguidelines-pro-type-member-init): nothing reads it
+    (void)::recv(socket_.native_handle(), unread.data(), unread.size(), MSG_TRUNC | MSG_DONTWAIT);
     socket_.close();
   }
 

@@ -75,6 +75,19 @@ INSTANTIATE_TEST_SUITE_P(all, stalled_server,
                          ::testing::Values(fault::pauses, fault::is_cut_off, fault::hears_nothing, fault::is_not_heard,
                                            fault::loses_the_ensemble));
 
+TEST(sim_stalled_server, is_left_even_if_the_holder_has_just_left_another) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    ensemble_world at(seed);
+    holder one(at.world, {0, 1, 2});
+    at.world.run_for(T);
+    one.process.cut(one.server);
+    ASSERT_TRUE(at.world.run_until([&] { return one.moves() == 1; }));
+    at.world.run_for(seed * T / 20);
+    one.process.cut(one.process.server().value());
+    EXPECT_TRUE(one.holds_for(3 * T)) << "seed " << seed;
+  }
+}
+
 TEST(sim_stalled_server, behind_a_single_address_is_left_but_not_stormed) {
   ensemble_world at;
   holder one(at.world, {at.follower()});

@@ -9,9 +9,9 @@ namespace zkr::detail {
 /// When a server that leaves a heartbeat unanswered is left for another (docs/recipes/leases.md). Pure: every time is an argument.
 ///
 /// It is left after T/3. Where holders would be warned before the next server has renewed their lease it is left earlier:
-/// 3/20 T ahead of the warning, if it has had T/20 to answer. Not again within T; and where the move was no
-/// help, and the next follows without a pause as long as the last interval, within twice that interval, up to 16 T: where the
-/// whole ensemble is slow no server is better.
+/// 3/20 T ahead of the warning, if it has had T/20 to answer. If the whole ensemble is slow, no server is better. Until
+/// a server has answered promptly, the next move therefore waits for T, and that interval doubles with each move, up to 16 T.
+/// It starts again at T after a further interval without a move.
 class stall_rule {
  public:
   /// @param sent   when the heartbeat that has no answer was sent.
@@ -39,7 +39,9 @@ class stall_rule {
 
   /// A heartbeat was answered after so long. Where that is not slow, the last move was worth it.
   void answered(duration took, duration timeout) noexcept {
-    if (took < timeout / 20) interval_ = duration::zero();
+    if (took >= timeout / 20) return;
+    interval_ = duration::zero();
+    not_before_ = time_point::min();
   }
 
  private:

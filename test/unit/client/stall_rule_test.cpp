@@ -54,14 +54,14 @@ TEST(stall_rule, a_pause_as_long_as_the_last_interval_begins_anew) {
   EXPECT_EQ(rule.leave_at(calm, T, no_lease, warn), calm + T);
 }
 
-TEST(stall_rule, a_move_that_has_helped_is_followed_by_the_next_after_T) {
+TEST(stall_rule, a_move_that_has_helped_does_not_delay_the_next) {
   stall_rule rule;
   auto now = sent;
   rule.left(now, T);
   for (int i = 0; i < 5; ++i) {
     rule.answered(T / 100, T);
     const auto next = rule.leave_at(now, T, no_lease, warn);
-    EXPECT_EQ(next, now + T);
+    EXPECT_EQ(next, now + T / 3);
     now = next;
     rule.left(now, T);
   }

@@ -36,10 +36,9 @@ transaction& transaction::only_while(const grant& held) {
     return *this;
   }
   const auto& from = held.state_->from();
-  if (const auto& core = recipe_access::core(held.state_->client())) {  // null in a forked child
-    conditions_.push_back({operations_.size(), core->chroot(), held.state_->ended_unnoticed()});
-    if (held.state_->has_reusable_name()) conditions_.back().bound_to = held.state_;
-  }
+  conditions_.push_back(
+      {operations_.size(), recipe_access::chroot(held.state_->client()), held.state_->ended_unnoticed()});
+  if (held.state_->has_reusable_name()) conditions_.back().bound_to = held.state_;
   operations_.emplace_back(check_op{from.check_path, from.check_version, true});
   return *this;
 }

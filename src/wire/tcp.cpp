@@ -113,8 +113,7 @@ class tcp_stream final : public stream, public std::enable_shared_from_this<tcp_
     // Bytes that were not read would make the kernel answer with a reset, which can overtake the last reply. They are
     // thrown away without a copy (tcp(7), MSG_TRUNC): whoever sends garbage must not cost others more than that.
     // Memory checkers do not know that flag, so the call gets a real buffer.
-    std::array<char, std::size_t{32} << 10U>
-        unread;  // NOLINT(cppcoreguidelines-pro-type-member-init): nothing reads it
+    std::array<char, std::size_t{32} << 10U> unread;
     (void)::recv(socket_.native_handle(), unread.data(), unread.size(), MSG_TRUNC | MSG_DONTWAIT);
     socket_.close();
   }

@@ -11,12 +11,16 @@
 #include <thread>
 
 #include "core/descriptor.hpp"
+#include "support/code_of.hpp"
 #include "support/in_child.hpp"
 #include "support/public_objects.hpp"
+#include "zkrecipes/node_lease.hpp"
 #include "zkrecipes/pollable_executor.hpp"
 #include "zkrecipes/recipes/broker_registry.hpp"
+#include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/config_store.hpp"
 #include "zkrecipes/recipes/config_value.hpp"
+#include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/partition_map.hpp"
 #include "zkrecipes/recipes/service_discovery.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
@@ -77,6 +81,26 @@ TEST_F(after_fork, every_object_is_closed_and_runs_no_handler_of_the_parent) {
     });
     EXPECT_TRUE(zk.exists("/"));
   }
+}
+
+TEST_F(after_fork, only_while_accepts_a_grant_of_the_parent_only_if_the_server_can_check_it) {
+  auto zk = connect();
+  ASSERT_TRUE(zk.create("/data", "") && zk.create("/owner", "", {.mode = create_mode::ephemeral}));
+  const auto by_name = lease_node(zk, "/owner").value();
+  const auto lock = mutex(zk, {.path = "/lock"}).acquire().value();
+  const auto term = claim_election(zk, {.path = "/leader", .id = "a"}).campaign().value();
+  const auto hosts = zookeeper().connect_string();
+  expect_in_child([&] {
+    const auto write_under = [&](const grant& held, const std::string& chroot = "") {
+      auto own = client::connect({.hosts = hosts + chroot}).value();
+      return code_of(own.commit(transaction().only_while(held).set("/data", "child")));
+    };
+    EXPECT_EQ(write_under(by_name), errc::ownership_lost);
+    EXPECT_EQ(write_under(lock, "/data"), errc::invalid_argument);
+    EXPECT_EQ(write_under(lock), errc::ok);
+    EXPECT_EQ(write_under(term), errc::ok);
+  });
+  EXPECT_EQ(zk.exists("/data")->version, 2);
 }
 
 TEST_F(after_fork, every_view_keeps_its_data_and_is_closed_even_if_a_thread_was_reading_it) {

@@ -27,6 +27,8 @@ class recipe_access {
     const auto* const owner = std::get_deleter<detail::client_owner>(of.core_);
     return owner != nullptr ? owner->borrowed : of.core_;
   }
+  /// The chroot never changes, so a forked child may read it too.
+  [[nodiscard]] static std::string chroot(const operations& of) { return of.core_ ? of.core_->chroot() : ""; }
   [[nodiscard]] static std::shared_ptr<detail::client_core>& pointer(operations& of) noexcept { return of.core_; }
   [[nodiscard]] static executor* handlers(const operations& of) noexcept { return of.handlers_; }
   [[nodiscard]] static std::uint64_t generation(const operations& of) noexcept { return of.generation_; }

@@ -77,9 +77,10 @@ class grant_state {
   result<void> release(handler<void> done) noexcept;
   [[nodiscard]] bool released() const noexcept { return released_.load(); }
   /// Returns true if the grant is over, but the server may pass its check. The znode of a released turn can belong to the next
-  /// turn. An epoch znode that was recreated or restored can return to the version of an earlier grant.
+  /// turn. An epoch znode that was recreated or restored can return to the version of an earlier grant. A forked child knows only
+  /// whether the grant had ended before the fork.
   [[nodiscard]] bool ended_unnoticed() const noexcept {
-    return (base_ && released()) || (from().check_version != any_version && !held());
+    return (base_ && released()) || (from().check_version != any_version && (forked() ? ended() : !held()));
   }
   /// Records that the znode can outlast the grant, and that another session may create a znode with the same name.
   void note_reusable_name() noexcept { has_reusable_name_.store(true); }

@@ -9,13 +9,21 @@
 #include "zkrecipes/timer.hpp"
 #include "zkrecipes/turn.hpp"
 
+struct zkr::detail::work_access {
+  /// Like work_function::call(), for a function that is not empty. `why` receives the error that it returns.
+  template <typename Grant>
+  static std::optional<work_outcome> call(work_function<Grant>& work, Grant& given, std::optional<error>& why) {
+    return work.work_(given, why);
+  }
+};
+
 // What the functions `run` of the work queue, the scheduled job and the partition group share.
 namespace zkr::recipes {
 
 /// How a call of the application's function has ended.
 struct work_end {
   std::optional<work_outcome> said;   ///< It is unset for a function that returns nothing.
-  std::optional<std::string> thrown;  ///< The message of an exception.
+  std::optional<std::string> thrown;  ///< The message of an exception or of a returned error.
 };
 
 /// The timeout and the stop token of a loop, for each of its calls.
@@ -94,12 +102,16 @@ inline void report_unstored(const operations& client, const std::string& path, c
   return error(errc::invalid_argument, "run", {}, "work: the function must not be empty");
 }
 
-/// Calls the application's function, and reports an exception to the observer.
+/// Calls the application's function, and reports an exception or a returned error to the observer.
 template <typename Grant>
 [[nodiscard]] work_end call_work(const operations& client, work_function<Grant>& work, Grant& given) {
   std::string message = "an exception of an unknown type";
   try {
-    return {work.call(given), std::nullopt};
+    std::optional<error> why;
+    const auto said = zkr::detail::work_access::call(work, given, why);
+    if (!why) return {said, std::nullopt};
+    report_problem(client, *why);
+    return {said, why->message()};
   } catch (const std::exception& thrown) {
     message = thrown.what();
   } catch (...) {

@@ -13,9 +13,12 @@
 #include <zkrecipes/recipes/double_barrier.hpp>
 #include <zkrecipes/recipes/leader_election.hpp>
 #include <zkrecipes/recipes/multi_lock.hpp>
+#include <zkrecipes/recipes/partition_group.hpp>
+#include <zkrecipes/recipes/scheduled_job.hpp>
 #include <zkrecipes/recipes/service_discovery.hpp>
 #include <zkrecipes/recipes/shared_value.hpp>
 #include <zkrecipes/recipes/tree_cache.hpp>
+#include <zkrecipes/recipes/work_queue.hpp>
 
 void work();
 template <typename T>
@@ -117,6 +120,17 @@ void temporaries(zkr::operations& client, zkr::config_store& store, zkr::multi_l
   use(client.get("/")->data);
   use(client.commit(zkr::transaction().check("/")));
   client = {};
+}
+
+void outcomes(zkr::operations& client, zkr::work_queue& queue, zkr::scheduled_job& job, zkr::partition_group& group) {
+  use(queue.run([](zkr::claimed_task&) { return false; }));  // warns: zkr::work_outcome
+  use(job.run([](auto&) { return 1; }));  // warns: zkr::work_outcome
+  use(group.run([](zkr::partition&) { return zkr::errc::no_node; }));  // warns: zkr::work_outcome
+
+  use(queue.run([](zkr::claimed_task&) {}));
+  use(queue.run([&](auto&) { return client.set("/a", ""); }));
+  use(job.run([](zkr::job_run&) { return zkr::job_outcome::failed; }));
+  use(group.run([](zkr::partition&) { return zkr::work_outcome::stopped; }));
 }
 // NOLINTEND
 // clang-format on

@@ -14,14 +14,20 @@ SOURCE = Path(__file__).resolve().with_name("warnings.cpp")
 MARK = re.compile(r"\S.*  // (clang )?warns: (.+)")
 
 
-def compile_source(*options):
-    return subprocess.run([COMPILER, "-std=c++20", f"-I{SOURCE.parents[2] / 'include'}", *options, str(SOURCE)],
+def compile_source(search, *options):
+    return subprocess.run([COMPILER, "-std=c++20", f"{search}{SOURCE.parents[2] / 'include'}", *options, str(SOURCE)],
                           capture_output=True, text=True, check=False, env=os.environ | {"LC_ALL": "C"})
 
 
 class warnings(unittest.TestCase):
     def test_each_mistake_compiles_with_its_warning_and_safe_forms_have_none(self):
-        run = compile_source("-fsyntax-only", "-Wall", "-Wextra")
+        self.check_warnings("-I")
+
+    def test_installed_headers_give_the_same_warnings(self):
+        self.check_warnings("-isystem")
+
+    def check_warnings(self, search):
+        run = compile_source(search, "-fsyntax-only", "-Wall", "-Wextra")
         self.assertEqual(run.returncode, 0, run.stderr)
         found = collections.defaultdict(str)
         for file, line, text in re.findall(r"^(.+?):(\d+):\d+: warning: (.*)", run.stderr, re.MULTILINE):

@@ -11,6 +11,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "zkrecipes/result.hpp"
 #include "zkrecipes/unique_function.hpp"
 
 namespace zkr {
@@ -22,12 +23,56 @@ enum class work_outcome : std::uint8_t {
   failed,   ///< The work has failed. Throwing an exception means the same, and also gives a reason.
 };
 
-/// The function of a `run` loop: a move-only wrapper for a callable that takes a `Grant&`, and returns a work_outcome or
-/// nothing. `unique_function<void(claimed_task&)>` and `unique_function<void(job_run&)>` derive from it, so they keep the
+/// @cond
+enum class job_outcome;
+
+namespace detail {
+
+struct work_access;
+
+/// Matches the types with which the function of a `run` loop can say how its work has ended.
+template <typename T>
+inline constexpr bool tells_outcome = std::is_void_v<T> || std::is_same_v<T, work_outcome> ||
+                                      std::is_same_v<T, std::optional<work_outcome>> || std::is_same_v<T, job_outcome>;
+template <typename T>
+inline constexpr bool tells_outcome<result<T>> = true;
+
+template <typename F, typename Grant>
+using returned_by_work = std::decay_t<std::invoke_result_t<std::decay_t<F>&, Grant&>>;
+
+/// Translates what such a function has returned. `why` receives the error of a failed result.
+template <typename T>
+std::optional<work_outcome> to_work_outcome(const T& returned, std::optional<error>& why) {
+  if constexpr (!tells_outcome<T>) {
+    return std::nullopt;
+  } else if constexpr (std::is_same_v<T, job_outcome>) {
+    return returned == T::succeeded ? work_outcome::done : work_outcome::failed;
+  } else if constexpr (requires { returned.error(); }) {
+    if (!returned.has_value()) {
+      why = returned.error();
+      return work_outcome::failed;
+    }
+    if constexpr (!std::is_void_v<typename T::value_type>) return detail::to_work_outcome(returned.value(), why);
+    return std::nullopt;
+  } else {
+    return returned;
+  }
+}
+
+}  // namespace detail
+/// @endcond
+
+/// The function of a `run` loop: a move-only wrapper for a callable that takes a `Grant&`. The callable returns one of these:
+/// - A work_outcome, an optional one, or nothing.
+/// - A result. The loop treats its error like an exception, but passes it to observer::on_background_error(). A value that
+///   is not an outcome itself means the same as returning nothing.
+/// - A job_outcome. Every value except job_outcome::succeeded is a failure.
+///
+/// `unique_function<void(claimed_task&)>` and `unique_function<void(job_run&)>` derive from this class, so they keep the
 /// outcome too.
 template <typename Grant>
 class work_function {
-  using wrapper = unique_function<std::optional<work_outcome>(Grant&)>;
+  using wrapper = unique_function<std::optional<work_outcome>(Grant&, std::optional<error>&)>;
 
  public:
   /// A callable of up to this size is stored in the wrapper itself if moving it cannot throw.
@@ -38,33 +83,50 @@ class work_function {
   /// Creates an empty wrapper.
   work_function(std::nullptr_t) noexcept {}
 
-  /// Wraps a callable. A result that is neither a work_outcome nor an optional one is discarded.
+  /// Wraps a callable.
   template <typename F>
-  requires(!std::is_base_of_v<work_function, std::decay_t<F>> && std::is_invocable_v<std::decay_t<F>&, Grant&>)
-      work_function(F&& work) {
-    if constexpr (detail::empty_at_times<std::remove_cvref_t<F>>) {
-      if (!static_cast<bool>(work)) return;
-    }
-    work_ = [work = std::forward<F>(work)](Grant& given) mutable -> std::optional<work_outcome> {
-      using returned = std::decay_t<std::invoke_result_t<std::decay_t<F>&, Grant&>>;
-      if constexpr (std::is_same_v<returned, work_outcome> || std::is_same_v<returned, std::optional<work_outcome>>) {
-        return std::invoke(work, given);
-      } else {
-        (void)std::invoke(work, given);
-        return std::nullopt;
-      }
-    };
-  }
+  requires(!std::is_base_of_v<work_function, std::decay_t<F>> &&
+           detail::tells_outcome<detail::returned_by_work<F, Grant>>) work_function(F&& work)
+      : work_(wrap(std::forward<F>(work))) {}
+  /// Wraps a callable that returns another type, such as `bool` or `int`. The wrapper cannot know which of its values mean a
+  /// failure, so it discards them, and the compiler warns.
+  template <typename F>
+  requires(!std::is_base_of_v<work_function, std::decay_t<F>> &&
+           !detail::tells_outcome<detail::returned_by_work<F, Grant>>)
+      [[deprecated("the returned value is ignored, so failed work would count as done; return a "
+                   "zkr::work_outcome")]] work_function(F&& work)
+      : work_(wrap(std::forward<F>(work))) {}
 
   /// Returns true if the wrapper is not empty.
   explicit operator bool() const noexcept { return static_cast<bool>(work_); }
 
   /// Calls the callable, if there is one, and returns its outcome, if it has one.
-  [[nodiscard]] std::optional<work_outcome> call(Grant& given) { return work_ ? work_(given) : std::nullopt; }
+  [[nodiscard]] std::optional<work_outcome> call(Grant& given) {
+    std::optional<error> why;
+    return work_ ? work_(given, why) : std::nullopt;
+  }
   /// The same as call(), so that the outcome passes through `std::ref` and through another wrapper.
   std::optional<work_outcome> operator()(Grant& given) { return call(given); }
 
  private:
+  friend struct detail::work_access;
+
+  template <typename F>
+  static wrapper wrap(F&& work) {
+    if constexpr (detail::empty_at_times<std::remove_cvref_t<F>>) {
+      if (!static_cast<bool>(work)) return nullptr;
+    }
+    return [work = std::forward<F>(work)](
+               Grant& given, [[maybe_unused]] std::optional<error>& why) mutable -> std::optional<work_outcome> {
+      if constexpr (std::is_void_v<detail::returned_by_work<F, Grant>>) {
+        std::invoke(work, given);
+        return std::nullopt;
+      } else {
+        return detail::to_work_outcome(std::invoke(work, given), why);
+      }
+    };
+  }
+
   wrapper work_;
 };
 

@@ -104,8 +104,12 @@ void expect_outcomes(result<void> (Recipe::* /*run*/)(Work, call_options)) {
   EXPECT_FALSE(outcome_of(std::ref(count)));
   EXPECT_FALSE(outcome_of(std::function<void(Grant&)>(count)));
   EXPECT_FALSE(outcome_of(unique_function<void(Grant&)>(count)));
-  EXPECT_FALSE(outcome_of([&](Grant&) { return ++calls; }));
+  EXPECT_FALSE(outcome_of([&](Grant&) { return result<int>(++calls); }));
   EXPECT_EQ(calls, 5);
+  EXPECT_EQ(outcome_of([](Grant&) { return result<void>(error(errc::no_node)); }), work_outcome::failed);
+  EXPECT_EQ(outcome_of([](Grant&) { return result<work_outcome>(work_outcome::failed); }), work_outcome::failed);
+  EXPECT_EQ(outcome_of([](Grant&) { return job_outcome::failed; }), work_outcome::failed);
+  EXPECT_EQ(outcome_of([](Grant&) { return job_outcome::succeeded; }), work_outcome::done);
   EXPECT_FALSE(Work(nullptr));
   EXPECT_FALSE(Work(std::function<work_outcome(Grant&)>()));
   EXPECT_FALSE(Work(static_cast<void (*)(Grant&)>(nullptr)));
@@ -115,6 +119,20 @@ TEST_F(run_loops, have_one_address_and_take_every_kind_of_callable) {
   expect_outcomes<claimed_task>(&work_queue::run);
   expect_outcomes<job_run>(&scheduled_job::run);
   expect_outcomes<partition>(&partition_group::run);
+}
+
+TEST_F(run_loops, keep_a_returned_error_as_the_reason_of_the_dead_letter) {
+  work_queue queue(zk, {.path = "/q", .max_attempts = 1});
+  ASSERT_TRUE(queue.put("task"));
+  const auto work = [&](claimed_task&) {
+    stop.request_stop();
+    return zk.remove("/missing");
+  };
+  EXPECT_EQ(code_of(queue.run(work, until_stop)), errc::cancelled);
+  const auto dead = queue.dead_letters(5).value();
+  ASSERT_EQ(dead.size(), 1U);
+  EXPECT_NE(dead[0].reason.find("/missing"), std::string::npos);
+  EXPECT_EQ(thrown->problems, 1);
 }
 
 TEST_F(run_loops, tell_the_observer_if_a_stop_may_have_cut_short_work_that_returns_nothing) {

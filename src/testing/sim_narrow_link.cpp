@@ -12,8 +12,8 @@ namespace {
 
 class narrow_link final : public wire::stream, public std::enable_shared_from_this<narrow_link> {
  public:
-  narrow_link(std::shared_ptr<wire::stream> wide, scheduler& clock, std::size_t bytes_per_second)
-      : wide_(std::move(wide)), clock_(clock), bytes_per_second_(bytes_per_second) {}
+  narrow_link(std::shared_ptr<wire::stream> wide, scheduler& clock, std::shared_ptr<const std::size_t> bytes_per_second)
+      : wide_(std::move(wide)), clock_(clock), bytes_per_second_(std::move(bytes_per_second)) {}
 
   void when_readable(handler then) override {
     readable_ = std::move(then);
@@ -56,10 +56,10 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
   }
   /// A packet takes at most 20 ms, which keeps the number of events small.
   [[nodiscard]] std::size_t packet_bytes() const noexcept {
-    return std::clamp<std::size_t>(bytes_per_second_ / 50, 1, send_buffer_bytes);
+    return std::clamp<std::size_t>(*bytes_per_second_ / 50, 1, send_buffer_bytes);
   }
   void after_transfer(std::size_t bytes, void (narrow_link::*member)()) {
-    const std::chrono::duration<double> takes(static_cast<double>(bytes) / static_cast<double>(bytes_per_second_));
+    const std::chrono::duration<double> takes(static_cast<double>(bytes) / static_cast<double>(*bytes_per_second_));
     clock_.schedule(clock_.now() + std::chrono::ceil<duration>(takes), call_to(member));
   }
 
@@ -96,7 +96,7 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
 
   const std::shared_ptr<wire::stream> wide_;
   scheduler& clock_;
-  const std::size_t bytes_per_second_;
+  const std::shared_ptr<const std::size_t> bytes_per_second_;
   std::string arrived_;
   std::string send_buffer_;
   std::size_t sending_ = 0;  ///< The size of the packet that is leaving the send buffer.
@@ -110,9 +110,9 @@ class narrow_link final : public wire::stream, public std::enable_shared_from_th
 }  // namespace
 
 std::shared_ptr<wire::stream> with_bandwidth(std::shared_ptr<wire::stream> wide, scheduler& clock,
-                                             std::size_t bytes_per_second) {
-  if (bytes_per_second == 0) return wide;
-  return std::make_shared<narrow_link>(std::move(wide), clock, bytes_per_second);
+                                             std::shared_ptr<const std::size_t> bytes_per_second) {
+  if (*bytes_per_second == 0) return wide;
+  return std::make_shared<narrow_link>(std::move(wide), clock, std::move(bytes_per_second));
 }
 
 }  // namespace zkr::testing

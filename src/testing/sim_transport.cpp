@@ -117,7 +117,7 @@ std::unique_ptr<transport::transport> make_sim_transport(transport::transport_op
     auto made = std::make_shared<sim_stream>(network, clock);
     const auto addressed = names != nullptr ? names->route(*host, to.ip) : to.port - first_port;
     made->connect(host, load_balancer ? servers[random() % servers.size()] : addressed);
-    return with_bandwidth(made, clock, host->bytes_per_second);
+    return with_bandwidth(made, clock, {host, &host->bytes_per_second});
   };
   const auto look_up = [names](const auto& wanted, const transport::resolver&, auto report) {
     names->look_up(wanted, std::move(report));

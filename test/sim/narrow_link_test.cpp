@@ -196,6 +196,49 @@ TEST_F(narrow_link, closing_sends_the_writes_that_wait_for_the_window) {
   EXPECT_EQ(world.find(path_of(0))->stat.version, 100);
 }
 
+TEST_F(narrow_link, a_burst_of_writes_does_not_inherit_the_window_of_a_faster_time) {
+  (void)fill({0});
+  acquire();
+  for (const auto bandwidth : {1000 * four_megabits, four_megabits}) {
+    static_cast<sim_process&>(host).host().bytes_per_second = bandwidth;
+    for (int i = 0; i < 1000; ++i)
+      holder.async_set(path_of(0), std::string(10'000, 'x'), any_version, {}, {.timeout = 1min});
+    world.run_for(30s);
+  }
+  EXPECT_EQ(world.find(path_of(0))->stat.version, 2000);
+  expect_undisturbed();
+}
+
+TEST_F(narrow_link, writes_that_are_larger_than_the_first_window_still_widen_it) {
+  (void)fill({0});
+  acquire();
+  static_cast<sim_process&>(host).host().bytes_per_second = 1000 * four_megabits;
+  for (int i = 0; i < 60; ++i) holder.async_set(path_of(0), std::string(50'000, 'x'), any_version, {});
+  world.run_for(6 * round_trip);
+  EXPECT_EQ(world.find(path_of(0))->stat.version, 60);
+}
+
+TEST_F(narrow_link, restored_watches_let_renewals_pass_but_no_read) {
+  (void)fill({});
+  leaf = std::string(1000, 'p');
+  int fired = 0;
+  for (std::size_t i = 0; i < 6000; ++i) {
+    holder.async_exists(path_of(i), {}, {.watch = [&](const watch_event&) { ++fired; }}, {.timeout = 1min});
+  }
+  world.run_for(1min);
+  acquire();
+  world.drop_connections(host);
+  for (const std::size_t i : {0U, 3000U, 5999U}) writer.async_create(path_of(i), {}, {}, {});
+  int fired_before_read = 0;
+  holder.async_exists("/t", [&](const auto&) { fired_before_read = fired; }, {}, {.timeout = 1min});
+  world.run_for(1min);
+  EXPECT_EQ(fired_before_read, 3);
+  EXPECT_FALSE(held.at_risk().stop_requested());
+  EXPECT_EQ(holder.session().connection, 2U);
+  holder.close();
+  world.run_for(5s);
+}
+
 TEST(distant_server, fills_the_link_of_a_waiter_that_has_not_written_since_it_reconnected) {
   simulation world{{.least_latency = round_trip / 2, .most_latency = round_trip / 2}};
   auto first = world.add_process().connect({.session_timeout = 4s}).value();

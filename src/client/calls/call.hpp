@@ -39,6 +39,8 @@ class call : public std::enable_shared_from_this<call> {
            (only_connection == 0 || only_connection == now.connection);
   }
 
+  [[nodiscard]] bool is_write_of_application() const noexcept { return !internal && wire::is_transaction(type); }
+
   [[nodiscard]] request_weight weight() const noexcept {
     using wire::opcode;
     const bool reads = type == opcode::get_data || type == opcode::get_children || type == opcode::get_children2;
@@ -59,7 +61,8 @@ class call : public std::enable_shared_from_this<call> {
   bool whole_tree = false;
   bool internal = false;         ///< From the reserve: not counted against max_in_flight.
   bool is_own = false;           ///< It is an own_call.
-  bool urgent = false;           ///< Overtakes everything that waits: heartbeats, auth and watches on a new connection.
+  bool urgent = false;           ///< Overtakes everything that waits: heartbeats, and auth on a new connection.
+  bool goes_first = false;       ///< It overtakes the calls that are not urgent, but it waits for the send window.
   std::uint64_t heartbeat = 0;   ///< The lease keeper's number of a heartbeat, which nobody else waits for; else 0.
   bool blocking = false;         ///< Waits for room instead of failing with `overloaded`.
   bool asks_support = false;     ///< It only asks what the server supports (server_support).

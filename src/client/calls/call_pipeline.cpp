@@ -11,6 +11,9 @@
 namespace zkr::detail {
 namespace {
 
+constexpr const char* follows_gap =
+    "the client did not send this write, because an earlier write may not have reached the server";
+
 /// Whether a transport that refuses a request with this code may accept it after its next session event.
 bool is_temporary_refusal(errc code) noexcept {
   return code == errc::invalid_state || code == errc::closing || code == errc::overloaded ||
@@ -62,6 +65,17 @@ void call_pipeline::submit(const call_ptr& one, const call_options& wait, bool i
     out_.set_alarm_by(alarm::deadline, one->deadline);
   }
   queue_.add(one);
+  if (!queue_.has_to_send()) note_backlog();
+}
+
+// Called when the queue can send nothing more for now.
+void call_pipeline::note_backlog() noexcept {
+  if (out_.is_connected()) backlog_end_ = queue_.users() == 0 ? 0 : std::numeric_limits<std::uint64_t>::max();
+}
+
+void call_pipeline::transport_changed() noexcept {
+  queue_.transport_changed();
+  backlog_end_ = std::min(backlog_end_, queue_.last_place());
 }
 
 void call_pipeline::add_own(call_ptr one) {
@@ -127,6 +141,30 @@ void call_pipeline::fail(const call_ptr& one, error why) {
   out_.call_failed(one, std::move(why));
 }
 
+// A call without a strand is a blocking one. Its thread learns of the failure before it can submit the next write.
+void call_pipeline::abandon(const call_ptr& one, errc code) {
+  const bool leaves_gap = one->at == call::stage::queued && one->is_write_of_application() && one->where;
+  fail(one, code);
+  if (leaves_gap) fail_writes_after_gap(one->place, backlog_end_, code);
+}
+
+void call_pipeline::on_lost(const call& one) {
+  if (one.is_write_of_application()) lost_end_ = std::min(backlog_end_, queue_.last_place());
+  fail_writes_after_loss();
+}
+
+// The calls in flight end first, so that the handlers keep their order.
+void call_pipeline::fail_writes_after_loss() {
+  if (in_flight_.users() == 0) fail_writes_after_gap(1, std::exchange(lost_end_, 0), errc::connection_loss);
+}
+
+void call_pipeline::fail_writes_after_gap(std::uint64_t first, std::uint64_t last, errc code) {
+  if (last < first) return;
+  auto writes = queue_.take_writes(first, last);
+  for (const auto& one : writes) fail(one, code, follows_gap);
+  out_.discard(std::move(writes));
+}
+
 void call_pipeline::fail_as_unsupported(const call_ptr& one) {
   error why(errc::unsupported, one->name, one->path,
             "the server does not support " + std::string(server_support::name_of(one->sent_as)) +
@@ -161,7 +199,7 @@ void call_pipeline::on_deadline_alarm() {
   };
   in_flight_.for_each(check);
   queue_.for_each(check);
-  for (const auto& one : overdue) fail(one, errc::timed_out);
+  for (const auto& one : overdue) abandon(one, errc::timed_out);
   out_.set_alarm_by(alarm::deadline, next_deadline);
 }
 
@@ -169,7 +207,11 @@ void call_pipeline::on_deadline_alarm() {
 
 call_pipeline::call_ptr call_pipeline::next(call_queue::calls& ended) {
   auto one = out_.is_connected() ? queue_.next(in_flight_, options_.max_in_flight, ended) : nullptr;
-  if (one) one->at = call::stage::taken;
+  if (one) {
+    one->at = call::stage::taken;
+  } else {
+    note_backlog();
+  }
   return one;
 }
 
@@ -177,6 +219,10 @@ bool call_pipeline::admit(call_ptr& one) {
   using step = server_support::plan::step;
   if (one->only_connection != 0 && one->only_connection != out_.current_session().connection) {
     one->at = call::stage::done;
+    return false;
+  }
+  if (one->place <= lost_end_ && one->is_write_of_application()) {
+    fail(one, errc::connection_loss, follows_gap);
     return false;
   }
   server_support::plan plan{step::send, one->type};
@@ -188,6 +234,7 @@ bool call_pipeline::admit(call_ptr& one) {
   if (plan.what == step::wait) {
     queue_.put_back(one);
     queue_.await_reply();
+    note_backlog();
     return false;
   }
   if (plan.what == step::ask_first) {
@@ -220,6 +267,7 @@ bool call_pipeline::take_back(const departure& left, errc code) {
   if (is_temporary_refusal(code)) {
     queue_.refused_in(left.epoch);
     if (!one->asks_support) queue_.put_back(one);  // Such a question concerns only the connection that has just ended.
+    fail_writes_after_loss();
   } else {
     fail(one, code);
   }

@@ -16,6 +16,9 @@ namespace zkr::detail {
 /// retried, and whether a failed write has an unknown outcome.
 ///
 ///   submit() -> next() -> admit() -> start_sending() -> take_sent() -> learn_support() -> success, or fail_or_retry()
+///
+/// The servers must receive a prefix of the writes that the application has pipelined on a connection. If one of them is lost or
+/// never sent, the pipeline therefore fails the later ones that it still holds.
 class call_pipeline {
  public:
   using call_ptr = std::shared_ptr<call>;
@@ -37,12 +40,14 @@ class call_pipeline {
   /// Ends a call, unless it has ended already. A call that has not been submitted yet fails on its submission.
   void fail(const call_ptr& one, errc code, const std::string& detail = {});
   void fail(const call_ptr& one, error why);
+  /// Ends a call whose caller has stopped waiting.
+  void abandon(const call_ptr& one, errc code);
   void fail_all(errc code, const std::string& detail);
   /// Ends the queued calls that are bound to the current session.
   void fail_pinned(errc code);
 
   /// The client has a new transport, or has lost its connection.
-  void transport_changed() noexcept { queue_.transport_changed(); }
+  void transport_changed() noexcept;
   void connected(bool is_clickhouse_keeper, bool has_exact_zxid) noexcept;
   /// See call_queue::hold().
   void hold(bool on) noexcept { queue_.hold(on); }
@@ -89,6 +94,8 @@ class call_pipeline {
   /// Learns from a reply what the server supports. Returns false if the caller has nothing more to do for the call.
   [[nodiscard]] bool learn_support(const call_ptr& one, const call_reply& reply);
   void fail_or_retry(const call_ptr& one, const call_reply& reply);
+  /// The connection has ended before the server answered this call. The call's own end has been decided already.
+  void on_lost(const call& one);
 
   [[nodiscard]] const call_queue& queued() const noexcept { return queue_; }
   [[nodiscard]] const in_flight_table& in_flight() const noexcept { return in_flight_; }
@@ -104,6 +111,9 @@ class call_pipeline {
   [[nodiscard]] bool has_window() const noexcept { return (has_grants_ || contenders_ > 0) && !is_closing_; }
   [[nodiscard]] bool fits_window(call& one) const noexcept;
   void fail_as_unsupported(const call_ptr& one);
+  void note_backlog() noexcept;
+  void fail_writes_after_gap(std::uint64_t first, std::uint64_t last, errc code);
+  void fail_writes_after_loss();
 
   effects& out_;
   const client_options& options_;
@@ -112,6 +122,10 @@ class call_pipeline {
   server_support support_;
   std::deque<throttled_call> throttled_;
   send_window window_;
+  /// The queued calls up to this place have had to wait although the client was connected. Later ones wait for a connection.
+  std::uint64_t backlog_end_ = 0;
+  /// The application's writes up to this place follow a write that was lost.
+  std::uint64_t lost_end_ = 0;
   int contenders_ = 0;
   bool has_grants_ = false;
   bool is_closing_ = false;

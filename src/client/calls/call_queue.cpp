@@ -7,6 +7,10 @@
 namespace zkr::detail {
 
 void call_queue::add(std::shared_ptr<call> one) {
+  if (one->goes_first) {
+    one->place = first_place;
+    return put_back(std::move(one));
+  }
   one->at = call::stage::queued;
   if (!one->internal) ++users_;
   if (!one->urgent) one->place = ++places_;
@@ -64,6 +68,15 @@ call_queue::calls call_queue::take_if(bool (*wanted)(const call&)) {
     std::move(end, queue->end(), std::back_inserter(taken));
     queue->erase(end, queue->end());
   }
+  return taken;
+}
+
+call_queue::calls call_queue::take_writes(std::uint64_t first, std::uint64_t last) {
+  const auto from = std::ranges::partition_point(others_, [&](const auto& one) { return one->place < first; });
+  const auto kept_end = std::stable_partition(
+      from, others_.end(), [&](const auto& one) { return one->place > last || !one->is_write_of_application(); });
+  calls taken(std::make_move_iterator(kept_end), std::make_move_iterator(others_.end()));
+  others_.erase(kept_end, others_.end());
   return taken;
 }
 

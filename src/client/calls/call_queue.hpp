@@ -25,6 +25,9 @@ class call_queue {
   [[nodiscard]] std::shared_ptr<call> next(const in_flight_table& sent, std::size_t max_in_flight, calls& ended);
   /// Takes out those that `wanted` says, in their order. Their stage stays: users' calls count until ends().
   calls take_if(bool (*wanted)(const call&));
+  /// Likewise takes out the application's writes whose places are between `first` and `last`, inclusive.
+  calls take_writes(std::uint64_t first, std::uint64_t last);
+  [[nodiscard]] std::uint64_t last_place() const noexcept { return places_; }
 
   /// Counts what may make a transport take requests again: session events, new links.
   [[nodiscard]] std::uint64_t epoch() const noexcept { return epoch_; }
@@ -53,12 +56,14 @@ class call_queue {
   }
 
  private:
+  static constexpr std::uint64_t first_place = 1;  ///< See call::goes_first.
+
   [[nodiscard]] bool held() const noexcept { return held_ || awaits_reply_; }
 
   std::deque<std::shared_ptr<call>> urgent_;
   std::deque<std::shared_ptr<call>> others_;
   std::size_t users_ = 0;
-  std::uint64_t places_ = 0;
+  std::uint64_t places_ = first_place;
   std::uint64_t epoch_ = 1;
   std::uint64_t refused_in_ = 0;
   bool held_ = false;

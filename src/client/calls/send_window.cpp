@@ -67,6 +67,7 @@ bool send_window::admits(request_weight one, request_weight in_flight, time_poin
 send_window::stamp send_window::on_sending(request_weight one, request_weight in_flight, time_point now) noexcept {
   size_.reads = most_reads(in_flight, now);
   if (in_flight.bytes == 0) progress_at_ = now;
+  if (in_flight.bytes == 0 && now >= burst_ends_at_) size_.bytes = initial.bytes;
   return {{in_flight.reads + one.reads, in_flight.bytes + one.bytes, in_flight.large_reads + one.large_reads},
           received_bytes_,
           progress_at_};
@@ -92,7 +93,11 @@ void send_window::on_reply(request_weight one, const stamp& sent, std::size_t re
   }
   progress_at_ = now;
 
-  size_.bytes = std::max(initial.bytes, in_target(sent.in_flight.bytes, now - sent.began));
+  // The client knows the size of its requests, so they can have a longer target, which a slow disk still meets.
+  const std::chrono::duration<double> write_target = std::max(target, session_timeout / 20);
+  size_.bytes =
+      std::max(initial.bytes, scaled(sent.in_flight.bytes, write_target / std::max(now - sent.began, duration(1))));
+  burst_ends_at_ = now + target;
   if (sent.in_flight.reads == 0) return;
   if (one.reads != 0 && reply_bytes / one.reads > large_read_bytes) {
     size_.large_reads = std::max(initial.bytes * one.reads / reply_bytes,

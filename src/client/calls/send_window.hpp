@@ -68,8 +68,9 @@ class send_window {
   std::size_t reads_since_long_reply_ = 0;
   duration round_trip_{};  ///< That of the quickest write or, before the first write, of the quickest read.
   bool has_written_ = false;
-  time_point progress_at_;  ///< The time of the last reply, or of a later request to an idle connection.
-  time_point stale_at_;     ///< From this time on, the measurement behind `size_.reads` no longer counts.
+  time_point progress_at_;    ///< The time of the last reply, or of a later request to an idle connection.
+  time_point stale_at_;       ///< From this time on, the measurement behind `size_.reads` no longer counts.
+  time_point burst_ends_at_;  ///< The same for `size_.bytes`, if nothing is in flight.
 };
 
 /// Returns about how many bytes a reply had on the wire.

@@ -114,7 +114,7 @@ void client_core::submit(const std::shared_ptr<call>& one, const call_options& w
 
 void client_core::cancel(const std::shared_ptr<call>& one) {
   const section held(*this);
-  calls_.fail(one, errc::cancelled);
+  calls_.abandon(one, errc::cancelled);
 }
 
 std::size_t client_core::read_window(std::string_view path) const {
@@ -180,7 +180,10 @@ void client_core::on_reply(const session_link& from, std::uint64_t id, const cal
     }
     if (id == session_link::credentials_id) return;  // If the server rejects them, the transport reports an event.
     if (course_.awaits_chroot()) return course_.on_chroot_checked(reply.code);
-    if (!one || !take_reply(one, reply)) return;
+    if (!one) return;
+    const bool has_succeeded = take_reply(one, reply);
+    if (lost_on_the_way(reply.code) || reply.code == errc::session_moved) calls_.on_lost(*one);
+    if (!has_succeeded) return;
     one->at = call::stage::done;
     session_id = course_.info().id;
   }

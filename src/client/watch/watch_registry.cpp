@@ -81,6 +81,10 @@ void watch_registry::set_again(std::int64_t last_zxid) {
   auto pieces = one_shot_.in_pieces(most_bytes_at_once, watch_budget::overhead_bytes + chroot_bytes_);
   unconfirmed_pieces_ = pieces.size();
   for (auto& piece : pieces) {
+    std::size_t bytes = 0;
+    for (const auto* paths : {&piece.data, &piece.exist, &piece.child}) {
+      for (const auto& path : *paths) bytes += sizeof(std::int32_t) + chroot_bytes_ + path.size();
+    }
     auto request = [since = missed_since_, paths = std::move(piece)](const call&) -> wire::request {
       wire::set_watches_request all;
       all.relative_zxid = since;
@@ -97,6 +101,10 @@ void watch_registry::set_again(std::int64_t last_zxid) {
       ZKRECIPES_EXPECT(unconfirmed_pieces_ != 0);
       if (answered.code() == errc::ok) --unconfirmed_pieces_;
     });
+    // Lease renewals may pass between the pieces. Other calls may not, because a read could show a change before its event.
+    one->urgent = false;
+    one->goes_first = true;
+    one->payload.bytes = bytes;
     one->only_connection = out_.current_session().connection;
     out_.send(std::move(one));
   }

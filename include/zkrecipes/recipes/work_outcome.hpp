@@ -23,7 +23,13 @@ enum class work_outcome : std::uint8_t {
   failed,   ///< The work has failed. Throwing an exception means the same, and also gives a reason.
 };
 
+template <typename Grant>
+class work_function;
+
 /// @cond
+#define ZKRECIPES_IGNORED_OUTCOME \
+  [[deprecated("the returned value is ignored, so failed work would count as done; return a zkr::work_outcome")]]
+
 enum class job_outcome;
 
 namespace detail {
@@ -39,6 +45,14 @@ inline constexpr bool tells_outcome<result<T>> = true;
 
 template <typename F, typename Grant>
 using returned_by_work = std::decay_t<std::invoke_result_t<std::decay_t<F>&, Grant&>>;
+
+template <typename F, typename Grant>
+concept plain_callable =
+    !std::is_base_of_v<work_function<Grant>, std::decay_t<F>> && std::is_invocable_v<std::decay_t<F>&, Grant&>;
+template <typename F, typename Grant>
+concept clear_work = plain_callable<F, Grant> && tells_outcome<returned_by_work<F, Grant>>;
+template <typename F, typename Grant>
+concept unclear_work = plain_callable<F, Grant> && !tells_outcome<returned_by_work<F, Grant>>;
 
 /// Translates what such a function has returned. `why` receives the error of a failed result.
 template <typename T>
@@ -84,18 +98,12 @@ class work_function {
   work_function(std::nullptr_t) noexcept {}
 
   /// Wraps a callable.
-  template <typename F>
-  requires(!std::is_base_of_v<work_function, std::decay_t<F>> &&
-           detail::tells_outcome<detail::returned_by_work<F, Grant>>) work_function(F&& work)
-      : work_(wrap(std::forward<F>(work))) {}
+  template <detail::clear_work<Grant> F>
+  work_function(F&& work) : work_(wrap(std::forward<F>(work))) {}
   /// Wraps a callable that returns another type, such as `bool` or `int`. The wrapper cannot know which of its values mean a
   /// failure, so it discards them, and the compiler warns.
-  template <typename F>
-  requires(!std::is_base_of_v<work_function, std::decay_t<F>> &&
-           !detail::tells_outcome<detail::returned_by_work<F, Grant>>)
-      [[deprecated("the returned value is ignored, so failed work would count as done; return a "
-                   "zkr::work_outcome")]] work_function(F&& work)
-      : work_(wrap(std::forward<F>(work))) {}
+  template <detail::unclear_work<Grant> F>
+  ZKRECIPES_IGNORED_OUTCOME work_function(F&& work) : work_(wrap(std::forward<F>(work))) {}
 
   /// Returns true if the wrapper is not empty.
   explicit operator bool() const noexcept { return static_cast<bool>(work_); }
@@ -110,6 +118,7 @@ class work_function {
 
  private:
   friend struct detail::work_access;
+  friend class unique_function<void(Grant&)>;
 
   template <typename F>
   static wrapper wrap(F&& work) {
@@ -135,11 +144,18 @@ class claimed_task;
 class job_run;
 
 // Programs take the address of `run` and spell out its type, so it can neither gain an overload nor change its parameter.
+// The constructors are not inherited, because an inherited constructor gives no warning.
 template <>
 class unique_function<void(claimed_task&)> : public work_function<claimed_task> {
  public:
-  using work_function::work_function;
   unique_function() noexcept = default;
+  unique_function(std::nullptr_t) noexcept {}
+  template <detail::clear_work<claimed_task> F>
+  unique_function(F&& work) : work_function(std::forward<F>(work)) {}
+  template <detail::unclear_work<claimed_task> F>
+  ZKRECIPES_IGNORED_OUTCOME unique_function(F&& work) {
+    work_ = wrap(std::forward<F>(work));
+  }
   template <std::same_as<work_function> Base>
   unique_function(Base work) noexcept : work_function(std::move(work)) {}
   void operator()(claimed_task& given) { (void)call(given); }
@@ -147,12 +163,19 @@ class unique_function<void(claimed_task&)> : public work_function<claimed_task> 
 template <>
 class unique_function<void(job_run&)> : public work_function<job_run> {
  public:
-  using work_function::work_function;
   unique_function() noexcept = default;
+  unique_function(std::nullptr_t) noexcept {}
+  template <detail::clear_work<job_run> F>
+  unique_function(F&& work) : work_function(std::forward<F>(work)) {}
+  template <detail::unclear_work<job_run> F>
+  ZKRECIPES_IGNORED_OUTCOME unique_function(F&& work) {
+    work_ = wrap(std::forward<F>(work));
+  }
   template <std::same_as<work_function> Base>
   unique_function(Base work) noexcept : work_function(std::move(work)) {}
   void operator()(job_run& given) { (void)call(given); }
 };
+#undef ZKRECIPES_IGNORED_OUTCOME
 /// @endcond
 
 }  // namespace zkr

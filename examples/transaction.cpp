@@ -37,7 +37,7 @@ int main(int argc, char** argv) try {
     if (moved.error().code() == zkr::errc::bad_version) continue;
 
     // If the connection was lost, error::outcome() is unknown and the transaction may have been applied. Do not simply
-    // start over in that case; unknown_outcome.cpp shows how to find out what happened.
+    // start over in that case; unknown_outcome.cpp shows how to retry safely.
     std::cerr << moved.error().message() << '\n';
     return 1;
   }

@@ -4,10 +4,13 @@
 /// Writes that are retried safely after a connection loss.
 ///
 /// zkr::operations never retries a write whose outcome is unknown, but these functions do. When the session has
-/// reconnected, they send a write barrier (a transaction that only checks) and then read the znode. Servers accept a
-/// session's requests only from its latest connection, so a write from the old connection cannot be applied after the
-/// barrier. The znode therefore shows whether the write was applied, within the limits that each function describes. If
-/// it was not applied, the function sends it again.
+/// reconnected, they send a write barrier (a transaction that only checks) and then read the znode. If the znode
+/// does not show the write, they send it again.
+///
+/// A stalled server can deliver the lost attempt later, for as long as the session lives. idempotent_set() and
+/// idempotent_commit() make such a *late copy* fail. A bare create or delete has no condition that could, so **use
+/// idempotent_commit() if a second create or deletion would do harm**. outcome::not_applied always means that no attempt can be
+/// applied any more.
 ///
 /// A call does not outlive the session in which it started. If the session is lost, the timeout expires or the call is
 /// cancelled after a write was sent, the outcome is unknown. One timeout (client_options::operation_timeout by default)
@@ -22,11 +25,13 @@
 
 namespace zkr {
 
-/// Creates a znode exactly once, retrying after a connection loss.
+/// Creates a znode, retrying after a connection loss.
+///
+/// A late copy can create a second sequential znode, or recreate a znode that was deleted. idempotent_commit() prevents both.
 ///
 /// After a lost reply, the function recognizes its own znode as follows:
 /// - Sequential modes: by its name, which gets Curator's protection prefix. `/a/job-` becomes
-///   `/a/_c_<uuid>-job-0000000007`. This is always reliable.
+///   `/a/_c_<uuid>-job-0000000007`.
 /// - Ephemeral mode: by the owning session, the data and version 0. This is reliable unless another thread creates the
 ///   same path with the same data in the same session.
 /// - Other modes: by the data, the absence of an owner, and version 0. This is reliable only if no other client creates
@@ -38,7 +43,7 @@ namespace zkr {
 ///
 /// @par Errors
 /// The errors of operations::create(). `node_exists` with outcome::not_applied means that another client created the
-/// znode.
+/// znode. After a lost reply, every error has outcome::unknown.
 result<created> idempotent_create(const operations& client, std::string path, std::string data = {},
                                   create_options options = {}, call_options wait = {});
 /// Asynchronous form of idempotent_create(). `done` runs on the client's executor.
@@ -76,12 +81,16 @@ enum class removal {
 
 /// Deletes a znode, provided that its data has not changed since `seen`, retrying after a connection loss.
 ///
+/// A late copy can delete a znode that another client has created at the same path since, if it has the same version. Use
+/// idempotent_commit() to delete a name that others reuse.
+///
 /// A deleted znode leaves no record of which client deleted it, so the result after a lost reply is removal::unclear.
 /// If you use the deletion as proof that this client was first, treat that result as a failure. `seen` must come from a
 /// read or write of this znode.
 ///
 /// @par Errors
-/// The errors of operations::remove(). `no_node`, `bad_version` and `not_empty` have outcome::not_applied.
+/// The errors of operations::remove(). `no_node` and `bad_version` have outcome::not_applied. So has `not_empty`, unless
+/// a reply was lost.
 result<removal> idempotent_remove(const operations& client, std::string path, const stat_t& seen,
                                   call_options wait = {});
 /// Asynchronous form of idempotent_remove(). `done` runs on the client's executor.
@@ -130,8 +139,8 @@ void async_idempotent_commit(const operations& client, transaction writes, idemp
 /// gives up and calls observer::on_background_error().
 ///
 /// ZooKeeper cannot make a deletion conditional on the czxid. If another client deletes and recreates the znode with
-/// the same version between this function's check and its deletion, the new znode is deleted. Znodes with unique names
-/// are not affected.
+/// the same version between this function's check and its deletion, the new znode is deleted. After a lost reply, a late
+/// copy can do the same until the session ends, which idempotent_commit() prevents. Znodes with unique names are not affected.
 void guaranteed_remove(const operations& client, std::string path, const stat_t& seen);
 
 }  // namespace zkr

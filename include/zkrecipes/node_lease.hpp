@@ -35,6 +35,8 @@ struct node_lease_options {
 ///   pass `--lease`. It then replaces the znode with its own for that time, which counts as a deletion.
 /// - **A deletion** ends the grant as soon as the client hears of it, even if the znode is created again. Another process may
 ///   hear of it first, so release the grant before you delete the znode.
+/// - **Delete a fixed name only with idempotent_commit().** If any other deletion loses its reply and is retried, the servers can
+///   apply the first attempt later, to the successor's znode. Two processes then hold until the successor hears of that.
 /// - **The znode outlasts the grant**, unless you set node_lease_options::remove_on_release. The session may survive a lost
 ///   grant, so without that option either delete the znode then or call this function again.
 /// - **A transaction with transaction::only_while()** must be committed by the same client, because another session may reuse

@@ -22,25 +22,29 @@ void publication_machine::on_applied(const committed& results) {
 
 void publication_machine::on_refused(const error& why, std::size_t at) {
   if (is_over()) return end();
+  const auto fail_as = [&](error own) {
+    if (why.outcome() == outcome::unknown) own.set_sent(outcome::unknown);
+    fail(std::move(own));
+  };
   const auto notification_at = settings_.update.operations().size();
   const bool of_update = at < notification_at;
   if (!of_update && why.code() == errc::no_node) {  // a directory is missing
     const auto problem = why_missing(at == notification_at ? settings_.path : settings_.receipts);
-    if (made_ && problem) return fail(error(problem->code(), change_recipe, problem->path(), problem->detail()));
+    if (made_ && problem) return fail_as(error(problem->code(), change_recipe, problem->path(), problem->detail()));
     made_ = true;
     make_directory(settings_.path, {.mode = create_mode::persistent, .acl = settings_.parent_acl});
     make_directory(settings_.receipts, {.mode = create_mode::container, .acl = settings_.parent_acl});
     return attempt();
   }
   if (at == notification_at && why.code() == errc::node_exists) {
-    return fail(
+    return fail_as(
         error(why.code(), change_recipe, settings_.path,
               "the next sequence number is in use, so the counter is exhausted or was reset; delete this znode with "
               "its notifications to start again"));
   }
   error own(why.code(), change_recipe, why.path().empty() ? settings_.path : why.path(), why.detail());
   if (of_update && why.failed_operation()) own.set_failed_operation(at);
-  fail(std::move(own));
+  fail_as(std::move(own));
 }
 
 }  // namespace zkr::recipes

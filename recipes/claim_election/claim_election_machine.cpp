@@ -125,7 +125,13 @@ void claim_election_machine::make_claim() {
     auto guard = guard_.emplace(options_.epoch_path, uuid()).creation(options_.acl);
     writes.create(std::move(guard.path), "", std::move(guard.options));
   }
-  write(commit{std::move(writes)}, &claim_election_machine::on_claimed, &claim_election_machine::settle);
+  write(commit{std::move(writes)}, &claim_election_machine::on_claimed, &claim_election_machine::on_claim_lost);
+}
+
+/// A claim that the servers applied late would have no campaign, and the election no leader.
+void claim_election_machine::on_claim_lost() {
+  enter("settling");
+  raise_version(options_.epoch_path, attempt_.version, [this] { settle(); });
 }
 
 void claim_election_machine::on_claimed(settled<committed> results) {
@@ -152,7 +158,6 @@ void claim_election_machine::on_claimed(settled<committed> results) {
 
 /// Kafka's layout has no place for a receipt: a claim is recognised by its node and the epoch together.
 void claim_election_machine::settle() {
-  enter("settling");
   fence_off();
   ask_behind<operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
   ask_behind(read_node{path(), patience_ == claim_patience::wait}, &claim_election_machine::on_settled,
@@ -164,7 +169,11 @@ void claim_election_machine::on_settled(settled<node> found) {
   // A node of our session that no campaign has: only a claim that lost its reply can have made it, ours or that of another
   // campaign of this client.
   if (!found || found->stat.ephemeral_owner != session_id() || !claims_->take(session_id(), found->stat.czxid)) {
-    if (found || found.is(errc::no_node)) discard_guard();
+    if (found || found.is(errc::no_node)) {
+      disown(path(), 1);
+      if (guard_) disown(guard_->path());
+      discard_guard();
+    }
     return on_looked(found);
   }
   claim_ = claim{session_id(), found->stat.czxid, version_after(attempt_.version)};

@@ -58,6 +58,7 @@ class claim_election_machine final : public settled_machine {
   void on_looked(settled<node> found);
   void on_prepared(settled<created> made);
   void on_claimed(settled<committed> results);
+  void on_claim_lost();
   void on_settled(settled<node> found);
   void on_own_node(settled<stat_t> found);
   void on_resigned(settled<committed> results);

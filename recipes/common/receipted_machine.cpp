@@ -28,17 +28,21 @@ void receipted_machine::attempt() {
 }
 
 void receipted_machine::on_committed(settled<committed> results) {
-  if (!results && !results.is(errc::no_node) && results.error().outcome() == outcome::unknown) {
-    return fail(interruption(results.error().code(), results.error().detail()));
+  // A receipt that a late copy may still write is of no use to the next write.
+  writing_ = !results && results.error().outcome() == outcome::unknown;
+  if (writing_ && !results.is(errc::no_node)) {
+    if (receipt_) discard(receipt_->path);
+    if (!results.error().failed_operation())
+      return fail(interruption(results.error().code(), results.error().detail()));
   }
-  writing_ = false;
   if (results) {
-    receipt_ = receipt{receipt_ ? receipt_->path : fresh_, results->at(receipt_at_).stat};
+    if (!receipt_) receipt_ = receipt{fresh_, {}, may_commit_late() && !at_.raises_version};
+    receipt_->stat = results->at(receipt_at_).stat;
     return on_applied(*results);
   }
   const auto at = results.error().failed_operation().value_or(0);
   const bool outdated = results.is(errc::bad_version) || results.is(errc::no_node);
-  if (at != receipt_at_ || !receipt_ || !outdated) return on_refused(results.error(), at);
+  if (at != receipt_at_ || !receipt_ || !outdated || writing_) return on_refused(results.error(), at);
   receipt_.reset();  // somebody has removed or written it
   attempt();
 }

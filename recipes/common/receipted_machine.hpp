@@ -18,6 +18,8 @@ struct receipt_settings {
   std::string path;       ///< For errors.
   std::string directory;  ///< Of a receipt that has to be made.
   acl_list acl = {};      ///< Likewise.
+  /// The transaction raises a version that it checks, so the servers cannot apply it twice even without the receipt.
+  bool raises_version = false;
 };
 
 /// One transaction that finds out whether it was applied: a receipt is written along with it. What it writes, and what a

@@ -8,7 +8,7 @@ receipts::~receipts() {
   const auto now = client_.session();
   if (now.state == session_state::lost || now.state == session_state::closed) return;  // they went with the session
   for (const auto& one : idle_) {
-    if (one.stat.ephemeral_owner == now.id) guaranteed_remove(client_, one.path, one.stat);
+    if (one.stat.ephemeral_owner == now.id && !one.stays) guaranteed_remove(client_, one.path, one.stat);
   }
 }
 

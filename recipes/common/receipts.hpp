@@ -14,6 +14,8 @@ namespace zkr::recipes {
 struct receipt {
   std::string path;
   stat_t stat;  ///< After the last write that is known to have been applied.
+  bool stays =
+      false;  ///< It stops a late copy of the transaction that has created it, so it goes only with the session.
 };
 
 /// The receipts of one object between its writes. Removes them in the end.

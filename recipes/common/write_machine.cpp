@@ -7,7 +7,7 @@ namespace zkr::recipes {
 
 write_machine::write_machine(write_settings settings, std::shared_ptr<receipts> box,
                              std::shared_ptr<write_progress> progress)
-    : receipted_machine({settings.recipe, settings.path, settings.path, settings.acl}, std::move(box)),
+    : receipted_machine({settings.recipe, settings.path, settings.path, settings.acl, true}, std::move(box)),
       settings_(std::move(settings)),
       progress_(std::move(progress)) {}
 
@@ -39,6 +39,7 @@ void write_machine::on_applied(const committed& results) {
 void write_machine::on_refused(const error& why, std::size_t at) {
   if (at < value_operations_ && why.code() == errc::bad_version) return succeed({emit_beaten});
   if (why.outcome() == outcome::not_applied) return fail(own_error(why));
+  if (why.code() != errc::no_node) return fail(interruption(why.code(), why.detail()));
   fail(interruption(why.code(),
                     "the znode was deleted, together with any marker that would show whether the write was applied"));
 }

@@ -29,7 +29,11 @@ void publish_machine::begin() {
   transaction first;
   first.create(below(publisher_node(entry_.uuid)), {}, {.mode = create_mode::ephemeral, .acl = settings_.acl});
   first.create(below(part_node(entry_.uuid, 0)), settings_.parts.front(), {.acl = settings_.acl});
-  ask<operation>(commit{std::move(first)}, &publish_machine::on_uploaded);
+  write<operation>(commit{std::move(first)}, &publish_machine::on_uploaded, [this] {
+    // A late copy could bring the mark back after clear(), so the next attempt uses other names.
+    discard(below(publisher_node(std::exchange(entry_.uuid, {}))));
+    begin();
+  });
   ask_behind(check_exists{path()}, &publish_machine::on_marked);
 }
 

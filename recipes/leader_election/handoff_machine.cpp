@@ -117,12 +117,16 @@ void handoff_machine::leave() {
   remove_both();
 }
 
-/// This transaction also acts as a write barrier for a creation whose outcome is still unknown.
+/// If a creation has lost its reply and comes after this transaction, the client deletes its znodes.
 void handoff_machine::remove_both() {
   transaction writes;
   writes.remove(guard_path()).remove(handoff_path(path()));
   ask(commit{std::move(writes)}, [this](settled<committed> gone) {
     if (lacks_request(gone)) discard_guard();
+    if (gone.is(errc::no_node)) {
+      disown(guard_path());
+      disown(handoff_path(path()));
+    }
     if (gone || gone.is(errc::no_node)) return end();
     if (!std::exchange(reported_, true)) report(gone.error());
     after(removal_pause, &handoff_machine::remove_both);

@@ -105,13 +105,4 @@ void group_machine::read_all(const std::vector<std::string>& all,
   }
 }
 
-void group_machine::transact(transaction writes, on_answer<commit> then, std::function<void()> in_doubt) {
-  write(commit{std::move(writes)}, std::move(then), [this, in_doubt = std::move(in_doubt)] {
-    ask(fence{path()}, [this, in_doubt] {
-      in_doubt();
-      job_done();
-    });
-  });
-}
-
 }  // namespace zkr::recipes::partitions

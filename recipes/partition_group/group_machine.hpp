@@ -41,8 +41,6 @@ class group_machine : public settled_machine {
   /// index and error `skips` returns true. After any other error, `failed` is called and the job is retried.
   void read_all(const std::vector<std::string>& all, std::function<void(std::vector<std::optional<node>>&)> then,
                 std::function<void()> failed, std::function<bool(std::size_t, const error&)> skips = {});
-  /// Commits a transaction. If its reply is lost, `in_doubt` is called as soon as reads show its outcome, and the job ends.
-  void transact(transaction writes, on_answer<commit> then, std::function<void()> in_doubt);
 
   [[nodiscard]] const group_paths& paths() const noexcept { return paths_; }
 

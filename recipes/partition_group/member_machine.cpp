@@ -129,14 +129,49 @@ bool member_machine::start_job() {
 // ---- the guard ------------------------------------------------------------------------------------------------------
 
 void member_machine::make_guard() {
-  ask(guard_.emplace(paths() / "owners", uuid()).creation(options_.acl), [this](settled<created> made) {
-    if (made || made.is(errc::node_exists)) return job_done();
+  guard_version_ = 0;
+  const auto on_created = [this](settled<created> made) {
+    if (made) return job_done();
     guard_.reset();
     if (made.is(errc::no_node)) {  // There are no claims without their directory.
       for (const auto& entry : slots_) note_deletion(paths().of("owners", entry.first));
       forget_partitions();
     }
     retry_later(made.error());
+  };
+  // A late copy could bring the guard back at its first version, so the next attempt uses another name.
+  write(guard_.emplace(paths() / "owners", uuid()).creation(options_.acl), on_created, [this] {
+    discard(std::exchange(guard_, std::nullopt)->path());
+    job_done();
+  });
+}
+
+transaction member_machine::guarded() const {
+  transaction writes;
+  if (guard_) writes.check(guard_->path(), guard_version_);
+  return writes;
+}
+
+void member_machine::transact(transaction writes, std::function<void(settled<committed>)> then,
+                              const std::function<void()>& in_doubt) {
+  auto on_written = [this, then = std::move(then), in_doubt](settled<committed> done) {
+    // A restore or another client can change the guard's version too.
+    const bool is_of_guard = guard_ && done.is(errc::bad_version) && done.error().failed_operation() == 0U;
+    is_of_guard ? read_guard(in_doubt) : then(done);
+  };
+  write(commit{std::move(writes)}, std::move(on_written), [this, in_doubt] {
+    const auto read = [this, in_doubt] { read_guard(in_doubt); };
+    guard_ ? raise_version(guard_->path(), guard_version_, read) : read();
+  });
+}
+
+/// Ends the job after a write barrier. If the guard is gone, the next transaction shows that.
+void member_machine::read_guard(const std::function<void()>& then) {
+  fence_off();
+  ask_behind(check_exists{guard_ ? guard_->path() : path()}, [this, then](settled<stat_t> found) {
+    if (found) guard_version_ = found->version;
+    then();
+    job_done();
   });
 }
 

@@ -88,7 +88,12 @@ class member_machine final : public group_machine {
   void make_guard();
   void lose_guard();
   void note_deletion(std::string own);
-  [[nodiscard]] transaction guarded() const { return guard_ ? guard_->begin() : transaction(); }
+  [[nodiscard]] transaction guarded() const;
+  /// Commits a transaction that began with guarded(). If its reply is lost, `in_doubt` is called as soon as reads show its
+  /// final outcome, and the job ends.
+  void transact(transaction writes, std::function<void(settled<committed>)> then,
+                const std::function<void()>& in_doubt);
+  void read_guard(const std::function<void()>& then);
   void finish_with(std::optional<error> problem);
 
   /// The count with which this member creates the group, or 0 if it does not.
@@ -140,6 +145,8 @@ class member_machine final : public group_machine {
   std::string instance_;
   /// Every transaction checks it. What the member knows about its znodes was read or written after the guard was created.
   std::optional<tree_guard> guard_;
+  std::int32_t guard_version_ =
+      0;  ///< The member raises it after a lost reply, which stops a late copy of that transaction.
   phase phase_ = phase::joining;
   bool in_session_ = false;
   bool opened_ = false;

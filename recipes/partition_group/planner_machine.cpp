@@ -236,7 +236,8 @@ class planner_machine final : public group_machine {
       write_was_forbidden_ = done.is(errc::no_auth);
       retry_later(done.error());
     };
-    transact(std::move(writes), on_written, [this] { plans_loaded_ = false; });
+    // The servers can apply a lost transaction for as long as the term lasts, so the planner resigns.
+    write(commit{std::move(writes)}, on_written, [this] { end(); });
   }
 
   const acl_list acl_;

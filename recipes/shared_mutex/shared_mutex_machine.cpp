@@ -36,6 +36,7 @@ void shared_mutex_machine::on_changed(settled<committed> changed) {
   } else if (changed.is(errc::no_node) || changed.error().outcome() == outcome::unknown) {
     drop_grant();
     discard(std::move(reader));
+    if (changed.is(errc::cancelled)) return leave();
     return leave_with(own_error(errc::ownership_lost, "the lock's znode no longer exists"));
   }
   if (!holds_grant()) return leave();

@@ -29,6 +29,7 @@ struct finish_call {
   transaction writes;
   handler<void> done;
   std::string claim;
+  bool lost_a_reply = false;
 };
 
 /// The message that the client has begun to close. It follows every call that the application has made before.
@@ -111,11 +112,13 @@ class claim_holder_machine final : public task_machine {
   }
 
   /// While the worker's znode exists, only this machine deletes the claim.
-  void resolve() {
+  /// @param rejection That of a retry, whose reason may be that the servers have applied the lost attempt in the meantime.
+  void resolve(const std::optional<error>& rejection = std::nullopt) {
+    finishing_->lost_a_reply = true;
     fence_off();
-    ask_behind(check_exists{claim_path_}, [this](settled<stat_t> claim) {
-      if (claim) return send_finish();
-      if (!claim.is(errc::no_node)) return cannot_resolve(claim.error());
+    ask_behind(check_exists{claim_path_}, [this, rejection](settled<stat_t> claim) {
+      if (claim) return rejection ? on_rejected(*rejection) : send_finish();
+      if (!claim.is(errc::no_node) || may_finish_late_) return cannot_resolve(claim.error());
       ask(check_exists{link_->claim.worker_path},
           [this](settled<stat_t> worker) { worker ? finished() : cannot_resolve(worker.error()); });
     });
@@ -128,8 +131,12 @@ class claim_holder_machine final : public task_machine {
 
   void on_finished(settled<committed> results) {
     if (results) return finished();
+    finishing_->lost_a_reply ? resolve(results.error()) : on_rejected(results.error());
+  }
+
+  void on_rejected(const error& why) {
     const auto call = std::exchange(finishing_, nullptr);
-    const bool is_lost = results.is(errc::no_node) && results.error().failed_operation().value_or(0) >= own_writes_;
+    const bool is_lost = why.code() == errc::no_node && why.failed_operation().value_or(0) >= own_writes_;
     if (is_lost) {
       drop_grant();
       stop_holding("another client deleted the task's znode");
@@ -140,7 +147,13 @@ class claim_holder_machine final : public task_machine {
       act(move_grant{claim_path_, claim_path_});  // resumes the checks
       if (setup_->is_closed()) on_close();
     }
-    answer_later(call, is_lost ? call->lost() : as_error_of_writes(results.error()));
+    auto verdict = is_lost ? call->lost() : as_error_of_writes(why);
+    // Unlike a version, another condition can become true again before the lost attempt arrives.
+    if (call->lost_a_reply && !is_lost && verdict.code() != errc::bad_version) {
+      may_finish_late_ = true;
+      verdict.set_sent(outcome::unknown);
+    }
+    answer_later(call, std::move(verdict));
   }
 
   /// For the caller, `ownership_lost` means that the claim has ended.
@@ -204,6 +217,7 @@ class claim_holder_machine final : public task_machine {
   std::shared_ptr<finish_call> finishing_;
   std::size_t own_writes_ = 0;         // How many of the transaction's operations are the caller's.
   std::optional<failure> unfinished_;  // Set once the grant has ended.
+  bool may_finish_late_ = false;       // An earlier call of finish() may still delete the claim.
   bool giving_up_ = false;
   bool reported_ = false;
 };

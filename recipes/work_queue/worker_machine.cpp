@@ -330,7 +330,7 @@ class worker_machine final : public serving_machine {
     writes.check(worker_path_);  // It is older than the read of the head, so the queue is still the same.
     head_result_ = set_at(writes, at().taken, advanced.first.text(), advanced.version);
     for (const auto& one : claims_) writes.create(path_of(one), {}, mode(create_mode::persistent));
-    advanced.version = version_after(advanced.version);
+    const auto version = std::exchange(advanced.version, version_after(advanced.version));
     known_ = std::move(advanced);
     const auto reads = claims_.size() == 1 || !has_competitor_ ? claims_.size() : 0;
     read_ahead_.assign(claims_.size(), std::nullopt);
@@ -340,7 +340,11 @@ class worker_machine final : public serving_machine {
       written_at_ = now();
       if (--unread_ == 0) on_claimed();
     };
-    write(commit{std::move(writes)}, on_written, &worker_machine::resolve_claim);
+    write(commit{std::move(writes)}, on_written, [this, version] {
+      // A claim that the servers applied late would have no machine.
+      raise_version(
+          at().taken, version, [this] { resolve_claim(); }, transaction().check(worker_path_));
+    });
     for (std::size_t i = 0; i < reads; ++i) {
       ask_behind(read_node{at().task(claims_[i].name.task.id)}, [this, i](settled<node> found) {
         if (found) read_ahead_[i] = found->data;

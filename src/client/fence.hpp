@@ -17,7 +17,7 @@ namespace zkr::detail {
   return nothing;
 }
 
-/// Settles what the session had sent over its former connections: what a read behind a fence does not show will never come.
+/// Makes later reads show every write that the leader has accepted so far. See recipes::fence for the writes that come later.
 ///
 /// A transaction that changes nothing: a majority has to agree to it, behind everything that it agreed to before, and the
 /// server that answers has applied it, as has every server that the session moves to later. ZooKeeper's sync is not enough

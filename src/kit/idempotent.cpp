@@ -26,11 +26,33 @@ class single_write final : public recipes::settled_machine {
     if (auto* set = std::get_if<recipes::set_data>(&what_)) set_once(set->path, std::move(set->data), seen_, keep);
     if (auto* removed = std::get_if<recipes::remove_node>(&what_)) remove_once(removed->path, seen_, keep);
     if (auto* all = std::get_if<recipes::commit>(&what_)) {
-      commit_once(std::move(all->writes.set(marker_, uuid(), seen_.version)), keep, seen_);
+      const auto on_committed = [this, keep, marker_at = all->writes.operations().size()](
+                                    recipes::settled<recipes::committed> done) {
+        !done&& done.error().failed_operation() && may_commit_late() ? make_final(done.error(), marker_at) : keep(done);
+      };
+      uuid_ = uuid();
+      commit_once(std::move(all->writes.set(marker_, uuid_, seen_.version)), on_committed, seen_);
     }
   }
 
+  /// The caller's conditions can become true again, even a version. The marker's version cannot, and its data shows whether a
+  /// lost attempt has been first.
+  void make_final(const error& rejection, std::size_t marker_at) {
+    const auto on_read = [this, rejection, marker_at](recipes::settled<node> marker) {
+      if (marker && marker->data == uuid_) {
+        recipes::committed results(marker_at + 1);
+        results.back() = {marker_, marker->stat};
+        answer = recipes::reply_value(std::move(results));
+        return;
+      }
+      const bool is_spent = marker && marker->data.empty() && marker->stat.version == seen_.version + 1;
+      answer = error(rejection).set_sent(is_spent ? outcome::not_applied : outcome::unknown);
+    };
+    raise_version(marker_, seen_.version, [this, on_read] { ask(recipes::read_node{marker_}, on_read); });
+  }
+
   const std::string marker_;  // used only for a transaction
+  std::string uuid_;          // what the transaction writes to its marker
   recipes::operation what_;
   const stat_t seen_;
 };
@@ -69,15 +91,15 @@ class repeated_write final : public detail::compound<T> {
   }
 
   void conclude(const result<recipes::reply_value>& answer) {
-    // If the server names a failed operation, it has rejected the last attempt, and all earlier ones were not applied.
-    const bool unknown = !answer && answer.error().outcome() == outcome::unknown && !answer.error().failed_operation();
+    const bool unknown = !answer && answer.error().outcome() == outcome::unknown;
     if constexpr (std::is_same_v<T, removal>) {
       if (answer) return this->succeed(removal::ours);
       if (unknown && answer.error().code() == errc::no_node) return this->succeed(removal::unclear);
     } else {
       if (answer) return this->succeed(std::get<T>(*answer));
     }
-    if (!unknown) this->nothing_was_applied();
+    // No search deletes the late copy of an application's create, so a lost create never counts as not applied.
+    if (!unknown && !std::is_same_v<T, created>) this->nothing_was_applied();
     this->fail(answer.error());
   }
 
@@ -106,7 +128,6 @@ class repeated_write final : public detail::compound<T> {
 
   template <typename Answer>
   handler<Answer> written(recipes::tag which) {
-    this->nothing_was_applied();  // or it would not be sent again
     return this->template write_step<Answer>([this, which](const result<Answer>& answer) { take(which, answer); });
   }
   template <typename Answer>

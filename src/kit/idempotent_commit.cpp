@@ -43,17 +43,21 @@ class resolved_commit final : public detail::compound<recipes::committed> {
   void begin() override {
     if (auto why = detail::why_refuse_transaction(writes_, core().largest_request_bytes())) return fail(*why);
     if (auto why = detail::why_refuse_path(name(), path())) return fail(*why);
-    pin_session([this] {
-      marker_ = join_path(path(), "_commit_" + recipes::random_uuid(steps()));
-      auto made = step<created>([this](const result<created>& marker) { on_marker(marker); });
-      async_idempotent_create(steps(), marker_, {}, {.mode = create_mode::ephemeral}, std::move(made), rest());
-    });
+    pin_session([this] { create_marker(); });
+  }
+
+  /// Each attempt has a new name. Otherwise a late copy could bring the marker back, and let the transaction pass again.
+  void create_marker() {
+    marker_ = join_path(path(), "_commit_" + recipes::random_uuid(steps()));
+    auto made = step<created>([this](const result<created>& marker) { on_marker(marker); });
+    steps().async_create(marker_, {}, {.mode = create_mode::ephemeral}, std::move(made), rest());
   }
 
   void on_marker(const result<created>& marker) {
     if (!marker) {
       const auto& why = marker.error();
       if (why.outcome() == outcome::unknown) discard_marker();
+      if (worth_repeating(why)) return create_marker();
       const bool is_refusal = why.code() == errc::no_node || why.code() == errc::no_auth;
       return fail(is_refusal ? error(why.code(), name(), marker_,
                                      "cannot create the marker znode; set marker_parent to an existing znode under "

@@ -496,6 +496,7 @@ class machine_driver final : public driver,
   }
 
   void perform(const emit& said) {
+    if (said.what == emit_adopted || said.what == emit_disowned) return core_->resolve_create(session_id_, said);
     if (said.what == emit_released) {
       releasing().verdict = said.problem ? result<void>(*said.problem) : result<void>();
     }

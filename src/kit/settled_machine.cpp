@@ -119,6 +119,7 @@ void settled_machine::end_session() {
     on_session_over();
   }
   for (auto& one : writes_) one.end_with_session();
+  late_commit_ = late_commit::none;
 }
 
 void settled_machine::on_session_over() {

@@ -63,7 +63,10 @@ settled_machine::settled_write::settled_write(settled_machine& of, operation wha
       parents_(std::move(parents)),
       flight_(of.next_flight()),
       marker_name_is_unique_(is<commit>() && has_own_uuid(witness())),
-      marker_data_is_unique_(is<commit>() && has_own_uuid(marker_data())) {}
+      marker_data_is_unique_(is<commit>() && has_own_uuid(marker_data())) {
+  // After `no_node`, the machine may have created the parents, and may be trying the same transaction again.
+  if (is<commit>() && std::exchange(of.late_commit_, late_commit::none) == late_commit::undecided) lost_attempts_ = 1;
+}
 
 const std::string& settled_machine::settled_write::witness() const {
   if (const auto* made = std::get_if<create_node>(&what_)) return made->path;
@@ -136,7 +139,6 @@ operation settled_machine::settled_write::as_request() const {
 }
 
 void settled_machine::settled_write::look() {
-  was_in_doubt_ = true;
   hold_back_followers();
   const bool by_name = is<create_node>() && is_sequential(*creation());
   const auto directory = by_name ? std::string(parent_path(witness())) : of_.path_;
@@ -168,33 +170,39 @@ void settled_machine::settled_write::look_at_marker() {
 // ---- what the server says -------------------------------------------------------------------------------------------
 
 void settled_machine::settled_write::on_written(settled<reply_value> written) {
+  was_confirmed_ = static_cast<bool>(written);
   if (written && is<remove_node>()) return answer(reply_value());
   if (written) return answer(is<set_data>() ? stat_after_set(*written) : *written);
   auto why = written.error();
   if (classify(why) == trouble::again) return again();
-  if (classify(why) == trouble::in_doubt || std::exchange(may_come_late_, false)) return look();
+  if (classify(why) == trouble::in_doubt) {
+    ++lost_attempts_;
+    return look();
+  }
   if (why.code() == errc::no_node && parents_) {
     const auto reason = std::exchange(needs_parents_, true) ? of_.why_missing(parent_path(witness())) : std::nullopt;
-    return reason ? answer(*reason) : again();
+    if (!reason) return again();
+    why = *reason;
   }
-  // The receipt of an earlier attempt may have been removed together with what is missing now.
-  if (why.code() == errc::no_node && is<commit>() && was_in_doubt_) why.set_sent(outcome::unknown);
-  answer(std::move(why));
+  if (lost_attempts_ == 0) return answer(std::move(why));
+  // A lost attempt may have been applied since the last look, and may be the reason for this rejection.
+  rejection_ = std::make_unique<error>(std::move(why));
+  look();
 }
 
 void settled_machine::settled_write::on_listed(settled<child_list> directory) {
-  if (directory.is(errc::no_node)) return again();
+  if (directory.is(errc::no_node)) return on_missing();
   if (!directory) return cannot_tell(directory.error());
   const auto& names = directory->names;
   const auto ours = std::find_if(names.begin(), names.end(),
                                  [stem = node_name(witness())](const auto& name) { return name.starts_with(stem); });
-  if (ours == names.end()) return again();
+  if (ours == names.end()) return on_missing();
   auto path = join_path(parent_path(witness()), *ours);
   if (!awaited_ && is_ephemeral()) return answer(created{path, {}});  // its name is enough to remove it
   hold_back_followers();
   send(check_exists{path}, [this, path](settled<stat_t> found) {
     if (found) return answer(created{path, *found});
-    if (is_ephemeral() && found.is(errc::no_node)) return again();
+    if (is_ephemeral() && found.is(errc::no_node)) return on_missing();
     if (is_ephemeral()) of_.discard(path);
     cannot_tell(found.error());
   });
@@ -202,14 +210,14 @@ void settled_machine::settled_write::on_listed(settled<child_list> directory) {
 }
 
 void settled_machine::settled_write::judge_create(settled<node> found) {
-  if (found.is(errc::no_node)) return again();
+  if (found.is(errc::no_node)) return on_missing();
   if (!found) return cannot_tell(found.error());
   if (found->stat.version != 0) {
     return refuse(errc::node_exists, outcome::unknown, "the znode has been modified since it was created");
   }
   const auto owner = is_ephemeral() ? of_.session_id() : 0;
   const bool ours = found->stat.ephemeral_owner == owner && found->data == std::get<create_node>(what_).data;
-  if (!ours) return refuse(errc::node_exists, outcome::not_applied);
+  if (!ours) return refuse(errc::node_exists, outcome_if_missing());
   answer(created{witness(), found->stat});
 }
 
@@ -218,7 +226,7 @@ void settled_machine::settled_write::judge_set(settled<node> found) {
   const auto& now = found->stat;
   if (now.czxid != seen_.czxid)
     return refuse(errc::no_node, outcome::unknown, "the znode was deleted and created again");
-  if (now.mzxid == seen_.mzxid) return again();
+  if (now.mzxid == seen_.mzxid) return on_missing();
   if (writes_between(seen_, now) != 1)
     return refuse(errc::bad_version, outcome::unknown, "other clients have written to the znode in the meantime");
   if (found->data != std::get<set_data>(what_).data) return refuse(errc::bad_version, outcome::not_applied);
@@ -229,17 +237,18 @@ void settled_machine::settled_write::judge_remove(settled<stat_t> found) {
   if (!found) return cannot_tell(found.error());
   if (found->czxid != seen_.czxid) return refuse(errc::no_node, outcome::unknown);
   if (found->version != seen_.version) return refuse(errc::bad_version, outcome::not_applied);
-  again();
+  on_missing();
 }
 
 void settled_machine::settled_write::judge_commit(const result<stat_t>& found, const std::string* data) {
   const bool creates = creation().has_value();
   if (!found && found.error().code() == errc::no_node) {
-    return creates ? again()
-                   : refuse(errc::connection_loss, outcome::unknown, "another client deleted the marker znode");
+    return creates || (rejection_ && rejection_->code() == errc::no_node)
+               ? on_missing()
+               : refuse(errc::connection_loss, outcome::unknown, "another client deleted the marker znode");
   }
   if (!found) return cannot_tell(found.error());
-  if (!creates && found->czxid == seen_.czxid && found->version == seen_.version) return again();
+  if (!creates && found->czxid == seen_.czxid && found->version == seen_.version) return on_missing();
   const bool written_once = creates || (found->czxid == seen_.czxid && writes_between(seen_, *found) == 1);
   const bool has_our_owner =
       is_ephemeral() ? found->ephemeral_owner == of_.session_id() : !creates || found->ephemeral_owner == 0;
@@ -273,9 +282,32 @@ void settled_machine::settled_write::check_traces(const stat_t& marker) {
 
 // ---- the end --------------------------------------------------------------------------------------------------------
 
-/// It was not applied.
+/// A look has shown that no attempt has been applied so far.
+void settled_machine::settled_write::on_missing() {
+  if (!rejection_) return again();
+  // A version does not come back, so it stops the lost attempts too. Other conditions can become true again.
+  rejection_->set_sent(rejection_->code() == errc::bad_version ? outcome::not_applied : outcome_if_missing());
+  answer(*rejection_);
+}
+
+/// A late copy of an ephemeral create does not count, because the client deletes its znode.
+outcome settled_machine::settled_write::outcome_if_missing() const {
+  return lost_attempts_ == 0 || (is<create_node>() && is_ephemeral()) ? outcome::not_applied : outcome::unknown;
+}
+
+void settled_machine::settled_write::account_for_lost_attempts(const result<reply_value>& value) {
+  const bool is_open = !value && value.error().outcome() == outcome::unknown;
+  const bool was_found = value && !was_confirmed_;
+  if (is<commit>() && lost_attempts_ > (was_found ? 1 : 0))
+    of_.late_commit_ = is_open && value.error().code() == errc::no_node ? late_commit::undecided : late_commit::decided;
+  if (!creation() || !is_ephemeral()) return;
+  const bool is_numbered = is_sequential(*creation());
+  if (was_found && is_numbered) of_.act(emit{.what = emit_adopted, .text = std::get<created>(*value).path});
+  if (!value && (is_numbered || !is_open)) of_.disown(witness(), lost_attempts_);
+}
+
 void settled_machine::settled_write::again() {
-  if (!repeats_) return refuse(errc::cancelled, outcome::not_applied);
+  if (!repeats_) return refuse(errc::cancelled, outcome_if_missing());
   hold_back_followers();
   attempt();
   send_followers();
@@ -288,9 +320,10 @@ void settled_machine::settled_write::refuse(errc code, outcome how, std::string 
 void settled_machine::settled_write::answer(result<reply_value> value) {
   ZKRECIPES_EXPECT(!done_);
   done_ = true;
+  if (lost_attempts_ != 0) account_for_lost_attempts(value);
   if (awaited_) {
     if (then_) then_(of_, reply{0, std::move(value)});
-    if (was_in_doubt_) send_followers();
+    if (lost_attempts_ != 0) send_followers();
   } else if (value && is<create_node>()) {
     undo(std::get<created>(*value));
   } else if (!value && is<remove_node>() && value.error().code() != errc::no_node) {
@@ -314,12 +347,13 @@ void settled_machine::settled_write::abandon() {
 }
 
 void settled_machine::settled_write::pause() {
-  may_come_late_ = true;
+  session_has_ended_ = true;
+  ++lost_attempts_;
   if (!is_ephemeral()) hold_back_followers();
 }
 
 void settled_machine::settled_write::end_with_session() {
-  if (done_ || !may_come_late_ || !is_ephemeral()) return;
+  if (done_ || !session_has_ended_ || !is_ephemeral()) return;
   if (is<commit>()) return refuse(errc::session_lost, outcome::unknown, "the session ended before the reply arrived");
   done_ = true;
 }

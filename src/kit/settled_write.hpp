@@ -67,6 +67,9 @@ class settled_machine::settled_write {
   void check_traces(const stat_t& marker);
 
   void again();
+  void on_missing();
+  [[nodiscard]] outcome outcome_if_missing() const;
+  void account_for_lost_attempts(const result<reply_value>& value);
   void refuse(errc code, outcome how, std::string detail = {});
   void cannot_tell(const error& why) { refuse(why.code(), outcome::unknown, why.detail()); }
   void answer(result<reply_value> value);
@@ -85,8 +88,10 @@ class settled_machine::settled_write {
   bool repeats_ = true;
   bool done_ = false;
   bool needs_parents_ = false;
-  bool was_in_doubt_ = false;
-  bool may_come_late_ = false;  ///< An attempt of a former session, which the servers may not have ended yet.
+  bool session_has_ended_ = false;
+  int lost_attempts_ = 0;             ///< The servers can apply each of them for as long as its session lives.
+  bool was_confirmed_ = false;        ///< The server has replied that it has applied an attempt.
+  std::unique_ptr<error> rejection_;  ///< Of a retry. It counts only if another look does not find a lost attempt.
 };
 
 }  // namespace zkr::recipes

@@ -69,6 +69,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
   // On the scheduler's thread:
   [[nodiscard]] attempts::situation situation();
   [[nodiscard]] server_address take_next_address(time_point now);
+  void try_last(const server_address& left);
   void connect();
   void on_late_reply(const connection* from);
   void on_attempt_overdue();

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include "transport/native_connection.hpp"
@@ -17,6 +18,15 @@ server_address native_session::take_next_address(time_point now) {
     const bool is_suitable = !vote_.excludes(next, now) && (protocol_.has_session() || !next.withdrawn);
     if (is_suitable || left == 0) return next;
   }
+}
+
+// With mutex_ held. A stalled server may still have writes of this session, and a handshake would let it apply them.
+void native_session::try_last(const server_address& left) {
+  const auto next =
+      static_cast<std::ptrdiff_t>(std::exchange(next_address_, 0) % std::max<std::size_t>(addresses_.size(), 1));
+  std::rotate(addresses_.begin(), addresses_.begin() + next, addresses_.end());
+  std::stable_partition(addresses_.begin(), addresses_.end(),
+                        [&](const auto& one) { return !may_be_same_server(one, left); });
 }
 
 // ---- the vote on a session ------------------------------------------------------------------------------------------

@@ -136,6 +136,7 @@ void native_session::lose_connection(const std::string& why, parting how) {
   {
     const std::scoped_lock lock(mutex_);
     connected = open_;
+    if (connected) try_last(link_->to);
     failures_.keep_only(addresses_);
   }
   if (connected) {

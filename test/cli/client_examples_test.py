@@ -56,15 +56,20 @@ class unknown_outcome(example_test):
     def test_without_a_fault_the_order_is_placed_and_the_marker_deleted(self):
         self.assertEqual(self.run_example("unknown_outcome"), self.PLACED)
         self.assertEqual(self.orders(), 1)
-        self.assertNotIn("marker", self.succeeds("ls", "/"))
+        self.assertNotIn("_commit_", self.succeeds("ls", "/"))
 
     def test_a_lost_reply_is_resolved_as_applied(self):
         self.fail_transactions("close_after")
         self.assertEqual(self.run_example("unknown_outcome"), self.PLACED)
         self.assertEqual(self.orders(), 1)
 
-    def test_a_lost_request_is_resolved_as_not_applied(self):
-        self.fail_transactions("close_before")
+    def test_a_lost_request_is_retried(self):
+        self.fail_transactions("close_before", times=2)
+        self.assertEqual(self.run_example("unknown_outcome"), self.PLACED)
+        self.assertEqual(self.orders(), 1)
+
+    def test_a_rejected_order_is_not_applied(self):
+        self.succeeds("acl", "set", "/", "world:anyone:r")
         self.assertEqual(self.run_example("unknown_outcome"),
                          (1, "", "the order was not placed; it is safe to try again\n"))
         self.assertEqual(self.orders(), 0)
@@ -73,10 +78,6 @@ class unknown_outcome(example_test):
         self.succeeds("acl", "set", "/", "world:anyone:cdwa")
         self.fail_transactions("close_after")
         self.assertEqual(self.run_example("unknown_outcome"), self.PLACED)
-
-    def test_nothing_is_concluded_if_the_barrier_fails(self):
-        self.fail_transactions("close_before", times=2)
-        self.assert_unresolved()
 
     def test_nothing_is_concluded_if_the_session_expires(self):
         self.fail_transactions("expire_session")

@@ -86,7 +86,7 @@ class change_notifications {
   /// @return The zxid of the transaction, which is the notification's czxid and the mzxid of everything written.
   /// @par Errors
   /// - `bad_version`, `no_node`, `ownership_lost` and so on: an operation of `update` failed, and
-  ///   error::failed_operation() gives its index.
+  ///   error::failed_operation() gives its index. After a lost reply, only `bad_version` has outcome::not_applied.
   /// - `node_exists` without a failed operation: the parent's sequence counter is exhausted.
   /// - `invalid_argument` (an invalid option), `invalid_path`, `too_large`, or an error from the server such as
   ///   `no_auth`.

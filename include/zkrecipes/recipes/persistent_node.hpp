@@ -27,6 +27,7 @@ struct persistent_node_options {
   std::string data = {};  ///< The initial data. You can change it with registration::set_data().
   /// Either create_mode::ephemeral or create_mode::persistent. A persistent znode survives a crash, and several
   /// processes can maintain it together: each recreates it if it is missing, and the first one to stop deletes it.
+  /// If a create loses its reply, the servers can apply it after that deletion. Only an ephemeral znode is then deleted again.
   create_mode mode = create_mode::ephemeral;
   rival_node rival = rival_node::wait;  ///< What to do if another session owns the znode.
   /// ACL for the znode. This client must be able to read and write the znode, and to delete it from its parent. If it

@@ -7,6 +7,7 @@
 /// docs/recipes/own_recipe.md).
 
 #include <array>
+#include <limits>
 #include <list>
 #include <map>
 #include <memory>
@@ -100,15 +101,23 @@ class settled_machine : public machine {
   void ask_lasting(Operation what, on_answer<Operation> then, reaction<watch_event_type> changed = {}) {
     send(next_flight(), std::move(what), std::move(then.call_), std::move(changed.call_)).lasts = lasting::session;
   }
-  /// Sends a write barrier (a recipes::fence). If the reads that follow it with ask_behind() do not show an earlier
-  /// write, that write will never be applied.
+  /// Sends a write barrier (a recipes::fence). The reads that follow it with ask_behind() show whether an earlier
+  /// write has been applied so far. If its reply was lost, the servers may still apply it later.
   void fence_off() { send_fence(next_flight(), path_); }
   /// Sends a write that none of the `_once` functions can recognize. If the reply is lost, `in_doubt` is called instead
-  /// of `then`, and must determine the outcome by reading after fence_off().
+  /// of `then`, and must determine the outcome: first call raise_version(), and then read after fence_off().
   template <typename Operation>
   void write(Operation what, on_answer<Operation> then, reaction<> in_doubt) {
     send(next_flight(), std::move(what), std::move(then.call_), std::move(in_doubt.call_)).lost = if_lost::look;
   }
+  /// Ensures that a lost write that expects this version of a znode can no longer be applied, and then calls `then`. If the
+  /// znode still has the version, the function writes its unchanged data, together with the operations of `guard`.
+  void raise_version(const std::string& path, std::int32_t version, const std::function<void()>& then,
+                     const transaction& guard = {});
+  /// Says that the machine will not use the ephemeral znode that its lost creates of `path` may still make. The client then
+  /// deletes that znode within about one session timeout. Pass the number of `creates` if other machines use the path too.
+  /// create_once() calls this function itself, and deleting the znode has the same effect.
+  void disown(std::string path, std::int64_t creates = std::numeric_limits<std::int64_t>::max());
   /// Creates a parent znode and its ancestors for the next request. If that request still fails with `no_node`, call
   /// why_missing().
   void make_directory(std::string_view directory, const directory_options& how);
@@ -130,6 +139,9 @@ class settled_machine : public machine {
   // After a lost reply, these functions recognize their own write as idempotent.hpp describes. If other clients have
   // made that impossible, the error has outcome::unknown. A write to a persistent znode outlives the session. After
   // on_cancel(), only deletions are retried, and other writes that were not applied fail with `cancelled`.
+  //
+  // The servers may apply a lost attempt after its retry. The client deletes an ephemeral znode that comes about in this
+  // way. Persistent creates and deletions have the limits that idempotent.hpp states.
 
   /// Creates a znode at most once, as idempotent_create() does.
   ///
@@ -154,6 +166,9 @@ class settled_machine : public machine {
   /// every znode that the transaction writes still shows that write. Otherwise the outcome is unknown. As with
   /// create_once(), only a UUID can distinguish the transaction from an identical one of another client.
   void commit_once(transaction writes, on_answer<commit> then, const stat_t& seen = {});
+  /// Returns true if the servers may still receive a lost attempt of the latest commit_once(). If that transaction creates its
+  /// marker, and changes no version that it checks, only the marker stops that attempt, so keep it until the session ends.
+  [[nodiscard]] bool may_commit_late() const noexcept { return late_commit_ != late_commit::none; }
   /// Deletes an ephemeral znode with a unique name, retrying until it is gone. Only end() waits for the deletion.
   void discard(std::string path);
   /// Like discard(), for the znode of the grant. If it was already gone, the holder's release fails with
@@ -223,6 +238,8 @@ class settled_machine : public machine {
   using callback = std::function<void(machine&, const event&)>;
   enum class if_lost : std::uint8_t { repeat, look, tell };
   enum class life : std::uint8_t { idle, running, ending, ended };
+  /// Whether a lost attempt of the latest transaction is unaccounted for, and whether that leaves its outcome open.
+  enum class late_commit : std::uint8_t { none, decided, undecided };
   /// A pending request, the watch that it set, or a timer.
   struct awaited {
     std::unique_ptr<operation> what = nullptr;  ///< The request, kept until its reply if it can be resent unchanged.
@@ -274,6 +291,7 @@ class settled_machine : public machine {
   std::uint32_t giving_back_ = 0;                // How many of the discarded znodes belong to a grant.
   mutable std::array<char, 37> last_uuid_ = {};  // The latest result of uuid(), with a terminating zero.
   life life_ = life::idle;
+  late_commit late_commit_ = late_commit::none;
   bool has_session_ = false;
   bool session_ends_ = false;  // A reply showed that the session is over, so later replies are ignored.
   bool has_containers_ = true;

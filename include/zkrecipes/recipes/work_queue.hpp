@@ -86,7 +86,8 @@ class [[nodiscard]] claimed_task : public grant {
   /// @par Errors
   /// - `ownership_lost`: the claim has ended.
   /// - An error of one of `writes`, such as `bad_version`: nothing was applied, and you still hold the task. A failed
-  ///   transaction::only_while() for another grant is reported as `bad_version` too.
+  ///   transaction::only_while() for another grant is reported as `bad_version` too. After a lost reply, any other error has
+  ///   outcome::unknown, because the servers can still apply the first attempt while you hold the task.
   /// - `timed_out`, `cancelled`, `session_lost`, `closed`, with outcome::unknown: either the transaction is applied, or the
   ///   task runs again.
   /// - `invalid_state`: an earlier call has not completed.
@@ -269,7 +270,8 @@ class work_queue {
   void async_dead_letters(std::size_t most, handler<std::vector<dead_letter>> done, call_options wait = {}) const;
 
   /// Returns a dead letter to the queue, with its ID and a new set of attempts. If the task is delayed instead, this ends
-  /// its delay and keeps its attempts.
+  /// its delay and keeps its attempts. If a reply is lost, the servers can apply that attempt late, to the same task's next
+  /// dead letter. That cannot happen after the client has been closed.
   ///
   /// @par Errors
   /// - `no_node`: there is no such dead letter or delayed task. The outcome is unknown if a reply was lost and the task is gone by now.

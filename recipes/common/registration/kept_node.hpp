@@ -57,6 +57,7 @@ class kept_node {
   [[nodiscard]] bool is_being_removed(const stat_t& found) const;
   /// Of the node that is ours; unset where there is none.
   [[nodiscard]] std::optional<std::int64_t> czxid() const { return czxid_; }
+  [[nodiscard]] std::int32_t version() const { return version_; }
   /// Whether a node of this owner may be one that we made.
   [[nodiscard]] bool was_ours(std::int64_t session) const;
 
@@ -64,6 +65,7 @@ class kept_node {
   void see_generation(settled<reply_value> found);
   /// Unset where there is no generation node.
   [[nodiscard]] std::optional<std::int64_t> generation() const { return generation_; }
+  [[nodiscard]] std::int32_t generation_version() const { return generation_version_; }
 
   /// @param replaced  the version of a node that has to go first; needs a generation.
   [[nodiscard]] operation creation(const std::string& data, std::int64_t session, std::optional<std::int32_t> replaced);

@@ -107,6 +107,16 @@ void registration_machine::settle() {
   read_behind();
 }
 
+/// Every guarded write expects the generation's version. Kafka does not raise it, so a late copy could hit a Kafka broker.
+void registration_machine::on_write_lost() {
+  if (sent_) lost_store_at_ = node_.version();
+  create_was_lost_ = create_was_lost_ || (!sent_ && !removing_);
+  const auto resolve = [this] { removing_ ? examine() : settle(); };
+  if (!node_.generation()) return resolve();
+  if (!removing_) begin_look();
+  raise_version(settings_.generation_path, node_.generation_version(), resolve);
+}
+
 void registration_machine::read_behind() {
   ask_behind(read_node{path(), true}, &registration_machine::on_looked, &registration_machine::on_change);
 }
@@ -118,7 +128,7 @@ void registration_machine::make_claim(std::optional<std::int32_t> replaced) {
     make_directory(parent_path(path()), {settings_.parent_mode, settings_.parent_acl});
   may_have_made_ = true;
   write(node_.creation(wanted_.data, session_id(), replaced), &registration_machine::on_claimed,
-        &registration_machine::settle);
+        &registration_machine::on_write_lost);
   read_behind();
 }
 
@@ -170,6 +180,7 @@ void registration_machine::on_looked(settled<node> found) {
   const bool would_adopt = node_.persistent() && !was_present_ && !is_over() && found->stat.ephemeral_owner == 0;
   if (would_adopt && !wait_.is_over && node_.is_being_removed(found->stat)) return await(found->stat, pause);
   if (node_.claim(found->stat, session_id())) return take(*found);
+  disown_lost_create();
   if (is_over()) return end();
   lose_claim();
   meet(*found);
@@ -184,7 +195,12 @@ void registration_machine::on_change(watch_event_type change) {
   ask(read_node{path(), true}, &registration_machine::on_looked, &registration_machine::on_change);
 }
 
+void registration_machine::disown_lost_create() {
+  if (std::exchange(create_was_lost_, false)) disown(path());
+}
+
 void registration_machine::nobody_there() {
+  if (is_over() || attempt_ == attempt::refused) disown_lost_create();
   if (is_over()) return end();
   lose_claim();
   stop_waiting();
@@ -257,7 +273,7 @@ void registration_machine::take(const node& found) {
   say_present();
   if (std::exchange(stage_, stage::present) == stage::present) return;  // data that somebody has changed stay
   stored_ = found.data;
-  if (stored_ != wanted_.data) return store();
+  if (std::exchange(lost_store_at_, std::nullopt) == found.stat.version || stored_ != wanted_.data) return store();
   act(emit{.what = emit_stored, .number = wanted_.serial});
 }
 
@@ -275,7 +291,7 @@ void registration_machine::adopt() {
 void registration_machine::store() {
   sent_ = wanted_;
   has_stored_ = true;
-  write(node_.change(wanted_.data), &registration_machine::on_stored, &registration_machine::settle);
+  write(node_.change(wanted_.data), &registration_machine::on_stored, &registration_machine::on_write_lost);
 }
 
 void registration_machine::on_stored(settled<reply_value> stored) {
@@ -314,7 +330,7 @@ void registration_machine::remove() {
     if (gone || gone.is(errc::not_empty)) return end();
     gone.is(errc::no_node) || gone.is(errc::bad_version) ? examine() : rest(gone.error());
   };
-  write(node_.removal(), removed, &registration_machine::examine);
+  write(node_.removal(), removed, &registration_machine::on_write_lost);
 }
 
 void registration_machine::examine() {

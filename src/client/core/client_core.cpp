@@ -256,6 +256,12 @@ std::string client_core::make_recipe_uuid() {
   return made;
 }
 
+void client_core::resolve_create(std::int64_t session_id, const recipes::emit& said) {
+  const std::scoped_lock lock(mutex_);
+  if (session_id != course_.info().id) return;
+  said.what == recipes::emit_adopted ? ephemerals_.adopt(said.text) : ephemerals_.disown(said.text, said.number);
+}
+
 void client_core::take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> watcher) {
   const section held(*this);
   keeper_.take(std::move(grant), std::move(watcher));

@@ -78,6 +78,8 @@ class client_core final : private session_effects, public std::enable_shared_fro
 
   /// Returns a random UUID by which the ephemeral_ledger recognizes the znodes of this client's recipes.
   [[nodiscard]] std::string make_recipe_uuid();
+  /// Passes recipes::emit_adopted or recipes::emit_disowned to the ephemeral_ledger, unless that session is over.
+  void resolve_create(std::int64_t session_id, const recipes::emit& said);
 
   // The lease_keeper.
   void take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> watcher);

@@ -93,7 +93,8 @@ void ephemeral_ledger::disconnected() {
 
 void ephemeral_ledger::session_over() {
   budget_.session_over();
-  creates_in_doubt_ = false;
+  creates_in_doubt_ = expects_late_copy_ = false;
+  unresolved_.clear();
   recipe_znodes_.session_over();
   strays_.session_over();
   out_.set_alarm(alarm::stray_search, no_deadline);
@@ -108,6 +109,7 @@ void ephemeral_ledger::on_reply(call& one, const call_reply& reply, std::int64_t
   if (reserved == 0 && !budget_.has_paths()) return;
   if (reads_owners(one)) return count_read(one, reply);
   if (one.type == wire::opcode::remove) {
+    resolve(one.path);
     if (reply.leaves_doubt()) return strays_.deletion_in_doubt(one.path);
     return count_deletion(one, one.path, code);
   }
@@ -123,6 +125,7 @@ void ephemeral_ledger::on_reply(call& one, const call_reply& reply, std::int64_t
     if (const auto* create = std::get_if<wire::create_request>(&operations[i])) {
       count_create(one, *create, std::get_if<wire::create_reply>(outcome), last_zxid);
     } else if (const auto* removal = std::get_if<wire::remove_request>(&operations[i])) {
+      resolve(removal->path);
       outcome != nullptr ? count_deletion(one, removal->path, errc::ok) : strays_.deletion_in_doubt(removal->path);
     }
   }
@@ -133,11 +136,12 @@ void ephemeral_ledger::count_create(const call& by, const wire::create_request& 
                                     std::int64_t last_zxid) {
   if (!is_ephemeral_create(create)) return;
   creates_in_doubt_ = creates_in_doubt_ || made == nullptr;
+  expects_late_copy_ = expects_late_copy_ || (made == nullptr && by.internal);
   const bool sequential = is_ephemeral_sequential(create);
-  // A recipe's prefix is unique, and the recipe uses it again only after a fence has shown that the first create failed.
+  // A recipe's prefix is unique, and the recipe keeps only one of the znodes that its attempts make.
   if (sequential && by.internal) budget_.remove_unnamed(create.path);
   if (sequential && made == nullptr) {
-    if (by.internal) recipe_znodes_.created(create.path, 0);  // for learn_name()
+    if (by.internal) recipe_znodes_.sequential_create_lost(create.path);
     return budget_.add_unnamed(create.path);
   }
   const auto path = sequential ? made->path : create.path;
@@ -147,16 +151,31 @@ void ephemeral_ledger::count_create(const call& by, const wire::create_request& 
     recipe_znodes_.created(path, last_zxid);
   }
   budget_.add(path);
+  if (made != nullptr || !by.internal) return resolve(path);
+  ++unresolved_[std::string(path)];
 }
 
-void ephemeral_ledger::learn_name(std::string_view path) {
+void ephemeral_ledger::resolve(std::string_view path) {
+  if (const auto found = unresolved_.find(path); found != unresolved_.end()) unresolved_.erase(found);
+}
+
+void ephemeral_ledger::disown(std::string_view name, std::int64_t creates) {
+  budget_.remove_unnamed(name);
+  const auto found = unresolved_.find(name);
+  if (found == unresolved_.end() || (found->second -= creates) > 0) return;
+  unresolved_.erase(found);
+  budget_.remove(name);
+  recipe_znodes_.deleted(name);
+}
+
+void ephemeral_ledger::adopt(std::string_view path) {
   const auto prefix = budget_.name(path);
   if (prefix && recipe_znodes_.is_of_a_recipe(*prefix)) recipe_znodes_.created(path, 0);
 }
 
 void ephemeral_ledger::count_deletion(const call& by, std::string_view path, errc code) {
   if (code != errc::ok && code != errc::no_node) return;
-  if (code == errc::ok && by.internal) learn_name(path);
+  if (code == errc::ok && by.internal) adopt(path);
   if (budget_.remove(path)) recipe_znodes_.deleted(path);
 }
 
@@ -168,9 +187,11 @@ void ephemeral_ledger::count_read(const call& one, const call_reply& reply) {
     stat_t stat;
     if (const auto* found = std::get_if<wire::stat_reply>(&answer)) stat = found->stat;
     if (const auto* found = std::get_if<wire::get_data_reply>(&answer)) stat = found->stat;
-    if (code != errc::ok || stat.ephemeral_owner != out_.current_session().id)
-      return count_deletion(one, path, errc::no_node);
-    learn_name(path);
+    if (code != errc::ok || stat.ephemeral_owner != out_.current_session().id) {
+      if (!unresolved_.contains(path)) count_deletion(one, path, errc::no_node);
+      return;
+    }
+    resolve(path);
     recipe_znodes_.seen(path, stat.czxid);
   };
   if (one.type != wire::opcode::multi_read) return count(one.path, reply.body);
@@ -212,6 +233,7 @@ void ephemeral_ledger::continue_recount() {
 
 void ephemeral_ledger::search_for_strays() {
   ZKRECIPES_EXPECT(out_.is_connected());
+  out_.set_alarm(alarm::stray_search, no_deadline);
   strays_.begin();
   continue_stray_search();
 }
@@ -225,6 +247,8 @@ void ephemeral_ledger::continue_stray_search() {
     one->urgent = strays_.needs_silence();
     out_.send(std::move(one));
   }
+  if (expects_late_copy_ && strays_.is_idle())
+    out_.set_alarm(alarm::stray_search, out_.now() + out_.current_session().timeout);
 }
 
 void ephemeral_ledger::on_stray_answer(const ephemeral_question& asked, const ephemeral_answer& found) {
@@ -232,7 +256,8 @@ void ephemeral_ledger::on_stray_answer(const ephemeral_question& asked, const ep
   continue_stray_search();
   if (!goes_on) return out_.set_alarm(alarm::stray_search, out_.now() + out_.current_session().timeout / 10);
   if (asked.what != ephemeral_question::kind::remove || found.code == errc::no_node) return;
-  const std::string reason = "the servers have returned to an earlier state, in which a recipe still had this znode";
+  const std::string reason =
+      "no recipe uses this znode; the servers have applied a create late, or have returned to an earlier state";
   if (found.code == errc::ok) return out_.log(log_level::warning, "deleted " + asked.path + ": " + reason);
   out_.report(
       error(found.code, "remove", asked.path, reason + "; it stays until the session ends, unless you delete it"));

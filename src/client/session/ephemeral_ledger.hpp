@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 
@@ -13,8 +14,9 @@ namespace zkr::detail {
 /// The part of the core that follows which ephemeral znodes the session owns, from the requests and replies that pass.
 ///
 /// It keeps their paths within `max_ephemeral_bytes`. Apache ZooKeeper 3.6 and later log the end of a session as one transaction
-/// with all of these paths, and cannot read that transaction if it is too large (ZOOKEEPER-4306). After a reconnect, the ledger
-/// also runs the stray_search. The only internal calls that create znodes are those of recipes.
+/// with all of these paths, and cannot read that transaction if it is too large (ZOOKEEPER-4306). The ledger also runs the
+/// stray_search: after a reconnect, and once per session timeout after a recipe's create has lost its reply.
+/// The only internal calls that create znodes are those of recipes.
 class ephemeral_ledger {
  public:
   enum class admission : std::uint8_t { send, wait };
@@ -27,7 +29,7 @@ class ephemeral_ledger {
   std::size_t release(call& one) noexcept;
   /// @param last_zxid The highest zxid of the replies before this one.
   void on_reply(call& one, const call_reply& reply, std::int64_t last_zxid);
-  /// The servers have committed a transaction of this connection, so they can no longer apply an earlier create.
+  /// The servers have committed a transaction of this connection, so reads show the creates that they have applied so far.
   void on_commit() noexcept { creates_in_doubt_ = false; }
   /// While this is true, the core sends only urgent calls. All others wait, because the server applies requests in order.
   [[nodiscard]] bool holds_queue() const noexcept { return budget_.recounting() || strays_.needs_silence(); }
@@ -39,6 +41,11 @@ class ephemeral_ledger {
   void disconnected();
   void session_over();
 
+  /// A recipe has found this sequential znode after a lost reply, and uses it. Any other znode with its prefix is a stray.
+  void adopt(std::string_view path);
+  /// A recipe will not use a znode that so many of its lost creates may still make. `name` is their path or their prefix.
+  void disown(std::string_view name, std::int64_t creates);
+
   /// See recipe_znodes::mark().
   void mark(std::string& uuid) { recipe_znodes_.mark(uuid); }
 
@@ -49,7 +56,7 @@ class ephemeral_ledger {
                     std::int64_t last_zxid);
   void count_deletion(const call& by, std::string_view path, errc code);
   void count_read(const call& one, const call_reply& reply);
-  void learn_name(std::string_view path);
+  void resolve(std::string_view path);
 
   [[nodiscard]] std::shared_ptr<own_call> make_question(const ephemeral_question& asked, answer_receiver then);
   void continue_recount();
@@ -61,7 +68,10 @@ class ephemeral_ledger {
   ephemeral_budget budget_;
   recipe_znodes recipe_znodes_;
   stray_search strays_{budget_, recipe_znodes_};
-  bool creates_in_doubt_ = false;  ///< The server may still apply an ephemeral create whose reply was lost.
+  bool creates_in_doubt_ = false;   ///< An ephemeral create has lost its reply since the last commit.
+  bool expects_late_copy_ = false;  ///< A recipe's create has lost its reply in this session.
+  /// The lost creates of each path whose znode a recipe would still adopt. A read that misses such a znode proves nothing.
+  std::map<std::string, std::int64_t, std::less<>> unresolved_;
 };
 
 }  // namespace zkr::detail

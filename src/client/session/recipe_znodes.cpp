@@ -41,6 +41,11 @@ void recipe_znodes::created(std::string_view path, std::int64_t zxid) {
   if (!is_marked(path)) use(path).created_after = zxid;
 }
 
+void recipe_znodes::sequential_create_lost(std::string_view prefix) {
+  created(prefix, 0);
+  use(prefix.substr(0, prefix.rfind('/') + 1)).was_deleted = true;
+}
+
 void recipe_znodes::seen(std::string_view path, std::int64_t czxid) {
   const auto found = records_.find(path);
   if (found == records_.end() || czxid <= found->second.newest_czxid) return;
@@ -72,7 +77,11 @@ bool recipe_znodes::is_of_a_recipe(std::string_view path) const {
 
 bool recipe_znodes::may_return(std::string_view path) const {
   const auto found = records_.find(path);
-  return found != records_.end() ? found->second.was_deleted : is_marked(path);
+  if (found != records_.end()) return found->second.was_deleted;
+  constexpr std::size_t sequence_digits = 10;
+  const auto prefix = path.substr(0, path.size() - std::min(sequence_digits, path.size()));
+  const bool is_numbered = path.find_first_not_of("0123456789", prefix.size()) == std::string_view::npos;
+  return is_marked(path) || (is_numbered && is_of_a_recipe(prefix));
 }
 
 bool recipe_znodes::is_superseded(std::string_view path, std::int64_t czxid) const {

@@ -25,6 +25,8 @@ class recipe_znodes {
 
   /// A recipe has created the znode, or may have, in a transaction that is later than `zxid`.
   void created(std::string_view path, std::int64_t zxid);
+  /// The servers may create a znode with this prefix at any time in the session.
+  void sequential_create_lost(std::string_view prefix);
   /// A read has shown a znode of this session. If the replies to a deletion and to the next create were both lost, its
   /// czxid is the only sign of them.
   void seen(std::string_view path, std::int64_t czxid);
@@ -35,7 +37,7 @@ class recipe_znodes {
   void session_over();
 
   [[nodiscard]] bool is_of_a_recipe(std::string_view path) const;
-  /// Whether a recipe's znode at this path may have been deleted before.
+  /// Whether a recipe's znode at this path may have been deleted before, or may be a late copy.
   [[nodiscard]] bool may_return(std::string_view path) const;
   /// Whether a znode is older than the latest one that a recipe has created at its path.
   [[nodiscard]] bool is_superseded(std::string_view path, std::int64_t czxid) const;

@@ -13,8 +13,8 @@
 
 namespace zkr::detail {
 
-/// Finds and deletes *strays*: ephemeral znodes of the session that a recipe has created, that were deleted, and that exist
-/// again because the servers have returned to an earlier state. A search runs after each reconnect, and is valid only on that
+/// Finds and deletes *strays*: ephemeral znodes of the session that a recipe has created and no longer uses. They exist
+/// because the servers have applied a create late, or have returned to an earlier state. A search is valid only on one
 /// connection. The class does no I/O and is not synchronized. See docs/design/sessions.md.
 class stray_search {
  public:
@@ -34,6 +34,7 @@ class stray_search {
   [[nodiscard]] std::optional<ephemeral_question> next_question();
   /// Returns false if the search has stopped, and should begin again later.
   [[nodiscard]] bool take_answer(const ephemeral_question& asked, const ephemeral_answer& found);
+  [[nodiscard]] bool is_idle() const noexcept { return stage_ == stage::idle; }
   /// Whether the client must send nothing else. A recipe could otherwise replace a stray between its check and its deletion.
   [[nodiscard]] bool needs_silence() const noexcept { return stage_ == stage::deleting; }
 

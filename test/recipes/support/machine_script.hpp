@@ -77,6 +77,9 @@ class machine_script {
   lines noted(const actions& out) {
     lines said;
     for (const auto& it : out) {
+      // These concern only the client's search for strays, which test/sim/late_writes_test.cpp covers.
+      const auto* const note = std::get_if<emit>(&it);
+      if (note != nullptr && (note->what == emit_adopted || note->what == emit_disowned)) continue;
       said.push_back(to_text(it));
       if (const auto* asked = std::get_if<request>(&it)) asked_.emplace_back(said.back(), asked->tag);
       if (const auto* timer = std::get_if<start_timer>(&it)) asked_.emplace_back(said.back(), timer->tag);

@@ -67,9 +67,10 @@ struct remove_node {
 };
 /// A write barrier. The reply holds no value.
 ///
-/// Once the barrier completes, no write from an earlier connection can still be applied, so the reads that follow it in
-/// the same batch show the final outcome of such writes. The barrier is a transaction that only checks, which needs a
-/// quorum. That makes it stronger than ZooKeeper's `sync`, which the leader answers alone.
+/// The reads that follow it in the same batch show every write that the ZooKeeper leader has accepted before it. The barrier
+/// is a transaction that only checks, which needs a quorum. That makes it stronger than ZooKeeper's `sync`, which the leader
+/// answers alone. **A write of an earlier connection that these reads do not show can still be applied**, for as long as the
+/// session lives. See settled_machine::raise_version().
 struct fence {
   std::string path;  ///< The znode to check. It need not exist.
 };
@@ -141,6 +142,10 @@ inline constexpr int emit_report = -3;
 inline constexpr int emit_downgraded = -4;
 /// A value of emit::what: a message that is not the machine's result. run_machine() passes it to its `notice` function.
 inline constexpr int emit_notice = -5;
+/// Tells the client that the machine uses the ephemeral sequential znode `text`, whose create has lost its reply.
+inline constexpr int emit_adopted = -6;
+/// Tells the client that the machine has given up `number` lost creates of `text`. See settled_machine::disown().
+inline constexpr int emit_disowned = -7;
 #pragma push_macro("emit")
 #undef emit
 /// Action: sends a message to the recipe's driver::listener.

@@ -57,6 +57,7 @@ class table(local_ensemble):
             self.assertIn("1 of 3 voters can fail", self.must("start").stdout)
             self.assertEqual(self.failures(20), {})
             self.assertFalse(self.failure_of(["--servers", f"127.0.0.1:{self.ports[3]}", *USES[1]], "20s"))
+            self.assertEqual(self.run_tool("doctor").stdout.count("has observers behind it"), 1)
 
     def test_an_edited_membership_is_known_without_conf(self):
         with self.configured(3, settings=["4lw.commands.whitelist=srvr"]):

@@ -49,6 +49,7 @@ zkr_add_test(sim_profiles ONE_THREAD profiles_test.cpp LIBS zkrecipes_testing)
 zkr_add_test(sim_stalls ONE_THREAD drawn_stalls_test.cpp held_write_test.cpp LIBS zkrecipes_testing)
 zkr_add_test(sim_network ONE_THREAD connecting_test.cpp ephemeral_limit_test.cpp load_balancer_test.cpp rare_faults_test.cpp LIBS zkrecipes_testing)
 
+zkr_add_test(sim_late_writes ONE_THREAD late_writes_test.cpp LIBS zkrecipes_testing)
 zkr_add_test(sim_pipelines ONE_THREAD pipelines_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
 zkr_add_test(sim_settings ONE_THREAD settings_test.cpp TIMEOUT 300 LIBS zkrecipes_testing)
 zkr_add_test(sim_operator ONE_THREAD operator_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)

@@ -16,6 +16,12 @@ void examine_lease_premises(const check_context& context, diagnosis& found) {
   std::set<double> negotiated;
   for (const auto& one : context.servers) {
     const auto setting = [&one](std::string_view name) { return value_of(one.configuration, name); };
+    if (one.state.status.role == testing::member_role::follower && value_of(one.figures, "zk_synced_observers") > 0) {
+      found.warn(
+          one.server.name, "has observers behind it (observerMasterPort); a lock is unsafe for their clients",
+          "remove observerMasterPort from the observers' zoo.cfg, or leave these observers out of the connection "
+          "strings of programs that use locks or elections");
+    }
     const auto tick = setting("tickTime");
     if (!tick || one.state.status.role == testing::member_role::standalone) continue;
     ticks.insert(*tick);

@@ -1,0 +1,230 @@
+#include <gtest/gtest.h>
+
+#include "sim/late_write.hpp"
+#include "sim/wait_for.hpp"
+#include "support/code_of.hpp"
+#include "zkrecipes/idempotent.hpp"
+#include "zkrecipes/recipes/broker_registry.hpp"
+#include "zkrecipes/recipes/change_notifications.hpp"
+#include "zkrecipes/recipes/claim_election.hpp"
+#include "zkrecipes/recipes/counter.hpp"
+#include "zkrecipes/recipes/mutex.hpp"
+#include "zkrecipes/recipes/partition_group.hpp"
+#include "zkrecipes/recipes/persistent_node.hpp"
+#include "zkrecipes/recipes/work_queue.hpp"
+
+// Each measure of "Late copies" in docs/design/settled.md. The copies come from an observer behind a follower, so they cause no
+// reconnect that could repair the damage by chance.
+namespace zkr::testing::late_writes_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct late_copy : ::testing::Test {
+  static constexpr duration timeout = 4s;
+  using results = std::vector<transaction_result>;
+
+  ~late_copy() override {
+    zk.close();
+    other.close();
+    world.run_for(5s);
+  }
+
+  template <typename T, typename Start>
+  result<T> await(Start start) {
+    return wait_for<T>(world, start);
+  }
+  void hold(held_write_options which = {}) { late.emplace(world, process, zk, std::move(which)); }
+  /// Cancels the call that has the token of `stop` as soon as its write is held.
+  void cancel_when_held() {
+    ASSERT_TRUE(late->wait_until_held());
+    stop.request_stop();
+  }
+  /// Returns when the client has had the time to delete a stray.
+  void deliver() {
+    world.run_for(3 * timeout);
+    late->deliver();
+    world.run_for(timeout + 1s);
+  }
+  void others_commit(const transaction& writes) {
+    ASSERT_TRUE(await<results>([&](auto done) { other.async_commit(writes, std::move(done)); }));
+  }
+  result<results> commit_once(const transaction& writes) {
+    return await<results>([&](auto done) { async_idempotent_commit(zk, writes, {}, std::move(done)); });
+  }
+  result<claimed_task> take(work_queue& from) {
+    return await<claimed_task>([&](auto done) { from.async_take(std::move(done), {.timeout = 20s}); });
+  }
+  [[nodiscard]] std::string data_of(std::string_view path) const { return world.find(path).value_or(node{}).data; }
+
+  simulation world{patient_ensemble_with_observer()};
+  simulation::process& process = world.add_process();
+  client zk = process.connect({.session_timeout = timeout}).value();
+  client other = connect_to_voters();
+  std::optional<late_write> late;
+  std::stop_source stop;
+  const call_options until_stop{.stop = stop.get_token()};
+
+ private:
+  client connect_to_voters() {
+    auto& host = world.add_process();
+    host.use_servers({0, 1, 2});
+    return host.connect().value();
+  }
+};
+
+TEST_F(late_copy, of_a_contender_is_deleted_and_the_holder_keeps_its_lock) {
+  others_commit(transaction().create("/lock"));
+  hold();
+  const auto held =
+      await<held_lock>([&](auto done) { mutex(zk, {.path = "/lock"}).async_acquire(std::move(done)); }).value();
+  deliver();
+  EXPECT_EQ(world.find("/lock")->stat.cversion, 3);
+  EXPECT_EQ(world.nodes("/lock/"), std::vector{std::string(held.path())});
+  EXPECT_TRUE(held.held());
+}
+
+TEST_F(late_copy, of_a_cancelled_contender_is_deleted) {
+  others_commit(transaction().create("/lock"));
+  hold();
+  mutex(zk, {.path = "/lock"}).async_acquire({}, until_stop);
+  cancel_when_held();
+  deliver();
+  EXPECT_EQ(world.find("/lock")->stat.cversion, 2);
+}
+
+TEST_F(late_copy, of_a_cancelled_claim_fails) {
+  others_commit(transaction().create("/epoch", "7"));
+  hold();
+  claim_election(zk, {.path = "/leader", .epoch_path = "/epoch"}).async_campaign({}, until_stop);
+  cancel_when_held();
+  deliver();
+  EXPECT_EQ(data_of("/epoch"), "7");
+}
+
+TEST_F(late_copy, of_a_claim_is_no_stray_if_its_campaign_finds_it_after_another_read_has_missed_it) {
+  others_commit(transaction().create("/epoch", "7"));
+  claim_election election(zk, {.path = "/leader", .epoch_path = "/epoch"});
+  const auto campaign = [&](auto done) { election.async_campaign(std::move(done)); };
+  ASSERT_TRUE(await<leadership>(campaign));  // From now on, the search for strays reads the path after each reconnect.
+  world.run_for(1s);
+  hold({.release_after = 0});
+  const auto term = await<leadership>(campaign).value();
+  world.run_for(3 * timeout);
+  EXPECT_TRUE(term.held());
+  EXPECT_EQ(data_of("/epoch"), "9");
+}
+
+TEST_F(late_copy, of_a_checkpoint_does_not_replace_a_newer_one) {
+  partition_group group(zk, {.path = "/g", .id = "a", .count = 1});
+  partition own;
+  group.async_join({.on_assigned = [&](partition given) { own = std::move(given); }}, {});
+  ASSERT_TRUE(world.run_until([&] { return own.held(); }));
+  hold({.containing = "second"});
+  for (const auto* data : {"first", "second", "third"})
+    ASSERT_TRUE(await<void>([&](auto done) { own.async_save_checkpoint(data, std::move(done)); }));
+  deliver();
+  EXPECT_EQ(data_of("/g/checkpoints/0"), "third");
+  EXPECT_TRUE(own.held());
+}
+
+TEST_F(late_copy, of_an_addition_counts_once_if_it_beats_the_retry) {
+  counter hits(zk, {.path = "/hits"});
+  const auto add = [&](auto done) { hits.async_add(1, std::move(done)); };
+  ASSERT_TRUE(await<std::int64_t>(add));
+  hold({.release_after = 0});
+  EXPECT_EQ(await<std::int64_t>(add).value(), 2);
+}
+
+TEST_F(late_copy, of_a_notification_fails_after_its_publisher_is_gone) {
+  const auto publish = [&](auto done) {
+    change_notifications(zk, {.path = "/changes"}).async_publish("news", {}, std::move(done));
+  };
+  ASSERT_TRUE(await<std::int64_t>(publish));
+  hold({.containing = "news"});
+  ASSERT_TRUE(await<std::int64_t>(publish));
+  deliver();
+  EXPECT_EQ(world.nodes("/changes/").size(), 2U);
+}
+
+TEST_F(late_copy, of_a_cancelled_take_leaves_the_task_to_others) {
+  work_queue ours(zk, {.path = "/q"});
+  work_queue theirs(other, {.path = "/q"});
+  ASSERT_TRUE(await<std::int64_t>([&](auto done) { theirs.async_put("task", std::move(done)); }));
+  hold({.containing = "/q/taken/"});
+  ours.async_take({}, until_stop);
+  cancel_when_held();
+  deliver();
+  EXPECT_TRUE(take(theirs));
+}
+
+TEST_F(late_copy, of_a_finish_counts_if_it_beats_the_retry) {
+  work_queue queue(zk, {.path = "/q"});
+  ASSERT_TRUE(await<std::int64_t>([&](auto done) { queue.async_put("task", std::move(done)); }));
+  auto task = take(queue).value();
+  hold({.containing = "/result", .release_after = 0});
+  EXPECT_TRUE(await<void>([&](auto done) { task.async_finish(transaction().create("/result"), std::move(done)); }));
+}
+
+TEST_F(late_copy, of_a_brokers_deletion_spares_a_successor_without_generations) {
+  auto own =
+      await<registration>([&](auto done) {
+        broker_registry(zk).async_register_broker(1, {.endpoints = {{.host = "a", .port = 9092}}}, std::move(done));
+      }).value();
+  hold();
+  ASSERT_TRUE(await<void>([&](auto done) { own.async_remove(std::move(done)); }));
+  others_commit(transaction().create("/brokers/ids/1", "successor"));
+  deliver();
+  EXPECT_EQ(data_of("/brokers/ids/1"), "successor");
+}
+
+TEST_F(late_copy, of_a_cancelled_registration_is_deleted) {
+  hold();
+  persistent_node(zk, {.path = "/member"}).async_start({}, until_stop);
+  cancel_when_held();
+  deliver();
+  EXPECT_FALSE(world.find("/member"));
+}
+
+TEST_F(late_copy, of_a_registrations_data_fails_after_a_change_back) {
+  auto own = await<registration>([&](auto done) {
+               persistent_node(zk, {.path = "/member", .data = "up"}).async_start(std::move(done));
+             }).value();
+  hold();
+  own.async_set_data("down", {});
+  own.async_set_data("up", {});
+  deliver();
+  EXPECT_EQ(data_of("/member"), "up");
+}
+
+TEST_F(late_copy, of_a_rejected_idempotent_commit_fails_even_if_its_condition_becomes_true) {
+  hold({.containing = "/order"});
+  const auto rejected = commit_once(transaction().check("/open").create("/order"));
+  ASSERT_EQ(code_of(rejected), errc::no_node);
+  EXPECT_EQ(rejected.error().outcome(), outcome::not_applied);
+  process.cut();  // The client cannot delete its marker.
+  others_commit(transaction().create("/open"));
+  late->deliver();
+  EXPECT_FALSE(world.find("/order"));
+}
+
+TEST_F(late_copy, of_an_idempotent_commit_counts_if_it_beats_the_retry) {
+  hold({.containing = "/order", .release_after = 0});
+  EXPECT_TRUE(commit_once(transaction().create("/order")));
+}
+
+TEST_F(late_copy, of_an_idempotent_create_makes_a_rejection_unknown) {
+  others_commit(transaction().create("/name", "theirs"));
+  hold();
+  const auto made = await<created>([&](auto done) {
+    async_idempotent_create(zk, "/name", "ours", {.mode = create_mode::ephemeral}, std::move(done));
+  });
+  ASSERT_EQ(code_of(made), errc::node_exists);
+  EXPECT_EQ(made.error().outcome(), outcome::unknown);
+  others_commit(transaction().remove("/name"));
+  deliver();
+  EXPECT_EQ(data_of("/name"), "ours");
+}
+
+}  // namespace
+}  // namespace zkr::testing::late_writes_test

@@ -47,11 +47,14 @@ endif()
 add_executable(bench_bystanders bystanders.cpp)
 target_link_libraries(bench_bystanders PRIVATE zkrecipes)
 
-# The clients of bench/slow-link and bench/server-restart.
-foreach(program loading_leader holders)
+# The clients of bench/slow-link, bench/slow-disk and bench/server-restart.
+foreach(program loading_leader writing_leader holders)
   add_executable(bench_${program} ${program}.cpp)
   target_link_libraries(bench_${program} PRIVATE zkrecipes fmt::fmt)
 endforeach()
+
+add_library(bench_slow_sync MODULE slow_sync.cpp)
+set_target_properties(bench_slow_sync PROPERTIES PREFIX "" SUFFIX "")
 
 # Everything that bench/all runs.
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)

@@ -192,6 +192,7 @@ TEST_F(late_copy, of_a_registrations_data_fails_after_a_change_back) {
              }).value();
   hold();
   own.async_set_data("down", {});
+  ASSERT_TRUE(late->wait_until_held());
   own.async_set_data("up", {});
   deliver();
   EXPECT_EQ(data_of("/member"), "up");

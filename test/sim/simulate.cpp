@@ -59,6 +59,7 @@ constexpr bool has_rare_events(std::uint64_t seed) noexcept { return seed > 10'0
 /// Every recipe must survive the events of a real network.
 constexpr bool has_real_network(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 3; }
 constexpr bool has_connection_faults(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 5; }
+constexpr bool has_late_writes(std::uint64_t seed) noexcept { return seed > 10'000 && seed % 7 == 1; }
 
 std::vector<step_kind> events_for(const exploration_subject& recipe, std::uint64_t seed, std::string_view wanted) {
   if (wanted == "all" || (wanted.empty() && has_rare_events(seed))) return recipe.rare_events;
@@ -66,7 +67,8 @@ std::vector<step_kind> events_for(const exploration_subject& recipe, std::uint64
   if (wanted == "connecting" || (wanted.empty() && has_connection_faults(seed))) {
     return {step_kind::slow_handshakes, step_kind::dns_outage, step_kind::move_server};
   }
-  if (wanted == "late") return {step_kind::stall_follower, step_kind::hold_write};
+  if (wanted == "late" || (wanted.empty() && has_late_writes(seed)))
+    return {step_kind::stall_follower, step_kind::hold_write};
   auto named = all_rare_events();
   std::erase_if(named, [wanted](step_kind one) { return to_string(one) != wanted; });
   return named;
@@ -326,9 +328,8 @@ int run(int argc, char** argv) {
   for (const auto one : all_rare_events()) events.emplace_back(to_string(one));
   app.add_option("--events", what.events,
                  "Rare events in every run: all that the recipe asks for, none, those that hinder connecting, those "
-                 "that make writes late, or this "
-                 "one kind (default: all, in the "
-                 "seeds above 10000 that are multiples of 7, and those of the network three and five seeds later)")
+                 "that make writes late, or this one kind (default: all, in the seeds above 10000 that are multiples "
+                 "of 7, and those of the network one, three and five seeds later)")
       ->check(CLI::IsMember(events));
   app.add_option("--threads", what.threads, "Number of threads (default: 2)")->check(CLI::Range(1, 1024));
   app.add_option("--failures", what.failures, "Stop after this many failures (default: 20)")

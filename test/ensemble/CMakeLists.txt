@@ -45,6 +45,13 @@ if(TARGET zkr)
                                              $<TARGET_FILE:zkr> $<TARGET_FILE:queue_worker>)
   set_tests_properties(ensemble.queue_chaos PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2)
 
+  add_executable(stall_worker stall_worker.cpp)
+  zkr_for_apache(stall_worker)
+  target_link_libraries(stall_worker PRIVATE zkrecipes)
+  add_test(NAME ensemble.stall_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/stall_chaos.py"
+                                             $<TARGET_FILE:zkr> $<TARGET_FILE:stall_worker>)
+  set_tests_properties(ensemble.stall_chaos PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2)
+
   add_test(NAME ensemble.partition_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/partition_chaos.py"
                                                  $<TARGET_FILE:zkr> $<TARGET_FILE:partition_member>)
   set_tests_properties(ensemble.partition_chaos PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 ENVIRONMENT

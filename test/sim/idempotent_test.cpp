@@ -125,7 +125,7 @@ TEST(idempotent_create, node_of_another_is_not_taken_for_our_own) {
     });
     ASSERT_FALSE(made);
     EXPECT_EQ(made.error().code(), errc::node_exists);
-    EXPECT_EQ(made.error().outcome(), outcome::not_applied);
+    EXPECT_EQ(made.error().outcome(), outcome::unknown);
   }
 }
 

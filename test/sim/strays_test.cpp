@@ -172,7 +172,7 @@ TEST_F(strays, that_may_not_be_deleted_are_reported_once) {
   set_acl(open_acl());
   (void)snapshot_with(std::move(lock));
   restore(snapshot);
-  EXPECT_THAT(heard->problems, ElementsAre(HasSubstr("no_auth (the servers have returned to an earlier state")));
+  EXPECT_THAT(heard->problems, ElementsAre(HasSubstr("no_auth (no recipe uses this znode")));
 }
 
 enum class fault : std::uint8_t { lost_request, lost_reply, throttled };

@@ -1,0 +1,10 @@
+find_program(ZKRECIPES_SPIN spin)
+if(NOT ZKRECIPES_SPIN OR Python3_VERSION VERSION_LESS 3.11)
+  message(STATUS "zkrecipes leaves out the checks of the models, because Spin or Python 3.11 or later was not found")
+  return()
+endif()
+
+foreach(model IN ITEMS lease queue claim break outage)
+  add_test(NAME models.${model} COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_models.py" ${model})
+  set_tests_properties(models.${model} PROPERTIES LABELS models TIMEOUT 600)
+endforeach()

@@ -12,7 +12,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 MODELS = tomllib.loads((HERE / "cases.toml").read_text())
 # For each verdict: the verifier's options, which hide the other kind of error, and the output that confirms the verdict.
-VERDICTS = {
+VERDICTS: dict[str, tuple[list[str], str]] = {
     "holds": ([], r"errors: 0\n"),
     "fails": (["-E"], r"pan:1: assertion violated (?!- invalid array index)"),
     "leaves_znode": (["-A"], r"pan:1: invalid end state"),

@@ -54,6 +54,11 @@ zkr_add_test(sim_pipelines ONE_THREAD pipelines_test.cpp TIMEOUT 180 LIBS zkreci
 zkr_add_test(sim_settings ONE_THREAD settings_test.cpp TIMEOUT 300 LIBS zkrecipes_testing)
 zkr_add_test(sim_operator ONE_THREAD operator_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
 
+zkr_add_test(sim_timeouts ONE_THREAD timeout_advice_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
+if(TARGET sim_timeouts)
+  target_compile_definitions(sim_timeouts PRIVATE "ZKR_PRODUCTION_PAGE=\"${PROJECT_SOURCE_DIR}/docs/operating/production.md\"")
+endif()
+
 add_library(zkr_lease_figures STATIC EXCLUDE_FROM_ALL lease_figures.cpp)
 target_link_libraries(zkr_lease_figures PUBLIC zkr_test_support zkrecipes_testing)
 

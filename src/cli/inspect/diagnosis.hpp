@@ -100,6 +100,9 @@ void examine_lease_premises(const check_context& context, diagnosis& found);
 /// Opens a session with each server, and checks session timeouts and clocks.
 void examine_sessions(const check_context& context, diagnosis& found);
 
+/// Warns if holders with the client's settings would not outlast a stalled ZooKeeper leader, and names settings that do.
+void examine_leader_outage(const check_context& context, diagnosis& found);
+
 /// How fast a leader can be replaced after its host has failed.
 struct failover_estimate {
   std::string text;

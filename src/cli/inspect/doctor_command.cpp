@@ -19,7 +19,8 @@ constexpr const char* doctor_footer =
     R"(Checks the servers in --servers for wrong names and addresses, missing replies, stalled writes, lag, long request queues,
 slow disks, differing data, mixed versions, versions that can lose writes, inconsistent server.N lines, expiring
 certificates and clock skew. It compares the list with the ensemble's own configuration, and checks that
---session-timeout suits the servers.
+--session-timeout suits the servers. If locks would not outlast a stalled ZooKeeper leader, it warns and prints the
+settings that keep them.
 
 With PATH, it also checks that znode and its descendants. It reports lock and election contenders that are persistent,
 disconnected or being broken. It warns when a sequence counter has used 50% of its range, and reports a problem at 90%.
@@ -74,6 +75,7 @@ int examine(const connection_settings& with, const doctor_arguments& given) {
   examine_servers(ensemble, survey_ensemble(with, query_states(with, *named)), given.certificate_days, found);
   examine_lease_premises(ensemble, found);
   examine_sessions(ensemble, found);
+  examine_leader_outage(ensemble, found);
   if (!given.path.empty()) examine_znodes(ensemble, given.path, found);
   const auto failover = given.failover ? estimate_failover(ensemble, found) : failover_estimate();
   if (!given.json)

@@ -3,7 +3,7 @@
 
 #include "cli/inspect/diagnosis.hpp"
 
-// `zkr doctor --failover` applies the rules of "Choosing a session timeout" in the manual.
+// `zkr doctor` applies the rules of "Choosing a session timeout" in the manual.
 namespace zkr::cli {
 namespace {
 
@@ -24,6 +24,39 @@ result<double> measure_write(const check_context& context, const known_server& s
 }
 
 }  // namespace
+
+// docs/design/leases.md derives the two factors.
+void examine_leader_outage(const check_context& context, diagnosis& found) {
+  const auto ms = [](duration span) { return std::chrono::duration<double, std::milli>(span).count(); };
+  constexpr double longest_election = 1000;
+  double tick = 0;
+  double outage = 0;
+  double least = 0;
+  double most = ms(duration::max());
+  for (const auto& one : context.servers) {
+    const auto own_tick = value_of(one.configuration, "tickTime");
+    const auto sync_limit = value_of(one.configuration, "syncLimit");
+    if (!own_tick || !sync_limit || one.state.status.role == testing::member_role::standalone) continue;
+    tick = std::max(tick, *own_tick);
+    outage = std::max(outage, *sync_limit * *own_tick + std::max(*own_tick, longest_election));
+    least = std::max(least, shortest_timeout(one).ms);
+    most = std::min(most, value_of(one.configuration, "maxSessionTimeout").value_or(most));
+  }
+  const auto options = make_client_options(context.with);
+  const double in_use = std::min(ms(options.session_timeout), most);
+  const double with_tick_time = outage * 16 / 5;
+  const bool renews_often = options.tick_time && ms(*options.tick_time) <= in_use / 4;
+  if (in_use >= (renews_often ? with_tick_time : outage * 5)) return;
+  const double seconds = std::ceil(std::max(with_tick_time, least) / 1000);
+  auto advice = fmt::format("to keep them, use the client options session_timeout={}s and tick_time={}", seconds,
+                            std::fmod(tick, 1000) == 0 ? fmt::format("{}s", tick / 1000) : fmt::format("{}ms", tick));
+  if (seconds * 1000 > most) advice += fmt::format(", and set maxSessionTimeout={} in zoo.cfg", seconds * 1000);
+  found.warn("--session-timeout",
+             fmt::format("if the ZooKeeper leader stalls, writes stop for up to {} s, and clients with a session "
+                         "timeout of {} s may lose their locks and leaderships",
+                         outage / 1000, in_use / 1000),
+             std::move(advice));
+}
 
 failover_estimate estimate_failover(const check_context& context, diagnosis& found) {
   double tick = 0;

@@ -1,0 +1,158 @@
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <deque>
+#include <fstream>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "zkrecipes/recipes/leader_election.hpp"
+#include "zkrecipes/testing/simulation.hpp"
+
+// Tests each row of the table in "Choosing a session timeout", as the manual has it.
+namespace zkr::testing::timeout_advice_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct table_row {
+  std::string name;
+  duration tick;
+  int sync_limit;
+  duration minimum;
+  duration without_tick_time;
+  duration with_tick_time;
+};
+
+std::vector<table_row> read_table() {
+  std::ifstream page(ZKR_PRODUCTION_PAGE);
+  std::string line;
+  while (std::getline(page, line) && !line.starts_with("| server configuration |")) {
+  }
+  std::getline(page, line);
+  std::vector<table_row> rows;
+  while (std::getline(page, line) && line.starts_with('|')) {
+    std::vector<std::string> cells;
+    std::istringstream text(line.substr(1));
+    for (std::string cell; std::getline(text, cell, '|');) cells.push_back(cell);
+    const auto number = [&](std::size_t column) { return std::stoi(cells.at(column)); };
+    rows.push_back({cells.at(0), number(1) * 1s, number(2), number(4) * 1s, number(6) * 1s, number(5) * 1s});
+  }
+  EXPECT_GE(rows.size(), 3U);
+  return rows;
+}
+
+enum class failure : std::uint8_t { stall, partition };
+
+/// Three servers and 40 leaders, whose renewals are spread evenly. Every second leader also reads.
+class fleet {
+ public:
+  fleet(const table_row& row, const client_options& options, std::uint64_t seed)
+      : world_({.seed = seed,
+                .servers = 3,
+                .sync_limit = static_cast<std::size_t>(row.sync_limit),
+                .tick_time = row.tick,
+                .max_session_timeout = 120s}),
+        timeout_(options.session_timeout),
+        silence_(row.sync_limit * row.tick) {
+    world_.run_for(1s);
+    for (int i = 0; i < 40; ++i) {
+      auto& one = leaders_.emplace_back(leader{world_.add_process().connect(options).value(), {}});
+      leader_election(one.zk, {.path = "/" + std::to_string(i)}).async_campaign([&one](result<leadership> won) {
+        one.term = std::move(won).value();
+      });
+      world_.run_for(timeout_ / 160);
+    }
+    for (std::uint64_t step = 0; step < 40 + seed % 10; ++step) {
+      for (std::size_t i = 0; i < leaders_.size(); i += 2) leaders_[i].zk.async_exists("/", {});
+      world_.run_for(timeout_ / 50);
+    }
+    EXPECT_EQ(disturbed(), 0);
+  }
+
+  /// Returns how many leaders are warned or deposed.
+  std::ptrdiff_t lose_a_follower(failure how) {
+    fail((world_.leader().value() + 1) % 3, how);
+    world_.run_for(timeout_);
+    return disturbed();
+  }
+
+  /// A simulated election is quick, so the survivors are kept apart for the second that the manual allows.
+  std::ptrdiff_t lose_the_zookeeper_leader(failure how) {
+    const auto former = world_.leader().value();
+    fail(former, how);
+    world_.cut_servers((former + 1) % 3, (former + 2) % 3);
+    world_.run_for(silence_ + 880ms);
+    world_.heal_servers();
+    world_.isolate_server(former);
+    world_.run_for(timeout_);
+    EXPECT_NE(world_.leader().value(), former);
+    return disturbed();
+  }
+
+ private:
+  struct leader {
+    client zk;
+    leadership term;
+  };
+
+  void fail(std::size_t server, failure how) {
+    how == failure::stall ? world_.pause_server(server) : world_.isolate_server(server);
+  }
+  [[nodiscard]] std::ptrdiff_t disturbed() const {
+    return std::count_if(leaders_.begin(), leaders_.end(),
+                         [](const leader& one) { return !one.term.held() || one.term.at_risk().stop_requested(); });
+  }
+
+  simulation world_;
+  duration timeout_;
+  duration silence_;
+  std::deque<leader> leaders_;
+};
+
+template <typename Check>
+void in_each_case(Check check) {
+  for (const auto& row : read_table()) {
+    for (const auto how : {failure::stall, failure::partition}) {
+      for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+        SCOPED_TRACE(row.name + (how == failure::stall ? "stall" : "partition") + ", seed " + std::to_string(seed));
+        check(row, how, seed);
+      }
+    }
+  }
+}
+
+TEST(timeout_advice, leaders_outlast_a_follower_with_the_minimum) {
+  in_each_case([](const table_row& row, failure how, std::uint64_t seed) {
+    EXPECT_EQ(fleet(row, {.session_timeout = row.minimum}, seed).lose_a_follower(how), 0);
+  });
+}
+
+TEST(timeout_advice, leaders_outlast_the_zookeeper_leader_without_tick_time) {
+  in_each_case([](const table_row& row, failure how, std::uint64_t seed) {
+    EXPECT_EQ(fleet(row, {.session_timeout = row.without_tick_time}, seed).lose_the_zookeeper_leader(how), 0);
+  });
+}
+
+TEST(timeout_advice, leaders_outlast_the_zookeeper_leader_with_tick_time) {
+  in_each_case([](const table_row& row, failure how, std::uint64_t seed) {
+    const client_options options{.session_timeout = row.with_tick_time, .tick_time = row.tick};
+    EXPECT_EQ(fleet(row, options, seed).lose_the_zookeeper_leader(how), 0);
+  });
+}
+
+TEST(timeout_advice, two_thirds_of_the_advised_timeouts_are_too_short) {
+  for (const auto& row : read_table()) {
+    for (const auto& options : {client_options{.session_timeout = row.without_tick_time * 2 / 3},
+                                client_options{.session_timeout = row.with_tick_time * 2 / 3, .tick_time = row.tick}}) {
+      std::ptrdiff_t disturbed = 0;
+      for (std::uint64_t seed = 1; seed <= 20 && disturbed == 0; ++seed)
+        disturbed = fleet(row, options, seed).lose_the_zookeeper_leader(failure::stall);
+      EXPECT_GT(disturbed, 0) << row.name << options.session_timeout / 1ms << " ms";
+    }
+  }
+}
+
+}  // namespace
+}  // namespace zkr::testing::timeout_advice_test

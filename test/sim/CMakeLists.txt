@@ -52,7 +52,7 @@ zkr_add_test(sim_network ONE_THREAD connecting_test.cpp ephemeral_limit_test.cpp
 zkr_add_test(sim_late_writes ONE_THREAD late_writes_test.cpp LIBS zkrecipes_testing)
 zkr_add_test(sim_pipelines ONE_THREAD pipelines_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
 zkr_add_test(sim_settings ONE_THREAD settings_test.cpp TIMEOUT 300 LIBS zkrecipes_testing)
-zkr_add_test(sim_operator ONE_THREAD operator_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
+zkr_add_test(sim_operator ONE_THREAD forced_break_test.cpp operator_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
 
 zkr_add_test(sim_timeouts ONE_THREAD timeout_advice_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
 if(TARGET sim_timeouts)

@@ -40,7 +40,10 @@ void lease_keeper::add_checks(transaction& checks) {
     bytes += from.check_path.size() + bytes_beside_path;
     if (bytes > largest_heartbeat_bytes && !checked_.empty()) break;
     one.check = holder::stage::passed;  // unless the reply says otherwise, or does not come
-    if (!one.grant->checked()) continue;
+    if (!one.grant->checked()) {
+      one.verified = out_.now();  // It is moving to a new znode, at which a break starts again.
+      continue;
+    }
     checks.check(from.check_path, one.grant->expected_version());
     checked_.push_back(one.grant);
   }
@@ -56,8 +59,12 @@ void lease_keeper::checks_unanswered() {
 }
 
 // Returns true if the round has grants left to check.
-bool lease_keeper::checks_answered(const error* problem) {
+bool lease_keeper::checks_answered(const error* problem, time_point submitted) {
   const auto checked = std::exchange(checked_, {});
+  const auto passed = problem == nullptr ? checked.size() : problem->failed_operation().value_or(0);
+  for (std::size_t i = 0; i < std::min(passed, checked.size()); ++i) {
+    if (auto* const one = holders_.find(checked[i].get())) one->verified = std::max(one->verified, submitted);
+  }
   if (problem != nullptr && problem->failed_operation() && *problem->failed_operation() < checked.size()) {
     auto unknown = checked.begin() + static_cast<std::ptrdiff_t>(*problem->failed_operation());
     // A grant that rests on no particular version may have been marked by zkr break, or merely have new data.
@@ -66,18 +73,26 @@ bool lease_keeper::checks_answered(const error* problem) {
       const auto code = problem->code();
       revoke(**unknown++, code == errc::no_node, code == errc::no_auth ? unreadable_text : replaced_text);
     }
-    read_instead({unknown, checked.end()});
+    read_instead({unknown, checked.end()}, submitted);
   }
+  note_verified();
   return std::any_of(holders_.begin(), holders_.end(),
                      [](const holder& one) { return one.check == holder::stage::due; });
 }
 
-void lease_keeper::read_instead(std::vector<std::shared_ptr<grant_state>> grants) {
+void lease_keeper::note_verified() {
+  all_verified_ = out_.now();
+  for (const auto& one : holders_) {
+    if (one.given) all_verified_ = std::min(all_verified_, one.verified);
+  }
+}
+
+void lease_keeper::read_instead(std::vector<std::shared_ptr<grant_state>> grants, time_point submitted) {
   std::sort(grants.begin(), grants.end());
   for (auto& one : holders_) {
     if (!std::binary_search(grants.begin(), grants.end(), one.grant)) continue;
     one.check = holder::stage::reading;
-    to_read_.push_back({one.grant, one.grant->from().check_path});
+    to_read_.push_back({one.grant, one.grant->from().check_path, submitted});
   }
 }
 
@@ -85,7 +100,12 @@ void lease_keeper::send_reads() {
   for (; !to_read_.empty() && reads_in_flight_ < most_reads_at_once; to_read_.pop_front()) {
     ++reads_in_flight_;
     const auto request = [](const call& self) -> wire::request { return wire::get_data_request{.path = self.path}; };
-    auto answered = [this, asked = to_read_.front()](const own_call& read) { read_done(asked, read.found()); };
+    auto answered = [this, asked = to_read_.front()](const own_call& read) {
+      read_done(asked, read.found());
+      if (reads_in_flight_ != 0 || !to_read_.empty()) return;
+      note_verified();
+      lease_may_have_grown();
+    };
     out_.send(std::make_shared<own_call>("heartbeat", to_read_.front().path, request, std::move(answered)));
   }
 }
@@ -112,6 +132,7 @@ void lease_keeper::read_done(const znode_read& asked, const result<node>& found)
     // A check of the version -1 accepts every version. Another number fails, so each renewal then reads the znode.
     grant.saw_version(found->stat.version == any_version ? any_version - 1 : found->stat.version);
   }
+  if (one->check == holder::stage::passed) one->verified = std::max(one->verified, asked.beat_submitted);
   if (!one->given) lease_may_have_grown();
 }
 

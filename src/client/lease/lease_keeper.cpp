@@ -145,10 +145,15 @@ void lease_keeper::lease_may_have_grown() {
   end_lapsed(now);
   refuse_unsound_settings(now);
   if (!premises_.hold(lease_.timeout())) return arm_loss();
-  if (lease_.valid_until() > cell_->valid_until.load()) cell_->valid_until = lease_.valid_until();
+  // Any transaction proves that the session lives. But `zkr break --lease` deletes a znode one timeout after it has marked it, so
+  // the grants must also end within a timeout of their last check.
+  if (given() == 0) all_verified_ = now;
+  const auto until = std::min(lease_.valid_until(), all_verified_ + lease_.timeout() - lease_.margin());
+  if (until > cell_->valid_until.load()) cell_->valid_until = until;
   for (auto* one : waiting_) {
     if (one->check == holder::stage::reading || one->grant->ended() || !is_long_enough(*one, now)) continue;
     one->given = true;
+    one->verified = now;
     out_.post(lane::inner_strand, [who = one->who] { who->on_given(); });
   }
   std::erase_if(waiting_, [](const holder* one) { return one->given; });
@@ -197,7 +202,7 @@ bool lease_keeper::is_long_enough(holder& one, time_point now) const noexcept {
   const auto valid_until = cell_->valid_until.load();
   if (valid_until <= now) return false;
   one.put_off = std::min(one.put_off, now + lease_.spacing() + renew_before());
-  return valid_until > one.put_off || lease_.can_keep(now, renew_before());
+  return valid_until > one.put_off || (valid_until > now + renew_before() && lease_.can_keep(now, renew_before()));
 }
 
 void lease_keeper::end_lapsed(time_point now) {
@@ -265,7 +270,7 @@ void lease_keeper::heartbeat_done(std::uint64_t number, const error* problem, co
     return;
   }
   if (beat_sent_ != no_deadline) stall_.answered(info.received - beat_sent_, lease_.timeout());
-  beats_.answered(info.received, checks_answered(problem));
+  beats_.answered(info.received, checks_answered(problem, info.submitted));
   forget_beat();
   plan();
   arm_loss();

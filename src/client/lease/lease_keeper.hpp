@@ -109,6 +109,7 @@ class lease_keeper {
   struct znode_read {
     std::shared_ptr<grant_state> grant;
     std::string path;
+    time_point beat_submitted;  ///< The read shows every write before this time, because it follows that heartbeat.
   };
   struct holder {
     /// How far the current round of checks has come with this grant.
@@ -120,6 +121,7 @@ class lease_keeper {
     bool warned = false;
     time_point put_off = time_point::max();  ///< A lease beyond this time is long enough to give it.
     stage check = stage::passed;
+    time_point verified = time_point::min();  ///< When the grant was given, or its znode last known to be intact.
   };
 
   [[nodiscard]] lease::settings rules_for(duration timeout) const noexcept;
@@ -144,10 +146,11 @@ class lease_keeper {
   // lease_checks.cpp
   void add_checks(transaction& checks);
   void checks_unanswered();
-  [[nodiscard]] bool checks_answered(const error* problem);
+  [[nodiscard]] bool checks_answered(const error* problem, time_point submitted);
+  void note_verified();
   void send_reads();
   void read_done(const znode_read& asked, const result<node>& found);
-  void read_instead(std::vector<std::shared_ptr<grant_state>> grants);
+  void read_instead(std::vector<std::shared_ptr<grant_state>> grants, time_point submitted);
   void revoke(const grant_state& grant, bool znode_is_gone, std::string_view reason);
 
   effects& out_;
@@ -165,6 +168,7 @@ class lease_keeper {
 
   std::vector<std::shared_ptr<grant_state>> checked_;  ///< The grants that the outstanding heartbeat checks, in order.
   time_point round_began_ = time_point::min();
+  time_point all_verified_ = time_point::min();  ///< No given grant has an earlier `verified`.
   std::deque<znode_read> to_read_;
   std::size_t reads_in_flight_ = 0;
 

@@ -31,7 +31,8 @@ void receipted_machine::on_committed(settled<committed> results) {
   // A receipt that a late copy may still write is of no use to the next write.
   writing_ = !results && results.error().outcome() == outcome::unknown;
   if (writing_ && !results.is(errc::no_node)) {
-    if (receipt_ && !receipt_->stays) discard(receipt_->path);
+    const bool is_still_ours = receipt_ && !results.is(errc::connection_loss);
+    if (is_still_ours && !receipt_->stays) discard(receipt_->path);
     if (!results.error().failed_operation())
       return fail(interruption(results.error().code(), results.error().detail()));
   }

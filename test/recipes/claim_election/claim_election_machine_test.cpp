@@ -68,9 +68,14 @@ struct ClaimElectionMachine : ::testing::Test {
     EXPECT_EQ(m.answer("read /epoch", epoch("4", 3)), lines{});
     EXPECT_EQ(m.answer("read /c", errc::no_node), (lines{"warm", claim_4}));
   }
+  /// Returns what follows if the epoch's version has already changed.
+  lines lose_claim() {
+    EXPECT_EQ(m.lose("commit"), lines{"read /epoch"});
+    return m.answer("read /epoch", epoch("5", 4));
+  }
   void settling() {
     claiming();
-    EXPECT_EQ(m.lose("commit"), settle);
+    EXPECT_EQ(lose_claim(), settle);
     EXPECT_EQ(m.answer("fence", reply_value{}), lines{});
   }
   void granting() {
@@ -372,7 +377,7 @@ TEST_F(ClaimElectionMachine, settling_once_another_leads_ends_with_its_name) {
   m.tell(start{});
   m.answer("read /epoch", epoch("4", 3));
   m.answer("read /c", errc::no_node);
-  EXPECT_EQ(m.lose("commit"), (lines{"fence /c", "read /epoch", "read /c"}));
+  EXPECT_EQ(lose_claim(), (lines{"fence /c", "read /epoch", "read /c"}));
   m.answer("read /epoch", epoch("5", 4, 400));
   EXPECT_EQ(m.answer("read /c", leader()), (lines{"cold", "emit 1 400 'other'", "finish"}));
 }
@@ -413,9 +418,19 @@ TEST_F(ClaimElectionMachine, settling_not_applied_claims_again) {
   EXPECT_EQ(m.answer("read /c", errc::no_node), (lines{claim_of(7, 5, 2)}));
 }
 
+TEST_F(ClaimElectionMachine, settling_raises_the_epochs_version_until_the_server_answers_even_if_cancelled) {
+  claiming();
+  EXPECT_EQ(m.tell(cancel{}), lines{});
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    EXPECT_EQ(m.lose("commit"), lines{"read /epoch"});
+    EXPECT_EQ(m.answer("read /epoch", epoch("4", 3)), lines{"commit [set /epoch '4' 3]"});
+  }
+  EXPECT_EQ(m.answer("commit", refused(errc::bad_version, 0)), settle);
+}
+
 TEST_F(ClaimElectionMachine, settling_interrupted_settles_again) {
   claiming();
-  m.lose("commit");
+  lose_claim();
   for (const auto* asked : {"fence", "read /epoch", "read /c"})
     EXPECT_EQ(m.answer(asked, errc::connection_loss), settle);
   m.answer("read /epoch", errc::session_lost);

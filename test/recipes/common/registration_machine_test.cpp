@@ -484,7 +484,8 @@ TEST_F(RegistrationMachine, guarded_looks_again_where_another_was_faster) {
 
 TEST_F(RegistrationMachine, guarded_lost_commit_is_looked_for_behind_a_fence) {
   claiming_guarded();
-  EXPECT_EQ(m.lose("commit"), (lines{"fence /d/n", "read /g/n", read}));
+  EXPECT_EQ(m.lose("commit"), lines{"read /g/n"});
+  EXPECT_EQ(m.answer("read /g", generation(4)), (lines{"fence /d/n", "read /g/n", read}));
   EXPECT_EQ(m.answer("read /g", generation(4)), lines{});
   EXPECT_EQ(m.answer("read /d", us()), (lines{"emit 1 500 '14'", stored_0}));
 }

@@ -56,8 +56,8 @@ TEST_F(settled_writes, a_lost_create_is_recognised_by_data_owner_and_version) {
     return shows(data, stat);
   };
   EXPECT_EQ(found("u1", stat_of(0, 9)), done);
-  EXPECT_EQ(found("another's", stat_of(0, 9)), failed("node_exists"));
-  EXPECT_EQ(found("u1", stat_of(others, 9)), failed("node_exists"));
+  EXPECT_EQ(found("another's", stat_of(0, 9)), failed("node_exists?"));
+  EXPECT_EQ(found("u1", stat_of(others, 9)), failed("node_exists?"));
   EXPECT_EQ(found("changed", stat_of(0, 9, 1)), failed("node_exists?"));
 }
 

@@ -168,7 +168,8 @@ TEST_F(WriteMachine, settling_no_receipt_proves_that_it_was_not_applied) {
 TEST_F(WriteMachine, settling_a_value_that_is_gone_with_all_receipts_leaves_it_unknown) {
   settling();
   EXPECT_EQ(m.answer("exists", errc::no_node), lines{first});
-  expect_unknown(m.answer("commit", refused(errc::no_node, 0)), "no_node");
+  EXPECT_EQ(m.answer("commit", refused(errc::no_node, 0)), look_at_fresh);
+  expect_unknown(m.answer("exists", errc::no_node), "no_node");
 }
 
 TEST_F(WriteMachine, settling_a_kept_receipt_one_version_on_proves_the_write) {

@@ -109,10 +109,16 @@ TEST_F(PublishMachine, uploading_all_there_switches_and_takes_the_mark_away) {
   EXPECT_TRUE(m.may_have_written());
 }
 
+TEST_F(PublishMachine, uploading_a_mark_whose_reply_was_lost_gets_a_new_name) {
+  m.tell(start{});
+  EXPECT_EQ(m.lose("commit"),
+            (lines{clearing[0], "commit [create /s/publisher-u2 ephemeral '', create /s/data-u2-0 persistent 'a=1\n']",
+                   "exists /s"}));
+}
+
 TEST_F(PublishMachine, uploading_a_part_whose_reply_was_lost_is_sent_again_and_ours_where_it_is_there) {
   m.tell(start{});
-  EXPECT_EQ(m.lose("commit"), (lines{first, "exists /s"}));
-  EXPECT_EQ(m.answer("commit", refused(errc::node_exists, 0)), lines{});
+  EXPECT_EQ(m.answer("commit", committed()), lines{});
   EXPECT_EQ(m.answer("exists", stat_of(0, 20, 3)), lines{second});
   EXPECT_EQ(m.answer(second, errc::connection_loss), lines{second});
   EXPECT_EQ(m.answer(second, errc::node_exists), lines{switching()});

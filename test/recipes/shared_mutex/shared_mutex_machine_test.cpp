@@ -141,8 +141,11 @@ TEST_F(SharedMutexMachine, reviewing_neither_is_lost) {
   for (const std::int64_t owner_of_reader : {std::int64_t{0}, others}) {
     m.restart(contender_for(lock_mode::exclusive));
     reviewing();
-    const auto next = find(owner_of_reader);
-    EXPECT_EQ(owner_of_reader == 0 ? m.answer("commit", errc::no_node) : next, lost);
+    if (owner_of_reader == 0) {  // The machine retries, and looks again after the rejection.
+      find(0);
+      EXPECT_EQ(m.answer("commit", errc::no_node), (lines{"fence /s", "exists " + reader}));
+    }
+    EXPECT_EQ(find(owner_of_reader), lost);
     EXPECT_EQ(m.answer("remove " + reader, errc::no_node), lines{});
     EXPECT_EQ(m.answer("remove " + writer, errc::no_node), (lines{"emit released ownership_lost", "finish"}));
   }
@@ -175,7 +178,7 @@ TEST_F(SharedMutexMachine, downgrading_release_is_not_sent_again) {
 TEST_F(SharedMutexMachine, reviewing_release_removes_the_node_that_there_is) {
   reviewing();
   EXPECT_EQ(m.tell(release{}), lines{"end_grant"});
-  EXPECT_EQ(find(0), (lines{"remove " + writer + " -1", "cold"}));
+  EXPECT_EQ(find(0), (lines{"remove " + reader + " -1", "remove " + writer + " -1", "cold"}));
   m.restart(contender_for(lock_mode::exclusive));
   reviewing();
   EXPECT_EQ(m.tell(cancel{}), lines{"end_grant"});

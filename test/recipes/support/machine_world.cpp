@@ -88,8 +88,8 @@ void machine_world::perform(int which, const action& what) {
   } else if (std::holds_alternative<end_grant>(what)) {
     one.grant.reset();
   } else if (const auto* said = std::get_if<emit>(&what)) {
+    if (said->what == emit_adopted || said->what == emit_disowned) return;  // These are for the client.
     one.said.push_back(*said);
-    if (said->what == emit_adopted || said->what == emit_disowned) return;
     if (said->what == emit_report || said->what == emit_downgraded || remarks.count(said->what) != 0) return;
     if (one.verdict) fail("two verdicts");
     one.verdict = true;

@@ -144,7 +144,11 @@ class player {
 
   [[nodiscard]] bool may_remain(const std::string& path) const {
     if (path == "/" || path.starts_with("/zookeeper")) return true;
-    if (world_.sim.find(path)->stat.ephemeral_owner != 0) return false;
+    if (const auto owner = world_.sim.find(path)->stat.ephemeral_owner; owner != 0) {
+      // After a lost reply, only its marker keeps a change notification from being published twice.
+      const auto session = world_.victim().client.session();
+      return path.starts_with("/changes-receipts/") && owner == session.id && session.connection > 1;
+    }
     return std::any_of(row_.on.remains.begin(), row_.on.remains.end(), [&](const std::string& pattern) {
       return matches(pattern, path) || pattern.starts_with(path + "/");
     });

@@ -6,5 +6,5 @@ endif()
 
 foreach(model IN ITEMS lease queue claim break outage)
   add_test(NAME models.${model} COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/check_models.py" ${model})
-  set_tests_properties(models.${model} PROPERTIES LABELS models TIMEOUT 600)
+  set_tests_properties(models.${model} PROPERTIES LABELS models COST 20 TIMEOUT 600)
 endforeach()

@@ -186,6 +186,22 @@ TEST_F(late_copy, of_a_cancelled_registration_is_deleted) {
   EXPECT_FALSE(world.find("/member"));
 }
 
+TEST_F(late_copy, of_a_registration_is_deleted_if_it_follows_a_deletion_whose_reply_was_lost) {
+  hold();
+  auto own = await<registration>([&](auto done) {
+               persistent_node(zk, {.path = "/member"}).async_start(std::move(done));
+             }).value();
+  world.drop_replies(process, true);
+  own = {};
+  ASSERT_TRUE(world.run_until([&] { return !world.find("/member"); }));
+  late->deliver();
+  ASSERT_TRUE(world.find("/member"));
+  world.drop_replies(process, false);
+  world.drop_connections(process);
+  world.run_for(2 * timeout);
+  EXPECT_FALSE(world.find("/member"));
+}
+
 TEST_F(late_copy, of_a_registrations_data_fails_after_a_change_back) {
   auto own = await<registration>([&](auto done) {
                persistent_node(zk, {.path = "/member", .data = "up"}).async_start(std::move(done));

@@ -37,7 +37,7 @@ struct burst {
 };
 
 burst draw_burst(dice& random) {
-  burst one{.write_bytes = std::size_t{100} << random.below(7)};
+  burst one{.write_bytes = std::size_t{160} << 2 * random.below(4)};
   const auto count = 1 + random.below(random.one_in(3) ? 40 : 800);
   while (one.calls.size() < count) {
     one.calls.push_back(random.one_in(10)  ? call_kind::watched_read
@@ -45,7 +45,7 @@ burst draw_burst(dice& random) {
                                            : call_kind::create);
   }
   if (random.one_in(3)) one.bytes_per_second = std::size_t{62'500} << random.below(5);
-  if (random.one_in(2)) one.disk_delay = random.until(250ms);
+  if (random.one_in(2)) one.disk_delay = 250ms - random.of_any_size(250ms);
   if (!random.one_in(3)) one.trouble = static_cast<fault>(1 + random.below(5));
   one.victim = random.below(count);
   one.fault_after = 1ms + random.of_any_size(2s);
@@ -203,7 +203,7 @@ class application {
 TEST(random_pipelines, keep_the_guarantees_of_zookeeper_with_and_without_a_lock) {
   const char* const wanted = std::getenv("ZKR_TEST_PIPELINE_SEEDS");
   const auto comfortable = client_options().operation_timeout / 5;
-  for (std::uint64_t seed = 1; seed <= (wanted != nullptr ? std::stoull(wanted) : 40); ++seed) {
+  for (std::uint64_t seed = 1; seed <= (wanted != nullptr ? std::stoull(wanted) : 100); ++seed) {
     dice random(seed);
     const auto latency = 200us + random.of_any_size(50ms);
     application plain(seed, latency, role::without_lock);

@@ -342,9 +342,9 @@ void registration_machine::examine() {
     ask_behind<operation>(check_exists{settings_.generation_path}, &registration_machine::on_generation);
   ask_behind(check_exists{path()}, [this](settled<stat_t> found) {
     if (!found && !found.is(errc::no_node)) return rest(found.error());
-    if (!found || found->czxid != node_.czxid()) return end();
-    node_.claim(*found, session_id());
-    remove();
+    if (!found || (node_.persistent() && found->czxid != node_.czxid())) return end();
+    // A newer znode of this session that no registration has is the late copy of a create.
+    node_.claim(*found, session_id()) ? remove() : end();
   });
 }
 

@@ -6,6 +6,7 @@
 
 #include "testing/exploration/subjects.hpp"
 #include "testing/sim_process.hpp"
+#include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
@@ -216,6 +217,18 @@ TEST_F(narrow_link, writes_that_are_larger_than_the_first_window_still_widen_it)
   for (int i = 0; i < 60; ++i) holder.async_set(path_of(0), std::string(50'000, 'x'), any_version, {});
   world.run_for(6 * round_trip);
   EXPECT_EQ(world.find(path_of(0))->stat.version, 60);
+}
+
+TEST_F(narrow_link, an_operation_of_several_steps_times_out_without_failing_other_writes) {
+  (void)fill({0});
+  acquire();
+  for (int i = 0; i < 100; ++i) holder.async_set(path_of(0), std::string(10'000, 'x'), any_version, {});
+  async_idempotent_commit(holder, transaction().create("/impatient"), {}, {}, {.timeout = 500ms});
+  world.run_for(100ms);
+  holder.async_create("/patient", {}, {}, {});
+  world.run_for(10s);
+  EXPECT_FALSE(world.find("/impatient"));
+  EXPECT_TRUE(world.find("/patient"));
 }
 
 TEST_F(narrow_link, restored_watches_let_renewals_pass_but_no_read) {

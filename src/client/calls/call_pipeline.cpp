@@ -141,9 +141,9 @@ void call_pipeline::fail(const call_ptr& one, error why) {
   out_.call_failed(one, std::move(why));
 }
 
-// A call without a strand is a blocking one. Its thread learns of the failure before it can submit the next write.
+// A blocked thread, or an operation of several steps, learns of the failure before it goes on, so no write depends on this one.
 void call_pipeline::abandon(const call_ptr& one, errc code) {
-  const bool leaves_gap = one->at == call::stage::queued && one->is_write_of_application() && one->where;
+  const bool leaves_gap = one->at == call::stage::queued && one->is_write_of_application() && !one->blocking;
   fail(one, code);
   if (leaves_gap) fail_writes_after_gap(one->place, backlog_end_, code);
 }

@@ -389,7 +389,10 @@ TEST_F(RegistrationMachine, removing_lost_is_repeated_only_where_the_node_is_sti
   EXPECT_EQ(m.answer("fence", error(errc::connection_loss)), examine);
   EXPECT_EQ(m.answer("exists", stat_of(ours, zxid, 2)), lines{"remove /d/n 2"});
   EXPECT_EQ(m.lose("remove"), examine);
-  EXPECT_EQ(m.answer("exists", stat_of(ours, zxid + 1)), ended);
+  EXPECT_EQ(m.answer("exists", stat_of(ours, zxid + 1)), lines{"remove /d/n 0"}) << "a late copy of our create";
+  EXPECT_EQ(m.lose("remove"), examine);
+  ASSERT_TRUE(claims->take(ours, zxid + 2));
+  EXPECT_EQ(m.answer("exists", stat_of(ours, zxid + 2)), ended) << "the znode of another registration";
 }
 
 TEST_F(RegistrationMachine, removing_bad_version_examines) {

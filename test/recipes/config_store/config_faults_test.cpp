@@ -15,7 +15,8 @@ namespace {
 constexpr int many_steps = 500;
 const int stride = std::getenv("ZKR_TEST_EXHAUSTIVE") != nullptr ? 1 : 211;  // of all triples of faults
 const std::string path = "/s";
-const std::string our_uuid = "00000000-0000-0000-0000-000000000001";
+/// The publisher takes a new UUID if its mark loses a reply. They differ in the last digit.
+const std::string our_uuids = "00000000-0000-0000-0000-00000000000";
 
 class publish_world {
  public:
@@ -73,8 +74,8 @@ class publish_world {
     if (found == world.server.nodes().end()) return;
     const auto index = parse_index(found->second.data);
     ASSERT_TRUE(index) << found->second.data;
-    if (index->find_publication(our_uuid) != nullptr) was_ours = true;
     for (const auto& entry : index->entries) {
+      was_ours = was_ours || entry.uuid.starts_with(our_uuids);
       const auto whose = named_.emplace(entry.generation, entry.uuid).first->second;
       ASSERT_TRUE(tampered || whose == entry.uuid) << "a generation was overwritten:\n" << world.history();
       std::vector<std::string> parts;
@@ -114,7 +115,7 @@ class publish_world {
     const auto index = parse_index(world.server.nodes().at(path).data).value();
     const auto children = model_server::names_of(world.server.nodes(), path);
     EXPECT_TRUE(leftovers(children, index).empty()) << leftovers(children, index).front() << "\n" << world.history();
-    for (const auto& name : children) EXPECT_NE(name, publisher_node(our_uuid)) << world.history();
+    for (const auto& name : children) EXPECT_FALSE(name.starts_with(publisher_node(our_uuids))) << world.history();
   }
 
  private:
@@ -151,8 +152,9 @@ std::vector<fault> all_faults() {
     in.publish_another("00000000-0000-0000-0000-0000000000a2");
   });
   all.emplace_back("the mark is removed", [](publish_world& in) {
-    const auto mark = join_path(path, publisher_node(our_uuid));
-    if (in.world.server.nodes().count(mark) != 0) in.world.server.erase(mark);
+    for (const auto& name : model_server::names_of(in.world.server.nodes(), path)) {
+      if (name.starts_with(publisher_node(our_uuids))) in.world.server.erase(join_path(path, name));
+    }
   });
   all.emplace_back("all is removed", [](publish_world& in) {
     in.decidable = false;

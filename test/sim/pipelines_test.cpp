@@ -141,7 +141,8 @@ class application {
     const auto number = calls_.size();
     calls_.push_back({kind});
     ++pending_;
-    const auto done = [this, number](const auto& got) {
+    const auto done = [this, number, has_token = wait.stop.stop_possible()](const auto& got) {
+      EXPECT_TRUE(got || has_token || got.error().code() != errc::cancelled);
       --pending_;
       if (!got) calls_[number].failure = got.error();
     };

@@ -145,7 +145,8 @@ void call_pipeline::fail(const call_ptr& one, error why) {
 void call_pipeline::abandon(const call_ptr& one, errc code) {
   const bool leaves_gap = one->at == call::stage::queued && one->is_write_of_application() && !one->blocking;
   fail(one, code);
-  if (leaves_gap) fail_writes_after_gap(one->place, backlog_end_, code);
+  // The other callers must not get `cancelled`, which programs take for their own shutdown.
+  if (leaves_gap) fail_writes_after_gap(one->place, backlog_end_, errc::timed_out);
 }
 
 void call_pipeline::on_lost(const call& one) {

@@ -69,8 +69,8 @@ struct client_options {
   /// the client has left a server that is partitioned from the ZooKeeper leader. The default of 20 s meets both
   /// conditions for Apache's sample configuration (`tickTime` 2 s, `syncLimit` 5).
   ///
-  /// To keep locks while the ZooKeeper leader stalls, the timeout must be greater than (`syncLimit` x `tickTime` +
-  /// 0.5 s) / 0.3, which is 35 s for that configuration. A longer timeout delays failover after a lock holder crashes.
+  /// To keep locks while the ZooKeeper leader stalls, that configuration needs 39 s and the option `tick_time`.
+  /// `zkr doctor` prints the settings for yours. A longer timeout delays failover after a lock holder crashes.
   duration session_timeout = std::chrono::seconds(20);
   /// Default timeout of an operation, from the call to its result. It must be greater than 0.
   duration operation_timeout = std::chrono::seconds(15);

@@ -44,6 +44,19 @@ TEST_F(native_session_test, a_login_may_be_answered_ahead_of_an_earlier_request)
   EXPECT_THAT(sink.kinds(), ElementsAre(kind::connected));
 }
 
+TEST_F(native_session_test, tries_the_server_that_it_has_left_last_even_after_the_list_has_changed) {
+  scripted_server left;
+  scripted_server other;
+  ASSERT_TRUE(open(left.address()));
+  ASSERT_TRUE(sink.wait_connected());
+  ASSERT_TRUE(tested->set_servers(other.address() + "," + left.address()));
+  ASSERT_TRUE(tested->leave_server());
+  ASSERT_TRUE(sink.wait([](auto& all) { return all.kinds().size() >= 3; }));
+  EXPECT_EQ(left.connections(), 1);
+  EXPECT_EQ(other.connections(), 1);
+  close();
+}
+
 // What counts on the server is what it is sent.
 TEST_F(native_session_test, pings_though_it_hears_events_all_the_time) {
   scripted_server server;

@@ -1,5 +1,6 @@
 #include "tls/context.hpp"
 
+#include <openssl/conf.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <sys/stat.h>
@@ -9,6 +10,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <optional>
+#include <string_view>
 
 #include "tls/pem_file.hpp"
 
@@ -68,13 +70,26 @@ void use_system_authorities(SSL_CTX* into) {
       std::getenv(X509_get_default_cert_dir_env()) != nullptr || ::access(X509_get_default_cert_file(), F_OK) == 0) {
     return;
   }
-  SSL_CTX_load_verify_dir(into,
-                          "/etc/ssl/certs");  // Debian and SUSE have hashed names there, but Red Hat has only a bundle.
+  // Debian and SUSE have hashed names there, but Red Hat has only a bundle.
+  SSL_CTX_load_verify_dir(into, "/etc/ssl/certs");
   for (const char* const bundle :
        {"/etc/ssl/cert.pem", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"}) {
     if (SSL_CTX_load_verify_file(into, bundle) == 1) break;
   }
   ERR_clear_error();
+}
+
+/// Gives the archive's OpenSSL the system's settings, as far as it understands them. If it loaded that file by itself, an option of
+/// Red Hat's OpenSSL would make its initialization fail. scripts/archive therefore gives it another directory.
+/// @return False if OpenSSL has found its settings by itself.
+bool use_system_settings() {
+  if (std::string_view(X509_get_default_cert_area()) != "/etc/zkrecipes/ssl") return false;
+  if (std::getenv("OPENSSL_CONF") != nullptr || ::access("/etc/zkrecipes/ssl/openssl.cnf", F_OK) == 0) return false;
+  OPENSSL_init_ssl(OPENSSL_INIT_LOAD_CONFIG, nullptr);
+  CONF_modules_load_file("/etc/ssl/openssl.cnf", nullptr, CONF_MFLAGS_DEFAULT_SECTION);
+  // OpenSSL checks the settings for TLS only when it creates a context.
+  if (owned<SSL_CTX>(SSL_CTX_new(TLS_method())) == nullptr) CONF_modules_finish();
+  return true;
 }
 
 constexpr const char* no_certificate = "it contains no certificate";
@@ -155,6 +170,7 @@ std::vector<context::stamp> context::look_at_files() const {
 }
 
 owned<SSL_CTX> context::read_files(std::string& problem) const {
+  [[maybe_unused]] static const bool has_system_settings = use_system_settings();
   ERR_clear_error();
   const bool is_client = how_.is == role::client;
   owned<SSL_CTX> made(SSL_CTX_new(is_client ? TLS_client_method() : TLS_server_method()));

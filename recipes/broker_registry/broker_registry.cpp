@@ -22,8 +22,9 @@ using recipes::registration_machine;
 
 constexpr std::string_view broker_recipe = "broker_registry";
 
+// Releases up to 0.4.0 write no inode number.
 constexpr detail::session_file_kind broker_file{
-    .magic = "zkrecipes-broker 1 ", .operation = broker_recipe, .user = "broker"};
+    .magic = "zkrecipes-broker 1 ", .operation = broker_recipe, .user = "broker", .may_lack_inode = true};
 
 std::string session_line(std::int64_t session) {
   return fmt::format("{}{:016x}\n", broker_file.magic, static_cast<std::uint64_t>(session));

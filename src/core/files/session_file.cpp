@@ -56,7 +56,8 @@ result<std::unique_ptr<session_file>> session_file::lock(const std::string& path
     return failure("other users have access to it, and its mode cannot be changed");
   }
   auto inode_line = "inode " + std::to_string(status.st_ino) + "\n";
-  content.resize(content.ends_with(inode_line) ? content.size() - inode_line.size() : 0);
+  const bool is_bare_record = kind.may_lack_inode && content.find('\n') + 1 == content.size();
+  if (!is_bare_record) content.resize(content.ends_with(inode_line) ? content.size() - inode_line.size() : 0);
   if (content.empty() && ::ftruncate(file.get(), 0) != 0) return failure("cannot be written");
   return std::make_unique<session_file>(std::move(file), std::move(inode_line), std::move(content));
 }

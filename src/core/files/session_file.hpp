@@ -16,10 +16,11 @@ namespace zkr::detail {
 
 /// What distinguishes the session file of a client from that of a broker. The texts are literals.
 struct session_file_kind {
-  std::string_view magic;      ///< The beginning of the record.
-  std::string_view operation;  ///< For errors.
-  std::string_view user;       ///< For errors: "client" or "broker".
-  bool is_secret = false;      ///< Whether other users must have no access to the file.
+  std::string_view magic;       ///< The beginning of the record.
+  std::string_view operation;   ///< For errors.
+  std::string_view user;        ///< For errors: "client" or "broker".
+  bool is_secret = false;       ///< Whether other users must have no access to the file.
+  bool may_lack_inode = false;  ///< Whether a file with only the record is valid, although it could be a copy.
 };
 
 /// A file in which a process leaves a one-line record of its session to its successor. It stays locked while it is in use.

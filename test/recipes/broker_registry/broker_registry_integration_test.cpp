@@ -122,14 +122,20 @@ TEST_F(Brokers, a_copied_session_file_evicts_no_broker) {
   const auto holder = registry(former, files + "/original").register_broker(7, listening_at("old")).value();
   ASSERT_TRUE(eventually([&] { return content_of(files + "/original").starts_with(session_line(former)); }));
   std::filesystem::copy_file(files + "/original", files + "/copy");
-  std::ofstream(files + "/of-0.4.0") << session_line(former);  // It could be a copy too.
-  for (const char* name : {"/copy", "/of-0.4.0"}) {
-    const auto second =
-        registry(one, files + name).register_broker(7, listening_at("new"), {.timeout = 100ms * time_factor()});
-    EXPECT_EQ(code_of(second), errc::timed_out) << name;
-    EXPECT_TRUE(registry(one, files + name).register_broker(8, listening_at("new"))) << name;
-  }
+  auto seeded = registry(one, files + "/copy");
+  EXPECT_EQ(code_of(seeded.register_broker(7, listening_at("new"), {.timeout = 100ms * time_factor()})),
+            errc::timed_out);
+  EXPECT_TRUE(seeded.register_broker(8, listening_at("new")));
   EXPECT_EQ(one.get(path()).value().stat.ephemeral_owner, former.session().id);
+}
+
+TEST_F(Brokers, a_session_file_of_an_earlier_release_replaces_its_broker_at_once) {
+  leave_behind(to_json(listening_at("old")));
+  const auto file = files + "/of-0.4.0";
+  std::ofstream(file) << session_line(former);
+  const auto registered = registry(one, file).register_broker(7, listening_at("new"), {.timeout = 5s * time_factor()});
+  ASSERT_EQ(code_of(registered), errc::ok);
+  EXPECT_TRUE(eventually([&] { return content_of(file).starts_with(session_line(one) + "inode "); }));
 }
 
 TEST_F(Brokers, another_kind_of_file_is_not_overwritten) {

@@ -99,7 +99,9 @@ manual() {
 # Compiles the changed sources one by one. If a header has lost an #include, any source of the product may have relied on it.
 dev() {
   local build=build/separate file sources targets=()
-  cmake --preset dev -B "$build" -DCMAKE_UNITY_BUILD=OFF -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON -DCMAKE_CXX_FLAGS_DEBUG=-fsyntax-only || return
+  # The compiler writes no objects, so the libraries that some sources wait for cannot be linked.
+  cmake --preset dev -B "$build" -DCMAKE_UNITY_BUILD=OFF -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON -DCMAKE_CXX_FLAGS_DEBUG=-fsyntax-only \
+    -DCMAKE_{AR,RANLIB,CXX_LINKER_LAUNCHER}=/bin/true || return
   mapfile -t sources < <(changed '*.cpp')
   if git diff "$released" -- {include,recipes,src}/'*.hpp' | grep '^-#include' >/dev/null; then
     mapfile -t -O "${#sources[@]}" sources < <(git ls-files {recipes,src}/'*.cpp')

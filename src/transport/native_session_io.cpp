@@ -74,9 +74,9 @@ void native_session::send_soon(const link& on, time_point now, std::unique_lock<
       self->flush(there, std::move(again));
     };
   };
-  if (auto* const handlers = detail::batch::here()) {
+  if (auto* const current = detail::batch::here()) {
     if (on->out.size() >= most_held_bytes) return flush(on, std::move(lock));
-    if (!std::exchange(on->held, true)) handlers->at_end(send_later(&connection::held));
+    if (!std::exchange(on->held, true)) current->at_end(send_later(&connection::held));
     if (std::exchange(on->timed, true)) return;
     lock.unlock();
     here_.clock.schedule(now + longest_hold, send_later(&connection::timed));

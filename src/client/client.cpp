@@ -9,6 +9,7 @@
 #include "client/crash/companion.hpp"
 #include "client/crash/session_record.hpp"
 #include "client/dispatch/call_context.hpp"
+#include "client/dispatch/loss_thread_wait.hpp"
 #include "client/dispatch/runtime_here.hpp"
 #include "client/session/host_list.hpp"
 #include "core/thread.hpp"
@@ -267,8 +268,11 @@ client::~client() {
 }
 
 void client::close() noexcept {
-  if (const auto& core = recipe_access::core(*this))
-    core->close(detail::on_loss_thread() ? detail::time_to_send_close : duration::max());
+  const auto& core = recipe_access::core(*this);
+  if (!core) return;
+  if (!detail::on_loss_thread()) return core->close(duration::max());
+  const detail::loss_thread_wait wait;
+  core->close(std::max(wait.deadline() - boot_clock::now(), duration::zero()));
 }
 
 void client::async_close(handler<void> done, call_options wait) {

@@ -187,18 +187,21 @@ TEST_F(lifetime, a_blocking_call_runs_the_parser_of_its_own_configuration_and_no
 TEST_F(lifetime, close_in_the_callback_of_a_loss_waits_briefly_so_that_the_process_may_exit) {
   for (const auto transport : client_transports()) {
     auto silent = zkr::server::start({}).value();
-    auto zk = client::connect({.hosts = silent.connect_string(), .close_timeout = 1h, .transport = transport}).value();
+    client_options options{.hosts = silent.connect_string(), .close_timeout = 1h, .transport = transport};
+    options.runtime = runtime::create();
+    std::vector<client> all(20);
+    for (auto& one : all) one = client::connect(options).value();
     silent.pause();
     std::promise<duration> took;
-    runtime::shared_default()->loss_clock().post([&] {
+    options.runtime->loss_clock().post([&] {
       const auto began = boot_clock::now();
-      zk.close();
+      for (auto& one : all) one.close();
       took.set_value(boot_clock::now() - began);
     });
     const auto waited = took.get_future().get();
     silent.resume();
     EXPECT_GE(waited, 90ms) << "the request must leave before the process exits";
-    EXPECT_LT(waited, 1400ms) << "a transport waits 1.5 s for the server";
+    EXPECT_LT(waited, 1400ms) << "a transport waits 1.5 s for the server, and 100 ms for each client would take 2 s";
   }
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/dispatch/deferred_work.hpp"
+#include "client/dispatch/loss_thread_wait.hpp"
 #include "client/dispatch/runtime_here.hpp"
 #include "zkrecipes/expect.hpp"
 #include "zkrecipes/stderr_observer.hpp"
@@ -178,9 +179,12 @@ bool dispatcher::await_handlers(time_point deadline) {
 void dispatcher::retire() noexcept {
   if (in_internal_work()) return;  // Such work destroys only clients that the application no longer owns.
   const auto fresh_deadline = [this] { return deadline_after(boot_clock::now(), shutdown_wait()); };
-  const bool transports_ended =
-      work_->await(on_loss_thread() ? boot_clock::now() + time_to_send_close : fresh_deadline(),
-                   [](const counts& now) { return now.transports == 0; });
+  const bool transports_ended = [&] {
+    const auto have_ended = [](const counts& now) { return now.transports == 0; };
+    if (!on_loss_thread()) return work_->await(fresh_deadline(), have_ended);
+    const loss_thread_wait wait;
+    return work_->await(wait.deadline(), have_ended);
+  }();
   if (!transports_ended)
     options_.observer->on_log(log_level::warning,
                               "the client is destroyed, but a thread is still closing a connection");

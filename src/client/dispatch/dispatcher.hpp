@@ -12,9 +12,6 @@
 
 namespace zkr::detail {
 
-/// The loss thread must not wait for a silent server, but the process may exit as soon as a client is closed.
-inline constexpr std::chrono::milliseconds time_to_send_close{100};
-
 /// Enforces the rule for a client's handlers, which docs/client/process.md states. The dispatcher owns the client's strands and
 /// its share of the threads. It knows every open completion, and completes them when the client closes. When the client is
 /// destroyed, it separates the strands from their executors. All members are thread-safe.

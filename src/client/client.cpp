@@ -137,10 +137,16 @@ result<void> replace_servers(detail::client_core& core, const std::string& hosts
   return core.set_servers(list && list->chroot.empty() ? list->servers : hosts);
 }
 
+/// A client that the application has never received owns no znode. Its companion would wait in vain after each failed attempt.
+void dismiss_unused(const detail::crash_guard& guard) {
+  if (guard.companion) guard.companion->disconnect(true);
+}
+
 }  // namespace
 
 result<client> client_access::connect(client_options options, const transport::factory& make_transport,
-                                      const call_options& wait, detail::crash_guard guard) {
+                                      const call_options& wait, const detail::crash_guard& guard,
+                                      std::int32_t chroot_permissions) {
   const bool waits = options.start == start_mode::wait;
   if (waits && detail::no_blocking::here()) return error(errc::would_deadlock, "connect");
   detail::settle(options);
@@ -151,21 +157,23 @@ result<client> client_access::connect(client_options options, const transport::f
                  "start_mode::wait cannot be used in a simulation; use start_mode::background");
   }
   auto made = make(*core);
-  if (auto started = (*core)->start(std::move(guard)); !started) return started.error();
+  if (auto started = (*core)->start(guard, chroot_permissions); !started) return started.error();
   if (!waits) return made;
   const auto connected = recipes::block_on<void>(
       made, "connect", [&](handler<void> done) { await_first_session(*core, std::move(done), wait); });
-  if (!connected) return connected.error();
-  return made;
+  if (connected) return made;
+  dismiss_unused(guard);
+  return connected.error();
 }
 
 result<client> client_access::connect_with_companion(client_options options, const call_options& wait,
-                                                     std::shared_ptr<detail::companion> companion) {
+                                                     std::shared_ptr<detail::companion> companion,
+                                                     std::int32_t chroot_permissions) {
   const auto make_transport = choose_transport(options);
   if (!make_transport) return make_transport.error();
   auto guard = make_crash_guard(options, std::move(companion));
   if (!guard) return guard.error();
-  return connect(std::move(options), *make_transport, wait, *std::move(guard));
+  return connect(std::move(options), *make_transport, wait, *guard, chroot_permissions);
 }
 
 result<client> client::connect(client_options options, call_options wait) {
@@ -181,11 +189,13 @@ void client::async_connect(client_options options, handler<client> done, call_op
   const auto core = detail::client_core::create(std::move(options), *make_transport);
   if (!core) return done(core.error());
   auto made = client_access::make(*core);
-  if (auto started = (*core)->start(*std::move(guard)); !started) return done(started.error());
+  if (auto started = (*core)->start(*guard); !started) return done(started.error());
   detail::completer<client> deliver(made, std::move(done), true);
   if ((*core)->options().start != start_mode::wait) return deliver(std::move(made));
-  auto connected = [made = std::move(made), deliver = std::move(deliver)](const result<void>& how) mutable {
+  auto connected = [made = std::move(made), guard = *std::move(guard),
+                    deliver = std::move(deliver)](const result<void>& how) mutable {
     if (how) return deliver(std::move(made));
+    dismiss_unused(guard);
     made.close();
     deliver(how.error());
   };

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Tests that a command does its whole job, or says what is left. Usage: completeness_test.py ZKR"""
 
+import json
 import contextlib
 import itertools
 import re
@@ -119,6 +120,15 @@ class completeness(tool_test):
             self.assertEqual(self.succeeds("acl", "get", top), "world:anyone:cdrwa\n")
         self.succeeds("--servers", f"zk://{self.servers}/lock/other?chroot=create", "lock", "/a", "--acl", "auth::cdr", "--", "true",
                       env={"ZKR_AUTH": "digest:bob:secret"})
+
+    def test_an_existing_chroot_needs_no_second_session(self):
+        def session_of_a_lock():
+            return int(json.loads(self.succeeds("lock", "/a", "--acl", "world:anyone:cdrwa", "-c", f"{TOOL} stat --json $ZKR_NODE"))["ephemeral_owner"], 16)
+
+        self.succeeds("create", "/app")
+        self.env["ZKR_SERVERS"] = f"zk://{self.servers}/app?chroot=create"
+        first = session_of_a_lock()
+        self.assertEqual(session_of_a_lock() - first, 2)  # The server numbers its sessions, and `stat` has one too.
 
     def test_the_parents_of_a_chroot_are_not_open_below_a_protected_znode(self):
         self.env["ZKR_AUTH"] = "digest:ann:secret"

@@ -221,6 +221,12 @@ class companions(application_test):
         self.tell(process, "close -")
         until_exited(companion)
 
+    def test_exits_if_connect_fails(self):
+        process = self.holder()
+        self.tell(process, "close -")
+        self.assertIn("auth_failed", self.tell(process, f"connect zk://{self.servers}?session_timeout=60s&{self.option}&auth=unknown:ann"))
+        wait_until(lambda: not companion_of(process.pid), "the companions to exit", limit=LIMIT)
+
     def test_closes_the_session_if_the_client_could_not(self):
         until_exited(self.exit_while_the_server_is_down())
         self.assertFalse(self.held())

@@ -73,6 +73,7 @@ int main(int argc, char** argv) {
     std::string reply = "ok";
     if (command == "create") reply = describe(client.create(argument, "", {.mode = zkr::create_mode::ephemeral}));
     if (command == "servers") reply = describe(client.set_servers(argument));
+    if (command == "connect") reply = describe(zkr::client::connect(zkr::client_options::from_uri(argument).value()));
     if (command == "replace") replace_session(client, argument);
     if (command == "fork") reply = fork_child(client, argument == "stay");
     if (command == "state") reply = to_string(client.session().state);

@@ -9,7 +9,7 @@
 #include "cli/common/acl_text.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
-#include "client/session/host_list.hpp"
+#include "client/core/access.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/transaction.hpp"
 
@@ -37,29 +37,29 @@ error probe_acl(operations& client, const acl_list& acl, std::string_view direct
   }
 }
 
-/// @par Errors  invalid_acl, whose detail is the message for the user; connection_loss and timed_out.
-result<void> check_own_access(operations& client, const acl_list& acl, const acl_use& use, const call_options& wait) {
+int check_own_access(operations& client, const acl_list& acl, const acl_use& use, const call_options& wait) {
   std::string_view directory = use.directory;
   auto failure = probe_acl(client, acl, directory, use.needed, wait);
   while (failure.code() == errc::no_node && failure.failed_operation() == 0U && directory != "/") {
     directory = parent_path(directory);
     failure = probe_acl(client, acl, directory, use.needed, wait);
   }
-  const auto rejected = [](const std::string& why) { return error(errc::invalid_acl, "create", {}, "--acl: " + why); };
   if (failure.code() == errc::invalid_acl) {
     const bool has_auth = std::any_of(acl.begin(), acl.end(), [](const auto& entry) { return entry.scheme == "auth"; });
-    return rejected(fmt::format(
-        "the server rejects this ACL; {}check each scheme and ID, and give one entry per --acl",
-        has_auth ? "the scheme auth needs credentials (--auth, ZKR_AUTH, --login, --kerberos or --cert); also " : ""));
+    return exit_with(
+        exit_status::failure,
+        "--acl: the server rejects this ACL; {}check each scheme and ID, and give one entry per --acl",
+        has_auth ? "the scheme auth needs credentials (--auth, ZKR_AUTH, --login, --kerberos or --cert); also " : "");
   }
   if (failure.code() == errc::no_auth && failure.failed_operation().value_or(0) > 0) {
-    return rejected(fmt::format(
-        "this ACL would lock this client out of its own znodes; give the permissions {} to one of the identities that "
-        "zkr whoami prints",
-        permission_letters(use.needed)));
+    return exit_with(exit_status::failure,
+                     "--acl: this ACL would lock this client out of its own znodes; give the permissions {} to one of "
+                     "the identities that zkr whoami prints",
+                     permission_letters(use.needed));
   }
   // If the server did not answer, the ACL is unchecked. Any other error is not about the ACL, and the command reports it.
-  return failure.code() == errc::connection_loss || failure.code() == errc::timed_out ? failure : result<void>();
+  return failure.code() == errc::connection_loss || failure.code() == errc::timed_out ? complain(failure)
+                                                                                      : exit_status::ok;
 }
 
 /// A digest ID without its hash, which servers hide from most clients.
@@ -112,31 +112,16 @@ result<acl_list> inherited_acl(operations client, const std::string& path, const
 
 int check_acl(operations client, const acl_list& acl, const acl_use& use, const call_options& wait) {
   if (acl.empty()) return exit_status::ok;
-  if (const auto checked = check_own_access(client, acl, use, wait); !checked) {
-    const auto& why = checked.error();
-    return why.code() == errc::invalid_acl ? exit_with(exit_status::failure, "{}", why.detail()) : complain(why);
-  }
-  if (!use.relied_on.empty()) warn_of_open_znodes(client, acl, use.relied_on, wait);
-  return exit_status::ok;
-}
-
-result<void> check_chroot_acl(client_options options, std::int32_t needed, const call_options& wait) {
-  if (options.chroot != missing_chroot::create || options.chroot_acl.empty()) return {};
-  const auto hosts = detail::read_hosts(options);
-  if (!hosts || hosts->chroot.empty()) return {};
-  const acl_list acl = options.chroot_acl;
-  options.hosts = hosts->servers;
-  options.observer = nullptr;
-  auto outside = client::connect(std::move(options), wait);
-  if (!outside) return outside.error();
-  return check_own_access(*outside, acl, {.directory = hosts->chroot, .needed = needed}, {.stop = wait.stop});
+  const int status = check_own_access(client, acl, use, wait);
+  if (status == exit_status::ok && !use.relied_on.empty()) warn_of_open_znodes(client, acl, use.relied_on, wait);
+  return status;
 }
 
 std::optional<client> connect_for_acl(const connection_settings& with) {
-  const auto checked = check_chroot_acl(make_client_options(with), usual_permissions,
-                                        {.timeout = with.timeout.value_or(default_timeout)});
-  if (checked) return connect_or_complain(with);
-  complain_about_connecting(checked.error(), with);
+  auto connected = client_access::connect_with_companion(
+      make_client_options(with), {.timeout = with.timeout.value_or(default_timeout)}, nullptr, usual_permissions);
+  if (connected) return *std::move(connected);
+  complain_about_connecting(connected.error(), with);
   return std::nullopt;
 }
 

@@ -30,12 +30,8 @@ struct acl_use {
 /// if `acl` is empty. @return an exit status.
 [[nodiscard]] int check_acl(operations client, const acl_list& acl, const acl_use& use, const call_options& wait = {});
 
-/// A client can create its chroot with the ACL while it connects, which is before check_acl(). For such a client, this function
-/// tries the ACL beforehand, in a session without the chroot.
-/// @par Errors  invalid_acl, and those of client::connect().
-[[nodiscard]] result<void> check_chroot_acl(client_options options, std::int32_t needed, const call_options& wait);
-
-/// Calls check_chroot_acl() for the usual permissions, and then connect_or_complain().
+/// Like connect_or_complain(). A client can create its chroot with the ACL while it connects, which is before check_acl(). This one
+/// does so only if the ACL gives it the usual permissions.
 [[nodiscard]] std::optional<client> connect_for_acl(const connection_settings& with);
 
 /// Returns the ACL of `path`, for new znodes below it if no --acl was given. The result is empty if the znode cannot be read, or,

@@ -11,6 +11,7 @@
 #include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
+#include "client/core/access.hpp"
 #include "transport/addresses/background_resolver.hpp"
 #include "transport/addresses/session_vote.hpp"
 
@@ -124,10 +125,10 @@ void command_loop::connect() {
   if (options_.warn_before) options.warn_before = options_.warn_before;
   options.observer = std::make_shared<loop_observer>(*this, options.observer);
   connecting_.emplace(
-      [this, options = std::move(options), wait = remaining_wait()]() -> result<client> {
-        if (auto checked = check_chroot_acl(options, options_.acl_permissions, wait); !checked) return checked.error();
-        return options_.holds ? connect_as_holder(connection_, options, wait, all_clear_)
-                              : client::connect(options, wait);
+      [this, options = std::move(options), wait = remaining_wait()] {
+        const auto needed = options_.acl_permissions;
+        return options_.holds ? connect_as_holder(connection_, options, wait, all_clear_, needed)
+                              : client_access::connect_with_companion(options, wait, nullptr, needed);
       },
       mail_->wake());
 }

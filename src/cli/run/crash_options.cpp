@@ -62,7 +62,7 @@ int prepare_crash_options(const connection_settings& connection) {
 }
 
 result<client> connect_as_holder(const connection_settings& connection, client_options options,
-                                 const call_options& wait, int all_clear) {
+                                 const call_options& wait, int all_clear, std::int32_t chroot_permissions) {
   options.close_on_crash_delay = connection.crash_delay.value_or(duration::zero());
   options.session_file = connection.session_file;
   auto companion = detail::companion::start(options, all_clear);
@@ -71,7 +71,8 @@ result<client> connect_as_holder(const connection_settings& connection, client_o
     print_message("warning: if zkr is killed, its session stays open until it expires: {}",
                   printable(companion.error().detail()));
   }
-  return client_access::connect_with_companion(std::move(options), wait, companion ? *std::move(companion) : nullptr);
+  return client_access::connect_with_companion(std::move(options), wait, companion ? *std::move(companion) : nullptr,
+                                               chroot_permissions);
 }
 
 }  // namespace zkr::cli

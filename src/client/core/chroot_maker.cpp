@@ -13,8 +13,8 @@ namespace {
 /// Its pending requests keep it alive.
 class chroot_maker final : public session_listener, public std::enable_shared_from_this<chroot_maker> {
  public:
-  chroot_maker(std::shared_ptr<client_core> core, std::string chroot, handler<void> done)
-      : core_(std::move(core)), chroot_(std::move(chroot)), done_(std::move(done)) {}
+  chroot_maker(std::shared_ptr<client_core> core, std::string chroot, std::int32_t needed, handler<void> done)
+      : core_(std::move(core)), chroot_(std::move(chroot)), needed_(needed), done_(std::move(done)) {}
 
   void on_session(const session_info& of_first, errc) override {
     if (of_first.state == session_state::closed) end({});
@@ -33,14 +33,24 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
   void try_acl(std::size_t from) {
     const auto path = chroot_.substr(0, chroot_.find('/', from + 1));
     transaction trial;
-    trial.create(path, {}, {.acl = acl_}).create(path + "/child").check(path + "/missing");
-    const auto judge = [self = shared_from_this(), path](const result<std::vector<transaction_result>>& tried) {
+    trial.create(path, {}, {.acl = acl_}).create(path + "/child");
+    std::vector<std::string> tested{"", "CREATE"};  // the permission that each operation needs
+    const auto needs = [&](std::int32_t permission, const char* name) {
+      if ((needed_ & permission) != 0) tested.emplace_back(name);
+      return (needed_ & permission) != 0;
+    };
+    if (needs(perms::remove, "DELETE")) trial.remove(path + "/child");
+    if (needs(perms::read, "READ")) trial.check(path);
+    if (needs(perms::write, "WRITE")) trial.set(path, {});
+    trial.check(path + "/missing");
+    const auto judge = [self = shared_from_this(), path, tested](const result<std::vector<transaction_result>>& tried) {
       if (!tried && tried.error().code() == errc::invalid_acl) return self->end(tried.error());
       const auto failed = tried ? std::nullopt : tried.error().failed_operation();
       if (failed == 0U && path != self->chroot_) return self->try_acl(path.size());
-      if (failed != 1U || tried.error().code() != errc::no_auth) return self->choose_parent_acl(path);
+      const auto at = failed.value_or(0);
+      if (at == 0 || at >= tested.size() || tried.error().code() != errc::no_auth) return self->choose_parent_acl(path);
       self->end(error(errc::invalid_acl, "create", self->chroot_,
-                      "the ACL would lock this client out of its chroot; give it the CREATE permission"));
+                      "the ACL would lock this client out of its chroot; give it the " + tested[at] + " permission"));
     };
     operations(core_, core_->inner_executor(), 0)
         .async_commit(std::move(trial), judge, {.timeout = core_->options().operation_timeout});
@@ -88,6 +98,7 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
 
   const std::shared_ptr<client_core> core_;
   const std::string chroot_;
+  const std::int32_t needed_;
   const acl_list& acl_ = core_->options().chroot_acl;
   acl_list parent_acl_;
   handler<void> done_;
@@ -100,14 +111,14 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
 }  // namespace
 
 void make_chroot(client_core& first, client_options options, const transport::factory& make_transport,
-                 handler<void> done) {
+                 std::int32_t needed, handler<void> done) {
   options.observer = nullptr;
   options.chroot = missing_chroot::fail;
   options.start = start_mode::background;
   options.resume.reset();  // The second client would otherwise close that session.
   auto second = client_core::create(std::move(options), make_transport);
   if (!second) return done(std::move(second).error());
-  std::make_shared<chroot_maker>(*std::move(second), first.chroot(), std::move(done))->begin(first);
+  std::make_shared<chroot_maker>(*std::move(second), first.chroot(), needed, std::move(done))->begin(first);
 }
 
 }  // namespace zkr::detail

@@ -33,7 +33,8 @@ class client_core final : private session_effects, public std::enable_shared_fro
   client_core(client_options options, transport::factory make_transport);
 
   /// Asks for the first session, once `close_on_crash_delay` allows it.
-  result<void> start(crash_guard guard = {});
+  /// @param chroot_permissions The permissions that `chroot_acl` must give to this client, in addition to CREATE.
+  result<void> start(crash_guard guard = {}, std::int32_t chroot_permissions = 0);
   /// Closes the client without waiting. Recipes first get some time for their accepted work.
   void begin_close() noexcept;
   /// Like begin_close(), but without that time.
@@ -192,9 +193,10 @@ class client_core final : private session_effects, public std::enable_shared_fro
   const transport::factory make_transport_;
   const process_origin origin_;
   dispatcher dispatcher_;
-  crash_guard guard_;            ///< It is constant once the client has started.
-  std::mutex changing_servers_;  ///< Threads take it before mutex_.
-  std::mutex reporting_load_;    ///< Threads take it before mutex_. It guards reported_load_.
+  crash_guard guard_;                    ///< It is constant once the client has started.
+  std::int32_t chroot_permissions_ = 0;  ///< Likewise.
+  std::mutex changing_servers_;          ///< Threads take it before mutex_.
+  std::mutex reporting_load_;            ///< Threads take it before mutex_. It guards reported_load_.
   std::pair<std::size_t, std::size_t> reported_load_;
 
   mutable spinning_mutex mutex_;  ///< It guards the members below, apart from watched_.

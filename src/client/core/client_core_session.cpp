@@ -58,7 +58,8 @@ client_core::client_core(client_options options, transport::factory make_transpo
 
 // ---- transports -----------------------------------------------------------------------------------------------------
 
-result<void> client_core::start(crash_guard guard) {
+result<void> client_core::start(crash_guard guard, std::int32_t chroot_permissions) {
+  chroot_permissions_ = chroot_permissions;
   guard_ = std::move(guard);
   if (guard_.companion) guard_.companion->set_servers(read(&session_course::servers));
   if (const auto predecessor = guard_.record ? guard_.record->predecessor() : std::nullopt) {
@@ -131,8 +132,9 @@ void client_core::create_chroot() {
     self->dispatcher_.work().finish(&work_count::counts::transports);
   };
   dispatcher_.work().add(&work_count::counts::transports);  // The second client needs the threads of this one.
-  runtime().reaper().execute(
-      [this, how = std::move(without_chroot), done] { make_chroot(*this, how, make_transport_, done); });
+  runtime().reaper().execute([this, how = std::move(without_chroot), done] {
+    make_chroot(*this, how, make_transport_, chroot_permissions_, done);
+  });
 }
 
 void client_core::on_session_event(const session_link& from, const transport::session_event& event) {

@@ -118,7 +118,6 @@ void begin_provider(const operations& client, const result<std::string>& directo
   auto state = std::make_shared<recipes::provider_state>(client, *directory, options);
   auto answer = [state, done = std::move(done)](const result<void>& read) mutable {
     if (!read) return done(read.error());
-    if (const auto readable = state->watch.check_readable(state->client); !readable) return done(readable.error());
     done(service_provider(std::move(state)));
   };
   recipes::limit(client, discovery_recipe, std::move(answer), wait,

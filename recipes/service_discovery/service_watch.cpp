@@ -37,12 +37,6 @@ service_watch::service_watch(const operations& client, const std::string& direct
     : reader_(std::make_shared<instance_reader>(client, directory)),
       members_(client, directory, report_to(std::move(handler), reader_)) {}
 
-result<void> service_watch::check_readable(const operations& client) const {
-  const auto shown = members_.now();
-  return shown->problem && shown->state == freshness::fresh ? recipes::check_readable(client, members_of(*shown))
-                                                            : result<void>();
-}
-
 std::shared_ptr<const service_list> service_watch::now() const {
   auto of = members_.now();
   auto& built = built_.get();
@@ -50,7 +44,7 @@ std::shared_ptr<const service_list> service_watch::now() const {
     const std::scoped_lock lock(built.mutex);
     if (built.list && built.from == of) return built.list;
   }
-  auto made = std::make_shared<const service_list>(list_of(*reader_, members_of(*of)));
+  auto made = std::make_shared<const service_list>(list_of(*reader_, view_of(*of)));
   const std::scoped_lock lock(built.mutex);
   built.list = made;
   built.from = std::move(of);

@@ -20,8 +20,6 @@ class service_watch {
 
   /// As of member_watch.
   void when_read(handler<void> done) const { members_.when_read(std::move(done)); }
-  /// Applies recipes::check_readable() to the current list.
-  [[nodiscard]] result<void> check_readable(const operations& client) const;
   /// Never null.
   [[nodiscard]] std::shared_ptr<const service_list> now() const;
 

@@ -90,8 +90,8 @@ struct broker_event {
 struct broker_list {
   std::vector<broker> brokers;                           ///< The brokers, sorted by ID.
   zkr::freshness freshness = zkr::freshness::suspended;  ///< Whether the list is up to date.
-  /// Why the list is stale, if the reason is not a lost connection. In a fresh list, it names the first broker that cannot
-  /// be read. Such brokers are left out.
+  /// Why the list is stale, if the reason is not a lost connection. A fresh list has a problem only if it is empty because
+  /// no broker can be read. Unreadable brokers are left out, and reported to the observer or on standard error.
   std::optional<error> problem = std::nullopt;
 };
 

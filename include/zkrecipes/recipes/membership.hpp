@@ -55,8 +55,8 @@ struct member_event {
 struct member_list {
   std::vector<member> members;                           ///< The members, sorted by ID.
   zkr::freshness freshness = zkr::freshness::suspended;  ///< Whether the list is up to date.
-  /// Why the list is stale, if the reason is not a lost connection: `no_auth` or `closed`, for example. In a fresh list,
-  /// it names the first member whose data cannot be read.
+  /// Why the list is stale, if the reason is not a lost connection: `no_auth` or `closed`, for example. A fresh list has
+  /// a problem only if a member cannot be read and no other member has data.
   std::optional<error> problem = std::nullopt;
 };
 

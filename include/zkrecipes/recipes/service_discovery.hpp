@@ -126,7 +126,7 @@ class service_discovery {
                                      unique_function<void(const service_change&)> handler = {});
 
   /// Creates a provider that picks among the instances of a service. The call returns when the instances have been read
-  /// once, even if there are none. The default timeout is 15 s. Unreadable instances have the same effect as in instances().
+  /// once, even if there are none. The default timeout is 15 s. See service_list::problem for unreadable instances.
   ///
   /// @par Errors
   /// - `invalid_argument`: an option is invalid. The message names it.

@@ -8,6 +8,17 @@
 #include "zkrecipes/recipes/kit/helpers.hpp"
 
 namespace zkr::recipes {
+namespace {
+
+bool has_readable_member(const member_list& all) {
+  return !std::ranges::all_of(all.members, [&all](const member& one) { return may_be_unreadable(one, all); });
+}
+
+bool has_problem_with_member(const tree_snapshot& shown) {
+  return shown.problem && shown.problem->path().size() > shown.path.size();
+}
+
+}  // namespace
 
 cache_settings members_in(std::string directory, cache_watch watch) {
   constexpr auto any = std::numeric_limits<std::size_t>::max();
@@ -22,13 +33,19 @@ cache_settings members_in(std::string directory, cache_watch watch) {
 
 member_list members_of(const tree_snapshot& shown) {
   // The list stays up to date if the problem concerns only a member.
-  const bool is_stale = shown.problem && shown.problem->path().size() <= shown.path.size();
+  const bool is_stale = shown.problem && !has_problem_with_member(shown);
   member_list all{{}, is_stale ? freshness::suspended : shown.state, shown.problem};
   if (!shown.root) return all;
   all.members.reserve(shown.root->children.size());
   for (const auto& one : shown.root->children) {
     all.members.push_back({one->name, one->node->data, one->node->stat.czxid, one->node->stat.mzxid});
   }
+  return all;
+}
+
+member_list view_of(const tree_snapshot& shown) {
+  auto all = members_of(shown);
+  if (has_problem_with_member(shown) && has_readable_member(all)) all.problem.reset();
   return all;
 }
 
@@ -58,8 +75,7 @@ void report_unreadable(const operations& client, const member_list& all) {
 }
 
 result<void> check_readable(const operations& client, const member_list& all) {
-  if (all.problem &&
-      std::ranges::all_of(all.members, [&all](const member& one) { return may_be_unreadable(one, all); })) {
+  if (all.problem && !has_readable_member(all)) {
     return error(all.problem->code(), "members", all.problem->path(),
                  "this client can read neither this registration nor any other; check its credentials");
   }
@@ -83,7 +99,7 @@ member_watch::member_watch(const operations& client, std::string directory,
   cache_->begin();
   if (!handler) return;
   reports_ = cache_->observe([handler = std::move(handler), before = member_list()](const tree_snapshot& now) mutable {
-    member_change change{{}, members_of(now)};
+    member_change change{{}, view_of(now)};
     change.events = differences(before.members, change.now.members);
     const auto code = [](const member_list& of) { return of.problem ? of.problem->code() : errc::ok; };
     const bool same =

@@ -13,6 +13,8 @@ namespace zkr::recipes {
 [[nodiscard]] cache_settings members_in(std::string directory, cache_watch watch);
 /// What such a cache shows.
 [[nodiscard]] member_list members_of(const tree_snapshot& shown);
+/// The same for a view. Programs discard a list that has a problem, so an unreadable member is one only if no member is readable.
+[[nodiscard]] member_list view_of(const tree_snapshot& shown);
 
 /// Reads a directory's members once. `done` runs on the client's inner strand, or within this call.
 void read_members(const operations& client, const std::string& directory, handler<member_list> done, call_options wait);

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <functional>
 #include <tuple>
 
@@ -16,7 +17,7 @@
 namespace zkr::testing::unreadable_test {
 namespace {
 
-using namespace std::chrono_literals;
+using namespace std::literals;
 using ::testing::HasSubstr;
 
 const acl_list without_read{{perms::all & ~perms::read, "world", "anyone"}};
@@ -98,7 +99,7 @@ std::vector<reader> all_readers() {
          auto provider = wait_for<service_provider>(
              at.world, [&](auto done) { services_of(at).async_provide("ids", {}, std::move(done)); });
          if (!provider) return sight{0, provider.error()};
-         EXPECT_TRUE(provider->pick());
+         EXPECT_NE(provider->pick().has_value(), provider->instances().problem.has_value());
          return sight{provider->instances().instances.size(), provider->instances().problem};
        }},
       {"brokers", "", kafka,
@@ -218,6 +219,30 @@ TEST(unreadable_member, is_the_problem_of_a_view_only_while_it_is_there_and_unre
     EXPECT_EQ(after(90s), "fresh");
     EXPECT_EQ(now.members.size(), 2U);
   }
+}
+
+TEST(unreadable_member, is_reported_once_and_is_no_problem_of_a_list_that_can_be_used) {
+  for (const auto& kind : all_readers()) {
+    if (!kind.name.ends_with("_view")) continue;
+    scene at(server_compatibility::apache_3_9);
+    for (const auto& path : {"/brokers"s, directory, directory + "/0", directory + "/1"}) at.create(path, kind.data);
+    at.set_acl(directory + "/0", without_read);
+    ::testing::internal::CaptureStderr();
+    EXPECT_FALSE(kind.read(at).problem) << kind;
+    EXPECT_EQ(std::ranges::count(::testing::internal::GetCapturedStderr(), '\n'), 1) << kind;
+  }
+}
+
+TEST(unreadable_member, does_not_keep_a_provider_from_finding_a_later_instance) {
+  scene at(server_compatibility::apache_3_9);
+  for (const auto& path : {"/brokers"s, directory, directory + "/0"}) at.create(path);
+  at.set_acl(directory + "/0", without_read);
+  auto provider = wait_for<service_provider>(
+      at.world, [&](auto done) { services_of(at).async_provide("ids", {}, std::move(done)); });
+  ASSERT_TRUE(provider);
+  at.create(directory + "/1", to_json(service_instance{.name = "ids", .id = "1", .address = "h"}).value());
+  at.world.run_for(1s);
+  EXPECT_TRUE(provider->pick());
 }
 
 }  // namespace

@@ -175,6 +175,12 @@ void config_publication::load(std::uint64_t generation, next_step then) {
       const auto& why = content.error();
       if (self->goes_on_after(why.code())) return self->read_index();
       if (why.code() == errc::data_inconsistency) return self->on_damaged(then, why.detail());
+      if (why.code() == errc::no_auth) {
+        if (!self->needs_content(then)) return self->on_current(config_content());
+        return self->end(self->failure(errc::no_auth,
+                                       "this client may read the store's znode, but not the generation; "
+                                       "change the ACL of the whole tree, or replace the whole configuration"));
+      }
       if (why.code() != errc::no_node) return self->end(self->failure(why.code(), why.detail()));
       // It is history by now, unless somebody removed its parts: then a second look finds the same.
       if (std::exchange(self->missing_, uuid) != uuid) return self->read_index();
@@ -185,9 +191,13 @@ void config_publication::load(std::uint64_t generation, next_step then) {
 }
 
 /// Only a publication of changes needs the current content, so the other two can repair a store.
+bool config_publication::needs_content(next_step then) const {
+  return then != &config_publication::on_current || std::holds_alternative<config_changes>(what_);
+}
+
 void config_publication::on_damaged(next_step then, const std::string& how) {
+  if (!needs_content(then)) return on_current(config_content());
   if (then != &config_publication::on_current) return end(failure(errc::data_inconsistency, how));
-  if (!std::holds_alternative<config_changes>(what_)) return on_current(config_content());
   end(failure(errc::data_inconsistency, how + "; replace the whole configuration, or roll back to another generation"));
 }
 

@@ -36,6 +36,7 @@ class config_publication : public std::enable_shared_from_this<config_publicatio
   void create();
   void on_current(config_content current);
   void load(std::uint64_t generation, next_step then);
+  [[nodiscard]] bool needs_content(next_step then) const;
   void on_damaged(next_step then, const std::string& how);
   [[nodiscard]] bool goes_on_after(errc problem);
   void offer(config_content next);

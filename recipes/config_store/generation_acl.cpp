@@ -11,6 +11,12 @@ bool names_identity(const acl_entry& entry, const identity& who) {
   return entry.scheme == who.scheme && entry.id == (is_hidden_entry(entry) ? who.name + ":x" : who.name);
 }
 
+/// If a user has several entries, as during a change of its password, the client cannot tell which of them is its own.
+bool is_own_entry(const acl_entry& entry, const acl_list& store, const std::vector<identity>& own) {
+  return std::ranges::count(store, entry.id, &acl_entry::id) == 1 &&
+         std::ranges::any_of(own, [&entry](const identity& who) { return names_identity(entry, who); });
+}
+
 /// The permissions that `store` gives to each of the identities that the scheme auth stands for.
 std::int32_t common_permissions(const acl_list& store, const std::vector<identity>& own) {
   std::int32_t common = perms::all;
@@ -33,10 +39,8 @@ std::optional<acl_list> generation_acl(const acl_list& store, const std::vector<
   for (const auto& entry : store) {
     if (!is_hidden_entry(entry)) {
       copied.push_back(entry);
-    } else if (!is_public &&
-               (entry.perms & perms::read) != 0) {  // A piece is only read, so other entries can be left out.
-      if (std::ranges::none_of(own, [&entry](const identity& who) { return names_identity(entry, who); }))
-        return std::nullopt;
+    } else if (!is_public && (entry.perms & perms::read) != 0) {  // A piece is only read.
+      if (!is_own_entry(entry, store, own)) return std::nullopt;
       needs_own = true;
     }
   }

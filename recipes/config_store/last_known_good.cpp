@@ -58,16 +58,11 @@ std::optional<file_header> parse_header(std::string_view bytes) {
 }
 
 /// Reads the file until its end, or until it has more than `enough` bytes. Returns nothing if there is no such file.
-result<std::optional<std::string>> read_own_file(const std::string& file, const std::string& store,
-                                                 std::size_t enough) {
+result<std::optional<std::string>> read_own_file(const std::string& file, std::size_t enough) {
   const detail::descriptor from(::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
   if (!from && errno == ENOENT) return std::optional<std::string>();
   struct stat status {};
   if (!from || ::fstat(from.get(), &status) != 0) return failed("cannot be opened", file);
-  const auto foreign = [&file](const std::string& what) {
-    return file_error(errc::invalid_argument, file,
-                      what + ", so it is neither used nor replaced; name another file, or delete it");
-  };
   if (!S_ISREG(status.st_mode)) return file_error(errc::invalid_argument, file, "must be a regular file");
   std::string bytes;
   std::array<char, 65'536> buffer{};
@@ -78,16 +73,18 @@ result<std::optional<std::string>> read_own_file(const std::string& file, const 
     if (got == 0) break;
     bytes.append(buffer.data(), static_cast<std::size_t>(got));
   }
-  if (!detail::has_format(bytes, file_magic)) return foreign("the file was not written by a configuration store");
-  if (const auto header = parse_header(bytes); header && !header->store.empty() && header->store != store)
-    return foreign("the file belongs to the store " + header->store + " and not to " + store);
+  if (!detail::has_format(bytes, file_magic)) {
+    return file_error(errc::invalid_argument, file,
+                      "the file was not written by a configuration store, so it is neither used nor "
+                      "replaced; name another file, or delete it");
+  }
   return std::optional(std::move(bytes));
 }
 
 }  // namespace
 
 result<void> write_last_known_good(const std::string& file, const std::string& store, const config_version& what) {
-  if (auto own = read_own_file(file, store, most_header_bytes); !own.has_value()) return std::move(own).error();
+  if (auto own = read_own_file(file, most_header_bytes); !own.has_value()) return std::move(own).error();
   auto bytes = std::string(file_magic) + "2 " + std::to_string(what.czxid) + ' ' + to_text(what.entry) + ' ' + store;
   bytes += ' ' + hexadecimal(checksum_of(bytes)) + '\n';
   bytes += format_config(*what.content);
@@ -98,11 +95,16 @@ result<void> write_last_known_good(const std::string& file, const std::string& s
 }
 
 result<std::optional<config_version>> read_last_known_good(const std::string& file, const std::string& store) {
-  auto own = read_own_file(file, store, config_limits::most_bytes + most_header_bytes);
+  auto own = read_own_file(file, config_limits::most_bytes + most_header_bytes);
   if (!own.has_value()) return std::move(own).error();
   if (!own->has_value()) return std::optional<config_version>();
   const std::string& bytes = **own;
   if (auto header = parse_header(bytes)) {
+    if (!header->store.empty() && header->store != store) {
+      return file_error(errc::invalid_argument, file,
+                        "the file belongs to the store " + header->store + " and not to " + store +
+                            ", so it is ignored; give each store its own file");
+    }
     if (auto content = assemble({bytes.substr(bytes.find('\n') + 1)}, header->version.entry)) {
       header->version.content = std::make_shared<const config_content>(*std::move(content));
       return std::optional(std::move(header->version));

@@ -25,7 +25,7 @@ struct config_version {
 };
 
 // `store` is the path of the store's znode, including the chroot. Both functions fail with invalid_argument if the file belongs
-// to another store or another program.
+// to another program. Reading also fails for another store's file. Writing replaces that file, because the store may have moved.
 
 /// Replaces the file: whoever reads it, also after a power cut, finds the former one or this one, whole.
 ///

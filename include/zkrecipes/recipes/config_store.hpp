@@ -120,7 +120,7 @@ struct config_store_options {
   /// An optional file that keeps the last valid configuration, so that the process can start while ZooKeeper is
   /// unavailable. Use a separate file for each store. The file is readable only by its owner. It is replaced atomically
   /// on the client's executor, by writing `FILE.new`, syncing it and renaming it. Its directory must exist. The file
-  /// names its store's path, with the chroot. A file of another store or program is neither used nor replaced. A failure
+  /// names its store's path, with the chroot. Another store's file is not used, and another program's is not replaced. A failure
   /// goes to the client's observer, or to standard error if there is none.
   std::string last_known_good = {};
   /// A larger configuration is split into znodes of this size, from 64 to 786,432 bytes.

@@ -153,6 +153,16 @@ TEST_F(mistaken_store, publishes_nothing_if_its_acl_cannot_be_copied) {
   EXPECT_THAT(world.nodes("/c/"), ElementsAre());
 }
 
+TEST_F(mistaken_store, can_be_replaced_after_a_change_of_password_has_locked_its_generations) {
+  create("/c", "");
+  store = config_store(zk, {.path = "/c", .acl = {{perms::all, "digest", digest_id("ann:old")}}});
+  publish_up_to(1);
+  store = config_store(zk, {.path = "/c"});
+  EXPECT_THAT(rollback(1).error().message(), HasSubstr("change the ACL of the whole tree"));
+  ASSERT_TRUE(replace(2));
+  EXPECT_EQ(content(2).value(), numbered(2));
+}
+
 TEST(acl_of_a_generation, replaces_hidden_entries_only_if_the_readers_stay_the_same) {
   using recipes::generation_acl;
   const acl_entry ann{perms::read | perms::write, "digest", "ann:x"};
@@ -163,6 +173,7 @@ TEST(acl_of_a_generation, replaces_hidden_entries_only_if_the_readers_stay_the_s
   EXPECT_EQ(generation_acl({ann, readers}, as_ann), (acl_list{readers, {ann.perms, "auth", ""}}));
   EXPECT_FALSE(generation_acl({ann, readers})) << "ann would lose her access";
   EXPECT_FALSE(generation_acl({ann}, {{"digest", "ann"}, {"digest", "bob"}})) << "bob would gain access";
+  EXPECT_FALSE(generation_acl({ann, ann}, as_ann)) << "her other password would lose its access";
 }
 
 }  // namespace

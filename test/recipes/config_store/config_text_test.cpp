@@ -163,15 +163,18 @@ TEST_F(LastKnownGood, the_former_file_is_replaced_and_never_written_to) {
   EXPECT_EQ(std::string(std::istreambuf_iterator<char>(former), {}), whole);
 }
 
-TEST_F(LastKnownGood, a_file_of_another_store_or_program_is_neither_used_nor_replaced) {
+TEST_F(LastKnownGood, a_file_of_another_store_is_replaced_without_being_used) {
   ASSERT_TRUE(write_last_known_good(file, "/staging", version));
   EXPECT_THAT(read_last_known_good(file, store).error().message(), HasSubstr("belongs to the store /staging"));
-  for (const auto& foreign : {bytes(), std::string("limit=10\n")}) {
-    put(file, foreign);
-    EXPECT_EQ(verdict(), errc::invalid_argument);
-    EXPECT_EQ(write_last_known_good(file, store, version).error().code(), errc::invalid_argument);
-    EXPECT_EQ(bytes(), foreign);
-  }
+  ASSERT_TRUE(write_last_known_good(file, store, make("next")));
+  EXPECT_EQ(read_last_known_good(file, store).value().value().content->at("key"), "next");
+}
+
+TEST_F(LastKnownGood, a_file_of_another_program_is_neither_used_nor_replaced) {
+  put(file, "limit=10\n");
+  EXPECT_EQ(verdict(), errc::invalid_argument);
+  EXPECT_EQ(write_last_known_good(file, store, version).error().code(), errc::invalid_argument);
+  EXPECT_EQ(bytes(), "limit=10\n");
 }
 
 TEST_F(LastKnownGood, a_file_of_version_1_is_used_and_then_names_its_store) {

@@ -128,10 +128,11 @@ std::optional<unknown_word> find_unknown_word(const CLI::App& app, const std::ve
 }
 
 void accept_trailing_slashes(CLI::App& app) {
-  constexpr std::array readers{"acl get",  "check",  "config get", "config history", "config watch", "data export",
-                               "data log", "doctor", "export",     "find",           "get",          "grep",
-                               "history",  "ls",     "overview",   "queue status",   "stat",         "tree",
-                               "watch",    "who"};
+  // `find` and `grep` are left out, because scripts pass the paths that they print to commands that write.
+  constexpr std::array readers{"acl get",     "check",    "config get", "config history", "config watch",
+                               "data export", "data log", "doctor",     "export",         "get",
+                               "history",     "ls",       "overview",   "queue status",   "stat",
+                               "tree",        "watch",    "who"};
   for (CLI::App* command : app.get_subcommands({})) accept_trailing_slashes(*command);
   if (std::find(readers.begin(), readers.end(), command_path(app)) == readers.end()) return;
   for (CLI::Option* option : app.get_options()) {

@@ -100,9 +100,9 @@ class completeness(tool_test):
         self.assertIn("interrupted before TARGET was complete", changed.err())
 
         wait_until(lambda: "disconnected from SOURCE" in without_source.err(), "the report of the outage")
-        for mirror, status in (without_source, 1), (same, 0):
+        for mirror in without_source, same:
             mirror.process.terminate()
-            self.assertEqual(mirror.wait(), status, mirror.err())
+            self.assertEqual((mirror.wait(), "warning: stopped while" in mirror.err()), (0, mirror is without_source), mirror.err())
 
     def test_a_created_chroot_gets_the_acl(self):
         self.env["ZKR_AUTH"] = "digest:ann:secret"

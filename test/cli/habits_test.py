@@ -110,9 +110,13 @@ class spellings(tool_test):
             self.fails(2, "must not be empty", command, "")
 
     def test_a_reader_accepts_a_trailing_slash(self):
-        for line in ("ls", "tree", "get", "stat", "find", "grep data", "acl get", "export"):
+        for line in ("ls", "tree", "get", "stat", "acl get", "export"):
             self.assertEqual(self.succeeds(*line.split(), "/app/"), self.succeeds(*line.split(), "/app"), line)
         self.fails(2, "PATH", "ls", "//")
+
+    def test_a_search_whose_result_may_be_deleted_rejects_a_trailing_slash(self):
+        for line in ("find", "grep data"):
+            self.fails(2, "trailing '/'", *line.split(), "/app/")
 
     def test_a_writer_rejects_what_an_unset_variable_leaves_of_a_path(self):
         readers = {"acl get", "config get", "config history", "config watch", "data export", "doctor", "export", "find", "get", "grep",

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Tests that `zkr register` announces a service only while it can serve. Usage: register_check_test.py ZKR"""
 
+import time
 import unittest
 
 from register_test import register_test
-from tool import FACTOR, TOOL, alive, signal, wait_until
+from tool import FACTOR, TOOL, alive, signal, stopped, wait_until
 
 LOOP = "begin; while :; do sleep 0.02; done"
 
@@ -85,13 +86,21 @@ class register_check(register_test):
                                     ("/s/shop/a", signal.SIGQUIT, (*service, "--stop-signal", "QUIT"))):
             keeper, _ = self.command(f"ulimit -c 0; trap 'echo signalled; {TOOL} get {node}; exit $?' {number}; {LOOP}", *words)
             wait_until(lambda: self.there(node), "the registration")
-            self.server.send(signal.SIGSTOP)
             keeper.send(number)
-            self.zkr("--timeout", "300ms", "ls", "/")  # The server cannot confirm the deletion in this time.
-            self.assertEqual(keeper.out(), "")
-            self.server.send(signal.SIGCONT)
             self.assertEqual((keeper.wait(), keeper.out()), (1, "signalled\n"))
             self.assertIn("no_node", keeper.err())
+
+    def test_a_stalled_server_delays_the_stop_signal_by_a_second(self):
+        keeper, _ = self.command(f"trap 'echo signalled' TERM; {LOOP}", "/s", "--service", "shop", "--id", "a")
+        wait_until(lambda: self.there("/s/shop/a"), "the registration")
+        self.server.send(signal.SIGSTOP)
+        wait_until(lambda: stopped(self.server.pid), "the server to stop")
+        began = time.monotonic()
+        keeper.send(signal.SIGTERM)
+        wait_until(keeper.out, "the signal", limit=4)
+        self.assertGreaterEqual(time.monotonic() - began, 1)
+        self.server.send(signal.SIGCONT)
+        wait_until(lambda: not self.there("/s/shop/a"), "the deletion")
 
 
 if __name__ == "__main__":

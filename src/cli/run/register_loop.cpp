@@ -20,6 +20,8 @@ using namespace std::chrono_literals;
 
 /// The time that the command has between SIGTERM and SIGKILL if its registration is permanently lost.
 constexpr duration grace = 5s;
+/// How long a stop signal waits for the deletion of the znode. It counts towards the time that a service manager gives the command.
+constexpr duration withdrawal_wait = 1s;
 
 std::string name_in(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
@@ -196,7 +198,10 @@ void register_loop::on_stop(int signal) {
   }
   // A service that is finishing its requests must get no new ones. An outage must not delay its signal.
   if (service_ || check_) {
-    if (registered_.status().presence == presence::present) release();
+    if (registered_.status().presence == presence::present) {
+      watching_ = {};
+      (void)registered_.remove({.timeout = withdrawal_wait});  // After a timeout, it continues in the background.
+    }
     withdraw();
   }
   command_loop::on_stop(signal);

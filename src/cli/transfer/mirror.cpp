@@ -326,11 +326,10 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
   }
   if (follow.is_suspended()) return exit_status::failure;
   if (follow.is_behind()) return interrupted_before_complete(follow.to_go_on());
-  if (was_away) {
-    return complain(error(errc::cancelled, "mirror", {},
-                          "interrupted while disconnected from SOURCE, so TARGET may lack its latest changes"),
-                    "to continue, run the command again");
-  }
+  // A migration ends in this way if it stops the source first.
+  if (was_away)
+    print_message(
+        "warning: stopped while disconnected from SOURCE, so TARGET lacks any change since the disconnection");
   accept_ctrl_c();
   return exit_status::ok;
 }

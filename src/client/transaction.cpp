@@ -51,7 +51,10 @@ std::optional<error> detail::grant_access::why_refuse_conditions(const transacti
     const auto& path = std::get<transaction::check_op>(writes.operations_[one.index]).path;
     const auto bound = one.bound_to ? one.bound_to->lock() : nullptr;
     if (one.released || (one.bound_to && !(bound && bound->held()))) {
-      return error(errc::ownership_lost, "commit", path, "only_while: the grant has been released or lost")
+      const bool is_of_parent = bound && !one.released && !recipe_access::core(bound->client());
+      return error(errc::ownership_lost, "commit", path,
+                   is_of_parent ? "only_while: a forked child cannot use its parent's grant of lease_node"
+                                : "only_while: the grant has been released or lost")
           .set_failed_operation(one.index);
     }
     if (bound && recipe_access::core(bound->client()).get() != &sender) {

@@ -31,7 +31,7 @@ struct simulation_options {
   /// least 1.
   std::size_t sync_limit = 5;
   /// ZooKeeper's `tickTime`. By default, session timeouts range from 2 to 20 ticks.
-  /// A session expires at most one tick late.
+  /// A session expires at most one tick late, or one and a half ticks on an ensemble.
   duration tick_time = std::chrono::milliseconds(500);
   /// The minimum one-way network latency. Messages on a connection stay in order.
   duration least_latency = std::chrono::microseconds(200);

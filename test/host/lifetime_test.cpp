@@ -200,7 +200,7 @@ TEST_F(lifetime, close_in_the_callback_of_a_loss_waits_briefly_so_that_the_proce
     });
     const auto waited = took.get_future().get();
     silent.resume();
-    EXPECT_GE(waited, 90ms) << "the request must leave before the process exits";
+    EXPECT_GE(waited, 150ms) << "the requests must leave before the process exits, and not only the first";
     EXPECT_LT(waited, 1400ms) << "a transport waits 1.5 s for the server, and 100 ms for each client would take 2 s";
   }
 }

@@ -8,18 +8,19 @@
 namespace zkr::detail {
 
 /// Limits a wait of the loss thread for a closing client. The process may exit as soon as a client is closed, so the request
-/// needs a moment to leave. But the tokens of other clients wait meanwhile, so all such waits share 100 ms per second.
+/// needs a moment to leave. But the tokens of other clients wait meanwhile, so all such waits share 200 ms per second.
+/// Each may use half of what is left, so that a client with a silent server leaves some time to the next.
 class loss_thread_wait {
  public:
   loss_thread_wait() noexcept {
     if (began_ >= budget_here().renews_at)
-      budget_here() = {std::chrono::milliseconds(100), began_ + std::chrono::seconds(1)};
+      budget_here() = {std::chrono::milliseconds(200), began_ + std::chrono::seconds(1)};
   }
   loss_thread_wait(const loss_thread_wait&) = delete;
   loss_thread_wait& operator=(const loss_thread_wait&) = delete;
   ~loss_thread_wait() { budget_here().left -= std::min(budget_here().left, boot_clock::now() - began_); }
 
-  [[nodiscard]] time_point deadline() const noexcept { return began_ + budget_here().left; }
+  [[nodiscard]] time_point deadline() const noexcept { return began_ + budget_here().left / 2; }
 
  private:
   struct budget {

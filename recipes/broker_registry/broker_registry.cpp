@@ -209,7 +209,9 @@ broker_view broker_registry::observe(unique_function<void(const broker_change&)>
     before = now.now.brokers;
     if (handler) handler(now);
   };
-  return {client_, membership(client_, {.path = ids_of(options_)}).observe(std::move(reported))};
+  auto watch = std::make_shared<recipes::member_watch>(client_, ids_of(options_), std::move(reported),
+                                                       recipes::unreadable_members::left_out);
+  return {client_, detail::with_share(detail::owners_of(client_), member_view{std::move(watch), {}})};
 }
 
 broker_view::broker_view(operations client, member_view members) noexcept

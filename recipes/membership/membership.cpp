@@ -80,6 +80,6 @@ member_view membership::observe(unique_function<void(const member_change&)> hand
 member_view::member_view(std::shared_ptr<recipes::member_watch> watch, subscription reports) noexcept
     : watch_(std::move(watch)), reports_(std::move(reports)) {}
 
-member_list member_view::members() const { return watch_ ? recipes::view_of(*watch_->now()) : member_list(); }
+member_list member_view::members() const { return watch_ ? watch_->members() : member_list(); }
 
 }  // namespace zkr

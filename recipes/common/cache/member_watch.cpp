@@ -43,9 +43,12 @@ member_list members_of(const tree_snapshot& shown) {
   return all;
 }
 
-member_list view_of(const tree_snapshot& shown) {
+member_list view_of(const tree_snapshot& shown, unreadable_members are) {
   auto all = members_of(shown);
-  if (has_problem_with_member(shown) && has_readable_member(all)) all.problem.reset();
+  if (!has_problem_with_member(shown) || !has_readable_member(all)) return all;
+  if (are == unreadable_members::left_out)
+    std::erase_if(all.members, [&all](const member& one) { return may_be_unreadable(one, all); });
+  all.problem.reset();
   return all;
 }
 
@@ -94,20 +97,22 @@ std::vector<member_event> differences(const std::vector<member>& before, const s
 }
 
 member_watch::member_watch(const operations& client, std::string directory,
-                           unique_function<void(const member_change&)> handler)
-    : cache_(std::make_shared<cache_hub>(client, members_in(std::move(directory), cache_watch::whole_tree))) {
+                           unique_function<void(const member_change&)> handler, unreadable_members are)
+    : cache_(std::make_shared<cache_hub>(client, members_in(std::move(directory), cache_watch::whole_tree))),
+      unreadable_(are) {
   cache_->begin();
   if (!handler) return;
-  reports_ = cache_->observe([handler = std::move(handler), before = member_list()](const tree_snapshot& now) mutable {
-    member_change change{{}, view_of(now)};
-    change.events = differences(before.members, change.now.members);
-    const auto code = [](const member_list& of) { return of.problem ? of.problem->code() : errc::ok; };
-    const bool same =
-        change.events.empty() && before.freshness == change.now.freshness && code(before) == code(change.now);
-    if (same) return;
-    before = change.now;
-    handler(change);
-  });
+  reports_ =
+      cache_->observe([are, handler = std::move(handler), before = member_list()](const tree_snapshot& now) mutable {
+        member_change change{{}, view_of(now, are)};
+        change.events = differences(before.members, change.now.members);
+        const auto code = [](const member_list& of) { return of.problem ? of.problem->code() : errc::ok; };
+        const bool same =
+            change.events.empty() && before.freshness == change.now.freshness && code(before) == code(change.now);
+        if (same) return;
+        before = change.now;
+        handler(change);
+      });
 }
 
 member_watch::~member_watch() {

@@ -13,8 +13,10 @@ namespace zkr::recipes {
 [[nodiscard]] cache_settings members_in(std::string directory, cache_watch watch);
 /// What such a cache shows.
 [[nodiscard]] member_list members_of(const tree_snapshot& shown);
-/// The same for a view. Programs discard a list that has a problem, so an unreadable member is one only if no member is readable.
-[[nodiscard]] member_list view_of(const tree_snapshot& shown);
+/// What a view does with the members that it cannot read.
+enum class unreadable_members : std::uint8_t { listed, left_out };
+/// Like members_of(), for a view. Programs discard a list that has a problem, so an unreadable member is one only if no member is readable.
+[[nodiscard]] member_list view_of(const tree_snapshot& shown, unreadable_members are);
 
 /// Reads a directory's members once. `done` runs on the client's inner strand, or within this call.
 void read_members(const operations& client, const std::string& directory, handler<member_list> done, call_options wait);
@@ -39,18 +41,21 @@ class member_watch {
  public:
   /// @param handler  may be empty. Differences are taken when they are told: so those that wait merge, and a slow handler
   ///                 costs no memory.
-  member_watch(const operations& client, std::string directory, unique_function<void(const member_change&)> handler);
+  member_watch(const operations& client, std::string directory, unique_function<void(const member_change&)> handler,
+               unreadable_members are = unreadable_members::listed);
   member_watch(const member_watch&) = delete;
   member_watch& operator=(const member_watch&) = delete;
   ~member_watch();
 
   /// The members are those of this: another object as soon as they may have changed.
   [[nodiscard]] std::shared_ptr<const tree_snapshot> now() const { return cache_->current(); }
+  [[nodiscard]] member_list members() const { return view_of(*now(), unreadable_); }
   /// Calls `done` as soon as the list is fresh, or cannot be read: on the thread where that happens.
   void when_read(handler<void> done) const { cache_->when_fresh(std::move(done)); }
 
  private:
   const std::shared_ptr<cache_hub> cache_;
+  const unreadable_members unreadable_;
   subscription reports_;
 };
 

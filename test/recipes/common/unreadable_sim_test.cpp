@@ -1,7 +1,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <functional>
 #include <tuple>
 
@@ -221,15 +220,21 @@ TEST(unreadable_member, is_the_problem_of_a_view_only_while_it_is_there_and_unre
   }
 }
 
+struct error_log final : observer {
+  void on_background_error(const error& problem) override { codes.push_back(problem.code()); }
+  std::vector<errc> codes;
+};
+
 TEST(unreadable_member, is_reported_once_and_is_no_problem_of_a_list_that_can_be_used) {
   for (const auto& kind : all_readers()) {
     if (!kind.name.ends_with("_view")) continue;
     scene at(server_compatibility::apache_3_9);
     for (const auto& path : {"/brokers"s, directory, directory + "/0", directory + "/1"}) at.create(path, kind.data);
     at.set_acl(directory + "/0", without_read);
-    ::testing::internal::CaptureStderr();
+    const auto heard = std::make_shared<error_log>();
+    at.zk = at.world.add_process().connect({.observer = heard}).value();
     EXPECT_FALSE(kind.read(at).problem) << kind;
-    EXPECT_EQ(std::ranges::count(::testing::internal::GetCapturedStderr(), '\n'), 1) << kind;
+    EXPECT_EQ(heard->codes, std::vector{errc::no_auth}) << kind;
   }
 }
 

@@ -106,8 +106,11 @@ class spellings(tool_test):
 
     def test_a_listing_starts_at_the_root(self):
         for command in ("ls", "tree"):
-            self.assertEqual(self.succeeds(command), self.succeeds(command, "/"))
+            self.assertEqual(on_terminal(80, "--servers", self.servers, command), self.succeeds(command, "/"))
             self.fails(2, "must not be empty", command, "")
+
+    def test_a_script_does_not_get_the_children_of_the_root_for_an_unset_variable(self):
+        self.fails(2, "PATH is required", "ls")
 
     def test_a_reader_accepts_a_trailing_slash(self):
         for line in ("ls", "tree", "get", "stat", "acl get", "export"):
@@ -140,7 +143,7 @@ class spellings(tool_test):
         self.succeeds("rm", "-f", "/copy/a", "/missing")
         self.succeeds("rm", "-rf", "/app", "/missing")
         self.fails(1, "no_node", "rm", "-R", "/missing")
-        self.assertEqual(self.succeeds("find", "/copy") + self.succeeds("ls"), "/copy\ncopy\nzookeeper\n")
+        self.assertEqual(self.succeeds("find", "/copy") + self.succeeds("ls", "/"), "/copy\ncopy\nzookeeper\n")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -80,7 +81,10 @@ CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char
   const auto given = std::make_shared<arguments>();
   auto* const path = add_path(*command, given->path);
   command->add_flag("--json", given->json, "Print JSON");
-  line.on(command, [&line, given, what] {
+  line.on(command, [&line, given, what, path] {
+    // With an unset DIR, `for x in $(zkr ls $DIR); do zkr rm -r "$DIR/$x"; done` would delete everything.
+    if (what == list && path->count() == 0 && ::isatty(STDOUT_FILENO) == 0)
+      return exit_with(exit_status::usage, "ls: PATH is required unless the output is a terminal; give / for the root");
     auto with = connect_or_complain(line.with);
     if (!with) return exit_status::failure;
     return what(*with, given->path, given->json ? form::json_text : form::plain);
@@ -93,7 +97,7 @@ CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char
 void add_read_commands(CLI::App& app, command_line& line) {
   add(app, line, "ls", "List the children of a znode, sorted by name", list)
       ->required(false)
-      ->description("Path of the znode (default: /)");
+      ->description("Path of the znode (default on a terminal: /)");
   add(app, line, "get", "Print the data of a znode, without adding a newline", get);
   add(app, line, "stat", "Print the metadata (stat) of a znode", stat);
   add(app, line, "tree", "List a znode and all its descendants as a tree", tree)

@@ -22,8 +22,8 @@ constexpr const char* overview_footer =
 configuration at and below PATH. It prints one line for each, problems first, and then explains each
 problem and warning. It only reads, and it visits every znode below PATH.
 
-A lock, an election or a service that no process uses has no znodes, so it is not listed. Name
-those that must be in use with --expect.
+A lock, an election or a service that no process uses leaves at most empty parent znodes, so it
+is not listed. Name those that must be in use with --expect.
 
 The exit status is 1 if it found a problem or no server answered, 3 if it found no problem but could
 not read everything, and 0 otherwise. Warnings do not change the exit status. With --prometheus, it

@@ -123,7 +123,7 @@ class completeness(tool_test):
 
     def test_an_existing_chroot_needs_no_second_session(self):
         def session_of_a_lock():
-            return json.loads(self.succeeds("lock", "/a", "--acl", "world:anyone:cdrwa", "-c", f"{TOOL} stat --json $ZKR_NODE"))["ephemeral_owner"]
+            return json.loads(self.succeeds("lock", "/a", "--acl", "world:anyone:cdrwa", "-c", f"{TOOL} stat --json $ZKR_NODE"))["stat"]["ephemeral_owner"]
 
         self.succeeds("create", "/app")
         self.env["ZKR_SERVERS"] = f"zk://{self.servers}/app?chroot=create"

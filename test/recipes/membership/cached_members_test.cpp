@@ -110,7 +110,7 @@ TEST_F(cached_members, may_have_data_that_cannot_be_read) {
   m.tell(start{});
   m.answer("exists /g", reply_value());
   m.answer("list", listed({"a"}));
-  EXPECT_EQ(m.answer("read", error(errc::no_auth, "get", "/g/a")), (lines{"emit 2 no_auth", "exists /g/a"}));
+  EXPECT_EQ(m.answer("read", error(errc::no_auth, "get", "/g/a")), (lines{"emit 2 0 '' no_auth", "exists /g/a"}));
   EXPECT_EQ(m.answer("exists /g/a", changed(10)), lines{"emit 1 10 'fresh'"});
   EXPECT_EQ(text(), "a=@10 fresh");
   EXPECT_EQ(members_of(view->shown).problem.value().path(), "/g/a");

@@ -83,7 +83,9 @@ void config_follower::read_file() {
 }
 
 void config_follower::write_file() {
-  const auto kept = write_last_known_good(options_.last_known_good, chroot_of(client_) + options_.path, shown_);
+  const auto store = chroot_of(client_) + options_.path;
+  if (const auto conflict = conflict_with_other_store(options_.last_known_good, store)) report_on_file(*conflict);
+  const auto kept = write_last_known_good(options_.last_known_good, store, shown_);
   if (!kept) report_on_file(kept.error());
 }
 

@@ -11,9 +11,12 @@ bool names_identity(const acl_entry& entry, const identity& who) {
   return entry.scheme == who.scheme && entry.id == (is_hidden_entry(entry) ? who.name + ":x" : who.name);
 }
 
-/// If a user has several entries, as during a change of its password, the client cannot tell which of them is its own.
+/// If several entries let a user read, as during a change of its password, the client cannot tell which of them is its own.
 bool is_own_entry(const acl_entry& entry, const acl_list& store, const std::vector<identity>& own) {
-  return std::ranges::count(store, entry.id, &acl_entry::id) == 1 &&
+  const auto lets_user_read = [&entry](const acl_entry& other) {
+    return other.id == entry.id && (other.perms & perms::read) != 0;
+  };
+  return std::ranges::count_if(store, lets_user_read) == 1 &&
          std::ranges::any_of(own, [&entry](const identity& who) { return names_identity(entry, who); });
 }
 

@@ -81,7 +81,21 @@ result<std::optional<std::string>> read_own_file(const std::string& file, std::s
   return std::optional(std::move(bytes));
 }
 
+std::optional<error> why_foreign(const file_header& header, const std::string& file, const std::string& store) {
+  if (header.store.empty() || header.store == store) return std::nullopt;
+  return file_error(errc::invalid_argument, file,
+                    "the file belongs to the store " + header.store + " and not to " + store +
+                        ", so it is ignored; give each store its own file");
+}
+
 }  // namespace
+
+std::optional<error> conflict_with_other_store(const std::string& file, const std::string& store) {
+  const auto own = read_own_file(file, most_header_bytes);
+  if (!own.has_value() || !own->has_value()) return std::nullopt;
+  const auto header = parse_header(**own);
+  return header ? why_foreign(*header, file, store) : std::nullopt;
+}
 
 result<void> write_last_known_good(const std::string& file, const std::string& store, const config_version& what) {
   if (auto own = read_own_file(file, most_header_bytes); !own.has_value()) return std::move(own).error();
@@ -100,11 +114,7 @@ result<std::optional<config_version>> read_last_known_good(const std::string& fi
   if (!own->has_value()) return std::optional<config_version>();
   const std::string& bytes = **own;
   if (auto header = parse_header(bytes)) {
-    if (!header->store.empty() && header->store != store) {
-      return file_error(errc::invalid_argument, file,
-                        "the file belongs to the store " + header->store + " and not to " + store +
-                            ", so it is ignored; give each store its own file");
-    }
+    if (auto conflict = why_foreign(*header, file, store)) return *std::move(conflict);
     if (auto content = assemble({bytes.substr(bytes.find('\n') + 1)}, header->version.entry)) {
       header->version.content = std::make_shared<const config_content>(*std::move(content));
       return std::optional(std::move(header->version));

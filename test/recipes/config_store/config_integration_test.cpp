@@ -253,6 +253,15 @@ TEST_F(ConfigStores, the_file_of_the_same_path_in_another_chroot_is_refused_once
   EXPECT_TRUE(eventually([&] { return std::filesystem::file_size(file) > size; })) << "the store may have moved";
 }
 
+TEST_F(ConfigStores, a_store_that_only_publishes_reports_that_it_replaces_the_file_of_another) {
+  ASSERT_TRUE(config_store(one, {.path = path, .last_known_good = file.string()}).publish({{"k", "staging"}}));
+  const auto elsewhere = client::connect({.hosts = server_under_test() + path, .observer = heard}).value();
+  config_store other(elsewhere, {.path = path, .last_known_good = file.string()});
+  ASSERT_TRUE(other.publish({{"k", "production"}}));
+  EXPECT_TRUE(eventually([&] { return !heard->all().empty(); }));
+  EXPECT_THAT(heard->all(), ElementsAre(HasSubstr("belongs to the store " + path + " and not to " + path + path)));
+}
+
 TEST_F(ConfigStores, a_damaged_file_is_refused_once_by_name_and_the_start_goes_on_with_the_servers) {
   ASSERT_TRUE(store(one).publish({{"k", "v"}}));
   std::ofstream(file) << "zkr-config-file 1 half";

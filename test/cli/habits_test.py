@@ -111,6 +111,7 @@ class spellings(tool_test):
 
     def test_a_script_does_not_get_the_children_of_the_root_for_an_unset_variable(self):
         self.fails(2, "PATH is required", "ls")
+        self.fails(2, "PATH is required", "tree", "--json")
 
     def test_a_reader_accepts_a_trailing_slash(self):
         for line in ("ls", "tree", "get", "stat", "acl get", "export"):

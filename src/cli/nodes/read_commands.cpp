@@ -81,10 +81,11 @@ CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char
   const auto given = std::make_shared<arguments>();
   auto* const path = add_path(*command, given->path);
   command->add_flag("--json", given->json, "Print JSON");
-  line.on(command, [&line, given, what, path] {
+  line.on(command, [&line, given, what, path, name] {
     // With an unset DIR, `for x in $(zkr ls $DIR); do zkr rm -r "$DIR/$x"; done` would delete everything.
-    if (what == list && path->count() == 0 && ::isatty(STDOUT_FILENO) == 0)
-      return exit_with(exit_status::usage, "ls: PATH is required unless the output is a terminal; give / for the root");
+    if (path->count() == 0 && ::isatty(STDOUT_FILENO) == 0)
+      return exit_with(exit_status::usage, "{}: PATH is required unless the output is a terminal; give / for the root",
+                       name);
     auto with = connect_or_complain(line.with);
     if (!with) return exit_status::failure;
     return what(*with, given->path, given->json ? form::json_text : form::plain);
@@ -102,7 +103,7 @@ void add_read_commands(CLI::App& app, command_line& line) {
   add(app, line, "stat", "Print the metadata (stat) of a znode", stat);
   add(app, line, "tree", "List a znode and all its descendants as a tree", tree)
       ->required(false)
-      ->description("Path of the znode (default: /)");
+      ->description("Path of the znode (default on a terminal: /)");
   add_who_command(app, line);
   add_history_command(app, line);
 }

@@ -7,6 +7,8 @@ namespace {
 
 bool is_hidden_entry(const acl_entry& entry) { return entry.scheme == "digest" && entry.id.ends_with(":x"); }
 
+bool allows_reading(const acl_entry& entry) { return (entry.perms & perms::read) != 0; }
+
 bool names_identity(const acl_entry& entry, const identity& who) {
   return entry.scheme == who.scheme && entry.id == (is_hidden_entry(entry) ? who.name + ":x" : who.name);
 }
@@ -14,19 +16,20 @@ bool names_identity(const acl_entry& entry, const identity& who) {
 /// If several entries let a user read, as during a change of its password, the client cannot tell which of them is its own.
 bool is_own_entry(const acl_entry& entry, const acl_list& store, const std::vector<identity>& own) {
   const auto lets_user_read = [&entry](const acl_entry& other) {
-    return other.id == entry.id && (other.perms & perms::read) != 0;
+    return other.id == entry.id && allows_reading(other);
   };
   return std::ranges::count_if(store, lets_user_read) == 1 &&
          std::ranges::any_of(own, [&entry](const identity& who) { return names_identity(entry, who); });
 }
 
-/// The permissions that `store` gives to each of the identities that the scheme auth stands for.
+/// The permissions that `store` gives to each of the identities that the scheme auth stands for. An entry without READ
+/// permission does not count, because it may have another password.
 std::int32_t common_permissions(const acl_list& store, const std::vector<identity>& own) {
   std::int32_t common = perms::all;
   for (const auto& who : own) {
     if (who.scheme == "ip") continue;
     std::int32_t granted = 0;
-    for (const auto& entry : store) granted |= names_identity(entry, who) ? entry.perms : 0;
+    for (const auto& entry : store) granted |= names_identity(entry, who) && allows_reading(entry) ? entry.perms : 0;
     common &= granted;
   }
   return common;
@@ -36,13 +39,13 @@ std::int32_t common_permissions(const acl_list& store, const std::vector<identit
 
 std::optional<acl_list> generation_acl(const acl_list& store, const std::vector<identity>& own) {
   const bool is_public = std::ranges::any_of(
-      store, [](const acl_entry& entry) { return entry.scheme == "world" && (entry.perms & perms::read) != 0; });
+      store, [](const acl_entry& entry) { return entry.scheme == "world" && allows_reading(entry); });
   acl_list copied;
   bool needs_own = false;
   for (const auto& entry : store) {
     if (!is_hidden_entry(entry)) {
       copied.push_back(entry);
-    } else if (!is_public && (entry.perms & perms::read) != 0) {  // A piece is only read.
+    } else if (!is_public && allows_reading(entry)) {  // A piece is only read.
       if (!is_own_entry(entry, store, own)) return std::nullopt;
       needs_own = true;
     }

@@ -85,7 +85,7 @@ std::optional<error> why_foreign(const file_header& header, const std::string& f
   if (header.store.empty() || header.store == store) return std::nullopt;
   return file_error(errc::invalid_argument, file,
                     "the file belongs to the store " + header.store + " and not to " + store +
-                        ", so it is ignored; give each store its own file");
+                        ", so it is not used and will be replaced; give each store its own file");
 }
 
 }  // namespace

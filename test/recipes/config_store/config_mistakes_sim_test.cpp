@@ -175,7 +175,8 @@ TEST(acl_of_a_generation, replaces_hidden_entries_only_if_the_readers_stay_the_s
   EXPECT_FALSE(generation_acl({ann}, {{"digest", "ann"}, {"digest", "bob"}})) << "bob would gain access";
   EXPECT_FALSE(generation_acl({ann, ann}, as_ann)) << "her other password would lose its access";
   EXPECT_EQ(generation_acl({{perms::read, "digest", "ann:x"}, {perms::write, "digest", "ann:x"}}, as_ann),
-            (acl_list{{ann.perms, "auth", ""}}));
+            (acl_list{{perms::read, "auth", ""}}))
+      << "the entry for writing may have another password";
 }
 
 }  // namespace

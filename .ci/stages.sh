@@ -3,7 +3,7 @@
 # shellcheck disable=SC2034,SC2154  # .ci/run shares these variables
 
 for_changes=(lint docs tests demo simulation package tests_asan tests_tsan tidy)
-for_releases=(manual dev fuzz false_tool mutants optimized artifacts kafka long_simulation long_chaos sanitizers toolchains bare)
+for_releases=(manual dev fuzz false_tool mutants optimized artifacts kafka long_simulation long_chaos full_asan full_tsan toolchains bare)
 
 released=$(release_commit "$(last_release)")
 
@@ -22,7 +22,7 @@ is_due() {
     mutants) changed_mutants | grep . ;;
     long_simulation) is_feature_release && changed include recipes src/{core,client,kit,testing} ;;
     long_chaos) is_feature_release && changed recipes src/{transport,client,kit,server/storage,cli/run,cli/inspect} test/ensemble ;;
-    sanitizers) is_feature_release && changed src/{tls,kerberos} 'test/support/*.supp' ;;
+    full_asan | full_tsan) is_feature_release && changed src/{tls,kerberos} 'test/support/*.supp' ;;
     toolchains) changed src/core/platform cmake/{dependencies,subproject}.cmake 'cmake/Find*' 'scripts/toolchain*' ;;
     bare) is_feature_release || changed scripts/setup ;;
   esac >/dev/null
@@ -144,6 +144,7 @@ long_chaos() {
       python3 -B test/cli/short_sessions_test.py build/check/{zkr,test/support/lock_holder} &&
     ZKR_TEST_APACHE=1 ZKR_TEST_VERDICTS=all PYTHONPATH=test/support python3 -B test/cli/verdict_table_test.py build/check/zkr
 }
-sanitizers() { scripts/test --preset asan --strict && scripts/test --preset tsan --strict; }
+full_asan() { scripts/test --preset asan --strict; }
+full_tsan() { scripts/test --preset tsan --strict; }
 toolchains() { scripts/toolchains oldest gcc clang aarch64 musl && configure_and_build check && test/package/run build/check --full; }
 bare() { test/package/bare trixie demo test; }

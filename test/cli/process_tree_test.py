@@ -13,9 +13,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from tool import FACTOR, SESSION_MS, TOOL, alive, boot_ns, tool_test, wait_until
-
-LONG_SESSION_MS = min(20000 * FACTOR, 60000)  # An election warns if it asks for more than the server's maximum.
+from tool import FACTOR, LONG_SESSION_MS, SESSION_MS, TOOL, alive, boot_ns, tool_test, wait_until
 
 # Each worker leaves the command's process group in another way. All of them ignore SIGTERM.
 WORKERS = ("timeout", "setsid", "nohup", "double_fork", "job_control", "stopped")

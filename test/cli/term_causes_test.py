@@ -3,13 +3,13 @@
 
 import unittest
 
-from tool import FACTOR, SESSION_MS, signal, tool_test, wait_until
+from tool import LONG_SESSION_MS, SESSION_MS, signal, tool_test, wait_until
 
 SERVICE = ("--", "sleep", "1000")
 
 
 class term_causes(tool_test):
-    def leaders(self, *options, session_ms=20000 * FACTOR):
+    def leaders(self, *options, session_ms=LONG_SESSION_MS):
         """Returns a leader without a COMMAND, one with, and one that restarts it. Each has its own election."""
         found = {path: self.elect(path, "--events", *options, *words, session_ms=session_ms)
                  for path, words in (("/plain", ()), ("/once", SERVICE), ("/again", ("--restart", *SERVICE)))}
@@ -58,7 +58,7 @@ class term_causes(tool_test):
     def test_a_handoff(self):
         leaders = self.leaders()
         for path in leaders:
-            self.elect(path, "--priority", "1", "--failback", "100ms", session_ms=20000 * FACTOR)
+            self.elect(path, "--priority", "1", "--failback", "100ms", session_ms=LONG_SESSION_MS)
         self.assert_ends(leaders, "handoff", "handed off")
 
     def test_an_expected_end_has_its_line_only_with_verbose(self):
@@ -69,7 +69,7 @@ class term_causes(tool_test):
         for cause, text, words in (("finished", "the command has exited", ("--", "true")),
                                    ("time_limit", "time limit", ("--once-per", "1h", "--time-limit", "200ms", *SERVICE)),
                                    ("error", "an error", ("-c", "kill -KILL $PPID; sleep 1000"))):
-            one = self.elect(f"/{cause}", "--events", "--verbose", *words, verb="lock", session_ms=20000 * FACTOR)
+            one = self.elect(f"/{cause}", "--events", "--verbose", *words, verb="lock", session_ms=LONG_SESSION_MS)
             one.wait()
             self.assertEqual(one.events()[-1]["cause"], cause)
             self.assertRegex(one.err(), f"zkr: the lock on /{cause} was .*{text}")
@@ -80,7 +80,7 @@ class term_causes(tool_test):
             service = f"trap 'rm -f {up}; sleep 0.5; exit 7' {name.upper()}; touch {up} {checks}; while :; do sleep 0.02; done"
             one = self.elect(f"/{name}", "--events", "--restart", "--stop-signal", name, "--check-interval", "20ms", "--check-failures", "1",
                              "--check", f'[ -z "$ZKR_FENCING_TOKEN" ] || [ ! -e {checks} ] || [ -e {up} ]', "--",
-                             "sh", "-c", "ulimit -c 0; " + service, session_ms=20000 * FACTOR)
+                             "sh", "-c", "ulimit -c 0; " + service, session_ms=LONG_SESSION_MS)
             wait_until(checks.exists, "the service")
             one.send(signal.Signals["SIG" + name.upper()])
             self.assertEqual((one.wait(), [event["cause"] for event in one.events("ended")]), (7, ["signal"]), name)

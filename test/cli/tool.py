@@ -19,6 +19,7 @@ FACTOR = int(os.environ.get("ZKR_TEST_TIME_FACTOR", "1"))
 # Short, so that the tests are; of 10 ticks, as is advised.
 TICK_MS = 200
 SESSION_MS = 2000 * FACTOR
+LONG_SESSION_MS = min(20000 * FACTOR, 60000)  # An election warns if it asks for more than the server's maximum.
 
 
 def wait_until(holds, what, limit=20):

@@ -70,6 +70,35 @@ class terminal(tool_test):
             self.shows(f"<line{number}>")
             self.shows("$ ")
 
+    def test_late_request_for_the_terminal_does_not_suspend_the_job(self):
+        self.type("$Z lock /j -- sh -c 'echo re\"\"ady; read x; kill -TTIN $$; echo \"<$x>\"'\n")
+        self.shows("ready")
+        self.type("hello\n")
+        self.shows("<hello>")
+
+    def test_nested_tools_in_the_foreground_never_stop_their_groups(self):
+        """Such a stop could come after the outer tool has lent the terminal. The script between the tools reports it."""
+        between = "sh -c 'trap \"echo sto\"\"pped\" TTIN; \"$@\"; exit' sh"
+        for depth, start in itertools.product((1, 2, 3), ("", "trap : TTOU; stty sane;")):
+            nested = " ".join(f"{between} $Z lock /inner{level} --" for level in range(depth))
+            self.type(f"$Z lock /j -- {nested} sh -c '{start} echo re\"\"ady; read x; echo \"<$x>\"'\n")
+            self.shows("ready")
+            self.type("hello\n")
+            self.assertNotIn("stopped", self.shows("<hello>") + self.shows("$ "))
+
+    def test_nested_tools_stop_if_the_command_reads_in_the_background(self):
+        nested = " ".join(f"$Z --session-timeout 60s lock /{name} --" for name in "abc")
+        self.type(f"{nested} sh -c 'echo re\"\"ady$$.; read x; echo \"<$x>\"'\n")
+        self.has_the_terminal()
+        self.type("\x1a")
+        self.shows("Stopped", again="\x1a")
+        self.type("bg; wait %%; echo =$?\n")
+        self.shows(f"={128 + signal.SIGTTIN}")
+        self.type("echo ba\"\"ck; fg\n")
+        self.shows("back")
+        self.type("hello\n")
+        self.shows("<hello>")
+
     def test_password_is_asked_for(self):
         """As sudo does: on /dev/tty, without an echo, and behind a pipe, too."""
         self.type("$Z lock /j -- sh -c 'stty -echo </dev/tty; echo re\"\"ady; read x </dev/tty; stty echo </dev/tty; echo \"<$x>\"'"

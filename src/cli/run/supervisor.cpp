@@ -9,7 +9,10 @@
 #include <cstring>
 
 #include "cli/common/exit_status.hpp"
+#include "cli/run/descendants.hpp"
+#include "cli/run/lent_terminal.hpp"
 #include "cli/run/reaper_process.hpp"
+#include "cli/run/supervisor_process.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -21,6 +24,15 @@ int terminal_signal(int wait_status) {
   const int signal =
       WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status) - exit_status::signalled;
   return signal == SIGINT || signal == SIGQUIT || signal == SIGHUP ? signal : 0;
+}
+
+/// If a zkr that runs this one, at any depth, is in the foreground group `front`, asks it for the terminal. We then get
+/// SIGCONT. Unlike a stop, this request does no harm if it comes late. @return false if there is no such zkr.
+bool ask_outer_tool(pid_t front) {
+  auto outer = outer_tool_of(getpgrp());
+  while (outer && outer->group != front) outer = outer_tool_of(outer->group);
+  if (outer) ::kill(outer->supervisor_pid, SIGCONT);
+  return outer.has_value();
 }
 
 }  // namespace
@@ -89,7 +101,17 @@ std::optional<supervisor::report> supervisor::read() {
 }
 
 void supervisor::stop_like(const report& command) {
-  // After SIGTTIN, a zkr that runs this one lends it the terminal. The tool ignores SIGTTOU.
+  if (command.signal != SIGTSTP) {
+    // The command needs the terminal, which may have moved since the report.
+    const pid_t front = lent_terminal().front();
+    if (front == getpgrp() || front == command.pid) {
+      raise(SIGCONT);  // the loop continues the command, as it does after `fg`
+      return;
+    }
+    if (ask_outer_tool(front)) return;
+    if (const auto process = read_process(command.pid); process && !process->stopped) return;
+  }
+  // The tool ignores SIGTTOU.
   if (stop_group(command.signal == SIGTSTP ? SIGTSTP : SIGTTIN)) return;  // SIGCONT is the next signal that we read
   // Our process group is orphaned, so no shell could resume it. A command that needs the terminal gets a hangup.
   forward(command.signal == SIGTSTP ? SIGCONT : SIGHUP);

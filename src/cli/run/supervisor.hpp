@@ -64,6 +64,7 @@ class supervisor {
   /// @param typed  true if the terminal has sent the signal to the tool's whole process group.
   void forward(int signal, bool typed = false);
   /// Stops the tool's process group as the terminal has stopped the command. Returns when the group is resumed.
+  /// The group does not stop if the command can get the terminal without the user's `fg`.
   void stop_like(const report& command);
   /// If Ctrl-C has terminated the command, sends the same signal to the tool's process group, so that a script that
   /// runs the tool is interrupted too.

@@ -46,13 +46,6 @@ constexpr int terminal_interval_ms = 100;
 /// For this long after it has continued the command, the supervisor looks for a wrapper that has stopped too late.
 constexpr duration late_stop_window = std::chrono::seconds(2);
 
-/// Whether a process group is the command of another zkr, which lends it the terminal on demand.
-bool is_supervised(pid_t group) {
-  const auto leader = read_process(group);
-  const auto parent = leader ? read_process(leader->parent) : std::nullopt;
-  return parent && parent->name == supervisor_name;
-}
-
 /// Adds the znode of the zkr that runs this one to ZKR_OUTER_NODES, before ZKR_NODE is replaced. No path has a line feed.
 void remember_outer_node() {
   const char* const node = std::getenv("ZKR_NODE");
@@ -376,7 +369,7 @@ class supervisor_loop {
     // If the tool is in the background, there is no terminal to lend, and reading from it would stop the command.
     const bool in_front = terminal_.tool_in_front();
     const bool reads_in_background = command_.kind == command_kind::foreground && isatty(STDIN_FILENO) == 1 &&
-                                     !in_front && !is_supervised(terminal_.tool_group());
+                                     !in_front && !outer_tool_of(terminal_.tool_group());
     const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (reads_in_background || !command_.may_use_terminal()) dup2(null, STDIN_FILENO);
     if (command_.kind == command_kind::probe) dup2(null, STDOUT_FILENO);
@@ -424,6 +417,17 @@ class supervisor_loop {
 };
 
 }  // namespace
+
+std::optional<outer_tool> outer_tool_of(pid_t group) {
+  const auto parent_of = [](const std::optional<process_info>& one) {
+    return one ? read_process(one->parent) : std::nullopt;
+  };
+  const auto parent = parent_of(read_process(group));
+  if (!parent || parent->name != supervisor_name) return std::nullopt;
+  const auto tool = parent_of(parent_of(parent));  // the reaper is between the supervisor and the tool
+  if (!tool) return std::nullopt;
+  return outer_tool{.group = tool->group, .supervisor_pid = parent->pid};
+}
 
 void run_supervisor(descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,
                     const command_spec& command) {

@@ -2,6 +2,8 @@
 
 #include <sys/types.h>
 
+#include <optional>
+
 #include "cli/common/descriptor.hpp"
 #include "cli/run/lent_terminal.hpp"
 #include "cli/run/supervisor_messages.hpp"
@@ -12,6 +14,15 @@ namespace zkr::cli {
 inline constexpr int kill_interval_ms = 10;
 /// The same interval after the survivors have been reported.
 inline constexpr int survivor_kill_interval_ms = 250;
+
+/// Another zkr, which lends the terminal to its command on demand.
+struct outer_tool {
+  pid_t group = 0;
+  pid_t supervisor_pid = 0;  ///< SIGCONT makes this process look for a stopped descendant at once.
+};
+
+/// Returns the zkr whose command has the process group `group`, if there is one.
+[[nodiscard]] std::optional<outer_tool> outer_tool_of(pid_t group);
 
 /// The main function of the supervisor, the command's parent. It follows the tool's instructions from `socket`, and exits
 /// when the tool or the reaper has exited and no process of the command is left. It then reports that to `all_clear`.

@@ -322,6 +322,24 @@ class removing(tool_test):
         self.assertEqual(self.client.get("/app/data")[0], b"old")
         self.fails(1, "reserved", "rm", "-r", "/zookeeper")
 
+    def test_one_sealed_parent_among_many_keeps_a_large_tree_whole(self):
+        allowing = [make_acl("ip", "127.0.0.1", all=True)]
+        self.client.create("/app/tree")
+        batch = self.client.transaction()
+        for number in range(1500):
+            batch.create(f"/app/tree/{number}", acl=allowing)
+            batch.create(f"/app/tree/{number}/child")
+        batch.commit()
+        self.client.create("/app/tree/0/child/deepest")
+        for sealed in "/app", "/app/tree", "/app/tree/700", "/app/tree/0/child":
+            with self.subTest(sealed):
+                self.client.set_acls(sealed, [make_acl("world", "anyone", read=True, admin=True)])
+                self.fails(1, "no_auth", "rm", "-r", "/app/tree")
+                children = [self.client.exists_async(f"/app/tree/{number}/child") for number in range(1500)]
+                self.assertTrue(all(child.get() for child in children))
+                self.client.set_acls(sealed, allowing)
+        self.remove()
+
 
 if __name__ == "__main__":
     unittest.main()

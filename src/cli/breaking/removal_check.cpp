@@ -4,6 +4,7 @@
 #include <unordered_set>
 
 #include "cli/common/acl_text.hpp"
+#include "core/batch.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -41,30 +42,46 @@ result<void> check_hidden_children(operations on, const scanned_tree& tree) {
   });
 }
 
-// A failed transaction costs the servers a write. So the function tries one child for each distinct ACL that is not open.
-result<void> check_delete_permission(operations on, const scanned_tree& tree) {
-  std::unordered_set<std::string_view> parents;
-  std::unordered_set<std::string> acls;
+void delete_permission_check::add_parent(std::string path) {
+  constexpr std::size_t sent_together = 64;
+  unread_.push_back(std::move(path));
+  if (unread_.size() >= sent_together) read_acls();
+}
+
+void delete_permission_check::read_acls() {
+  detail::batch requests;  // They share their system calls.
+  for (auto& path : unread_) read_acl(std::move(path));
+  unread_.clear();
+}
+
+void delete_permission_check::read_acl(std::string path) {
+  if (!window_.admit()) return;
+  auto take = [this, path](const result<acl_list>& acl) {
+    if (!acl && code_of(acl) != errc::no_auth) {
+      if (code_of(acl) != errc::no_node) window_.fail(acl.error());
+      return;
+    }
+    if (acl && std::any_of(acl->begin(), acl->end(), lets_anyone_delete)) return;
+    std::string text;
+    for (const auto& entry : acl.value_or(acl_list())) text += acl_text(entry) + ' ';
+    const std::size_t unused = groups_.size();
+    groups_.emplace(path, acl ? group_of_acl_.try_emplace(std::move(text), unused).first->second : unused);
+  };
+  on_.async_get_acl(std::move(path), window_.then<acl_list>(std::move(take)), {.timeout = duration::max()});
+}
+
+// A failed transaction costs the servers a write. So the function tries one child for each group of parents.
+result<void> delete_permission_check::finish(const scanned_tree& tree) {
+  read_acls();
+  if (auto read = window_.finish(); !read) return read;
+  std::unordered_set<std::size_t> sampled;
   std::vector<std::string_view> samples;
-  request_window window;
   for (const auto& one : tree.znodes) {
-    const auto parent = parent_path(one.path);
-    if (tree.ephemerals.contains(one.path) || !parents.insert(parent).second) continue;
-    if (!window.admit()) break;
-    const auto take = [&, child = std::string_view(one.path)](const result<acl_list>& acl) {
-      if (!acl && code_of(acl) != errc::no_auth) {
-        if (code_of(acl) != errc::no_node) window.fail(acl.error());
-        return;
-      }
-      if (acl && std::any_of(acl->begin(), acl->end(), lets_anyone_delete)) return;
-      std::string text;
-      for (const auto& entry : acl.value_or(acl_list())) text += acl_text(entry) + ' ';
-      if (!acl || acls.insert(text).second) samples.push_back(child);
-    };
-    on.async_get_acl(std::string(parent), window.then<acl_list>(take), {.timeout = duration::max()});
+    const auto group = groups_.find(parent_path(one.path));
+    if (group == groups_.end() || tree.ephemerals.contains(one.path)) continue;
+    if (sampled.insert(group->second).second) samples.emplace_back(one.path);
   }
-  if (auto read = window.finish(); !read) return read;
-  return try_deletions(on, samples, [](std::size_t /*which*/, const error& why) {
+  return try_deletions(on_, samples, [](std::size_t /*which*/, const error& why) {
     return why.code() == errc::no_auth && why.failed_operation() == 0U ? result<void>(why) : result<void>();
   });
 }

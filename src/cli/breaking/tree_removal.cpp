@@ -13,11 +13,14 @@
 namespace zkr::cli {
 namespace {
 
-result<scanned_tree> scan_tree(const operations& on, const std::string& root) {
+/// Fails if a znode hides its children, and with `checks_deletion` also if this client may not delete a znode.
+result<scanned_tree> scan_tree(const operations& on, const std::string& root, bool checks_deletion) {
   progress shown;
   shown.begin("reading the tree");
   scanned_tree tree;
-  const auto visit = [&tree](tree_node& one, const error* unread) {
+  delete_permission_check permission(on);
+  const auto visit = [&](tree_node& one, const error* unread) {
+    if (checks_deletion && tree.znodes.empty()) permission.add_parent(std::string(parent_path(root)));
     const bool is_hidden = unread != nullptr && one.stat.mzxid == 0;
     if (one.stat.ephemeral_owner != 0 || (is_hidden && may_be_contender(one.path))) {
       tree.ephemerals.emplace(one.path, one.stat);
@@ -27,8 +30,13 @@ result<scanned_tree> scan_tree(const operations& on, const std::string& root) {
     tree.path_bytes += one.path.size();
     tree.znodes.push_back({std::move(one.path), one.stat.mzxid});
   };
-  if (auto walked = walk_trees(on, {root}, {.visit = visit}); !walked) return walked.error();
+  const auto descend = [&](const std::string& path, const std::vector<std::string>& /*names*/) {
+    if (checks_deletion) permission.add_parent(path);
+  };
+  if (auto walked = walk_trees(on, {root}, {.visit = visit, .descend = descend}); !walked) return walked.error();
   if (tree.znodes.empty()) return error(errc::no_node, "remove_tree", root);
+  if (auto checked = check_hidden_children(on, tree); !checked) return checked.error();
+  if (auto checked = permission.finish(tree); !checked) return checked.error();
   return tree;
 }
 
@@ -92,10 +100,8 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
   for (int round = 0;; ++round) {
     if (was_interrupted()) return error(errc::cancelled, "remove", root, "interrupted by a signal");
     const auto began = boot_clock::now();
-    const auto tree = scan_tree(on, root);
+    const auto tree = scan_tree(on, root, round == 0);
     if (!tree) return round > 0 && tree.error().code() == errc::no_node ? result<void>() : tree.error();
-    if (auto checked = check_hidden_children(on, *tree); !checked) return checked;
-    if (auto checked = round == 0 ? check_delete_permission(on, *tree) : result<void>(); !checked) return checked;
     bool has_acted = false;
     if (!tree->ephemerals.empty()) {
       if (!locks) locks.emplace(settings_, with_, on, signals(), stop_);

@@ -1,7 +1,11 @@
 #pragma once
 
+#include <condition_variable>
 #include <deque>
 #include <future>
+#include <memory>
+#include <mutex>
+#include <optional>
 #include <utility>
 
 #include "zkrecipes/operations.hpp"
@@ -32,11 +36,10 @@ class request_window {
   /// Returns the handler for a request that carries or reads about `bytes`. The window passes the reply to `take`.
   template <typename T, typename Take>
   [[nodiscard]] handler<T> then(Take take, std::size_t bytes = 0) {
-    std::future<result<T>> reply;
-    auto deliver = future_handler(reply);
-    sent_.emplace_back([reply = std::move(reply), take = std::move(take)]() mutable { take(reply.get()); }, bytes);
+    auto reply = std::make_shared<reply_slot<T>>();
+    sent_.emplace_back([reply, take = std::move(take)]() mutable { take(reply->wait()); }, bytes);
     bytes_ += bytes;
-    return deliver;
+    return [reply = std::move(reply)](result<T> given) { reply->set(std::move(given)); };
   }
   void take_oldest() {
     auto [take, bytes] = std::move(sent_.front());
@@ -56,6 +59,29 @@ class request_window {
   [[nodiscard]] bool is_full() const { return sent_.size() >= most_requests_ || bytes_ >= most_bytes_; }
 
  private:
+  /// Passes one reply between threads. With glibc, a std::promise makes a system call even if no thread waits.
+  template <typename T>
+  class reply_slot {
+   public:
+    void set(result<T> given) {
+      {
+        const std::lock_guard lock(mutex_);
+        reply_.emplace(std::move(given));
+      }
+      arrived_.notify_one();
+    }
+    result<T> wait() {
+      std::unique_lock lock(mutex_);
+      while (!reply_) arrived_.wait(lock);
+      return *std::move(reply_);
+    }
+
+   private:
+    std::mutex mutex_;
+    std::condition_variable arrived_;
+    std::optional<result<T>> reply_;
+  };
+
   std::size_t most_requests_;
   std::size_t most_bytes_;
   std::deque<std::pair<unique_function<void()>, std::size_t>> sent_;

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "cli/bulk/request_window.hpp"
+#include "core/batch.hpp"
 #include "kit/read_budget.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -31,6 +32,7 @@ class tree_walker {
   static constexpr std::size_t most_request_bytes = 32'768;
 
   void list_from(std::vector<std::string>& paths) {
+    detail::batch requests;  // They share their system calls.
     for (; !paths.empty() && !window_.is_full(); paths.pop_back()) {
       auto take = [this, path = paths.back()](result<child_list> found) {
         if (!found) return take_error(path, found.error());

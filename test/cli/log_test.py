@@ -46,6 +46,12 @@ class logs(tool_test):
         line = self.waits_for("connection_closed", reason=f'"{reason}"')
         self.assertEqual((line["level"], line["client"]), ("warn", "127.0.0.1:%d" % dialled.getsockname()[1]))
 
+    def awaits_signals(self):
+        """The server's main thread blocks SIGTERM, except while it is in sigwaitinfo()."""
+        with open(f"/proc/{self.server.pid}/status", encoding="utf-8") as status:
+            (blocked,) = [int(line.split()[1], 16) for line in status if line.startswith("SigBlk:")]
+        return not blocked & (1 << (signal.SIGTERM - 1))
+
     def ends(self, number=signal.SIGTERM):
         self.server.send(number)
         self.assertEqual(self.server.wait(), 0)
@@ -146,6 +152,8 @@ class logs(tool_test):
         line = wait_until(lambda: self.server.out().endswith("\n") and self.server.out(), "the server's address")
         host, port = line.split()[-1].rsplit(":", 1)
         self.address = (host, int(port))
+        # UBSan needs a pipe for its first check of each type, and reports an invalid object if it gets none.
+        wait_until(self.awaits_signals, "the end of the server's startup")
         connections = [self.dial() for _ in range(40)]
         self.assertEqual(self.waits_for("connection_refused")["reason"], '"out of file descriptors"')
         for one in connections:

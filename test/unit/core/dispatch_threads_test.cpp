@@ -33,7 +33,8 @@ TEST(dispatch_threads, work_that_blocks_holds_up_no_other) {
   }
   threads.execute([&run] { run.set_value(); });
   EXPECT_EQ(run.get_future().wait_for(std::chrono::seconds(10) * testing::time_factor()), std::future_status::ready);
-  EXPECT_EQ(blocked, 5);
+  // The tasks leave the queue in order, but their threads may run in any order.
+  EXPECT_TRUE(eventually([&] { return blocked == 5; }));
   end.set_value();
 }
 

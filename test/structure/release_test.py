@@ -21,7 +21,8 @@ class releasing(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.environment = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "EMAIL": "test@example.org",
-                            "GIT_AUTHOR_NAME": "test", "GIT_COMMITTER_NAME": "test"}
+                            "GIT_AUTHOR_NAME": "test", "GIT_COMMITTER_NAME": "test",
+                            "HOME": self.enterContext(tempfile.TemporaryDirectory())}
         for file in ".ci/run", ".ci/stages.sh", "scripts/release", "scripts/lib.sh", ".gitignore":
             self.append(file, (ROOT / file).read_text("utf-8"))
         self.append(".ci/stages.sh", STAGES)
@@ -65,6 +66,14 @@ class releasing(unittest.TestCase):
         self.assertTrue((self.root / "build/packages/zkrecipes-1.1.2.tar.gz").exists())
         self.commit("src/a")
         self.assertEqual(self.stages(passes=False), [])
+
+    def test_another_clone_continues_a_release(self):
+        self.stages(passes=False, ON_kafka="false")
+        clone = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.output("git", "clone", ".", clone)
+        self.root = clone
+        self.append("build/packages/empty", "")
+        self.assertEqual(self.stages(), ["kafka"])
 
     def test_a_change_repeats_the_stages_that_read_it(self):
         self.stages(passes=False, ON_keep="false")

@@ -34,6 +34,7 @@ ignored_by() {
   case $1 in
     docs | manual) ;;
     package) echo "(?!docs/getting_started/install.md)($pages)" ;; # It runs the commands of that page.
+    demo | simulation | tidy | dev | fuzz | mutants | artifacts | long_simulation) echo "$pages|test/cli/.*\.py" ;;
     *) echo "$pages" ;;
   esac
 }

@@ -77,7 +77,9 @@ class releasing(unittest.TestCase):
 
     def test_a_change_repeats_the_stages_that_read_it(self):
         self.stages(passes=False, ON_keep="false")
-        for file, repeated in [("README.md", ["docs", "manual"]), ("docs/getting_started/install.md", ["docs", "package", "manual"]), ("src/a", ALWAYS)]:
+        python_readers = [name for name in ALWAYS if name not in ("demo", "simulation", "tidy", "artifacts")]
+        for file, repeated in [("README.md", ["docs", "manual"]), ("docs/getting_started/install.md", ["docs", "package", "manual"]), ("src/a", ALWAYS),
+                               ("test/cli/a_test.py", [*python_readers[:-2], "false_tool", *python_readers[-2:]])]:
             self.commit(file)
             self.assertEqual(self.stages(passes=False, ON_keep="false"), repeated)
 

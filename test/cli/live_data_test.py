@@ -26,7 +26,7 @@ from tree_model import tree_client
 READS = int(os.environ.get("ZKR_TEST_DATA_READS", "5"))
 FILLERS = 300  # A snapshot has these between the two znodes that must be equal.
 # On a busy machine, an unlimited writer makes each log longer, and so each command slower, than the one before.
-WRITES_PER_COMMAND = 1000
+FAST_WRITES_PER_COMMAND = 1000
 
 
 class live_directory(unittest.TestCase):
@@ -35,13 +35,13 @@ class live_directory(unittest.TestCase):
         self.folder = self.top / "data"
         self.folder.mkdir()
         self.acknowledged = 0
-        self.last_write = math.inf
+        self.last_fast_write = math.inf
 
-    def let_writer_continue(self):
-        self.last_write = self.acknowledged + WRITES_PER_COMMAND
+    def speed_writer_up(self):
+        self.last_fast_write = self.acknowledged + FAST_WRITES_PER_COMMAND
 
     def data(self, verb, *words, folder=None):
-        self.let_writer_continue()
+        self.speed_writer_up()
         run = subprocess.run([TOOL, "data", verb, folder or self.folder, *words], capture_output=True, text=True, env=PLAIN,
                              check=False, timeout=120 * FACTOR)
         self.assertEqual(run.returncode, 0, run.stderr + run.stdout[-3000:])
@@ -71,7 +71,8 @@ class live_directory(unittest.TestCase):
                 client.succeed([multi([set_data(f"/app/{name}", str(number)) for name in "az"]) for number in range(first, first + 4)])
                 self.acknowledged = first + 3
                 between()
-                wait_until(lambda: self.acknowledged < self.last_write or stop.is_set(), "the next command", limit=240)
+                if self.acknowledged >= self.last_fast_write:
+                    stop.wait(0.25)  # If it stopped writing, its session would expire during a slow command.
 
         writer = threading.Thread(target=write)
         writer.start()
@@ -102,7 +103,7 @@ class live_directory(unittest.TestCase):
 
     def restore(self, zxid, least):
         restored = self.top / "restored"
-        self.let_writer_continue()
+        self.speed_writer_up()
         run = subprocess.run([TOOL, "data", "restore", self.folder, "--to", str(zxid), "-o", restored], capture_output=True,
                              text=True, env=PLAIN, check=False, timeout=120 * FACTOR)
         if run.returncode == 1 and ("only go back to" in run.stderr or "no snapshot is old enough" in run.stderr):

@@ -76,6 +76,7 @@ class native_session final : public std::enable_shared_from_this<native_session>
     // Guarded by the session's mutex.
     bool is_unlisted = false;  ///< The server was removed from the list. The session leaves it after the last reply.
     std::string out;           ///< The bytes that have yet to be written to the stream.
+    std::string spare;         ///< It is empty, and takes the place of `out` during a write.
     std::thread::id last_by;   ///< The thread that submitted the last request.
     time_point last_at;        ///< When it did so.
     int row = 0;               ///< How many requests it had submitted in quick succession.

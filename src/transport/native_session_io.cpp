@@ -23,6 +23,8 @@ constexpr auto in_a_row = 10us;
 constexpr auto longest_hold = 1ms;
 /// This many bytes are worth a system call, so that the server can begin its work.
 constexpr std::size_t most_held_bytes = 4096;
+/// After a flood of requests, a connection keeps only one large buffer.
+constexpr std::size_t largest_spare_bytes = std::size_t{64} << 10U;
 
 /// The session whose replies this thread is processing.
 thread_local const native_session* reading = nullptr;
@@ -91,7 +93,7 @@ void native_session::send_soon(const link& on, time_point now, std::unique_lock<
 void native_session::flush(const link& on, std::unique_lock<detail::spinning_mutex> lock) {
   if (on->flushing || on->full || on->out.empty()) return;
   on->flushing = true;
-  std::string bytes;
+  auto bytes = std::exchange(on->spare, {});
   while (!on->out.empty() && !on->full) {
     bytes.swap(on->out);
     lock.unlock();
@@ -105,6 +107,7 @@ void native_session::flush(const link& on, std::unique_lock<detail::spinning_mut
     bytes.clear();
   }
   if (on->out.empty()) on->out.swap(bytes);  // keeps the capacity
+  if (bytes.capacity() <= largest_spare_bytes) on->spare = std::move(bytes);
   on->flushing = false;
   const bool full = on->full;
   lock.unlock();

@@ -5,7 +5,9 @@
 #include <future>
 #include <new>
 
+#include "core/virtual_scheduler.hpp"
 #include "support/other_process.hpp"
+#include "unit/transport/test_stream.hpp"
 #include "zkrecipes/client.hpp"
 
 // What an operation allocates in steady state. All of C++'s operator new of this process is counted, on every thread: it
@@ -74,7 +76,7 @@ class allocations_of : public ::testing::Test {
 constexpr double given_path = 1;
 constexpr double given_data = 1;
 constexpr double got_data = 1;
-constexpr double ours = 1.1;  // the call itself; its place in a queue once in 32 times
+constexpr double ours = 1.1;  // the call itself, and blocks for two queues, once in 16 and once in 32 times
 
 TEST_F(allocations_of, async_get) {
   EXPECT_LE(pipelined([&](auto done) { zk.async_get(path, done); }), given_path + got_data + ours);
@@ -91,6 +93,36 @@ TEST_F(allocations_of, async_set) {
 // A caller that waits needs a place to wait at, which the answer may outlive.
 TEST_F(allocations_of, blocking_exists) {
   EXPECT_LE(of_each([&] { EXPECT_TRUE(zk.exists(path)); }), given_path + ours + 1);
+}
+
+TEST(send_buffers, are_reused_if_a_request_is_submitted_during_a_write) {
+  using namespace std::chrono_literals;
+  detail::virtual_scheduler clock;
+  const auto stream = std::make_shared<transport::test_stream>(clock);
+  stream->writes.reserve(100);
+  transport::connections hears;
+  const auto session = std::make_shared<transport::native_session>(
+      transport::transport_options{.hosts = "127.0.0.1:1", .chroot = {}, .session_timeout = 12s}, hears,
+      transport::surroundings{
+          .clock = clock, .connect = [&](const auto&) { return stream; }, .random = [] { return 0U; }});
+  ASSERT_TRUE(session->open());
+  std::uint64_t id = 0;
+  const auto submit = [&] {
+    EXPECT_EQ(session->submit(++id, wire::exists_request{"/a"}, transport::watch_mode::none), errc::ok);
+  };
+  const auto allocations_of_two_requests = [&] {
+    clock.run_for(1ms);
+    stream->during_next_write = submit;
+    const auto before = allocations.load();
+    submit();
+    return allocations.load() - before;
+  };
+  allocations_of_two_requests();  // Both buffers grow.
+  // So few requests fit in the first block of the session's queue.
+  for (int round = 0; round < 3; ++round) EXPECT_EQ(allocations_of_two_requests(), 0U);
+  EXPECT_EQ(stream->writes.size(), 1U + 2 * 4) << "the handshake, and a write for each request";
+  session->abandon();
+  clock.run_for(2s);
 }
 
 }  // namespace

@@ -5,59 +5,13 @@
 #include "client/dispatch/strand.hpp"
 #include "core/virtual_scheduler.hpp"
 #include "transport/native_session.hpp"
+#include "unit/transport/test_stream.hpp"
 
 // A session on virtual time, over streams that a test looks into.
 namespace zkr::transport {
 namespace {
 
 using namespace std::chrono_literals;
-
-/// Greets, and answers nothing else; or refuses the connection.
-class test_stream final : public wire::stream {
- public:
-  explicit test_stream(scheduler& clock, bool refuses = false) : clock_(clock), refuses_(refuses) {}
-
-  void when_readable(handler then) override {
-    readable_ = std::move(then);
-    if (!greeting_.empty() || refuses_) clock_.post([this] { readable_(); });
-  }
-  void when_writable(handler then) override { clock_.post(std::move(then)); }
-  progress read(char* into, std::size_t size) override {
-    const auto bytes = greeting_.copy(into, size);
-    greeting_.clear();
-    return {bytes, refuses_};
-  }
-  progress write(std::string_view bytes) override {
-    if (writes.empty()) wire::append_connect_reply_frame(greeting_, {0, 12'000, 7, "sixteen letters!", false});
-    writes.push_back(bytes.size());
-    return {bytes.size(), false};
-  }
-  void close() override {}
-
-  void fail_request(std::int32_t xid, errc code) {
-    wire::append_reply_frame(greeting_, {xid, 0, code}, wire::empty_reply{});
-    std::exchange(readable_, {})();
-  }
-
-  std::vector<std::size_t> writes;
-
- private:
-  scheduler& clock_;
-  const bool refuses_;
-  std::string greeting_;
-  handler readable_;
-};
-
-struct connections final : sink {
-  std::size_t made = 0;
-
-  void on_session_event(const session_event& event) override {
-    if (event.what == session_event::kind::connected) ++made;
-  }
-  void on_watch_event(const watch_event&) override {}
-  void on_reply(std::uint64_t, errc, const wire::reply&, const reply_info&) override {}
-  void on_log(int, std::string_view) override {}
-};
 
 TEST(native_session, few_requests_leave_at_once_and_many_together) {
   detail::virtual_scheduler clock;

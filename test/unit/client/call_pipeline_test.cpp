@@ -65,6 +65,15 @@ TEST(call_pipeline, a_call_ends_once_and_only_a_sent_write_has_an_unknown_outcom
   }
 }
 
+TEST(call_pipeline, a_reply_ends_its_call_while_a_thread_is_still_sending) {
+  rig at;
+  at.submit(true);
+  ASSERT_TRUE(at.calls.begin_pump());
+  at.reply(at.send_all().at(0).id, errc::no_node);
+  ASSERT_EQ(at.out.failures.size(), 1U);
+  EXPECT_EQ(at.out.failures[0].code(), errc::no_node);
+}
+
 TEST(call_pipeline, retries_a_read_but_no_write_after_a_lost_connection) {
   rig at;
   const auto read = at.submit(false);

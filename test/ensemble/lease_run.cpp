@@ -41,9 +41,7 @@ lease_court::lease_court(const apache_ensemble& servers) {
   rival = connect(servers.connect_string());
 }
 
-lease_witness::lease_witness(const std::string& node, const std::string& election, std::vector<client>& at_members,
-                             client& rival)
-    : members_(at_members.size()), election_(election), rival_(rival) {
+removal_witness::removal_witness(const std::string& node, std::vector<client>& at_members) {
   for (auto& one : at_members) {
     watches_.push_back(one.watch(node, [seen = seen_, shown = false](const node_change& now) mutable {
       const auto at = boot_clock::now();
@@ -53,6 +51,21 @@ lease_witness::lease_witness(const std::string& node, const std::string& electio
       if (!now.node && shown && (!seen->gone || at < *seen->gone)) seen->gone = at;
     }));
   }
+}
+
+bool removal_witness::armed() const {
+  const std::scoped_lock lock(seen_->mutex);
+  return seen_->showing == watches_.size();
+}
+
+std::optional<time_point> removal_witness::gone() const {
+  const std::scoped_lock lock(seen_->mutex);
+  return seen_->gone;
+}
+
+lease_witness::lease_witness(const std::string& node, const std::string& election, std::vector<client>& at_members,
+                             client& rival)
+    : node_(node, at_members), election_(election), rival_(rival) {
   leader_election(rival, {.path = election, .id = "rival"})
       .async_campaign(
           [seen = seen_](result<leadership> got) {
@@ -66,17 +79,9 @@ lease_witness::lease_witness(const std::string& node, const std::string& electio
 }
 
 bool lease_witness::armed() const {
-  {
-    const std::scoped_lock lock(seen_->mutex);
-    if (seen_->showing < members_) return false;
-  }
+  if (!node_.armed()) return false;
   const auto all = rival_.children(election_);
   return all && all->names.size() == 2;
-}
-
-std::optional<time_point> lease_witness::gone() const {
-  const std::scoped_lock lock(seen_->mutex);
-  return seen_->gone;
 }
 
 std::optional<time_point> lease_witness::rival_led() const {
@@ -120,6 +125,8 @@ lease_run::lease_run(apache_ensemble& servers, const std::string& name, duration
     one->asserts_tick = i % 2 == 1;
     if (one->asserts_tick) options.tick_time = tick_time;
     one->zk = client::connect(std::move(options), {.timeout = 30s}).value();
+    const auto marker = one->zk.create(one->election + "-session", "", {.mode = create_mode::ephemeral}).value().path;
+    one->session = std::make_unique<removal_witness>(marker, court_.at_members);
     one->lead = leader_election(one->zk, {.path = one->election, .id = "holder"}).campaign({.timeout = 30s}).value();
     one->witness = std::make_unique<lease_witness>(one->lead.path(), one->election, court_.at_members, court_.rival);
     holders_.push_back(std::move(one));
@@ -144,7 +151,7 @@ lease_run::~lease_run() {
 
 bool lease_run::ready() {
   return std::all_of(holders_.begin(), holders_.end(), [](const auto& one) {
-    return eventually([&] { return one->witness->armed(); }) && one->lead.held();
+    return eventually([&] { return one->witness->armed() && one->session->armed(); }) && one->lead.held();
   });
 }
 
@@ -155,9 +162,7 @@ bool lease_run::all_gone(std::size_t member) const {
 
 void lease_run::silence(std::size_t member, bool cut) {
   for (const auto& one : holders_) {
-    if (one->member != member || one->silent) continue;
-    one->silent = true;
-    one->gave_up = !one->lead.held();
+    if (one->member == member) one->silent = true;
   }
   if (cut) (void)servers_.cut_gate(member);
 }
@@ -174,27 +179,29 @@ std::vector<std::string> lease_run::judge(lease_verdict& into, duration time) {
     if (one->silent) (void)servers_.cut_gate(one->member);
   }
   std::this_thread::sleep_for(time);
-  for (const auto& one : holders_) {
-    if (!one->silent) one->gave_up = !one->lead.held() && one->zk.session().state == session_state::connected;
-  }
   for (std::size_t i = 0; i < servers_.size(); ++i) (void)servers_.cut_gate(i);
   ++into.runs;
   for (std::size_t i = 0; i < holders_.size(); ++i) {
     const auto& one = *holders_[i];
-    if (!eventually([&] { return one.witness->gone() && one.witness->rival_led(); }, 40s)) {
+    if (!eventually([&] { return one.witness->gone() && one.session->gone() && one.witness->rival_led(); }, 40s)) {
       complain(one, "its node is still there");
       continue;
     }
-    const auto slack = *one.witness->gone() - one.claimed_until.load();
+    if (const auto early = one.claimed_until.load() - *one.witness->gone(); early > duration::zero()) {
+      complain(one, "its znode was gone " + shown(early) + " before the end of its lease");
+    }
+    const auto slack = *one.session->gone() - one.claimed_until.load();
     // Here all clocks are one, and what a margin is for does not happen: it must be left. But for those who assert the tick:
     // their S is 20 ms longer than half a tick, and a leader's thread that sleeps half a tick oversleeps by more at times.
-    const auto least = one.gave_up || one.asserts_tick ? duration::zero() : timeout_ / 10;
-    if (slack < least)
-      complain(one, fmt::format("gone {} behind what was claimed, not {}", shown(slack), shown(least)));
+    const auto least = one.asserts_tick ? duration::zero() : timeout_ / 10;
+    if (slack < least) {
+      complain(one,
+               fmt::format("its session ended {} after its lease, and the margin is {}", shown(slack), shown(least)));
+    }
     if (*one.witness->rival_led() < one.last_held.load()) {
       complain(one, "another led " + shown(one.last_held.load() - *one.witness->rival_led()) + " before it stopped");
     }
-    if (!one.gave_up) into.add(slack, amid_fault[i]);
+    into.add(slack, amid_fault[i]);
   }
   (void)servers_.heal();
   return wrong;

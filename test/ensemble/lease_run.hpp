@@ -15,6 +15,26 @@
 // Who believed to hold what and until when, beside what the members of an ensemble showed.
 namespace zkr::testing {
 
+/// Watches a znode at every member.
+class removal_witness {
+ public:
+  removal_witness(const std::string& node, std::vector<client>& at_members);
+
+  /// Whether every member has shown the znode.
+  [[nodiscard]] bool armed() const;
+  /// The first moment at which any member showed that the znode is gone.
+  [[nodiscard]] std::optional<time_point> gone() const;
+
+ private:
+  struct sights {
+    std::mutex mutex;
+    std::size_t showing = 0;  // guarded by mutex, as all of it
+    std::optional<time_point> gone;
+  };
+  std::shared_ptr<sights> seen_ = std::make_shared<sights>();
+  std::vector<subscription> watches_;
+};
+
 /// Watches an election's first node at every member, and lets one more candidate wait behind it.
 class lease_witness {
  public:
@@ -26,24 +46,21 @@ class lease_witness {
   /// Whether every member has shown the node, and the rival stands behind it.
   [[nodiscard]] bool armed() const;
   /// The first moment at which any member showed that the node is gone.
-  [[nodiscard]] std::optional<time_point> gone() const;
+  [[nodiscard]] std::optional<time_point> gone() const { return node_.gone(); }
   /// When the rival knew that it leads.
   [[nodiscard]] std::optional<time_point> rival_led() const;
 
  private:
   struct sights {
     std::mutex mutex;
-    std::size_t showing = 0;  // guarded by mutex, as all of it
-    std::optional<time_point> gone;
-    std::optional<time_point> rival_led;
+    std::optional<time_point> rival_led;  // guarded by mutex, as all of it
     std::optional<leadership> rival;
   };
   std::shared_ptr<sights> seen_ = std::make_shared<sights>();
-  std::size_t members_;
+  removal_witness node_;
   std::string election_;
   client& rival_;
   std::stop_source stop_;
-  std::vector<subscription> watches_;
 };
 
 /// Clients at the members of an ensemble that see what is there, and rivals. None of them is ever cut off by a gate.
@@ -53,7 +70,7 @@ struct lease_court {
   client rival;
 };
 
-/// What one case has shown. Slack: from the end of what a holder claimed to the first sight of its node's deletion.
+/// What one case has shown. Slack: from the end of what a holder claimed to the first sight of its session's end.
 struct lease_verdict {
   int runs = 0;
   int sessions = 0;     ///< Whose end was watched.
@@ -94,8 +111,10 @@ class lease_run {
     std::atomic<time_point> last_held{time_point::min()};
     std::atomic<time_point> claimed_until{time_point::min()};
     std::unique_ptr<lease_witness> witness;
+    /// Watches an ephemeral znode that only the end of the session removes. The election's znode can go earlier, because a
+    /// holder deletes it when its lease has run out.
+    std::unique_ptr<removal_witness> session;
     bool silent = false;
-    bool gave_up = false;  ///< The lease ran out while the session lived: the client removes the node itself.
   };
 
   apache_ensemble& servers_;

@@ -11,7 +11,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import stat
 import struct
 import subprocess
@@ -24,6 +23,7 @@ CERTIFICATES = sys.argv.pop(3)
 HOLDER = os.path.abspath(sys.argv.pop(2))
 
 from process_tree_test import parent_of, tree_test  # noqa: E402  (they take the tool from the arguments)
+from servers import reserve_port  # noqa: E402
 from tool import FACTOR, TOOL, alive, companion_of, stopped, tool_test, wait_until  # noqa: E402
 
 SANITIZED = bool(os.environ.get("ZKR_TEST_SANITIZE"))
@@ -180,11 +180,9 @@ class companions(application_test):
         process = self.holder(servers=self.servers)
         companion = companion_of(process.pid)
         self.kill(first)
-        with socket.socket() as reserved:  # the second server starts only when the client is dead
-            reserved.bind(("127.0.0.1", 0))
-            port = reserved.getsockname()[1]
-            self.assertEqual(self.tell(process, f"servers 127.0.0.1:{port}"), "ok")
-            self.kill(process)
+        port = reserve_port()  # the second server starts only when the client is dead
+        self.assertEqual(self.tell(process, f"servers 127.0.0.1:{port}"), "ok")
+        self.kill(process)
         self.serve("--data", data, port=port)
         until_exited(companion)
         self.assertFalse(self.held())

@@ -3,12 +3,12 @@
 
 import os
 import re
-import socket
 import subprocess
 import sys
 import unittest
 from pathlib import Path
 
+from servers import reserve_port
 from tool import FACTOR, TOOL, signal, tool_test, wait_until
 
 README = Path(__file__).resolve().parents[2] / "README.md"
@@ -186,8 +186,7 @@ class examples(tool_test):
         blocks = re.findall(r"^```sh\n(.*?)^```", README.read_text("utf-8"), re.DOTALL | re.MULTILINE)
         commands = next(block for block in blocks if "zkr server" in block) + "kill %1\n"
         path = f"{Path(TOOL).resolve().parent}:{os.environ['PATH']}"
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        port = reserve_port()
         run = subprocess.run(["bash", "-ec", commands.replace("21810", str(port))], cwd=self.folder, capture_output=True,
                              text=True, check=False, timeout=60 * FACTOR, env={**os.environ, "PATH": path})
         self.assertEqual(run.returncode, 0, run.stderr)

@@ -6,6 +6,7 @@ import signal
 import socket
 import unittest
 
+from servers import reserve_port
 from tool import FACTOR, SESSION_MS, TICK_MS, TOOL, stopped, tool_test, wait_until
 
 
@@ -29,11 +30,7 @@ def status(*request):
 
 class leader_port(tool_test):
     def candidate_with_port(self, *words, until=("/ready", 200)):
-        # The bound socket keeps other tests from the port, but does not listen.
-        reserved = self.enterContext(socket.socket())
-        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        reserved.bind(("127.0.0.1", 0))
-        port = reserved.getsockname()[1]
+        port = reserve_port()
         process = self.start(TOOL, "--session-timeout", f"{SESSION_MS}ms", "elect", "--events", "--http", f"127.0.0.1:{port}", *words, env=self.env)
         wait_until(lambda: status(port, until[0]) == until[1], until)
         return process, port

@@ -12,6 +12,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
+from servers import reserve_port
 from tool import FACTOR, TOOL, tool_test, wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -20,11 +21,6 @@ needs_packages = unittest.skipUnless(os.environ.get("ZKR_TEST_APACHE") == "1", "
 
 def code_block(page, language):
     return re.search(rf"```{language}\n(.*?)```", (ROOT / "docs" / page).read_text("utf-8"), re.DOTALL)[1]
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        return unused.getsockname()[1]
 
 
 class services(tool_test):
@@ -71,7 +67,7 @@ class services(tool_test):
     def test_a_pooled_connection_leaves_the_old_primary_after_haproxy_has_reloaded(self):
         service = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         service.settimeout(0.2)
-        check = free_port()
+        check = reserve_port()
         primary = self.candidate("host-1", "--http", f"127.0.0.1:{check}")
         text = re.sub(r" *server [bc] .*\n", "", code_block("getting_started/tutorial_load_balancer.md", "text"))
         rise, fall = map(int, re.search(r"rise (\d+) fall (\d+)", text).groups())

@@ -9,7 +9,6 @@ that a tutorial compiles with g++ are taken from the build instead.
 import contextlib
 import os
 import re
-import socket
 import signal
 import subprocess
 import sys
@@ -17,6 +16,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from servers import reserve_port
 from tool import FACTOR, PLAIN, TOOL, background, wait_until
 
 DOCS = Path(__file__).resolve().parents[2] / "docs/getting_started"
@@ -61,8 +61,7 @@ class tutorials(unittest.TestCase):
         self.assertNotIn("Sanitizer", printed())
 
     def follow(self, page):
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        port = reserve_port()
         text = (DOCS / page).read_text("utf-8").replace("21810", str(port))
         text = text.replace("--max-session-timeout 4s", f"--max-session-timeout {4 * FACTOR}s")
         steps = STEP.findall(COMPILATION.sub(lambda found: f"ln -s '{EXAMPLES}/example_{found[1]}' {found[2]}", text))

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "server/raw_client.hpp"
+#include "support/apache_server.hpp"
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
 #include "unit/transport/scripted_server.hpp"
@@ -207,9 +208,6 @@ TEST_F(saved_session, two_clients_take_it_from_each_other) {
 }
 
 // ---- no server yet --------------------------------------------------------------------------------------------------
-
-/// A port on which nobody listens, and on which a server may be started.
-std::uint16_t free_port() { return server::start({.tick_time = 50ms}).value().port(); }
 
 client_options in_background(std::string hosts) {
   return {.hosts = std::move(hosts), .session_timeout = 1s, .start = start_mode::background};

@@ -67,8 +67,7 @@ class reply:
 class kafka_broker:
     def __init__(self, stack, broker_id, hosts):
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="zkr-kafka-")))
-        with socket.create_server(("127.0.0.1", 0)) as unused:
-            self.port = unused.getsockname()[1]
+        self.port = servers.reserve_port()
         settings = {"broker.id": broker_id, "broker.rack": "kafka", "listeners": f"PLAINTEXT://127.0.0.1:{self.port}", "log.dirs": folder / "data",
                     "zookeeper.connect": hosts, "zookeeper.session.timeout.ms": 30000, "log.cleaner.enable": "false"}
         (folder / "settings").write_text("".join(f"{name}={value}\n" for name, value in settings.items()))

@@ -15,24 +15,17 @@
 #include "support/eventually.hpp"
 
 namespace zkr::testing {
-namespace {
-
-struct socket_closer {
-  int fd;
-  ~socket_closer() { ::close(fd); }
-};
-
-}  // namespace
 
 std::uint16_t free_port() {
-  const socket_closer one{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);  // It stays open until the process exits.
+  const int on = 1;
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   socklen_t size = sizeof address;
   auto* const raw = reinterpret_cast<sockaddr*>(&address);
-  if (::bind(one.fd, raw, size) != 0 || ::getsockname(one.fd, raw, &size) != 0)
-    throw std::runtime_error("no free port");
+  if (::bind(fd, raw, size) != 0 || ::getsockname(fd, raw, &size) != 0) throw std::runtime_error("no free port");
   return ntohs(address.sin_port);
 }
 

@@ -12,7 +12,8 @@
 
 namespace zkr::testing {
 
-/// A port that was free a moment ago: Apache cannot be asked for port 0.
+/// Returns a port of 127.0.0.1 on which a server with SO_REUSEADDR can listen; Apache cannot be asked for port 0. Until this
+/// process exits, the kernel gives the port to no other socket that asks for a free one.
 [[nodiscard]] std::uint16_t free_port();
 
 /// Apache ZooKeeper standalone, as a process of its own on a free port of 127.0.0.1 with

@@ -1,5 +1,6 @@
 """The two servers that tests in Python compare: the bundled one, and Apache ZooKeeper from Debian's package or from ZKRECIPES_ZOOKEEPER."""
 
+import atexit
 import contextlib
 import difflib
 import functools
@@ -61,13 +62,21 @@ def ask(port, word):
         return ""
 
 
+def reserve_port():
+    """Returns a port of 127.0.0.1 on which a server with SO_REUSEADDR can listen. Until this process exits, the kernel gives the port
+    to no other socket that asks for a free one."""
+    reserved = socket.socket()
+    atexit.register(reserved.close)
+    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reserved.bind(("127.0.0.1", 0))
+    return reserved.getsockname()[1]
+
+
 class apache_process:
     """Apache ZooKeeper, started on a free port with its data in a folder; `wait` until it serves."""
 
     def __init__(self, folder, settings=(), properties=(), jvm=FAST_JVM):
-        with socket.socket() as free:
-            free.bind(("127.0.0.1", 0))
-            self.port = free.getsockname()[1]
+        self.port = reserve_port()
         config = pathlib.Path(folder, "zoo.cfg")
         lines = ["tickTime=500", f"clientPort={self.port}", "clientPortAddress=127.0.0.1", f"dataDir={folder}",
                  "admin.enableServer=false", "maxClientCnxns=0", "4lw.commands.whitelist=*", *settings]

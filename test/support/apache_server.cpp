@@ -1,42 +1,35 @@
 #include "support/apache_server.hpp"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <signal.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <deque>
 #include <fstream>
-#include <optional>
+#include <mutex>
 #include <stdexcept>
 
 #include "ensemble/ensemble_member.hpp"
 #include "support/eventually.hpp"
+#include "support/reserved_port.hpp"
 
 namespace zkr::testing {
 
 std::uint16_t free_port() {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);  // It stays open until the process exits.
-  const int on = 1;
-  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  auto* const raw = reinterpret_cast<sockaddr*>(&address);
-  if (::bind(fd, raw, size) != 0 || ::getsockname(fd, raw, &size) != 0) throw std::runtime_error("no free port");
-  return ntohs(address.sin_port);
+  static std::mutex guard;
+  static std::deque<reserved_port> reserved;
+  const std::lock_guard lock(guard);
+  return reserved.emplace_back().port();
 }
 
 namespace {
 
-std::optional<std::uint16_t> port_in(const std::vector<std::string>& settings) {
+std::uint16_t port_for(const std::vector<std::string>& settings) {
   constexpr std::string_view key = "clientPort=";
   for (const auto& one : settings) {
     if (one.starts_with(key)) return static_cast<std::uint16_t>(std::stoi(one.substr(key.size())));
   }
-  return std::nullopt;
+  return free_port();
 }
 
 }  // namespace
@@ -45,7 +38,7 @@ bool apache_server::installed() { return apache_installed(); }
 
 apache_server::apache_server(std::chrono::milliseconds tick_time, const std::vector<std::string>& properties,
                              const std::vector<std::string>& settings)
-    : port_(port_in(settings).value_or(free_port())) {
+    : port_(port_for(settings)) {
   auto pattern = (std::filesystem::temp_directory_path() / "zkr-apache-XXXXXX").string();
   if (::mkdtemp(pattern.data()) == nullptr) throw std::runtime_error("no temporary folder");
   folder_ = pattern;

@@ -1,35 +1,13 @@
 #include "unit/transport/scripted_server.hpp"
 
-#include <arpa/inet.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <cstdlib>
 
 namespace zkr::transport {
-
-reserved_port::reserved_port() {
-  fd_ = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in at{};
-  at.sin_family = AF_INET;
-  at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof at;
-  if (bind(fd_, reinterpret_cast<const sockaddr*>(&at), size) != 0) std::abort();
-  getsockname(fd_, reinterpret_cast<sockaddr*>(&at), &size);
-  port_ = ntohs(at.sin_port);
-}
-
-reserved_port::~reserved_port() { ::close(fd_); }
-
-void reserved_port::listen() const { ::listen(fd_, 64); }
-
-bool reserved_port::somebody_waits() const {
-  pollfd one{fd_, POLLIN, 0};
-  return poll(&one, 1, 0) == 1;
-}
 
 scripted_server::connection::~connection() { ::close(fd_); }
 

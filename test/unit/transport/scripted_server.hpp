@@ -11,30 +11,12 @@
 #include <thread>
 #include <vector>
 
+#include "support/reserved_port.hpp"
 #include "wire/codec.hpp"
 
 namespace zkr::transport {
 
-/// A TCP port of the loopback interface, bound and not listening: who connects is refused.
-class reserved_port {
- public:
-  reserved_port();
-  ~reserved_port();
-  reserved_port(const reserved_port&) = delete;
-  reserved_port& operator=(const reserved_port&) = delete;
-
-  [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
-  [[nodiscard]] std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
-  /// From now on the kernel accepts connections, and nobody answers on them.
-  void listen() const;
-  /// How many connections stand in the queue is not told; whether one does is.
-  [[nodiscard]] bool somebody_waits() const;
-  [[nodiscard]] int descriptor() const noexcept { return fd_; }
-
- private:
-  int fd_ = -1;
-  std::uint16_t port_ = 0;
-};
+using zkr::testing::reserved_port;
 
 /// A server that does what a test says, with real sockets. Its functions run on the connection's thread.
 class scripted_server {

@@ -95,34 +95,50 @@ TEST_F(allocations_of, blocking_exists) {
   EXPECT_LE(of_each([&] { EXPECT_TRUE(zk.exists(path)); }), given_path + ours + 1);
 }
 
-TEST(send_buffers, are_reused_if_a_request_is_submitted_during_a_write) {
-  using namespace std::chrono_literals;
-  detail::virtual_scheduler clock;
-  const auto stream = std::make_shared<transport::test_stream>(clock);
-  stream->writes.reserve(100);
-  transport::connections hears;
-  const auto session = std::make_shared<transport::native_session>(
-      transport::transport_options{.hosts = "127.0.0.1:1", .chroot = {}, .session_timeout = 12s}, hears,
-      transport::surroundings{
-          .clock = clock, .connect = [&](const auto&) { return stream; }, .random = [] { return 0U; }});
-  ASSERT_TRUE(session->open());
-  std::uint64_t id = 0;
-  const auto submit = [&] {
-    EXPECT_EQ(session->submit(++id, wire::exists_request{"/a"}, transport::watch_mode::none), errc::ok);
-  };
-  const auto allocations_of_two_requests = [&] {
-    clock.run_for(1ms);
+/// A session on virtual time. Its tests send so few requests that they fit in the first block of the session's queue.
+class send_buffers : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    stream->writes.reserve(100);
+    ASSERT_TRUE(session->open());
+  }
+  void TearDown() override {
+    session->abandon();
+    clock.run_for(std::chrono::seconds(2));
+  }
+
+  /// Submits a request, and a second one during the write of the first.
+  auto allocations_of_two_requests(std::string_view path = "/a") {
+    clock.run_for(std::chrono::milliseconds(1));
+    const auto submit = [&] {
+      EXPECT_EQ(session->submit(++id, wire::exists_request{path}, transport::watch_mode::none), errc::ok);
+    };
     stream->during_next_write = submit;
     const auto before = allocations.load();
     submit();
     return allocations.load() - before;
-  };
+  }
+
+  detail::virtual_scheduler clock;
+  std::shared_ptr<transport::test_stream> stream = std::make_shared<transport::test_stream>(clock);
+  transport::connections hears;
+  std::shared_ptr<transport::native_session> session = std::make_shared<transport::native_session>(
+      transport::transport_options{.hosts = "127.0.0.1:1", .chroot = {}, .session_timeout = std::chrono::seconds(12)},
+      hears,
+      transport::surroundings{
+          .clock = clock, .connect = [this](const auto&) { return stream; }, .random = [] { return 0U; }});
+  std::uint64_t id = 0;
+};
+
+TEST_F(send_buffers, are_reused_if_a_request_is_submitted_during_a_write) {
   allocations_of_two_requests();  // Both buffers grow.
-  // So few requests fit in the first block of the session's queue.
   for (int round = 0; round < 3; ++round) EXPECT_EQ(allocations_of_two_requests(), 0U);
   EXPECT_EQ(stream->writes.size(), 1U + 2 * 4) << "the handshake, and a write for each request";
-  session->abandon();
-  clock.run_for(2s);
+}
+
+TEST_F(send_buffers, are_not_both_kept_if_they_are_large) {
+  allocations_of_two_requests("/" + std::string(100'000, 'a'));
+  EXPECT_GT(allocations_of_two_requests(), 0U) << "the second buffer is new";
 }
 
 }  // namespace

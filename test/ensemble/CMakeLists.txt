@@ -25,7 +25,8 @@ zkr_add_ensemble_test(ensemble_failures 300 ensemble_test.cpp idempotent_test.cp
 zkr_add_ensemble_test(ensemble_chaos 600 chaos_test.cpp lease_run.cpp)
 target_compile_definitions(ensemble_chaos PRIVATE SUSPENDED_CLIENT="$<TARGET_FILE:suspended_client>")
 add_dependencies(ensemble_chaos suspended_client)
-# It runs alone, because the margin that it checks assumes that the ZooKeeper leader sends its pings on time.
+# It runs alone, because the margin that it checks assumes that the ZooKeeper leader sends its pings on time. At a load of
+# six, the znodes of 4 of some 1,400 sessions kept only 0.01 to 0.05 T of the margin, and all others more than 0.1 T.
 set_tests_properties(ensemble.ensemble_chaos PROPERTIES RUN_SERIAL TRUE)
 
 # The defaults of the client, the tool and its ensembles, together.

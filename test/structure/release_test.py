@@ -75,6 +75,27 @@ class releasing(unittest.TestCase):
         self.append("build/packages/empty", "")
         self.assertEqual(self.stages(), ["kafka"])
 
+    def move_to_another_machine(self):
+        self.output(".ci/run", "--save")
+        self.commit(".ci/passed.txt", "")
+        self.environment["HOME"] = self.enterContext(tempfile.TemporaryDirectory())
+
+    def test_other_machines_continue_a_release_with_the_saved_records(self):
+        self.stages(".ci/run --save", passes=False)
+        self.stages(passes=False, ON_demo="kill $$")
+        self.move_to_another_machine()
+        self.assertEqual(self.stages(passes=False, ON_kafka="false"), ALWAYS[3:])
+        self.move_to_another_machine()
+        self.assertEqual(self.stages(), ["kafka"])
+
+    def test_a_saved_record_ends_with_a_failure_or_a_change(self):
+        self.stages(passes=False, ON_keep="false")
+        self.move_to_another_machine()
+        self.stages(".ci/run demo kafka", passes=False, ON_demo="false", ON_kafka="echo unstable: one")
+        self.assertEqual(self.output(".ci/run", "--full", "--list").split(), ["demo", "kafka"])
+        self.commit("src/a")
+        self.assertEqual(self.stages(), ALWAYS)
+
     def test_a_change_repeats_the_stages_that_read_it(self):
         self.stages(passes=False, ON_keep="false")
         python_readers = [name for name in ALWAYS if name not in ("demo", "simulation", "tidy", "artifacts")]

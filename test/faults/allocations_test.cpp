@@ -22,6 +22,8 @@ void* operator new(std::size_t bytes) {
   if (void* const made = std::malloc(bytes != 0 ? bytes : 1)) return made;
   std::abort();
 }
+// A sanitizer brings its own version of this form, whose memory the functions below must not free. std::stable_sort calls it.
+void* operator new(std::size_t bytes, const std::nothrow_t& /*tag*/) noexcept { return operator new(bytes); }
 void operator delete(void* made) noexcept { std::free(made); }
 void operator delete(void* made, std::size_t /*bytes*/) noexcept { std::free(made); }
 

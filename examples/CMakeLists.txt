@@ -49,7 +49,7 @@ foreach(
   endif()
 endforeach()
 
-foreach(name IN ITEMS coroutine coroutine_lock coroutine_watch)
+foreach(name IN ITEMS coroutine coroutine_election coroutine_lock coroutine_watch)
   if(NOT ZKRECIPES_HAS_ASIO_ADAPTER)
     break()
   endif()

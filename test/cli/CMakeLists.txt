@@ -182,4 +182,8 @@ if(TARGET zkr)
     add_python_test(examples examples_test.py $<TARGET_FILE:zkr> $<TARGET_FILE_DIR:example_election>)
     add_python_test(tutorials tutorials_test.py $<TARGET_FILE:zkr> $<TARGET_FILE_DIR:example_primary>)
   endif()
+  if(TARGET example_coroutine_election)
+    add_python_test(coroutine_election coroutine_election_test.py $<TARGET_FILE:zkr>
+                    $<TARGET_FILE:example_coroutine_election>)
+  endif()
 endif()

@@ -170,6 +170,7 @@ BARE_FILE = "bench/calls.cpp"
 # asio costs seconds a file: it stands in few, and in no private header.
 ASIO_FILES = {
     "examples/coroutine.cpp",
+    "examples/coroutine_election.cpp",
     "examples/coroutine_lock.cpp",
     "examples/coroutine_watch.cpp",
     "include/zkrecipes/asio_library.hpp",

@@ -54,6 +54,7 @@ ZNODES = {
 LAST_OUTPUT = {
     "examples/brokers.cpp": r"registered, epoch \d+\n",
     "examples/cluster.cpp": r"broker 7: joined\n",
+    "examples/coroutine_election.cpp": r"fencing token \d+\n",
     "examples/primary.cpp": r"fencing token \d+\n",
     "examples/shutdown.cpp": r"leading\n",
 }

@@ -10,7 +10,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "bench"))
 
 import headlines
-from pages import PAGES, Pages
+from pages import PAGES, Pages, describe_origins
 
 
 class measured_blocks_test(unittest.TestCase):
@@ -22,6 +22,14 @@ class measured_blocks_test(unittest.TestCase):
     def test_the_readme_shows_the_figures_of_the_other_pages(self):
         pages = Pages(ROOT)
         self.assertMultiLineEqual(pages.read("headlines"), headlines.table(pages))
+
+    def test_the_manual_names_the_release_and_not_the_commit_of_each_part(self):
+        pages = Pages(ROOT)
+        self.assertMultiLineEqual(pages.read("origin"), describe_origins(pages.origins()))
+        for origin in pages.origins().values():
+            self.assertRegex(origin.release, r"^\d+\.\d+\.\d+")
+            self.assertNotIn(origin.commit, pages.read("origin"))
+            self.assertEqual(pages.read("origin").count(origin.machine), 1)
 
     def test_a_headline_has_two_significant_digits(self):
         for cell, unit, expected in (("17,371 [15,713–19,706]", headlines.MILLISECONDS, "17 s"), ("1,530", headlines.MICROSECONDS, "1.5 ms"),

@@ -28,8 +28,7 @@ NODE if there is only one holder.
 The command marks the holder's znode. A running holder finds the mark at its next lease renewal, within about a
 quarter of its session timeout, and loses the lock. The znode of a stopped or partitioned holder is deleted when its
 session expires. The command waits for either, so the next contender never holds the lock at the same time. It needs
-WRITE permission on the znode, and also ADMIN permission if the holder ignores the mark, as holders of earlier
-releases do.
+WRITE permission on the znode, and also ADMIN permission if the holder ignores the mark.
 
 If the holder's session stays alive and does not respond, the command fails and the holder keeps the lock. That is the
 case with Curator, kazoo and other clients that have no leases: stop the holder's process instead.

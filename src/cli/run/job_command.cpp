@@ -40,7 +40,6 @@ void add_job_command(CLI::App& app, command_line& line) {
   add("retry", &scheduled_job::retry, "Have the next host run a failed or missed firing once more",
       "has a request to run its last firing again");
   job->footer(R"(These commands do not wait for a run; zkr history shows the request and its result.
-Hosts with zkr 0.2.0 or earlier ignore the requests, and erase them when they record a run.
 
 Examples:
   zkr job pause /jobs/backup

@@ -98,8 +98,8 @@ class client : public operations {
   /// The function returns within client_options::close_timeout, and you may call it from any thread, including a
   /// callback. If a server responds in time, the session's ephemeral znodes are gone when it returns. A client that has
   /// such znodes but no connection tries to reconnect for three quarters of that time. Calling the function again
-  /// has no effect. Other clients need the library's threads, so in the callback of a grant's stop token it waits for at
-  /// most 100 ms, and in an observer on a library thread it only starts to close the session.
+  /// has no effect. Other clients need the library's threads, so in the callback of a grant's stop token it waits only
+  /// briefly (see docs/client/process.md), and in an observer on a library thread it only starts to close the session.
   void close() noexcept;
   /// Asynchronous form of close(). The client accepts no more calls when this one returns, and `done` runs on its executor when the
   /// connection has been closed too. `wait` limits only the wait for `done` (default: client_options::close_timeout).

@@ -97,7 +97,7 @@ struct job_record {
   /// The status given to job_run::finish(). It is 124 after a timeout, and negative if the entry has no result.
   int status = 0;
   std::int64_t fencing_token = 0;  ///< The run's fencing token, or 0 if it is unknown.
-  std::string schedule = {};       ///< The job_schedule::text() of the host. It is empty if zkr 0.1 wrote the entry.
+  std::string schedule = {};       ///< The job_schedule::text() of the host. It is empty if the entry names none.
   /// True if another host found that the entry was dated in the future. Such an entry has no effect on the schedule,
   /// except that a firing that has succeeded does not run again.
   bool misdated = false;
@@ -213,12 +213,12 @@ class scheduled_job {
   /// @param work The job.
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return The reason why the loop ended, such as `cancelled`, `timed_out` or `closed`. It is `invalid_argument` if
-  ///   `work` is empty.
+  ///   `work` is empty, or if the schedule is job_schedule::once_per().
   result<void> run(unique_function<void(job_run&)> work, call_options wait = {});
 
   /// Waits until a firing is due and this host is the one to run it. It continues across reconnects and expired sessions.
   ///
-  /// Call it in a loop on every host.
+  /// Call it in a loop on every host. It fails with `invalid_argument` if the schedule is job_schedule::once_per().
   ///
   /// @param wait Timeout (default: no limit) and stop token.
   [[nodiscard]] result<job_run> start_next(call_options wait = {});
@@ -245,7 +245,7 @@ class scheduled_job {
   /// Keeps all hosts from starting a run until resume() is called. A run that is going on continues.
   ///
   /// Like resume() and retry(), it needs no option except `path`, and succeeds without a change if its request is already
-  /// in effect. Hosts of release 0.2.0 and earlier ignore these requests, and erase them when they record a run.
+  /// in effect.
   ///
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @par Errors

@@ -1,5 +1,5 @@
 # CPack runs this script on the staged files, just before it builds the Debian packages. The script adds a changelog to each package
-# and compresses the man pages, as Debian's policy requires.
+# and compresses the man pages, as Debian's policy requires. It also turns the server's zoo.cfg into a template.
 
 function(compress)
   execute_process(COMMAND gzip -9 --no-name ${ARGN} COMMAND_ERROR_IS_FATAL ANY)
@@ -19,4 +19,11 @@ endforeach()
 file(GLOB texts "${CPACK_TEMPORARY_DIRECTORY}/*/usr/share/man/man1/*.1" "${CPACK_TEMPORARY_DIRECTORY}/*/usr/share/doc/*/NEWS")
 if(texts)
   compress(${texts})
+endif()
+
+# The server's postinst writes /etc/zkr-server/zoo.cfg. As a conffile, it could not differ between a new installation and an upgrade.
+set(server "${CPACK_TEMPORARY_DIRECTORY}/server")
+if(EXISTS "${server}")
+  file(INSTALL "${server}/etc/zkr-server" DESTINATION "${server}/usr/share" MESSAGE_NEVER)
+  file(REMOVE "${server}/etc/zkr-server/zoo.cfg")
 endif()

@@ -77,7 +77,7 @@ debian_package(
   "Runs the server of zkr as a systemd service. It does not need Java, and it\nuses the protocol and file formats of Apache ZooKeeper."
   PACKAGE_DEPENDS "zkr (= ${PROJECT_VERSION}), adduser"
   PACKAGE_ARCHITECTURE all)
-set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA postinst prerm conffiles)
+set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND "${PROJECT_SOURCE_DIR}/packaging/debian/")
 debian_package(
   documentation zkrecipes-doc doc "C++ client and recipes for Apache ZooKeeper (documentation)"

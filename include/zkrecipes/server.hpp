@@ -131,6 +131,12 @@ struct server_options {
   std::function<void(log_level, const std::string&)> log = {};
   log_level log_from = log_level::info;    ///< The lowest severity that is passed to `log`.
   std::string thread_name = "zkr-server";  ///< The name of the server's thread, at most 15 characters long.
+  /// The server also takes a snapshot once it has logged this many bytes since the last one (`snapSizeLimitInKb`).
+  /// With 0, only `snap_count` applies.
+  std::uint64_t snap_log_bytes = std::uint64_t{4} << 30U;
+  /// Whether the server also deletes old files at startup, once it has loaded its data. If the disk is still full, it
+  /// then keeps fewer snapshots than `snapshots_kept`. If it is false, only a new snapshot deletes files.
+  bool purge_at_start = false;
 };
 
 /// Describes what the server loaded from its data directory at startup.

@@ -22,8 +22,8 @@ result<server> server::start(const server_options& options) {
   database state(options.last_zxid);
   std::unique_ptr<store> disk;
   if (!options.data_dir.empty()) {
-    const store_options where{options.data_dir, options.data_log_dir, options.snap_count, options.snapshots_kept,
-                              options.slow_fsync};
+    const store_options where{options.data_dir,   options.data_log_dir,   options.snap_count,    options.snapshots_kept,
+                              options.slow_fsync, options.snap_log_bytes, options.purge_at_start};
     auto opened = store::open(make_posix_file_system(), where, state);
     if (!opened) return std::move(opened).error();
     disk = *std::move(opened);

@@ -156,6 +156,13 @@ struct server::impl {
                     {"nodes", std::to_string(core.state().nodes().size())},
                     {"sessions", std::to_string(core.sessions().size())}});
       for (const std::string& note : found.notes) events.write(log_level::warning, "repaired", {{"note", note}});
+      if (disk->may_lack_logs()) {
+        events.write(log_level::warning, "logs_may_be_missing",
+                     {{"directory", disk->folder().logs()},
+                      {"note",
+                       "no transaction log follows the snapshot, so later writes may be missing; if the logs are in "
+                       "another directory, stop the server and name it with dataLogDir or --data-log"}});
+      }
     }
     events.write(log_level::info, "started",
                  {{"version", std::string(backend::server_version.substr(0, backend::server_version.find(',')))},
@@ -168,6 +175,13 @@ struct server::impl {
     const std::string ms = std::to_string(backend::whole_ms(what.took));
     if (what.kind == backend::store_event::what::disk_was_slow) {
       events.warn_seldom("slow_fsync", {{"limit_ms", std::to_string(slow_fsync.count())}, {"took_ms", ms}});
+    } else if (what.kind == backend::store_event::what::files_pile_up) {
+      events.write(log_level::warning, "files_pile_up",
+                   {{"snapshots", std::to_string(what.files.snapshots)},
+                    {"bytes", std::to_string(what.files.bytes)},
+                    {"note",
+                     "the server never deletes old snapshots and logs, so they will fill the disk; set "
+                     "autopurge.purgeInterval=1 in zoo.cfg and restart it"}});
     } else {
       events.write(log_level::info, "snapshot", {{"zxid", backend::hex(what.zxid)}, {"took_ms", ms}});
     }

@@ -51,7 +51,7 @@ looked_at::looked_at(const folder_request& asked)
     : files_(backend::make_posix_file_system()),
       folder_(backend::data_folder::at(*files_, asked.data_dir, asked.log_dir)),
       first_times_(read_times()),
-      lacks_logs_(should_have_logs()) {
+      lacks_logs_(backend::lacks_logs(folder_)) {
   if (lacks_logs_) {  // The files cannot show that there was no later write, for which a server would have created a log.
     print_message(
         "data: warning: {} has no transaction log, so changes after the newest snapshot may be missing; if the server "
@@ -81,14 +81,6 @@ bool looked_at::is_complete(const backend::recovered& loaded) const {
       "data: warning: the logs end at {}, before the snapshot of {}, so newer logs with later changes may be missing",
       hex(*loaded.logged_until), hex(loaded.snapshot_zxid));
   return false;
-}
-
-// A restore and a downloaded snapshot give a single file, which is complete without a log. A server starts with snapshot.0.
-bool looked_at::should_have_logs() const {
-  const auto snapshots = folder_.list_snapshots();
-  const auto logs = folder_.list_logs();
-  if (!snapshots || !logs || snapshots->empty() || !logs->empty()) return false;
-  return first_times_.size() > 1 || snapshots->front().zxid == 0;
 }
 
 bool looked_at::is_in_use() const {

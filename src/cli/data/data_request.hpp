@@ -47,7 +47,6 @@ class looked_at {
  private:
   using file_times = std::map<std::string, std::filesystem::file_time_type>;
 
-  [[nodiscard]] bool should_have_logs() const;
   [[nodiscard]] bool is_in_use() const;
   [[nodiscard]] bool is_locked() const;
   [[nodiscard]] bool is_open_for_writing() const;

@@ -17,8 +17,8 @@ namespace {
 
 constexpr const char* doctor_footer =
     R"(Checks the servers in --servers for wrong names and addresses, missing replies, stalled writes, lag, long request queues,
-slow disks, differing data, mixed versions, versions that can lose writes, inconsistent server.N lines, expiring
-certificates and clock skew. It compares the list with the ensemble's own configuration, and checks that
+slow disks, old files that pile up, differing data, mixed versions, versions that can lose writes, inconsistent server.N
+lines, expiring certificates and clock skew. It compares the list with the ensemble's own configuration, and checks that
 --session-timeout suits the servers. If locks would not outlast a stalled ZooKeeper leader, it warns, and prints the
 settings of the clients and of the servers that keep them. If the servers do not tell their tickTime, it assumes Apache's
 sample configuration for this.

@@ -20,6 +20,9 @@ using testing::member_status;
 constexpr double slow_fsync_ms = 1000;          // Apache's server itself warns from there on
 constexpr std::int64_t many_outstanding = 100;  // it takes no more at 1000
 constexpr double most_descriptors = 0.8;
+// With purging, a few snapshots remain, and a few logs, which Apache ZooKeeper extends in steps of 64 MiB.
+constexpr double suspicious_file_bytes = 2e9;
+constexpr double plausible_copies_of_data = 20;
 constexpr const char* stray_server_advice =
     "stop its clients, whose locks the other servers do not see, and remove it from the server list; keep its data, "
     "which has the only copy of what they wrote there";
@@ -237,6 +240,31 @@ void examine_figures(const server_info& one, diagnosis& found) {
   }
 }
 
+/// Returns the size of a server's snapshots and logs, or 0 if it does not tell. The reply to conf has the same sizes as
+/// that to dirs, and also shows whether both are of one directory.
+double size_of_data_files(const server_info& one) {
+  const auto& conf = one.configuration;
+  const auto data = conf.find("dataDir");
+  const auto logs = conf.find("dataLogDir");
+  const bool are_apart = data != conf.end() && logs != conf.end() && data->second != logs->second;
+  return value_of(conf, "dataDirSize").value_or(0) + (are_apart ? value_of(conf, "dataLogSize").value_or(0) : 0);
+}
+
+/// The bundled server tells whether its files pile up. Of other servers, only the size is known.
+void examine_data_files(const server_info& one, diagnosis& found) {
+  const double bytes = size_of_data_files(one);
+  const auto take = [](double size) { return fmt::format("its snapshots and logs take {:.1f} MB", size / 1e6); };
+  const double data_bytes = value_of(one.figures, "zk_approximate_data_size").value_or(0);
+  if (const auto piled_up = value_of(one.figures, "zk_zkrecipes_piled_up_bytes")) {
+    if (*piled_up <= 0) return;
+    found.warn(one.server.name, take(bytes > 0 ? bytes : *piled_up) + ", and it never deletes old ones",
+               "set autopurge.purgeInterval=1 in zoo.cfg and restart it, or its disk will fill up");
+  } else if (bytes > suspicious_file_bytes + plausible_copies_of_data * data_bytes) {
+    found.warn(one.server.name, take(bytes) + ", so it may not be deleting old ones",
+               "check that zoo.cfg sets autopurge.purgeInterval, and monitor the free space of its disk");
+  }
+}
+
 void examine_known_defects(const ensemble_survey& survey, diagnosis& found) {
   const auto members = survey.members();
   std::set<std::string> versions;
@@ -351,6 +379,7 @@ void examine_servers(check_context& context, ensemble_survey survey, unsigned ce
   examine_data(context, data, found);
   examine_load(context, found);
   for (const auto& one : context.servers) examine_figures(one, found);
+  for (const auto& one : context.servers) examine_data_files(one, found);
 }
 
 }  // namespace zkr::cli

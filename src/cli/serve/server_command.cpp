@@ -131,11 +131,12 @@ int serve(const backend::configuration& from, const server_request& asked) {
 
 // What was asked for and is not done is said once, before the server starts.
 void tell_unneeded(const backend::configuration& from, const server_request& asked) {
+  backend::event_log log(detail::write_log_line, asked.log_from);
+  for (const std::string& problem : from.ignored())
+    log.write(log_level::warning, "setting_ignored", {{"error", problem}});
   std::string names;
   for (const std::string& key : from.unneeded()) names.append(names.empty() ? "" : ", ").append(key);
-  if (names.empty()) return;
-  backend::event_log(detail::write_log_line, asked.log_from)
-      .write(log_level::info, "keys_not_needed", {{"file", asked.file}, {"keys", names}});
+  if (!names.empty()) log.write(log_level::info, "keys_not_needed", {{"file", asked.file}, {"keys", names}});
 }
 
 int run(const server_request& asked) {

@@ -108,6 +108,9 @@ std::vector<figure> figures_of(const processor& server, const server_facts& fact
       {"revalidate_count", counter, "Always 0: there are no followers.", 0},
       {"connection_revalidate_count", counter, "Always 0: there are no followers.", 0},
       {"zkrecipes_slow_fsyncs", counter, "Number of fsync calls that took more than a second.", whole(disk.slow_syncs)},
+      {"zkrecipes_piled_up_bytes", gauge,
+       "Size of the snapshots and logs if they pile up because the server does not purge, and otherwise 0.",
+       whole(disk.piled_up_bytes)},
       {"zkrecipes_sessions_created", counter, "Sessions created.", whole(counted.created_sessions)},
       {"zkrecipes_last_zxid", gauge, "The zxid of the last transaction.", server.state().last_zxid()},
   };

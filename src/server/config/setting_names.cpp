@@ -55,7 +55,6 @@ constexpr std::array unneeded{
     text("znode.container.maxNeverUsedIntervalMs"),
     text("commitLogCount"),
     text("txnLogSizeLimitInKb"),
-    text("snapSizeLimitInKb"),
     text("snapsync"),
     text("maxBatchSize"),
     text("flushDelay"),

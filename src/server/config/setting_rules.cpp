@@ -187,6 +187,19 @@ written write_client_auth(const settings& from) {
   return "none";
 }
 
+// As in Apache ZooKeeper, 0 and negative values turn the limit off.
+std::string read_snap_size(settings& into, text value) {
+  using limits = std::numeric_limits<std::int64_t>;
+  std::int64_t kib = 0;
+  if (!whole(value, limits::min(), limits::max(), kib).empty())
+    return fmt::format("'{}' is not an integer; give the size in KiB, without a unit", value);
+  into.server.snap_log_bytes =
+      static_cast<std::uint64_t>(std::clamp<std::int64_t>(kib, 0, limits::max() / 1024)) * 1024;
+  return {};
+}
+
+written write_snap_size(const settings& from) { return std::to_string(from.server.snap_log_bytes / 1024); }
+
 written write_compatibility(const settings& from) { return std::string(to_string(from.server.compatibility)); }
 
 // ---- keys -----------------------------------------------------------------------------------------------------------
@@ -268,6 +281,11 @@ constexpr std::array rules{
     setting_rule{"snapCount", property,
                  [](settings& s, text v) { return whole_to(v, 2, largest_int, s.server.snap_count); },
                  [](const settings& s) { return number(static_cast<std::int64_t>(s.server.snap_count)); }},
+    setting_rule{.key = "snapSizeLimitInKb",
+                 .form = property,
+                 .read = read_snap_size,
+                 .write = write_snap_size,
+                 .is_lenient = true},
     setting_rule{"fsync.warningthresholdms", property,
                  [](settings& s, text v) {
                    std::int64_t number = 0;

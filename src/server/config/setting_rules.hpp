@@ -26,7 +26,8 @@ struct setting_rule {
   std::string (*read)(server_settings& into, std::string_view value);
   /// The value as `read` takes it; unset: nothing to say.
   std::optional<std::string> (*write)(const server_settings& from);
-  bool secret = false;  ///< Not to be printed.
+  bool secret = false;      ///< Not to be printed.
+  bool is_lenient = false;  ///< An invalid value is ignored with a warning, because Apache also starts with it.
 };
 
 [[nodiscard]] std::span<const setting_rule> setting_rules() noexcept;

@@ -39,7 +39,10 @@ std::string configuration::read(std::string_view text, std::string_view file) {
     const std::string place = fmt::format("{}:{}", file, one.line);
     if (const setting_rule* rule = find_rule(one.key)) {
       if (const std::string bad = rule->read(settings_, one.value); !bad.empty()) {
-        return fmt::format("{}: {}: {}", place, one.key, bad);
+        std::string problem = fmt::format("{}: {}: {}", place, one.key, bad);
+        if (!rule->is_lenient) return problem;
+        ignored_.push_back(std::move(problem));
+        continue;
       }
       origins_.insert_or_assign(std::string(rule->key), place);
     } else if (one.key.starts_with("server.")) {
@@ -181,6 +184,9 @@ server_options configuration::options() const {
   }
   if (settings_.purge_interval == std::chrono::hours(0)) {
     made.snapshots_kept = std::numeric_limits<std::size_t>::max();
+  } else {
+    // Without a zoo.cfg, purging is the default. A server that is started only to look at a directory deletes nothing.
+    made.purge_at_start = origin("autopurge.purgeInterval") != "default";
   }
   return made;
 }

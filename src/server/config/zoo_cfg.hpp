@@ -40,6 +40,8 @@ class configuration {
   [[nodiscard]] server_options options() const;
   /// Keys that Apache obeys, and this server does without; each once, in the order of the file.
   [[nodiscard]] const std::vector<std::string>& unneeded() const noexcept { return unneeded_; }
+  /// The invalid values that `read` has ignored, in the form of its errors.
+  [[nodiscard]] const std::vector<std::string>& ignored() const noexcept { return ignored_; }
   /// Where the key's value comes from: "zoo.cfg:3", "--port", or "default".
   [[nodiscard]] std::string origin(std::string_view key) const;
 
@@ -65,6 +67,7 @@ class configuration {
   std::string about_members_;  ///< The first key that makes sense with members only, with its place.
   std::map<std::string, std::string, std::less<>> origins_;
   std::vector<std::string> unneeded_;
+  std::vector<std::string> ignored_;
 };
 
 }  // namespace zkr::backend

@@ -11,9 +11,10 @@ namespace zkr::backend {
 /// What a journal has done since it was opened.
 struct journal_figures {
   timing syncs;
-  std::uint64_t slow_syncs = 0;    ///< Longer than an operator was promised.
-  timing snapshots;                ///< Those made while it ran.
-  std::int64_t snapshot_zxid = 0;  ///< Of the newest one.
+  std::uint64_t slow_syncs = 0;      ///< Longer than an operator was promised.
+  timing snapshots;                  ///< Those made while it ran.
+  std::int64_t snapshot_zxid = 0;    ///< Of the newest one.
+  std::uint64_t piled_up_bytes = 0;  ///< The size of the files at the last warning that they pile up, or 0.
 };
 
 /// Where transactions go so that they outlive the process. What reflects one of them must not be shown to anybody before

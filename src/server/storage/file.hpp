@@ -72,6 +72,8 @@ class file_system {
   virtual result<std::vector<std::string>> list(const std::string& directory) = 0;
   /// Returns the size of the file that has this name now, 0 if there is none, or nothing if that cannot be determined.
   virtual std::optional<std::uint64_t> current_size(const std::string& /*path*/) { return std::nullopt; }
+  /// Whether the disk or a quota has no space for a new file of this size. `path` is an unused name, and stays so.
+  virtual bool lacks_space(const std::string& /*path*/, std::uint64_t /*bytes*/) { return false; }
   /// Takes the file at `path`, which is made where it is not there, as the lock of its folder. Does not wait.
   /// @par Errors  io_error: somebody has it.
   virtual result<std::unique_ptr<folder_lock>> lock(const std::string& path) = 0;

@@ -157,6 +157,14 @@ class posix_file_system final : public file_system {
     return errno == ENOENT ? std::optional<std::uint64_t>(0) : std::nullopt;
   }
 
+  // statvfs knows neither of quotas, nor whether this process may use the reserved blocks.
+  bool lacks_space(const std::string& path, std::uint64_t bytes) override {
+    const descriptor probe(::open(path.c_str(), flags_of(open_mode::create), 0600));
+    const int failed = probe ? ::posix_fallocate(probe.get(), 0, static_cast<off_t>(bytes)) : errno;
+    if (probe) ::unlink(path.c_str());
+    return failed == ENOSPC || failed == EDQUOT;
+  }
+
   result<std::unique_ptr<folder_lock>> lock(const std::string& path) override {
     const error in_use(errc::io_error, "lock", path, "another server is using this directory");
     // The lock on the directory outlasts a deletion of the file. NFS cannot lock a directory, so other errors are ignored.

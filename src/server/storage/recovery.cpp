@@ -69,6 +69,7 @@ class loader {
       if (snapshots->empty()) return why;
       report_.notes.push_back("skipped a snapshot: " + why.message());
       report_.transactions = 0;
+      report_.log_bytes = 0;
       report_.digest.reset();
     }
   }
@@ -184,6 +185,7 @@ class loader {
     const bool changes = !std::holds_alternative<error_record>(decoded->what.record);
     if (decoded->digest || changes) report_.digest = decoded->digest;
     ++report_.transactions;
+    report_.log_bytes += entry_head_bytes + payload.size() + sizeof(entry_end_byte);
     return {};
   }
 
@@ -287,6 +289,24 @@ result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file
   if (ends_early != nullptr) *ends_early = !*complete;
   if (!*complete) return error(errc::io_error, "read", which.path, "the snapshot is incomplete");
   return read_snapshot(**opened, which.path, which.zxid, into, ends_early);
+}
+
+// A restore and a downloaded snapshot give a single file, which is complete without a log. A server starts with snapshot.0.
+bool lacks_logs(const data_folder& in) {
+  const auto snapshots = in.list_snapshots();
+  const auto logs = in.list_logs();
+  if (!snapshots || !logs || snapshots->empty() || !logs->empty()) return false;
+  const auto count_files = [&in](const std::string& directory) {
+    return in.files().list(directory).value_or(std::vector<std::string>()).size();
+  };
+  const data_file& first = snapshots->front();
+  if (first.zxid == 0 || count_files(in.snapshots()) > 1) return true;
+  if (in.logs() != in.snapshots() && count_files(in.logs()) > 0) return true;
+  // A standalone Apache server adds no file to such a directory. When it starts, it replaces the snapshot with one that
+  // has the same name, but does not record its zxid.
+  database state;
+  const auto age = load_snapshot_file(in, first, state);
+  return age && age->recorded.value_or(0) == 0;
 }
 
 std::string node_without_acl(const database& in) {

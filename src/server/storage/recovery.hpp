@@ -19,6 +19,7 @@ struct recovered {
   std::string snapshot;  ///< The file that was loaded.
   std::int64_t snapshot_zxid = 0;
   std::uint64_t transactions = 0;            ///< From logs, on top of the snapshot.
+  std::uint64_t log_bytes = 0;               ///< The size of those transactions in the logs.
   std::optional<std::int64_t> logged_until;  ///< The last zxid that the logs reach. It is unset if there is no log.
   bool lacked_acls = false;  ///< The snapshot did, and the logs have them. Apache's 3.8 may not start on that.
   /// Of the tree, as the log has it behind the last transaction; unset where it has none.
@@ -65,6 +66,10 @@ result<recovered> load(const data_folder& from, database& into, load_options opt
 /// Reads a snapshot into an empty database. The result, the errors and `ends_early` are those of `read_snapshot`.
 result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file& which, database& into,
                                         bool* ends_early = nullptr);
+
+/// Whether a server has used the directory, but it has no log. Either that server has had no write, or its logs are
+/// in another directory. The lock file counts as a sign of use, so a server must ask before it takes the lock.
+[[nodiscard]] bool lacks_logs(const data_folder& in);
 
 /// A node whose access list stood in none of what was read; "": there is none.
 [[nodiscard]] std::string node_without_acl(const database& in);

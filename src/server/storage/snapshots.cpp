@@ -88,31 +88,66 @@ result<std::int64_t> oldest_kept(const data_folder& in, const std::vector<data_f
   return std::int64_t{-1};
 }
 
+/// Removes the snapshots before `snapshot`, and the logs that end before `transaction`. Returns the number of files.
+result<std::size_t> remove_files_before(const data_folder& in, std::int64_t snapshot, std::int64_t transaction) {
+  const auto snapshots = in.list_snapshots();
+  if (!snapshots) return snapshots.error();
+  const auto logs = in.list_logs();
+  if (!logs) return logs.error();
+  std::size_t removed = 0;
+  for (const data_file& one : *snapshots) {
+    if (one.zxid >= snapshot) break;
+    if (auto failed = in.files().remove(one.path); !failed) return std::move(failed).error();
+    ++removed;
+  }
+  for (std::size_t i = 0; i + 1 < logs->size() && (*logs)[i + 1].zxid <= transaction; ++i) {
+    if (auto failed = in.files().remove((*logs)[i].path); !failed) return std::move(failed).error();
+    ++removed;
+  }
+  if (removed == 0) return removed;
+  for (const std::string& directory : {in.snapshots(), in.logs()}) {
+    if (auto failed = in.files().sync_directory(directory); !failed) return std::move(failed).error();
+  }
+  return removed;
+}
+
 }  // namespace
 
 result<void> remove_old_files(const data_folder& in, std::size_t keep, std::int64_t last) {
   auto snapshots = in.list_snapshots();
   if (!snapshots) return snapshots.error();
   std::erase_if(*snapshots, [last](const data_file& one) { return one.zxid > last; });
-  const auto logs = in.list_logs();
-  if (!logs) return logs.error();
   const auto oldest = oldest_kept(in, *snapshots, keep);
   if (!oldest) return oldest.error();
-
-  bool removed = false;
-  for (const data_file& one : *snapshots) {
-    if (one.zxid >= *oldest) break;
-    if (auto failed = in.files().remove(one.path); !failed) return failed;
-    removed = true;
-  }
   // The log before the snapshot stays: Apache opens it, and it may hold what comes after the snapshot.
-  for (std::size_t i = 0; i + 1 < logs->size() && (*logs)[i + 1].zxid <= *oldest; ++i) {
-    if (auto failed = in.files().remove((*logs)[i].path); !failed) return failed;
-    removed = true;
+  if (const auto removed = remove_files_before(in, *oldest, *oldest); !removed) return removed.error();
+  return {};
+}
+
+result<std::size_t> make_space(const data_folder& in, const database& state, std::int64_t loaded) {
+  constexpr std::uint64_t bytes_per_node = 100;  // Beside its path and data, and rounded up.
+  const std::uint64_t snapshot_bytes =
+      static_cast<std::uint64_t>(state.nodes().approximate_bytes()) + bytes_per_node * state.nodes().size();
+  const auto snapshots = in.list_snapshots();
+  if (!snapshots) return snapshots.error();
+  std::size_t total = 0;
+  for (const data_file& oldest : *snapshots) {
+    if (oldest.zxid > loaded || !in.lacks_space(snapshot_bytes)) break;
+    const auto removed = remove_files_before(in, oldest.zxid, oldest.zxid + 1);
+    if (!removed) return removed.error();
+    total += *removed;
   }
-  if (!removed) return {};
-  if (auto failed = in.files().sync_directory(in.snapshots()); !failed) return failed;
-  return in.files().sync_directory(in.logs());
+  return total;
+}
+
+disk_usage measure_files(const data_folder& in) {
+  const auto snapshots = in.list_snapshots().value_or(std::vector<data_file>());
+  const auto logs = in.list_logs().value_or(std::vector<data_file>());
+  disk_usage usage{.snapshots = snapshots.size()};
+  for (const auto* files : {&snapshots, &logs}) {
+    for (const data_file& one : *files) usage.bytes += in.files().current_size(one.path).value_or(0);
+  }
+  return usage;
 }
 
 }  // namespace zkr::backend

@@ -3,11 +3,12 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <limits>
+
 #include "core/platform/system_calls.hpp"
 #include "core/thread.hpp"
 #include "server/storage/log_file.hpp"
 #include "server/storage/record_codec.hpp"
-#include "server/storage/snapshots.hpp"
 
 namespace zkr::backend {
 namespace {
@@ -16,6 +17,12 @@ namespace {
 // more than five times what was written meanwhile.
 constexpr int rest_after_snapshot = 4;
 constexpr auto check_interval = std::chrono::seconds(1);
+
+// A store that never purges warns from either of these on. One lock holder writes that many bytes in ten days.
+constexpr disk_usage smallest_pile{.snapshots = 5, .bytes = 50'000'000};
+constexpr auto pile_warning_interval = std::chrono::hours(1);
+
+bool logs_reach_snapshot(const recovered& loaded) { return loaded.logged_until >= loaded.snapshot_zxid; }
 
 error replaced_lock(const std::string& directory) {
   return error(errc::io_error, "check", directory,
@@ -28,16 +35,16 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   auto folder = data_folder::open(*files, options.data_dir, options.log_dir);
   if (!folder) return std::move(folder).error();
   std::unique_ptr<store> opened(new store(std::move(files), std::move(options), *std::move(folder)));
+  opened->may_lack_logs_ = lacks_logs(opened->folder_);
   auto locks = opened->folder_.lock();
   if (!locks) return std::move(locks).error();
   opened->locks_ = *std::move(locks);
   const auto warnings = check_snapshots_aside(opened->folder_);
   if (!warnings) return warnings.error();
-  if (auto failed = opened->folder_.remove_leftovers(); !failed) return std::move(failed).error();
-  load_options repair;
-  repair.at_ends = load_options::ends::repair;
-  auto report = load(opened->folder_, into, repair);
+  auto report = opened->recover(into);
   if (!report) return std::move(report).error();
+  if (report->logged_until && !logs_reach_snapshot(*report) && !starts_epoch(report->snapshot_zxid))
+    opened->may_lack_logs_ = true;
   opened->report_ = *std::move(report);
   if (auto warning = opened->report_.warning(); !warning.empty()) opened->report_.notes.push_back(std::move(warning));
   opened->report_.notes.insert(opened->report_.notes.end(), warnings->begin(), warnings->end());
@@ -47,6 +54,7 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
     if (auto failed = save_snapshot(opened->folder_, into); !failed) return std::move(failed).error();
   }
   opened->since_snapshot_ = saves ? 0 : opened->report_.transactions;
+  opened->bytes_since_snapshot_ = saves ? 0 : opened->report_.log_bytes;
   opened->figures_.snapshot_zxid = saves ? into.last_zxid() : opened->report_.snapshot_zxid;
   opened->durable_ = into.last_zxid();
   opened->needed_.add_snapshot(saves ? opened->folder_.snapshot_path(into.last_zxid()) : opened->report_.snapshot,
@@ -54,6 +62,41 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   if (auto failed = opened->needed_.add_logs(opened->folder_, into.last_zxid()); !failed)
     return std::move(failed).error();
   return opened;
+}
+
+result<recovered> store::recover(database& into) const {
+  const auto load_and_repair = [&]() -> result<recovered> {
+    if (auto failed = folder_.remove_leftovers(); !failed) return std::move(failed).error();
+    return load(folder_, into, {.at_ends = load_options::ends::repair});
+  };
+  auto loaded = load_and_repair();
+  if (!options_.purge_at_start) return loaded;
+  std::string note;
+  if (loaded) {
+    note = purge_before(*loaded, into);
+  } else {
+    // A full disk tears the last entry, and has no space for its repair. A load that writes nothing shows what can go.
+    if (auto failed = folder_.remove_leftovers(); !failed) return loaded;
+    into = database();
+    const auto foreseen = load(folder_, into, {.at_ends = load_options::ends::foresee});
+    if (!foreseen) return loaded;
+    note = purge_before(*foreseen, into);
+    into = database();
+    loaded = load_and_repair();
+  }
+  if (loaded && !note.empty()) loaded->notes.push_back(std::move(note));
+  return loaded;
+}
+
+// Only a snapshot that has loaded makes older files obsolete. If the state is in doubt, the operator may need them all.
+std::string store::purge_before(const recovered& loaded, const database& state) const {
+  if (!logs_reach_snapshot(loaded) || !loaded.warning().empty()) return {};
+  const auto purged = remove_old_files(folder_, options_.snapshots_kept, loaded.snapshot_zxid);
+  const auto more = purged ? make_space(folder_, state, loaded.snapshot_zxid) : result<std::size_t>(purged.error());
+  if (!more) return "old files could not be deleted: " + more.error().message();
+  if (*more == 0) return {};
+  return "the disk was full, so the server has deleted the oldest " + std::to_string(*more) +
+         " of the files that it would otherwise keep; enlarge the disk, or lower snapSizeLimitInKb";
 }
 
 store::store(std::unique_ptr<file_system> files, store_options options, data_folder folder)
@@ -205,12 +248,14 @@ void store::write_log() {
     on_durable_();
 
     since_snapshot_ += now.count;
-    if (since_snapshot_ >= options_.snap_count) {
+    bytes_since_snapshot_ += now.entries.size();
+    if (is_snapshot_due()) {
       const std::lock_guard lock(mutex_);
       if (!making_ && boot_clock::now() >= next_snapshot_) {
         making_ = true;
         snapshot_zxid_ = now.last;
         since_snapshot_ = 0;
+        bytes_since_snapshot_ = 0;
         // What the snapshot is made of is complete, and not written to any more.
         log_.roll();
         snapshot_wanted_.notify_one();
@@ -220,7 +265,27 @@ void store::write_log() {
   }
 }
 
+bool store::is_snapshot_due() const noexcept {
+  return since_snapshot_ >= options_.snap_count ||
+         (options_.snap_log_bytes != 0 && bytes_since_snapshot_ >= options_.snap_log_bytes);
+}
+
+void store::warn_if_files_pile_up() {
+  const bool purges = options_.snapshots_kept != std::numeric_limits<std::size_t>::max();
+  if (purges || boot_clock::now() < next_pile_warning_) return;
+  const disk_usage usage = measure_files(folder_);
+  const bool is_pile = usage.snapshots >= smallest_pile.snapshots || usage.bytes >= smallest_pile.bytes;
+  {
+    const std::lock_guard lock(mutex_);
+    figures_.piled_up_bytes = is_pile ? usage.bytes : 0;
+  }
+  if (!is_pile) return;
+  next_pile_warning_ = boot_clock::now() + pile_warning_interval;
+  if (on_event_) on_event_({.kind = store_event::what::files_pile_up, .files = usage});
+}
+
 void store::make_snapshots() {
+  warn_if_files_pile_up();
   std::unique_lock lock(mutex_);
   while (true) {
     const bool is_wanted =
@@ -230,6 +295,7 @@ void store::make_snapshots() {
     lock.unlock();
     if (auto checked = check_files(); !checked) return fail(std::move(checked).error(), true);
     if (!is_wanted) {
+      warn_if_files_pile_up();
       lock.lock();
       continue;
     }
@@ -241,6 +307,7 @@ void store::make_snapshots() {
     needed_.add_snapshot(folder_.snapshot_path(zxid), zxid);
     done = remove_old_files(folder_, options_.snapshots_kept, zxid);
     if (!done) return fail(std::move(done).error(), false);
+    warn_if_files_pile_up();
     if (on_event_) on_event_({store_event::what::snapshot_made, took, zxid});
     lock.lock();
     figures_.snapshots.add(took);

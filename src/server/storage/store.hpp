@@ -14,6 +14,7 @@
 #include "server/storage/log_writer.hpp"
 #include "server/storage/needed_files.hpp"
 #include "server/storage/recovery.hpp"
+#include "server/storage/snapshots.hpp"
 #include "zkrecipes/unique_function.hpp"
 
 namespace zkr::backend {
@@ -22,15 +23,18 @@ struct store_options {
   std::string data_dir;
   std::string log_dir;                           ///< Empty: the same.
   std::uint64_t snap_count = 100'000;            ///< A snapshot after so many transactions, or a little later. > 0.
-  std::size_t snapshots_kept = 3;                ///< > 0.
+  std::size_t snapshots_kept = 3;                ///< > 0. With the largest value, the store never purges.
   duration slow_sync = std::chrono::seconds(1);  ///< Of a sync that takes longer, an operator is told.
+  std::uint64_t snap_log_bytes = 0;              ///< Also a snapshot after so many bytes of log, unless it is 0.
+  bool purge_at_start = false;                   ///< Whether `open` deletes old files, as a snapshot does.
 };
 
 /// What an operator should know of.
 struct store_event {
-  enum class what { disk_was_slow, snapshot_made } kind;
-  duration took;
+  enum class what { disk_was_slow, snapshot_made, files_pile_up } kind;
+  duration took{};
   std::int64_t zxid = 0;  ///< Of the snapshot.
+  disk_usage files = {};  ///< For `files_pile_up`.
 };
 
 /// A data folder in use: a journal that writes on a thread of its own, and makes snapshots on another.
@@ -51,6 +55,8 @@ class store final : public journal {
 
   [[nodiscard]] const recovered& report() const noexcept { return report_; }
   [[nodiscard]] const data_folder& folder() const noexcept { return folder_; }
+  /// Whether the logs did not reach the snapshot that `open` loaded, so that later ones may be in another directory.
+  [[nodiscard]] bool may_lack_logs() const noexcept { return may_lack_logs_; }
 
   /// Starts the threads, which call these: `durable` whenever it has moved, `failed` once, after which there is silence.
   /// `happened` is called on any of them.
@@ -93,6 +99,12 @@ class store final : public journal {
   };
 
   store(std::unique_ptr<file_system> files, store_options options, data_folder folder);
+  /// Loads the files, repairs a torn end, and purges if the options ask for that.
+  result<recovered> recover(database& into) const;
+  /// Deletes files that `loaded` makes obsolete. Returns a note for the operator, or "".
+  [[nodiscard]] std::string purge_before(const recovered& loaded, const database& state) const;
+  [[nodiscard]] bool is_snapshot_due() const noexcept;
+  void warn_if_files_pile_up();
   void wake_log() noexcept;
   void write_log();
   void make_snapshots();
@@ -105,6 +117,7 @@ class store final : public journal {
   const data_folder folder_;
   std::vector<std::unique_ptr<folder_lock>> locks_;
   recovered report_;
+  bool may_lack_logs_ = false;
   needed_files needed_{*files_};
   unique_function<void()> on_durable_;
   std::function<void(store_event)> on_event_;
@@ -117,17 +130,19 @@ class store final : public journal {
 
   mutable std::mutex mutex_;
   std::condition_variable snapshot_wanted_;
-  batch submitted_;                   // guarded by mutex_
-  bool stopping_ = false;             // guarded by mutex_
-  bool failed_ = false;               // guarded by mutex_
-  std::optional<error> incomplete_;   // guarded by mutex_
-  bool roll_ = false;                 // guarded by mutex_: the next entries begin a file
-  bool making_ = false;               // guarded by mutex_: a snapshot is wanted or being made
-  std::int64_t snapshot_zxid_ = 0;    // guarded by mutex_
-  time_point next_snapshot_{};        // guarded by mutex_: none before
-  journal_figures figures_;           // guarded by mutex_
-  std::uint64_t since_snapshot_ = 0;  // of the log's thread
-  log_writer log_;                    // of the log's thread
+  batch submitted_;                         // guarded by mutex_
+  bool stopping_ = false;                   // guarded by mutex_
+  bool failed_ = false;                     // guarded by mutex_
+  std::optional<error> incomplete_;         // guarded by mutex_
+  bool roll_ = false;                       // guarded by mutex_: the next entries begin a file
+  bool making_ = false;                     // guarded by mutex_: a snapshot is wanted or being made
+  std::int64_t snapshot_zxid_ = 0;          // guarded by mutex_
+  time_point next_snapshot_{};              // guarded by mutex_: none before
+  journal_figures figures_;                 // guarded by mutex_
+  std::uint64_t since_snapshot_ = 0;        // of the log's thread
+  std::uint64_t bytes_since_snapshot_ = 0;  // of the log's thread
+  time_point next_pile_warning_{};          // of the snapshots' thread
+  log_writer log_;                          // of the log's thread
   std::thread log_thread_;
   std::thread snapshot_thread_;
 };

@@ -24,6 +24,8 @@ endif()
 # The server's postinst writes /etc/zkr-server/zoo.cfg. As a conffile, it could not differ between a new installation and an upgrade.
 set(server "${CPACK_TEMPORARY_DIRECTORY}/server")
 if(EXISTS "${server}")
-  file(INSTALL "${server}/etc/zkr-server" DESTINATION "${server}/usr/share" MESSAGE_NEVER)
+  # Unlike file(MAKE_DIRECTORY), install does not depend on the umask.
+  execute_process(COMMAND install -D -m 644 etc/zkr-server/zoo.cfg usr/share/zkr-server/zoo.cfg WORKING_DIRECTORY "${server}"
+                  COMMAND_ERROR_IS_FATAL ANY)
   file(REMOVE "${server}/etc/zkr-server/zoo.cfg")
 endif()

@@ -54,7 +54,8 @@ class installations(unittest.TestCase):
             (tree / "DEBIAN/conffiles").write_text(f"/{CONFIG}\n")
         else:
             shutil.copy(DEBIAN / "zoo.cfg", tree / CONFIG)
-            self.run_program(CMAKE, f"-DCPACK_TEMPORARY_DIRECTORY={tree.parent}", "-P", SOURCE / "cmake/package_policy.cmake")
+            self.run_program("env", f"DESTDIR={tree}", CMAKE, f"-DCPACK_TEMPORARY_DIRECTORY={tree.parent}", "-P",
+                             SOURCE / "cmake/package_policy.cmake")  # as CPack does
             for name in re.search(r"set\(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA (.*)\)", (SOURCE / "cmake/packages.cmake").read_text())[1].split():
                 Path(shutil.copy(DEBIAN / name, tree / "DEBIAN")).chmod(0o755)
         (tree / "DEBIAN/control").write_text(f"Package: zkr-server\nVersion: {version}\nArchitecture: all\nMaintainer: none\nDescription: test\n")

@@ -291,7 +291,8 @@ result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file
   return read_snapshot(**opened, which.path, which.zxid, into, ends_early);
 }
 
-// A restore and a downloaded snapshot give a single file, which is complete without a log. A server starts with snapshot.0.
+// A restore and a downloaded snapshot give a single file, which is complete without a log.
+// A new server starts with snapshot.0.
 bool lacks_logs(const data_folder& in) {
   const auto snapshots = in.list_snapshots();
   const auto logs = in.list_logs();

@@ -28,7 +28,8 @@ result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid, bool*
 
 /// Removes snapshots but for the newest `keep`, and the logs that none of those needs.
 /// @param keep  > 0. Snapshots that are not complete do not count.
-/// @param last  The zxid of the snapshot that was just made or loaded. Files with a later name, such as a dated copy, do not count either.
+/// @param last  The zxid of the snapshot that was just made or loaded. Files with a later name, such as a dated copy,
+///              do not count either.
 result<void> remove_old_files(const data_folder& in, std::size_t keep, std::int64_t last);
 
 /// Removes the oldest files until there is space for a snapshot of `state` and for a request. Returns their number.

@@ -3,6 +3,9 @@
 #include "core/either_stop.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
+// Runs the machine of a candidate, for both elections. Without a watchdog, that is only start_campaign(). With one, the
+// candidate joins the election when the watchdog is healthy, and cancels its campaign when it is not. It repeats that
+// until it leads or the caller's wait ends, and loses its position each time.
 namespace zkr::recipes {
 namespace {
 
@@ -30,19 +33,21 @@ class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
   }
 
  private:
+  /// Returns what remains of the caller's timeout, which covers all rounds.
   [[nodiscard]] call_options left(std::stop_token stop) const {
     return {.timeout = deadline_ == no_deadline ? time_limit() : deadline_ - clock_now(client_),
             .stop = std::move(stop)};
   }
 
   void campaign() {
+    // The caller's stop token ends this round, and so does the watchdog.
     const auto round = std::make_shared<zkr::detail::either_stop>(stop_);
     auto withdraw = [round](const result<void>& unhealthy) {
       if (unhealthy) round->request_stop();
     };
     zkr::detail::await_health(client_, health_, false, std::move(withdraw), {.stop = round->token()});
     auto ended = [self = shared_from_this(), round](result<leadership> won) {
-      round->request_stop();
+      round->request_stop();  // This ends the wait for the watchdog.
       self->on_campaign_end(std::move(won));
     };
     start_(std::move(ended), left(round->token()));
@@ -50,6 +55,7 @@ class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
 
   void on_campaign_end(result<leadership> won) {
     if (won && health_.healthy()) return done_(leadership(zkr::detail::make_watched(*std::move(won), health_)));
+    // A candidate that has won while it was unhealthy resigns, because `won` is destroyed.
     const bool withdrew = won || (won.error().code() == errc::cancelled && !stop_.stop_requested());
     if (!withdrew) return done_(std::move(won));
     await_health();
@@ -67,6 +73,8 @@ class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
 
 }  // namespace
 
+// run_machine() gives the machine a driver, which also applies `wait`. The machine lives on after `done`, until it has
+// deleted its znode.
 void start_campaign(const operations& client, std::unique_ptr<settled_machine> algorithm, handler<leadership> done,
                     call_options wait) {
   run_machine(client, std::move(algorithm), std::move(done), std::move(wait),

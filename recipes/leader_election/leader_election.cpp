@@ -13,12 +13,27 @@
 #include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
+// The public class of the leader election. It checks the options and starts machines, and keeps no state of a campaign.
+// Each call of campaign() is a separate candidate, which passes through these files:
+//
+//  1. start_campaign() below creates a leader_election_machine, and recipes/common/campaign.cpp runs it.
+//  2. The machine (recipes/common/queue/queue_machine.hpp) creates an ephemeral sequential znode, and waits until all
+//     earlier ones are gone.
+//  3. The lease keeper (src/client/lease/lease_keeper.hpp) gives the machine a grant once the session is certain to be
+//     alive for a while. campaign() returns that grant as a `leadership`.
+//  4. leadership::held() (src/client/lease/grant_state.hpp) compares the end of the lease with the local clock.
+//
+// campaign() waits through lost connections and expired sessions, by default without a time limit. It fails if the
+// caller's timeout passes or its stop token fires, if the client is closed, or if another attempt would not help, as
+// after `no_auth`. A leadership that is lost stays lost, so the application must campaign again. run() does so in a
+// loop.
 namespace zkr {
 namespace {
 
 using recipes::leader_election_machine;
 using participants_result = std::vector<participant>;
 
+/// Returns the error with which a campaign fails before it sends a request, if there is one.
 std::optional<error> why_not_campaign(const operations& client, const leader_election_options& options) {
   if (auto valid = check_path(options.path); !valid) return std::move(valid).error();
   const auto bad = [&](std::string detail) {
@@ -31,9 +46,8 @@ std::optional<error> why_not_campaign(const operations& client, const leader_ele
   }
   if (options.priority && options.path == "/") return bad("priority: the election's path must not be the root");
   if (options.failback_after && !options.priority) return bad("failback_after: the candidate needs a priority");
-  if (options.failback_after && *options.failback_after < leader_election_options::min_failback_after) {
+  if (options.failback_after && *options.failback_after < leader_election_options::min_failback_after)
     return bad("failback_after: must be at least 100 ms");
-  }
   if (options.handoff_grace && *options.handoff_grace < duration::zero())
     return bad("handoff_grace: must not be negative");
   if (const auto why = recipes::why_no_own_pattern(options.own_lock_pattern); !why.empty())
@@ -43,20 +57,23 @@ std::optional<error> why_not_campaign(const operations& client, const leader_ele
   return std::nullopt;
 }
 
-/// `done` on the client's inner strand.
+/// `done` runs inside this call, or on the client's inner strand, which runs the machines. It must not block.
 void start_campaign(const operations& client, const leader_election_options& options, handler<leadership> done,
                     call_options wait) {
   if (auto why = why_not_campaign(client, options)) return done(*std::move(why));
+  // A candidate with a watchdog joins again each time it recovers, so `start` may run more than once.
   auto start = [client, options](handler<leadership> won, call_options left) {
+    // A candidate with a priority uses the same queue, but can also step aside for a better one.
     if (options.priority) return recipes::start_ranked_campaign(client, options, std::move(won), std::move(left));
     recipes::start_campaign(
-        client, std::make_unique<leader_election_machine>(options, recipes::per_client<recipes::queue_crowds>(client)),
+        client, std::make_unique<leader_election_machine>(options, recipes::per_client<recipes::local_queues>(client)),
         std::move(won), std::move(left));
   };
   recipes::campaign_while_healthy(client, options.path, options.health, std::move(start), std::move(done),
                                   std::move(wait));
 }
 
+/// Describes the loop of run(), which starts one campaign for each term.
 recipes::term_settings terms_of(const operations& client, const leader_election_options& options, call_options wait) {
   auto campaign = [client, options](handler<leadership> done, call_options left) {
     start_campaign(client, options, std::move(done), std::move(left));
@@ -64,6 +81,7 @@ recipes::term_settings terms_of(const operations& client, const leader_election_
   return {client, std::move(campaign), std::move(wait), options.stop_grace};
 }
 
+/// Reads the znodes without joining. The result may be stale, unlike the leader's own held().
 void read_leader(const operations& client, const leader_election_options& options, handler<participant> done,
                  call_options wait) {
   const auto first = [path = options.path](participants_result found) -> result<participant> {
@@ -83,6 +101,8 @@ void read_participants(const operations& client, const leader_election_options& 
 
 }  // namespace
 
+// While this object exists, keep_reading() has the client send a read now and then. A lease must rest on a recent
+// request, so the first campaign after an idle time would otherwise have to wait for its lease.
 leader_election::leader_election(operations client, leader_election_options options)
     : client_share_(detail::take_share(client)),
       client_(std::move(client)),
@@ -91,12 +111,14 @@ leader_election::leader_election(operations client, leader_election_options opti
   detail::share_access::of(options_.health).reset();  // Campaigns copy the watchdog.
 }
 
+// block_on() starts the asynchronous form and waits for its handler. In a callback it fails with `would_deadlock`.
 result<leadership> leader_election::campaign(call_options wait) {
   return recipes::block_on<leadership>(client_, "campaign", [&](handler<leadership> done) {
     start_campaign(client_, options_, std::move(done), std::move(wait));
   });
 }
 
+// on_handlers() moves the application's handler from the inner strand to the client's executor.
 void leader_election::async_campaign(handler<leadership> done, call_options wait) {
   start_campaign(client_, options_, recipes::on_handlers(client_, std::move(done)), std::move(wait));
 }

@@ -7,19 +7,21 @@
 
 namespace zkr::recipes {
 
-/// One candidacy: a place in a queue, under the names of Curator's LeaderLatch.
+/// A candidate without a priority. It is a plain contender of the queue, whom every earlier candidate blocks. Its znode
+/// is named `_c_<uuid>-latch-NNNNNNNNNN`, like those of Curator's LeaderLatch, so both can share an election.
 class leader_election_machine final : public queue_machine {
  public:
-  /// The end of a candidate's name before its number.
+  /// The text before the sequence number in a candidate's name.
   static constexpr std::string_view marker = latch_marker;
 
-  /// Of all who line up.
+  /// Returns the markers of all candidates, including those of other clients that the options name.
   [[nodiscard]] static std::vector<std::string> markers(const leader_election_options& options) {
     return queue_of(options).markers;
   }
 
+  /// Translates the election's options into the settings of its queue.
   [[nodiscard]] static queue_settings queue_of(const leader_election_options& options,
-                                               std::shared_ptr<queue_crowds> crowds = nullptr) {
+                                               std::shared_ptr<local_queues> local = nullptr) {
     queue_settings queue{.recipe = "leader_election",
                          .path = options.path,
                          .id = options.id,
@@ -27,14 +29,14 @@ class leader_election_machine final : public queue_machine {
                          .parent_acl = options.parent_acl,
                          .markers = {std::string(marker)},
                          .marks_from = long_queue,
-                         .crowds = std::move(crowds)};
+                         .local = std::move(local)};
     share_queue(queue, options.extra_lock_patterns, options.own_lock_pattern, options.persistent_parents);
     return queue;
   }
 
   explicit leader_election_machine(const leader_election_options& options,
-                                   std::shared_ptr<queue_crowds> crowds = nullptr)
-      : queue_machine(queue_of(options, std::move(crowds))) {}
+                                   std::shared_ptr<local_queues> local = nullptr)
+      : queue_machine(queue_of(options, std::move(local))) {}
 };
 
 }  // namespace zkr::recipes

@@ -43,16 +43,16 @@ bool ranked_machine::is_own(const std::string& name) const { return own_ && node
 
 // ---- the position in the queue --------------------------------------------------------------------------------------
 
-void ranked_machine::take_turn(const std::vector<contender>& turns) {
+void ranked_machine::find_position(const std::vector<contender>& turns) {
   const auto found = std::find_if(turns.begin(), turns.end(), [this](const auto& one) { return is_own(one.name); });
   if (found != turns.end()) {
     const auto own = static_cast<std::size_t>(found - turns.begin());
-    if (steps_aside(turns, own)) return begin_anew();
+    if (steps_aside(turns, own)) return rejoin();
     const bool is_asked = request_ && request_->stage == handoff_stage::asked && is_own(request_->successor);
     if (is_asked && own == 1 && turns.front().name == request_->leader) advance_request(handoff_stage::ready);
     if (failback_after_ && own != 0) consider_failback(turns, own);
   }
-  queue_machine::take_turn(turns);
+  queue_machine::find_position(turns);
 }
 
 bool ranked_machine::steps_aside(const std::vector<contender>& turns, std::size_t own) const {

@@ -22,7 +22,7 @@ class ranked_machine final : public queue_machine {
   [[nodiscard]] std::string own_marker() const override { return ranked_marker(priority_); }
   [[nodiscard]] std::string own_uuid() const override { return announcing_uuid(); }
   void begin() override;
-  void take_turn(const std::vector<contender>& turns) override;
+  void find_position(const std::vector<contender>& turns) override;
   void on_grant_given() override;
   void on_session_over() override;
   void on_reconnected() override;

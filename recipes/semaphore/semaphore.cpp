@@ -55,7 +55,7 @@ void recipes::start_permits(const operations& client, const semaphore_options& a
                           std::to_string(count)));
   }
   if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
-  run_machine(client, std::make_unique<semaphore_machine>(at, count, patience, per_client<queue_crowds>(client)),
+  run_machine(client, std::make_unique<semaphore_machine>(at, count, patience, per_client<local_queues>(client)),
               std::move(done), std::move(wait),
               [count](verdict end) { return end.held.valid() ? permit(std::move(end.held), count) : maybe_permit(); });
 }

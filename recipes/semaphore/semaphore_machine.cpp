@@ -10,7 +10,12 @@ namespace {
 constexpr std::string_view recipe_name = "semaphore";
 constexpr std::string_view limit_prefix = "permits=";
 
-queue_settings lock_queue(const semaphore_options& of, queue_patience patience, std::shared_ptr<queue_crowds> crowds) {
+// The states that a semaphore adds to queue_state.
+constexpr std::string_view taking_leases = "taking";
+constexpr std::string_view counting_leases = "counting";
+constexpr std::string_view watching_leases = "watching";
+
+queue_settings lock_queue(const semaphore_options& of, queue_patience patience, std::shared_ptr<local_queues> local) {
   return {.recipe = recipe_name,
           .path = join_path(of.path, "locks"),
           .id = of.id,
@@ -18,7 +23,7 @@ queue_settings lock_queue(const semaphore_options& of, queue_patience patience, 
           .parent_acl = of.parent_acl,
           .markers = {std::string(semaphore_machine::lock_marker)},
           .patience = patience,
-          .crowds = std::move(crowds)};
+          .local = std::move(local)};
 }
 
 }  // namespace
@@ -26,8 +31,8 @@ queue_settings lock_queue(const semaphore_options& of, queue_patience patience, 
 std::string semaphore_machine::leases_of(const std::string& path) { return join_path(path, "leases"); }
 
 semaphore_machine::semaphore_machine(const semaphore_options& options, std::int32_t count, queue_patience patience,
-                                     std::shared_ptr<queue_crowds> crowds)
-    : queue_machine(lock_queue(options, patience, std::move(crowds)), options.path),
+                                     std::shared_ptr<local_queues> local)
+    : queue_machine(lock_queue(options, patience, std::move(local)), options.path),
       permits_(options.permits),
       count_(static_cast<std::size_t>(count)),
       directory_(leases_of(options.path)),
@@ -35,19 +40,19 @@ semaphore_machine::semaphore_machine(const semaphore_options& options, std::int3
 
 /// A try-lock does not wait for the internal lock, whose holder may be just another try-lock. It goes ahead if the
 /// contenders before it could all have a permit too, and the listing of the leases then decides.
-void semaphore_machine::take_turn(const std::vector<contender>& turns) {
+void semaphore_machine::find_position(const std::vector<contender>& queue) {
   if (own_ && settings().patience == queue_patience::once) {
     const auto is_own = [name = node_name(own_->path)](const contender& one) { return one.name == name; };
-    const auto own = std::find_if(turns.begin(), turns.end(), is_own);
-    const bool fits = (own - turns.begin()) + static_cast<std::ptrdiff_t>(count_) <= permits_;
-    if (own != turns.end() && fits && !is_exhausted(own->sequence)) return on_turn();
+    const auto own = std::find_if(queue.begin(), queue.end(), is_own);
+    const bool fits = (own - queue.begin()) + static_cast<std::ptrdiff_t>(count_) <= permits_;
+    if (own != queue.end() && fits && !is_exhausted(own->sequence)) return on_turn();
   }
-  queue_machine::take_turn(turns);
+  queue_machine::find_position(queue);
 }
 
 /// The lock guards nothing but the line, so its node is enough. A list behind our leases shows all that are older.
 void semaphore_machine::on_turn() {
-  enter("taking");
+  enter(taking_leases);
   keep_warm(true);
   give_leases_back();
   stems_.clear();
@@ -69,18 +74,19 @@ void semaphore_machine::on_lease(settled<created> made) {
   const auto sequence = parse_sequence(node_name(made->path), lease_marker);
   if (sequence && is_exhausted(*sequence)) return leave_with(counter_exhausted(directory_));
   if (leases_.size() < count_) return;
-  listed_too_early_ ? list_leases() : go_on("counting");
+  if (listed_too_early_) return list_leases();
+  go_on(counting_leases);
 }
 
 void semaphore_machine::list_leases() {
-  enter("counting");
+  enter(counting_leases);
   ask(list_children{directory_}, [this](settled<child_list> children) {
     if (has_to_wait(children)) watch_leases();
   });
 }
 
 void semaphore_machine::watch_leases() {
-  enter("watching");
+  enter(watching_leases);
   const auto counted = [this](settled<child_list> children) { (void)has_to_wait(children); };
   ask(list_children{directory_, true}, counted, &semaphore_machine::list_leases);
 }
@@ -152,7 +158,8 @@ std::optional<error> semaphore_machine::find_other_limit(const child_list& child
 
 /// No watch reports the leases that a restore has removed.
 void semaphore_machine::on_reconnected() {
-  state_name() == "watching" ? list_leases() : queue_machine::on_reconnected();
+  if (is_in(watching_leases)) return list_leases();
+  queue_machine::on_reconnected();
 }
 
 void semaphore_machine::check_turn() {

@@ -22,12 +22,12 @@ class semaphore_machine final : public queue_machine {
 
   /// @param count  1 to options.permits.
   semaphore_machine(const semaphore_options& options, std::int32_t count, queue_patience patience,
-                    std::shared_ptr<queue_crowds> crowds = nullptr);
+                    std::shared_ptr<local_queues> local = nullptr);
 
   [[nodiscard]] static std::string leases_of(const std::string& path);
 
  private:
-  void take_turn(const std::vector<contender>& turns) override;
+  void find_position(const std::vector<contender>& queue) override;
   void on_turn() override;
   void on_grant_given() override;
   void on_grant_ended() override;

@@ -21,7 +21,7 @@ enum class lock_mode { exclusive, shared };
                        }};
   if (mode == lock_mode::shared) {
     std::swap(queue.markers[0], queue.markers[1]);
-    queue.passes = {std::string(reader_marker)};
+    queue.non_blocking = {std::string(reader_marker)};
   }
   share_queue(queue, options.extra_lock_patterns, {}, options.persistent_parents);
   return queue;

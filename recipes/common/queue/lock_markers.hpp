@@ -18,6 +18,9 @@ inline constexpr std::string_view kazoos_reader_marker = "__rlock__";
 inline constexpr std::array all_markers{mutex_marker,  latch_marker,       lease_marker,        reader_marker,
                                         writer_marker, kazoos_lock_marker, kazoos_reader_marker};
 
+/// The parent's data after a release in a long queue, followed by the name of the released znode.
+inline constexpr std::string_view release_mark = "zkrecipes-released ";
+
 /// The fourth group of the UUID of a writer that writes to its znode before it downgrades, and of a ranked candidate that
 /// writes to its znode when it leads. In a random UUID, that group starts with 8, 9, a or b.
 inline constexpr std::string_view announcing_group = "-e0d6-";

@@ -31,7 +31,7 @@ template <typename Lock, typename Done>
 void begin(const operations& client, queue_settings at, queue_patience patience, Done done, call_options wait) {
   if (auto refusal = why_refused(client, at)) return done(*std::move(refusal));
   at.patience = patience;
-  at.crowds = per_client<queue_crowds>(client);
+  at.local = per_client<local_queues>(client);
   if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
   const auto make = at.make;
   auto contends = make != nullptr ? make(std::move(at)) : std::make_unique<queue_machine>(std::move(at));

@@ -7,31 +7,28 @@
 #include "recipes/common/queue/lock_markers.hpp"
 #include "zkrecipes/path.hpp"
 
+// How a contender joins the queue, finds its position, takes its turn and leaves. queue_machine.hpp has the algorithm.
+// A free lock takes the path begin(), on_created(), on_listed(), find_position(), on_turn(), in one round trip.
 namespace zkr::recipes {
-namespace {
-
-bool has_one_of(const std::vector<std::string>& markers, const contender& who) {
-  return std::any_of(markers.begin(), markers.end(),
-                     [&](const std::string& marker) { return parse_sequence(who.name, marker).has_value(); });
-}
-
-}  // namespace
 
 queue_machine::queue_machine(queue_settings settings, const std::string& named)
     : settled_machine(settings.recipe, named.empty() ? settings.path : named), settings_(std::move(settings)) {}
 
-// ---- lining up ------------------------------------------------------------------------------------------------------
+// ---- joining --------------------------------------------------------------------------------------------------------
 
 void queue_machine::begin() {
-  enter("creating");
-  is_read_ahead_ = guards_own_ = false;
+  enter(queue_state::creating);
+  has_read_ahead_ = watches_own_znode_ = false;
   mark_version_ = any_version;
-  if (settings_.crowds && crowd_ == nullptr) crowd_ = &settings_.crowds->join({settings_.path, settings_.markers});
-  joins_in_crowd_ = is_in_crowd();
+  if (settings_.local && local_ == nullptr) local_ = &settings_.local->join({settings_.path, settings_.markers});
+  skips_first_listing_ = shares_listings();
+  // The UUID identifies the znode if the reply is lost. Each attempt to join has a new one, so a znode of an earlier
+  // attempt or session is never taken for the current one.
   auto name = protected_name(own_uuid(), own_marker());
   if (settings_.has_own_pattern) name.append(zkr::detail::own_pattern_infix).append(settings_.markers.front());
   create_sequential(join_path(settings_.path, name), &queue_machine::on_created);
-  if (joins_in_crowd_) return;
+  if (skips_first_listing_) return;
+  // The server handles a session's requests in order, so this listing shows our znode without a second round trip.
   ask_behind(operation(list_children{settings_.path}),
              [this](settled<reply_value> children) { on_listed(sorted(children)); });
 }
@@ -40,15 +37,14 @@ std::string queue_machine::announcing_uuid() const {
   const auto lets_us_write = [](const acl_entry& one) {
     return (one.perms & perms::write) != 0 && (one.scheme == "world" || one.scheme == "auth");
   };
-  const bool may_write =
-      settings_.acl.empty() || std::any_of(settings_.acl.begin(), settings_.acl.end(), lets_us_write);
+  const bool may_write = settings_.acl.empty() || std::ranges::any_of(settings_.acl, lets_us_write);
   auto made = uuid();
   if (may_write && made.size() > announcing_group_at)
     made.replace(announcing_group_at, announcing_group.size(), announcing_group);
   return made;
 }
 
-void queue_machine::begin_anew() {
+void queue_machine::rejoin() {
   withdraw();
   begin();
 }
@@ -60,28 +56,33 @@ void queue_machine::create_sequential(std::string stem, on_answer<create_node> t
 }
 
 void queue_machine::on_created(settled<created> made) {
+  // The base class has dealt with lost replies, so this error is final, such as `no_auth`. The caller receives it.
   if (!made) return fail(made.error());
   own_ = own_node{made->path, made->stat.czxid};
-  if (made->stat.ephemeral_owner != session_id()) return begin_anew();
-  joins_in_crowd_ ? line_up_in_crowd() : go_on("listing");
+  // The lease covers only the current session. A znode of another session could vanish while we hold the grant.
+  if (made->stat.ephemeral_owner != session_id()) return rejoin();
+  if (skips_first_listing_) return find_position_locally();
+  go_on(queue_state::listing);  // begin() has sent the listing.
 }
 
-bool queue_machine::is_in_crowd() const noexcept {
-  return crowd_ != nullptr && crowd_->contenders > settings_.marks_from.value_or(long_queue);
+/// Sharing can cost a round trip, so it pays only if this client alone has enough contenders for a long queue.
+bool queue_machine::shares_listings() const noexcept {
+  return local_ != nullptr && local_->count > settings_.marks_from.value_or(long_queue);
 }
 
-/// The server assigns numbers without gaps. If this client has got the previous ones, we know who is before us.
-void queue_machine::line_up_in_crowd() {
-  ZKRECIPES_EXPECT(own_ && crowd_ != nullptr);
+/// The server assigns sequence numbers without gaps. If this client has got the three before ours, we know the
+/// contenders ahead of us without a listing. Some of them may have left, which the watch will show.
+void queue_machine::find_position_locally() {
+  ZKRECIPES_EXPECT(own_ && local_ != nullptr);
   const auto name = node_name(own_->path);
   const auto sequence = parse_sequence(name, settings_.markers.front());
-  const bool waits_for_all = settings_.passes.empty() && settings_.patience == queue_patience::wait;
+  const bool waits_for_all = settings_.non_blocking.empty() && settings_.patience == queue_patience::wait;
   if (!sequence || is_exhausted(*sequence) || !waits_for_all) return list();
-  auto& newest = crowd_->newest;
+  auto& newest = local_->newest;
   if (!newest.empty() && newest.front().sequence + 1 != *sequence) newest.clear();
   newest.insert(newest.begin(), {std::string(name), *sequence});
   if (newest.size() <= contenders_ahead::most) return list();
-  is_long_ = settings_.marks_from.has_value();
+  uses_marks_ = settings_.marks_from.has_value();
   wait_for(std::array<std::string_view, contenders_ahead::most>{newest[1].name, newest[2].name, newest[3].name}, false);
   newest.pop_back();
 }
@@ -89,34 +90,38 @@ void queue_machine::line_up_in_crowd() {
 // ---- listing --------------------------------------------------------------------------------------------------------
 
 void queue_machine::list() {
-  enter("listing");
-  is_read_ahead_ = false;
+  enter(queue_state::listing);
+  has_read_ahead_ = false;
   request_listing(listing_for::position);
 }
 
-/// In any other state before the grant, a listing is already on its way.
+/// In the other states before our turn, a check of our position is already in flight or will follow.
 void queue_machine::list_if_waiting() {
   if (is_waiting()) list();
 }
 
-/// Replies arrive in order. A listing that is in flight is therefore recent enough, and it has arrived when the reply to any
-/// later request does.
+/// Sends a listing, or shares one that another contender of this client has in flight. Without sharing, thousands of
+/// long listings could delay the lease renewals on the same connection.
 void queue_machine::request_listing(listing_for use, const shared_listing* outdated) {
   const auto send = [this, use](operation what, on_answer<operation> then) {
-    use == listing_for::recheck ? ask_lasting(std::move(what), std::move(then)) : ask(std::move(what), std::move(then));
+    if (use == listing_for::position) return ask(std::move(what), std::move(then));
+    ask_lasting(std::move(what), std::move(then));  // A holder may change its state meanwhile, as in a downgrade.
   };
   const auto deliver = use == listing_for::recheck ? &queue_machine::on_rechecked : &queue_machine::on_listed;
-  auto shared = own_ && is_in_crowd() ? crowd_->listing.lock() : nullptr;
+  auto shared = own_ && shares_listings() ? local_->listing.lock() : nullptr;
   if (!shared || shared->reply || shared.get() == outdated) {
     shared = std::make_shared<shared_listing>();
-    if (crowd_ != nullptr) crowd_->listing = shared;
+    if (local_ != nullptr) local_->listing = shared;
     return send(list_children{settings_.path}, [this, deliver, shared](settled<reply_value> children) {
       (this->*deliver)(shared->reply.emplace(sorted(children)));
     });
   }
-  send(check_exists{own_->path}, [this, use, deliver, shared, seen = crowd_->interruptions](settled<reply_value> own) {
-    if (own.is(errc::no_node) && use == listing_for::position) return begin_anew();
-    if (!shared->reply || crowd_->interruptions != seen) return request_listing(use, shared.get());
+  // Replies and watch events arrive in order. The listing in flight therefore reflects all that we have seen so far,
+  // and it has arrived when the reply to this small request does.
+  send(check_exists{own_->path}, [this, use, deliver, shared, seen = local_->interruptions](settled<reply_value> own) {
+    if (own.is(errc::no_node) && use == listing_for::position) return rejoin();
+    // The listing is of no use if its sender has stopped waiting for it, or if the client has reconnected since.
+    if (!shared->reply || local_->interruptions != seen) return request_listing(use, shared.get());
     (this->*deliver)(*shared->reply);
   });
 }
@@ -127,84 +132,100 @@ result<contender_list> queue_machine::sorted(settled<reply_value> children) cons
 }
 
 void queue_machine::on_listed(const result<contender_list>& all) {
-  if (!all) return all.error().code() == errc::no_node ? begin_anew() : leave_with(all.error());
+  // If the parent has been deleted, so has our znode. The next create makes both again.
+  if (!all) return all.error().code() == errc::no_node ? rejoin() : leave_with(all.error());
   ZKRECIPES_EXPECT(own_.has_value());
-  constexpr auto meaning =
+  constexpr auto hint =
       "the znode's name is not that of a contender, so the znode is ignored; to wait for it, add its pattern to "
       "extra_lock_patterns";
-  for (auto& one : unknown_.news(all->unknown, settings_.recipe, settings_.path, meaning)) report(std::move(one));
+  for (auto& one : unknown_names_.news(all->unknown, settings_.recipe, settings_.path, hint)) report(std::move(one));
+  // A stalled server may apply a create whose reply was lost even after its retry. That leaves a *stray*: a second
+  // znode with our UUID, which would block the queue. We delete it. If no listing of ours shows it, the client's own
+  // search for strays deletes it within about one session timeout.
   const auto own_name = node_name(own_->path);
   const auto prefix = own_name.substr(0, own_name.rfind(settings_.markers.front()) + settings_.markers.front().size());
   const auto is_stray = [&](const contender& one) { return one.name.starts_with(prefix) && one.name != own_name; };
-  if (std::none_of(all->ordered.begin(), all->ordered.end(), is_stray)) return take_turn(all->ordered);
-  std::vector<contender> turns;  // A lost create of ours was applied after all.
-  for (const auto& one : all->ordered)
-    is_stray(one) ? discard(join_path(settings_.path, one.name)) : turns.push_back(one);
-  take_turn(turns);
+  if (std::ranges::none_of(all->ordered, is_stray)) return find_position(all->ordered);
+  auto queue = all->ordered;
+  for (const auto& one : queue) {
+    if (is_stray(one)) discard(join_path(settings_.path, one.name));
+  }
+  std::erase_if(queue, is_stray);
+  find_position(queue);
 }
 
-void queue_machine::take_turn(const std::vector<contender>& turns) {
+void queue_machine::find_position(const std::vector<contender>& queue) {
   const auto own_name = node_name(own_->path);
-  const auto own = std::find_if(turns.begin(), turns.end(), [&](const contender& c) { return c.name == own_name; });
-  if (own == turns.end()) {
-    if (parse_sequence(own_name, settings_.markers.front())) return begin_anew();
+  const auto own = std::find_if(queue.begin(), queue.end(), [&](const contender& c) { return c.name == own_name; });
+  if (own == queue.end()) {
+    // A valid name is missing only if another client has deleted our znode, or restored servers have lost it.
+    if (parse_sequence(own_name, settings_.markers.front())) return rejoin();
     return leave_with(error(errc::data_inconsistency, settings_.recipe, own_->path,
                             "the server did not give the znode a sequence number"));
   }
   if (is_exhausted(own->sequence)) return leave_with(counter_exhausted(settings_.path));
-  is_long_ = settings_.marks_from && turns.size() > *settings_.marks_from;
+  uses_marks_ = settings_.marks_from && queue.size() > *settings_.marks_from;
+  // Only earlier contenders count, nearest first, so two contenders can never wait for each other.
   std::array<std::string_view, contenders_ahead::most> ahead;
   std::size_t count = 0;
-  for (auto other = std::make_reverse_iterator(own); other != turns.rend() && count < ahead.size(); ++other) {
-    if (!passes(*other)) ahead.at(count++) = other->name;
+  for (auto other = std::make_reverse_iterator(own); other != queue.rend() && count < ahead.size(); ++other) {
+    if (is_blocked_by(*other)) ahead.at(count++) = other->name;
   }
   if (count == 0) return on_turn();
   if (settings_.patience == queue_patience::once) return decline();
-  wait_for(std::span(ahead).first(count), ahead.front() == turns.front().name);
+  wait_for(std::span(ahead).first(count), ahead.front() == queue.front().name);
 }
 
-/// Apache's counter stays at its largest value. A create gets that number, or a negative one while it overlaps with another
-/// create, so these numbers repeat and give no order.
+/// Apache's counter stays at its largest value. A create gets that number, or a negative one while it overlaps with
+/// another create, so these numbers repeat and give no order.
 bool queue_machine::is_exhausted(std::int32_t sequence) noexcept {
   return sequence < 0 || sequence == std::numeric_limits<std::int32_t>::max();
 }
 
 error queue_machine::counter_exhausted(const std::string& directory) const {
-  return error(
-      errc::data_inconsistency, settings_.recipe, directory,
-      "the sequence counter of this znode is exhausted; delete the znode while it has no children to reset the "
-      "counter");
+  return error(errc::data_inconsistency, settings_.recipe, directory,
+               "the sequence counter of this znode is exhausted; delete the znode while it has no children to reset "
+               "the counter");
 }
 
-/// Whether `other` does not stand in our way.
-bool queue_machine::passes(const contender& other) const { return has_one_of(settings_.passes, other); }
+bool queue_machine::is_blocked_by(const contender& other) const {
+  const auto is_its_marker = [&](const std::string& marker) { return parse_sequence(other.name, marker).has_value(); };
+  return std::ranges::none_of(settings_.non_blocking, is_its_marker);
+}
+
+// ---- taking the turn ------------------------------------------------------------------------------------------------
+
+/// The fencing token is the czxid, because sequence numbers restart when the parent is recreated. The driver passes the
+/// grant to the caller when the lease keeper gives it. From then on, each lease renewal checks our znode.
+void queue_machine::on_turn() {
+  ZKRECIPES_EXPECT(own_.has_value());
+  ask_for_grant({.path = own_->path, .fencing_token = own_->czxid, .check_path = own_->path});
+}
 
 // ---- reconnecting ---------------------------------------------------------------------------------------------------
 
-/// Restored servers may have lost our znode, which no watch reports. They may also have brought back a znode that a holder has
-/// waited for. The next in line lists the queue, because it would get the grant without another look.
+/// A contender keeps its position or its grant across a reconnect. But the servers may have been restored from a backup
+/// meanwhile, which no watch reports. They may have lost our znode, or brought back the znode of an earlier contender.
 void queue_machine::on_reconnected() {
-  if (crowd_ != nullptr) crowd_->interrupt();
+  if (local_ != nullptr) local_->interrupt();
   if (has_turn()) return check_turn();
-  if (state_name() == "reading_mark") return list();
-  if (!is_waiting() || !own_) return;
-  if (is_next(true)) return list();
+  if (is_in(queue_state::reading_mark)) return list();
+  if (!is_waiting() || !own_) return;  // A listing is still to come.
+  // The next in line would take its turn without another listing. Other waiters check their position before that.
+  if (is_next_in_line()) return list();
   ask_lasting(check_exists{own_->path}, [this](settled<stat_t> own) {
     if (own.is(errc::no_node)) list_if_waiting();
   });
 }
 
-bool queue_machine::has_turn() const noexcept { return holds_grant() || state_name() == "granting"; }
-
-void queue_machine::check_turn() { request_listing(listing_for::recheck); }
-
-/// The lease renewals notice if our own znode is missing. A downgrade changes its name, but not its number.
+/// This compares only sequence numbers, because the lease renewals notice if our own znode is missing, and because a
+/// downgrade changes its name.
 void queue_machine::on_rechecked(const result<contender_list>& all) {
   if (!all || !own_ || !has_turn()) return;
   const auto own = sort_contenders({std::string(node_name(own_->path))}, settings_.markers).ordered;
   for (const auto& other : all->ordered) {
     if (own.empty() || !sequence_before(other.sequence, own.front().sequence)) return;
-    if (!passes(other)) return lose_turn();
+    if (is_blocked_by(other)) return lose_turn();
   }
 }
 
@@ -213,34 +234,39 @@ void queue_machine::lose_turn() {
     blame(own_error(errc::ownership_lost,
                     "an earlier contender is in the queue again; the servers may have been restored from a backup"));
   }
-  drop_grant();
+  drop_grant();  // held() turns false, and lost() fires.
   on_grant_ended();
-}
-
-void queue_machine::on_turn() {
-  ZKRECIPES_EXPECT(own_.has_value());
-  ask_for_grant({own_->path, own_->czxid, own_->path, any_version});
 }
 
 // ---- leaving --------------------------------------------------------------------------------------------------------
 
+/// The caller has stopped waiting, or the holder has released the grant. If the create is still in flight, `own_` is
+/// empty. The base class then learns the outcome of the create, does not repeat it, and deletes the znode if it exists.
 void queue_machine::on_cancel() {
   release_with_mark();
   leave();
 }
 
-void queue_machine::on_grant_ended() { is_over() ? leave() : begin_anew(); }
+/// The lease has run out, or our znode has failed its check. The session may well be alive, so we must delete the
+/// znode, or it would block the queue. is_over() is true if the caller has had the grant, or an error is recorded.
+void queue_machine::on_grant_ended() {
+  if (is_over()) return leave();
+  rejoin();
+}
 
+/// The servers delete the znode with its session, so withdraw() only forgets it. A holder's machine ends here, and a
+/// waiter's machine joins the queue again in the next session.
 void queue_machine::on_session_over() {
-  if (crowd_ != nullptr) crowd_->interrupt();
+  if (local_ != nullptr) local_->interrupt();
   withdraw();
   if (is_over()) end();
 }
 
 void queue_machine::on_end() {
-  if (crowd_ != nullptr) settings_.crowds->part({settings_.path, settings_.markers});
+  if (local_ != nullptr) settings_.local->leave({settings_.path, settings_.markers});
 }
 
+/// give_back() ends the grant before it sends the delete, so held() is false before a successor can take its turn.
 void queue_machine::withdraw() {
   if (own_) give_back(std::move(own_->path));
   own_.reset();
@@ -256,9 +282,8 @@ void queue_machine::leave_with(error why) {
   leave();
 }
 
-/// Another one stands before us, and we do not wait.
 void queue_machine::decline() {
-  conclude({emit_taken});
+  conclude({emit_taken});  // The caller does not wait for the deletion.
   leave();
 }
 

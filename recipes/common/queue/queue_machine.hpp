@@ -9,60 +9,106 @@
 
 #include "recipes/common/name_reports.hpp"
 #include "recipes/common/queue/contenders_ahead.hpp"
-#include "recipes/common/queue/queue_crowds.hpp"
+#include "recipes/common/queue/local_contenders.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
+// The queue of the leader election and of the locks. One queue_machine runs one contender:
+//
+//  1. It creates an ephemeral sequential znode, whose name contains a new UUID, and lists the parent's children.
+//  2. If earlier contenders block it, it watches one of them until that znode is gone, and then checks its position
+//     again (queue_waiting.cpp).
+//  3. When no earlier contender blocks it, it asks for the *grant*, which is the lock or the leadership. The lease
+//     keeper (src/client/lease/lease_keeper.hpp) gives the grant once the session is certain to be alive, and ends it
+//     when that is no longer certain or the znode is gone.
+//  4. It deletes its znode when the caller stops waiting, or when the grant is released or lost.
+//
+// A contender that loses its znode or its session before step 3 is complete starts again at the back of the queue, and
+// its caller keeps waiting. A machine gives at most one grant, so a holder that loses it does not rejoin.
+//
+// The machine does no I/O. A driver feeds it one event at a time, and sends its requests. The machine relies on the
+// following from that driver, from the client, and from its base class settled_machine:
+//
+//  - Connections. A lost connection is not an error. Requests wait for the next connection without a timeout, and ask()
+//    repeats a read whose reply was lost. The session keeps its znodes, and the client restores the watches, which then
+//    report what has changed meanwhile. on_reconnected() is called too.
+//  - Lost creates. If the reply to create_once() is lost, the base class sends a write barrier, so that even a lagging
+//    server is up to date, and searches the children for the UUID. It adopts the znode if it finds one, and otherwise
+//    repeats the create with the same UUID. A read that was sent with ask_behind() is then repeated after it.
+//  - Deletions. discard() and give_back() repeat a delete until the znode is gone or the session ends. If the server
+//    rejects it, they report that once to the client's observer, and retry every second. end() finishes the machine
+//    when all deletions are complete.
+//  - States. enter() forgets the replies, watches and timers of the previous state, and go_on() keeps them. Those of
+//    ask_lasting() and lasting::session stay until the session ends.
+//  - Sessions. A session ends when the servers say that it has expired, or when the client has had no reply for
+//    `loss_timeout` (by default 4/3 of the session timeout). All replies, watches and timers are forgotten, and
+//    on_session_over() is called. By default, the client then opens a new session, and begin() is called again.
+//  - Cancellation. If the caller's timeout passes or its stop token fires before the grant, the call fails at once with
+//    `timed_out` or `cancelled`. The machine gets on_cancel(), and cleans up in the background. A release by the holder
+//    calls on_cancel() too. Closing the client ends the machine at once, and a waiting caller gets `closed`.
+//
+// PROTOCOL.md has the state table that the tests check.
 namespace zkr::recipes {
 
-/// Whether a contender waits for those before it.
+/// Whether a blocked contender waits for its turn, or gives up at once as a try-lock does.
 enum class queue_patience : std::uint8_t { wait, once };
 
 /// The usual queue_settings::marks_from. Listing a shorter queue costs no more than reading and writing the mark.
 inline constexpr std::uint8_t long_queue = 32;
 
-/// Who lines up, and where.
+/// Describes a queue, and the contender that joins it.
 struct queue_settings {
-  /// The recipe, for errors; a literal.
+  /// The recipe's name for error messages. It must be a string literal.
   std::string_view recipe;
-  /// The parent of the contenders.
+  /// The parent of the contenders' znodes.
   std::string path;
-  /// The data of the contender's node.
+  /// The data of the contender's znode.
   std::string id = {};
   acl_list acl = {};
   acl_list parent_acl = {};
-  /// What stands in a contender's name before its number ("latch-"): that of ours, then those of others whom we line up
-  /// with. At least one.
+  /// A marker is the text before the sequence number in a contender's name, such as "latch-". The first one is ours,
+  /// and the others are those of contenders that share the queue. Children with none of them are ignored.
   std::vector<std::string> markers;
-  /// Those of `markers` whose contenders do not stand in our way (readers for a reader).
-  std::vector<std::string> passes = {};
-  /// Watch the predecessor, and list the queue whenever it goes, for a recipe whose decisions depend on later contenders too.
+  /// Those of `markers` whose contenders do not block this one. A reader is not blocked by other readers.
+  std::vector<std::string> non_blocking = {};
+  /// Whether to watch the predecessor, and to list the queue whenever it goes. A candidate with a priority needs that,
+  /// because its decisions depend on later contenders too.
   bool list_when_woken = false;
-  /// In a queue of more than this many contenders, holders leave release marks, which save later ones the listing. Unset: never.
+  /// In a queue of more than this many contenders, holders leave release marks (queue_waiting.cpp). If it is unset,
+  /// this contender neither reads nor writes them.
   std::optional<std::uint8_t> marks_from = std::nullopt;
   queue_patience patience = queue_patience::wait;
   /// Whether the first of `markers` is an `own_lock_pattern`. The recipe's marker is then the second.
   bool has_own_pattern = false;
   /// Whether missing parents are created as persistent znodes instead of containers.
   bool persistent_parents = false;
-  /// Those of the client. Without them, every contender lists for itself.
-  std::shared_ptr<queue_crowds> crowds = nullptr;
-  /// Makes the machine of a contender, where it is more than the queue's.
+  /// Lets the contenders of one client share listings. If it is null, each contender lists for itself.
+  std::shared_ptr<local_queues> local = nullptr;
+  /// Creates the contender's machine, if the recipe derives its own from queue_machine.
   std::unique_ptr<settled_machine> (*make)(queue_settings) = nullptr;
 };
 
-/// One contender of a recipe that lines up by ephemeral sequential nodes: from the create to the removal of its node.
-/// PROTOCOL.md has the table that this class follows; a name in it is a state or a handler here.
+/// The states of a contender. The base class adds "idle", "held", "between_sessions", "leaving" and "ended".
+namespace queue_state {
+inline constexpr std::string_view creating = "creating";          ///< The create is in flight.
+inline constexpr std::string_view listing = "listing";            ///< A listing will show our position.
+inline constexpr std::string_view arming = "arming";              ///< A read is setting the watch.
+inline constexpr std::string_view waiting = "waiting";            ///< The watch is set.
+inline constexpr std::string_view reading_mark = "reading_mark";  ///< A release mark may show our position.
+inline constexpr std::string_view granting = "granting";          ///< ask_for_grant() waits for the lease.
+}  // namespace queue_state
+
+/// One contender, from the creation of its znode to the deletion.
 class queue_machine : public settled_machine {
  public:
-  /// Said where patience is `once` and another one stands before us: the verdict; no other follows.
+  /// The result of a try-lock that is blocked.
   static constexpr int emit_taken = 1;
 
-  /// How often a predecessor that may not be read is asked for.
+  /// How often a contender polls a znode whose watch may never fire.
   static constexpr duration look_again_after = std::chrono::seconds(1);
   /// How long a contender is next in line before it watches its own znode too. A busy queue thus saves that request.
   static constexpr duration watch_own_after = std::chrono::milliseconds(200);
 
-  /// @param named  the path in errors; empty: the directory.
+  /// @param named  The path for error messages. If it is empty, the parent's path is used.
   explicit queue_machine(queue_settings settings, const std::string& named = {});
   [[nodiscard]] bool seeks_grant() const noexcept final { return true; }
 
@@ -75,7 +121,10 @@ class queue_machine : public settled_machine {
   void begin() override;
   void on_session_over() override;
   void on_reconnected() override;
-  /// A new UUID for our name.
+  void on_cancel() override;
+  void on_grant_ended() override;
+
+  /// Returns a new UUID for our name.
   [[nodiscard]] virtual std::string own_uuid() const { return uuid(); }
   /// Returns a UUID for which announces_itself() holds, if the ACL certainly lets us write to our znode.
   [[nodiscard]] std::string announcing_uuid() const;
@@ -83,77 +132,80 @@ class queue_machine : public settled_machine {
   [[nodiscard]] virtual std::string own_marker() const {
     return settings_.markers.at(settings_.has_own_pattern ? 1 : 0);
   }
-  /// Acts on a listing of the queue.
-  virtual void take_turn(const std::vector<contender>& turns);
-  /// Nobody stands in our way.
+  /// Finds our znode among the sorted contenders, and then waits, takes the turn or gives up.
+  virtual void find_position(const std::vector<contender>& queue);
+  /// Called when no earlier contender blocks us.
   virtual void on_turn();
-  /// Lists the contenders after a reconnect, and calls lose_turn() if one stands in our way again.
-  virtual void check_turn();
-  /// Removes what is ours, also where it seems to be gone: a removal too many costs nothing.
+  /// Lists the contenders after a reconnect, and calls lose_turn() if an earlier one blocks us again.
+  virtual void check_turn() { request_listing(listing_for::recheck); }
+  /// Deletes our znode, even if it seems to be gone. Its name is unique, so a needless delete does no harm.
   virtual void withdraw();
-  void on_cancel() override;
-  void on_grant_ended() override;
 
-  /// Creates an ephemeral sequential node of this contender.
+  /// Creates an ephemeral sequential znode of this contender, and any missing parents.
   void create_sequential(std::string stem, on_answer<create_node> then);
   /// Whether the server gave this number after the end of its counter, and the error for that case.
   [[nodiscard]] static bool is_exhausted(std::int32_t sequence) noexcept;
   [[nodiscard]] error counter_exhausted(const std::string& directory) const;
-  void begin_anew();
+  /// Deletes our znode, and joins the queue at the back with a new UUID.
+  void rejoin();
   void list();
   void list_if_waiting();
+  /// Deletes our znode, and ends the machine. leave_with() also sets the error for the caller.
   void leave();
   void leave_with(error why);
+  /// Ends a try-lock that is blocked.
   void decline();
   /// Whether a grant has been requested or given, and has not ended.
-  [[nodiscard]] bool has_turn() const noexcept;
+  [[nodiscard]] bool has_turn() const noexcept { return holds_grant() || is_in(queue_state::granting); }
   void lose_turn();
+  [[nodiscard]] bool is_in(std::string_view state) const noexcept { return state_name() == state; }
   [[nodiscard]] const queue_settings& settings() const noexcept { return settings_; }
 
-  std::optional<own_node> own_;
+  std::optional<own_node> own_;  // Our znode, from the reply to its create until we begin to delete it.
 
  private:
+  /// A listing either finds the position of a waiter, or confirms that of a holder after a reconnect.
   enum class listing_for : std::uint8_t { position, recheck };
 
   void on_end() override;
 
   void on_created(settled<created> made);
-  void line_up_in_crowd();
-  [[nodiscard]] bool is_in_crowd() const noexcept;
+  [[nodiscard]] bool shares_listings() const noexcept;
+  void find_position_locally();
   void request_listing(listing_for use, const shared_listing* outdated = nullptr);
   [[nodiscard]] result<contender_list> sorted(settled<reply_value> children) const;
   void on_listed(const result<contender_list>& all);
   void on_rechecked(const result<contender_list>& all);
-  [[nodiscard]] bool passes(const contender& other) const;
+  [[nodiscard]] bool is_blocked_by(const contender& other) const;
 
   // queue_waiting.cpp
-  [[nodiscard]] bool watches_second() const noexcept;
+  [[nodiscard]] bool is_waiting() const noexcept { return is_in(queue_state::arming) || is_in(queue_state::waiting); }
+  [[nodiscard]] bool watches_second() const noexcept { return ahead_.has_second() && !settings_.list_when_woken; }
   [[nodiscard]] std::string_view watched() const { return watches_second() ? ahead_.second() : ahead_.predecessor(); }
-  [[nodiscard]] operation watch_on(std::string_view name) const;
-  void arm();
   void wait_for(std::span<const std::string_view> ahead, bool predecessor_is_first);
-  [[nodiscard]] bool is_waiting() const noexcept;
-  void on_watched(settled<reply_value> found);
-  void on_change(watch_event_type change);
-  void watch_own();
+  [[nodiscard]] operation watch_on(std::string_view name) const;
+  void set_watch();
+  void on_watch_set(settled<reply_value> found);
+  void on_watch_fired(watch_event_type change);
+  void watch_own_znode();
   [[nodiscard]] bool is_gone_for_good(std::string_view name, bool saw_removal) const;
-  [[nodiscard]] bool is_next(bool saw_removal) const;
+  [[nodiscard]] bool is_next_in_line(bool saw_removal = true) const;
   void move_up(bool saw_removal);
   void read_mark();
-  void on_mark(settled<node> directory);
+  void on_mark(settled<node> parent);
   void release_with_mark();
 
   const queue_settings settings_;
-  name_reports unknown_;
-  queue_crowd* crowd_ = nullptr;
-  contenders_ahead ahead_;
+  name_reports unknown_names_;               // Reports each child that is not a contender only once.
+  local_contenders* local_ = nullptr;        // This client's contenders in the same queue, including this one.
+  contenders_ahead ahead_;                   // The nearest contenders that blocked us when we last checked.
   bool predecessor_is_first_ = false;        // No other contender of any kind is before it.
-  bool is_read_ahead_ = false;               // The read of the predecessor follows the check of our position.
-  bool guards_own_ = false;                  // We watch our own znode, or a timer runs until we do.
+  bool has_read_ahead_ = false;              // move_up() has sent a read that sets a watch on the predecessor.
+  bool watches_own_znode_ = false;           // We watch our own znode, or a timer runs until we do.
   bool use_exists_ = false;                  // Other contenders may not be readable.
-  bool is_long_ = false;                     // The queue was long enough for release marks when we last saw it.
-  bool joins_in_crowd_ = false;              // No listing follows the create.
-  std::int32_t mark_version_ = any_version;  // The directory's version, if we are to write a mark over it.
+  bool uses_marks_ = false;                  // The queue was long enough for release marks when we last saw it.
+  bool skips_first_listing_ = false;         // find_position_locally() follows the create instead of a listing.
+  std::int32_t mark_version_ = any_version;  // The parent's version, if our release is to write a mark over it.
 };
 
 }  // namespace zkr::recipes

@@ -6,19 +6,34 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 
-// How a contender waits: which znode it watches, and what it concludes when that znode is gone.
+// How a contender waits. The nearest earlier contender that blocks it is its *predecessor*, and the one before that is
+// its *second*.
+//
+// A znode vanishes when its contender releases the grant, stops waiting or loses its session, and a watch does not say
+// which. A waiter that watched its predecessor would have to list the queue afterwards, which delays every handoff by a
+// round trip. It therefore watches its second if it has one, and checks its position when that znode is gone:
+//
+//  - If no blocking contender is left, it takes its turn.
+//  - If the predecessor is first in the queue, the waiter is *next in line*. It watches the predecessor, and takes its
+//    turn as soon as that znode is deleted, without another request. New contenders only join at the back.
+//  - Otherwise it watches its new second.
+//
+// A waiter therefore does not notice at once that its predecessor has left, as long as its second still blocks it. The
+// same holds if another client deletes the waiter's own znode: it finds that out at the next check of its position or
+// at a reconnect, and rejoins at the back. Only the next in line watches its own znode.
 namespace zkr::recipes {
-namespace {
-
-/// The data of the directory after a release, followed by the name of the released znode.
-constexpr std::string_view release_mark = "zkrecipes-released ";
-
-}  // namespace
 
 // ---- watching -------------------------------------------------------------------------------------------------------
 
-/// When the second contender before ours goes, there is still time to find out whether we are next.
-bool queue_machine::watches_second() const noexcept { return ahead_.has_second() && !settings_.list_when_woken; }
+void queue_machine::wait_for(std::span<const std::string_view> ahead, bool predecessor_is_first) {
+  const auto before = std::exchange(ahead_, contenders_ahead(ahead));
+  predecessor_is_first_ = predecessor_is_first;
+  // The next in line has its lease renewed in advance, so that its grant need not wait for one.
+  keep_warm(predecessor_is_first_);
+  // move_up() has guessed which znode we would watch next. If it was right, the reply to its read comes next.
+  if (std::exchange(has_read_ahead_, false) && before.predecessor() == watched()) return go_on(queue_state::arming);
+  set_watch();
+}
 
 /// `exists` needs no permission, but it leaves a useless watch on a missing znode, so it is not the first choice.
 operation queue_machine::watch_on(std::string_view name) const {
@@ -26,112 +41,120 @@ operation queue_machine::watch_on(std::string_view name) const {
   return use_exists_ ? operation(check_exists{std::move(path), true}) : operation(read_node{std::move(path), true});
 }
 
-void queue_machine::arm() {
+void queue_machine::set_watch() {
   ZKRECIPES_EXPECT(own_ && !watched().empty());
-  enter("arming");
-  ask(watch_on(watched()), &queue_machine::on_watched, &queue_machine::on_change);
+  enter(queue_state::arming);
+  ask(watch_on(watched()), &queue_machine::on_watch_set, &queue_machine::on_watch_fired);
 }
 
-void queue_machine::wait_for(std::span<const std::string_view> ahead, bool predecessor_is_first) {
-  const auto before = std::exchange(ahead_, contenders_ahead(ahead));
-  predecessor_is_first_ = predecessor_is_first;
-  keep_warm(predecessor_is_first_);
-  std::exchange(is_read_ahead_, false) && before.predecessor() == watched() ? go_on("arming") : arm();
-}
-
-bool queue_machine::is_waiting() const noexcept { return state_name() == "arming" || state_name() == "waiting"; }
-
-void queue_machine::on_watched(settled<reply_value> found) {
-  is_read_ahead_ = false;
-  if (!is_waiting()) return;  // This reply has overtaken the check of the position, so the read is sent again.
-  if (found.is(errc::no_node)) return move_up(false);
-  if (found.is(errc::no_auth) && !std::exchange(use_exists_, true)) return arm();
-  if (!found && !found.is(errc::no_auth)) return leave_with(found.error());  // since 3.8.4, exists needs READ too
-  go_on("waiting");
-  // Newer servers send no event for a znode that we may not read (CVE-2024-23944). zkr break may make a znode unreadable after
-  // it has written to it.
+void queue_machine::on_watch_set(settled<reply_value> found) {
+  has_read_ahead_ = false;
+  if (!is_waiting()) return;  // The read ahead has overtaken the check of our position. wait_for() will read again.
+  if (found.is(errc::no_node)) return move_up(false);  // The znode vanished before the watch was set.
+  if (found.is(errc::no_auth) && !std::exchange(use_exists_, true)) return set_watch();
+  if (!found && !found.is(errc::no_auth)) return leave_with(found.error());  // Since 3.8.4, exists needs READ too.
+  go_on(queue_state::waiting);
+  // Newer servers send no event for a znode that we may not read (CVE-2024-23944), so we poll such a znode. We also
+  // poll one that has been written to, because `zkr break` may make it unreadable next. The single write with which a
+  // ranked leader announces itself is no reason for that.
   const auto* const read = found ? std::get_if<node>(&*found) : nullptr;
   const bool only_announced = read != nullptr && read->stat.version == 1 && announces_itself(watched()) &&
                               parse_sequence(watched(), latch_marker) && !zkr::detail::is_marked(*read);
   if (use_exists_ || (read != nullptr && read->stat.version != 0 && !only_announced))
-    after(look_again_after, &queue_machine::arm);
-  if (is_next(true) && !std::exchange(guards_own_, true)) {
-    after(watch_own_after, &queue_machine::watch_own, lasting::session);
-  }
+    after(look_again_after, &queue_machine::set_watch);
+  if (is_next_in_line() && !std::exchange(watches_own_znode_, true))
+    after(watch_own_after, &queue_machine::watch_own_znode, lasting::session);
 }
 
-void queue_machine::on_change(watch_event_type change) {
+void queue_machine::on_watch_fired(watch_event_type change) {
   if (!is_waiting()) return;
   if (change == watch_event_type::removed) return move_up(true);
-  arm();  // the one-shot watch is spent on something else
+  set_watch();  // A watch fires only once, and a change of the data has used it up.
 }
 
-/// The next in line gets the grant without another look, so it must hear if an operator deletes its znode.
-void queue_machine::watch_own() {
-  guards_own_ = own_ && is_waiting() && is_next(true);
-  if (!guards_own_) return;
+/// The next in line does not list the queue again, so only this watch tells it that its own znode has been deleted.
+/// Events arrive in order, so it hears of that before any later release. If both happen before the watch is set, it
+/// gets the grant without a znode, and loses it at the first lease renewal.
+void queue_machine::watch_own_znode() {
+  watches_own_znode_ = own_ && is_waiting() && is_next_in_line();
+  if (!watches_own_znode_) return;
   const auto on_read = [this](settled<node> own) {
     if (own) return;
-    guards_own_ = predecessor_is_first_ = false;
+    // A failed read sets no watch, so we must list the queue before we take our turn.
+    watches_own_znode_ = predecessor_is_first_ = false;
     if (own.is(errc::no_node)) list_if_waiting();
   };
   ask_lasting(read_node{own_->path, true}, on_read, [this] {
-    guards_own_ = false;
+    watches_own_znode_ = false;
     list_if_waiting();
   });
 }
 
 // ---- moving up ------------------------------------------------------------------------------------------------------
 
-/// A writer may have left a reader's znode in its place, and other clients may have rules that we do not know.
+/// Whether no blocking znode can have taken the place of this deleted one. A writer that downgrades replaces its znode
+/// with a reader's, and contenders with other markers may have rules that we do not know.
 /// @param saw_removal Whether the watch on that znode has reported its deletion, and no write before it.
 bool queue_machine::is_gone_for_good(std::string_view name, bool saw_removal) const {
   const auto is = [name](std::string_view marker) { return parse_sequence(name, marker).has_value(); };
   if (!is(writer_marker)) return is(mutex_marker) || is(latch_marker) || is(reader_marker);
-  const auto& passed = settings_.passes;
-  return std::find(passed.begin(), passed.end(), reader_marker) != passed.end() ||
-         (saw_removal && announces_itself(name));
+  // A reader would not wait for the replacement. A writer that announces itself writes to its znode before a downgrade.
+  const bool is_reader = std::count(settings_.non_blocking.begin(), settings_.non_blocking.end(), reader_marker) != 0;
+  return is_reader || (saw_removal && announces_itself(name));
 }
 
-/// Whether it is our turn when the watched znode is gone.
-bool queue_machine::is_next(bool saw_removal) const {
+/// Whether the deletion of the watched znode makes it our turn.
+bool queue_machine::is_next_in_line(bool saw_removal) const {
   return predecessor_is_first_ && !settings_.list_when_woken && is_gone_for_good(watched(), saw_removal);
 }
 
+/// Called when the watched znode is gone.
 void queue_machine::move_up(bool saw_removal) {
-  if (is_next(saw_removal)) return on_turn();
+  if (is_next_in_line(saw_removal)) return on_turn();
   if (!watches_second()) return list();
-  // A watch that was restored after a reconnect reports a deletion even if a write came before it.
-  const bool trusts_mark = is_long_ && is_gone_for_good(watched(), false);
-  trusts_mark ? read_mark() : list();
-  ask_behind(watch_on(ahead_.predecessor()), &queue_machine::on_watched, &queue_machine::on_change);
-  is_read_ahead_ = true;
+  // `saw_removal` does not count here. A watch that was restored after a reconnect reports a deletion even if a write
+  // came before it, and only the next in line lists the queue at a reconnect.
+  if (uses_marks_ && is_gone_for_good(watched(), false)) {
+    read_mark();
+  } else {
+    list();
+  }
+  // We are probably next in line now, so we *read ahead*: we set the watch on the predecessor in the same round trip.
+  ask_behind(watch_on(ahead_.predecessor()), &queue_machine::on_watch_set, &queue_machine::on_watch_fired);
+  has_read_ahead_ = true;
   keep_warm(true);
 }
 
 // ---- release marks --------------------------------------------------------------------------------------------------
+//
+// The cost of a listing grows with the queue. In a long queue, a holder therefore deletes its znode in a transaction
+// that also writes the znode's name into the parent's data. Waiters read this *release mark* instead of a listing. A
+// holder that crashes leaves no mark, so one or two waiters have to list the queue.
 
 void queue_machine::read_mark() {
   ZKRECIPES_EXPECT(own_.has_value());
-  enter("reading_mark");
+  enter(queue_state::reading_mark);
+  // Unlike a listing, the mark does not show that our znode still exists. list() also forgets the second read.
   ask(read_node{own_->path}, [this](settled<node> own) {
     if (!own) list();
   });
   ask_behind(read_node{settings_.path}, &queue_machine::on_mark);
 }
 
-/// A mark proves that the znode that it names and all earlier ones are gone. The second before ours is gone too.
-void queue_machine::on_mark(settled<node> directory) {
-  const bool is_mark = directory && directory->data.starts_with(release_mark);
-  const auto distance = is_mark ? ahead_.distance_to(std::string_view(directory->data).substr(release_mark.size())) : 0;
-  // A waiter reads the version before its predecessor releases, so only every second holder can write at that version.
+/// Only a holder writes a mark, so the znode that it names and all earlier ones are gone. Our second is gone too.
+void queue_machine::on_mark(settled<node> parent) {
+  const bool is_mark = parent && parent->data.starts_with(release_mark);
+  const auto distance = is_mark ? ahead_.distance_to(std::string_view(parent->data).substr(release_mark.size())) : 0;
+  // We read the parent's version before our predecessor releases, so only every second holder can write at the version
+  // that it has read. We never overwrite the application's own data.
   const bool is_due = distance == 0 || distance == 2;
-  mark_version_ = is_due && (is_mark || (directory && directory->data.empty())) ? directory->stat.version : any_version;
-  if (distance == 0) return list();
-  if (distance == 1) return on_turn();
+  mark_version_ = is_due && (is_mark || (parent && parent->data.empty())) ? parent->stat.version : any_version;
+  if (distance == 0) return list();     // There is no mark, or it names no contender that we know.
+  if (distance == 1) return on_turn();  // The predecessor has released too.
   wait_for(std::array{ahead_.predecessor()}, true);
 }
 
+/// If the transaction fails, give_back() deletes the znode without a mark.
 void queue_machine::release_with_mark() {
   if (!was_granted() || !own_ || mark_version_ == any_version) return;
   give_back(own_->path, {settings_.path, std::string(release_mark).append(node_name(own_->path)), mark_version_});

@@ -7,6 +7,12 @@
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/turn.hpp"
 
+// The application's handle of a grant, which forwards to its grant_state.
+//
+// A release makes held() false at once, without firing lost(), and then tells the recipe's machine to delete the znode.
+// It needs no connection, because the machine retries until the znode is gone or the session ends. The successor waits
+// until then. The destructor and release() do not wait for the deletion. release(wait) and async_release() do, and fail
+// with `ownership_lost` if the session ends first, or if another client had deleted the znode.
 namespace zkr {
 namespace detail {
 
@@ -16,6 +22,7 @@ duration grant_state::remaining() const noexcept {
 }
 
 result<void> grant_state::release(handler<void> done) noexcept {
+  // The destructor of a child's copy must not release the parent's grant.
   if (forked()) {
     const error not_ours(errc::ownership_lost, "release", from().path);
     if (done) done(not_ours);
@@ -23,13 +30,13 @@ result<void> grant_state::release(handler<void> done) noexcept {
   }
   const bool was_held = held();
   const bool first = !released_.exchange(true);
-  ended_.store(true);
+  ended_.store(true);  // This comes before the delete, which lets the successor take over.
   const error ended(errc::ownership_lost, "release", from().path);
   if (first && was_held) {
     give_back_(recipes::release_of::grant, std::move(done));
     return {};
   }
-  // Also of a grant that has ended: whatever is left of it on the server goes now.
+  // The znode of a lost grant may still exist, so the machine hears of this release too.
   if (first) give_back_(recipes::release_of::grant, {});
   if (done) {
     recipes::run_handler(recipes::on_machine_thread(client_),
@@ -50,7 +57,7 @@ grant::grant(grant&&) noexcept = default;
 
 grant& grant::operator=(grant&& other) noexcept {
   if (this != &other) {
-    const grant former(std::move(*this));
+    const grant former(std::move(*this));  // Its destructor releases the previous grant.
     state_ = std::move(other.state_);
     client_share_ = std::move(other.client_share_);
   }
@@ -67,7 +74,7 @@ time_point grant::valid_until() const noexcept { return state_ ? state_->valid_u
 
 std::stop_token grant::at_risk() const noexcept {
   if (!state_) return {};
-  state_->note_listener();
+  state_->note_listener();  // follows_risk() tells recipes whether the holder can hear a warning.
   return state_->at_risk();
 }
 
@@ -92,11 +99,12 @@ operations grant::client() const { return state_ ? state_->client() : operations
 
 result<void> grant::release() noexcept {
   if (!state_) return error(errc::ownership_lost, "release");
-  const detail::deferred_work here;  // the next holder waits for it
+  const detail::deferred_work here;  // A successor waits, so the delete should not wait for another thread.
   const auto state = state_;         // The release may end a handler that owns this object.
   return state->release({});
 }
 
+// If the wait times out or is cancelled, the deletion goes on in the background.
 result<void> grant::release(call_options wait) {
   if (!state_) return error(errc::ownership_lost, "release");
   const auto state = state_;

@@ -15,18 +15,29 @@
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/scheduler.hpp"
 
+// The state behind a `grant`, which is the base class of `leadership` and `held_lock`. The lease keeper writes the end
+// of the lease into a lease_cell, and held() compares it with the clock. That takes no lock, no request and no other
+// thread, so the answer is right even if the whole process has just been paused for longer than the lease.
+//
+// The clock is CLOCK_BOOTTIME, which also counts while the machine is suspended. If it stops, as it can in a paused
+// virtual machine, held() may be true although the session has expired. A process can also be paused just after held()
+// has returned true. In both cases, only the fencing token protects other systems.
 namespace zkr::detail {
 
-/// Until when one session is certain to live. Shared by its grants, which read it without a lock.
+/// The end of one session's lease. The session's grants share it, and read it without a lock.
 struct lease_cell {
   std::atomic<time_point> valid_until{time_point::min()};
   /// held() has ended a grant, which stays ended even if a renewal has just moved `valid_until`.
   std::atomic<bool> holder_saw_end{false};
 };
 
-/// What a grant is: shared by its handle, the lease keeper and the recipe's driver.
+/// One grant. The application's handle, the lease keeper and the recipe's driver share it.
+///
+/// A *turn* is a further grant_state on top of a base grant, which can end earlier than its base. Threads that share
+/// one lock get turns, and so does a leader with a watchdog. A plain leadership has no turns.
 class grant_state {
  public:
+  /// The grant's znode, and the znode and version that heartbeats check. For a queue's contender, both are the same.
   struct origin {
     std::string path;
     std::int64_t fencing_token = 0;
@@ -35,9 +46,9 @@ class grant_state {
 
     friend bool operator==(const origin&, const origin&) = default;
   };
-  /// Called by the handle: gives the node back, or what `what` says; `done` may be empty.
+  /// Tells the recipe's machine that the holder releases the grant, or only its exclusivity. `done` may be empty.
   using releaser = std::function<void(recipes::release_of what, handler<void> done)>;
-  /// A further end of a turn, which its owner may move (grant_limit.hpp).
+  /// A time at which a turn ends even if the lease goes on. Its owner may move it (grant_limit.hpp).
   using deadline = std::shared_ptr<const std::atomic<time_point>>;
 
   grant_state(origin from, operations client, scheduler& clock, std::shared_ptr<lease_cell> lease,
@@ -48,7 +59,7 @@ class grant_state {
         lease_(std::move(lease)),
         generation_(generation),
         give_back_(std::move(give_back)) {}
-  /// A turn of `base` (recipes::make_turn): held at most as long.
+  /// Creates a turn of `base` (recipes::make_turn).
   grant_state(std::shared_ptr<grant_state> base, releaser give_back, unique_function<void()> on_loss,
               deadline limit = nullptr)
       : grant_state(base->from(), base->client_, base->clock_, base->lease_, base->generation_, std::move(give_back)) {
@@ -57,28 +68,31 @@ class grant_state {
     limit_ = std::move(limit);
   }
 
+  /// Once this has returned false, it never returns true again, even if the session survives and its lease is renewed.
   [[nodiscard]] bool held() const noexcept {
     if (ended_.load() || forked()) return false;
     if (base_ && !base_->held()) return false;
+    // `ended_` is read again, because another thread may have ended the grant before a renewal moved the lease on.
     if (clock_.now() < ends_at()) return !ended_.load();
-    ended_.store(true);  // a renewal that is being written down at this moment comes too late
+    ended_.store(true);  // A renewal that the keeper is publishing at this moment comes too late.
+    // The keeper must then still fire lost(), and have the znode deleted.
     lease_->holder_saw_end.store(true);
     return false;
   }
   [[nodiscard]] duration remaining() const noexcept;
   [[nodiscard]] time_point valid_until() const noexcept { return ended_.load() || forked() ? clock_.now() : ends_at(); }
-  /// Whether this is a child's copy of what its parent has.
+  /// Whether this is a copy in a forked child. The grant belongs to the parent, so the child never holds it.
   [[nodiscard]] bool forked() const noexcept { return process_number() != process_; }
-  /// For good. @return true for the first to say so.
+  /// Makes held() false for good. Returns true if the grant had not ended before.
   bool end() noexcept { return !ended_.exchange(true); }
   [[nodiscard]] bool ended() const noexcept { return ended_.load(); }
 
-  /// Gives it back once; later calls give ownership_lost.
+  /// Releases the grant (grant.cpp). It fails with `ownership_lost` if the grant has ended or been released before.
   result<void> release(handler<void> done) noexcept;
   [[nodiscard]] bool released() const noexcept { return released_.load(); }
-  /// Returns true if the grant is over, but the server may pass its check. The znode of a released turn can belong to the next
-  /// turn. An epoch znode that was recreated or restored can return to the version of an earlier grant. A forked child knows only
-  /// whether the grant had ended before the fork.
+  /// Returns true if the grant is over, but the server may pass its check. The znode of a released turn can belong to
+  /// the next turn. An epoch znode that was recreated or restored can return to the version of an earlier grant. A
+  /// forked child knows only whether the grant had ended before the fork.
   [[nodiscard]] bool ended_unnoticed() const noexcept {
     return (base_ && released()) || (from().check_version != any_version && (forked() ? ended() : !held()));
   }
@@ -90,12 +104,13 @@ class grant_state {
   /// Records that the holder has been asked to hand the grant off.
   void mark_yielding() noexcept { yielding_.store(true); }
   [[nodiscard]] bool yielding() const noexcept { return yielding_.load() || (base_ && base_->yielding()); }
-  /// Asks for it to go on as a shared one.
+  /// Asks the recipe to downgrade the grant to a shared one.
   void share(handler<void> done);
 
-  /// Its node may be replaced at any moment: heartbeats do not check it until move().
+  /// Stops the checks of the grant's znode until move(), because the recipe is about to replace that znode.
   void suspend_check() noexcept { checked_.store(false); }
-  /// It rests on another node from now on, with the same token. For the driver alone; what from() gave before stays good.
+  /// Moves the grant to another znode, with the same fencing token. Only the driver calls this. References from earlier
+  /// calls of from() stay valid.
   void move(std::string path, std::string check_path, std::int32_t check_version) {
     const origin next{std::move(path), first_.fencing_token, std::move(check_path), check_version};
     if (next != from()) {
@@ -106,14 +121,15 @@ class grant_state {
     checked_.store(true);
   }
   [[nodiscard]] bool checked() const noexcept { return checked_.load(); }
-  /// The data version that heartbeats check. A grant that rests on no particular version checks the last one seen, so that
-  /// it notices when zkr break marks its znode.
+  /// The data version that heartbeats check. A grant that rests on no particular version checks the last one seen, so
+  /// that it notices when zkr break marks its znode.
   [[nodiscard]] std::int32_t expected_version() const noexcept {
     return from().check_version == any_version ? seen_version_.load() : from().check_version;
   }
   void saw_version(std::int32_t version) noexcept { seen_version_.store(version); }
 
-  // Fired on the loss thread.
+  // warn() fires at_risk(), and lose() fires lost() too. Both run on the runtime's loss thread. A stop token cannot be
+  // reset, so at_risk() stays fired even if a renewal saves the grant.
   void warn() noexcept {
     at_risk_.request_stop();
     if (const auto now = turn(); now && !now->released()) now->warn();
@@ -123,7 +139,7 @@ class grant_state {
     lost_.request_stop();
     if (const auto now = turn()) now->lose_turn();
   }
-  /// `now` is told what this is told from here on, and what it was told before.
+  /// Passes later warnings and the loss on to the turn `now`, and also those that have already happened.
   void set_turn(const std::shared_ptr<grant_state>& now) {
     {
       const std::scoped_lock lock(turn_mutex_);
@@ -175,10 +191,10 @@ class grant_state {
   std::stop_source at_risk_;
   std::stop_source lost_;
 
-  // Turns: who has this at present, and whose turn this is.
+  // A base grant knows its current turn, and a turn knows its base.
   mutable std::mutex turn_mutex_;
   std::weak_ptr<grant_state> turn_;    // guarded by turn_mutex_
-  std::shared_ptr<grant_state> base_;  // as the next, const from the construction on
+  std::shared_ptr<grant_state> base_;  // This member and the next two do not change after the construction.
   unique_function<void()> on_loss_;
   deadline limit_;
   std::atomic<bool> yielding_{false};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+// lease.hpp explains the rule, and the names j, k1, k2, S and T.
 namespace zkr::detail {
 
 using std::chrono::milliseconds;
@@ -9,10 +10,10 @@ using std::chrono::milliseconds;
 void lease::history::add(const link& one, duration least_step) noexcept {
   if (size_ > 0) {
     const link& last = links_[size_ - 1];
-    if (one.touched <= last.touched) return;              // proves no more than what stands here
-    if (one.touched - last.touched < least_step) return;  // too close to be worth a place
+    if (one.touched <= last.touched) return;              // It proves no more than the last link.
+    if (one.touched - last.touched < least_step) return;  // A busy client would push out the older links.
   }
-  if (size_ == kept) {
+  if (size_ == capacity) {
     std::move(links_.begin() + 1, links_.end(), links_.begin());
     --size_;
   }
@@ -26,96 +27,106 @@ time_point lease::history::best(time_point limit) const noexcept {
   return time_point::min();
 }
 
-void lease::adopt(const settings& rules) noexcept {
-  const auto smallest = rules_.timeout == duration::zero() ? rules.timeout : std::min(rules_.timeout, rules.timeout);
-  rules_ = rules;
-  rules_.timeout = smallest;
-  rules_.margin = std::max(rules_.margin, rules_.timeout / 10);
+void lease::apply(const settings& given) noexcept {
+  // A new ZooKeeper leader returns to the timeout of the session's creation, so only the shortest one so far is safe.
+  const auto smallest =
+      settings_.timeout == duration::zero() ? given.timeout : std::min(settings_.timeout, given.timeout);
+  settings_ = given;
+  settings_.timeout = smallest;
+  settings_.margin = std::max(settings_.margin, settings_.timeout / 10);
   requests_.clear();
-  firsts_.clear();
+  first_transactions_.clear();
 }
 
+// The lease counts from the submission, because the server may have seen the request at any time before its reply.
 void lease::extend(time_point touched) noexcept {
   if (touched == time_point::min()) return;
-  valid_until_ = std::max(valid_until_, touched + rules_.timeout - rules_.margin);
+  valid_until_ = std::max(valid_until_, touched + settings_.timeout - settings_.margin);
 }
 
-void lease::session_created(const settings& rules, time_point handshake_submitted) noexcept {
-  adopt(rules);
+void lease::session_created(const settings& given, time_point handshake_submitted) noexcept {
+  apply(given);
   reattach_submitted_ = time_point::min();
   extend(handshake_submitted);
 }
 
-void lease::reattached(const settings& rules, time_point handshake_submitted) noexcept {
-  const bool is_shorter = rules.timeout < rules_.timeout;
-  adopt(rules);
-  // From this handshake on the servers count by the shorter one, whatever they had granted before.
-  if (is_shorter) valid_until_ = std::min(valid_until_, handshake_submitted + rules_.timeout - rules_.margin);
+void lease::reattached(const settings& given, time_point handshake_submitted) noexcept {
+  const bool is_shorter = given.timeout < settings_.timeout;
+  apply(given);
+  // From this handshake on, the servers count with the shorter timeout, whatever they had negotiated before.
+  if (is_shorter) valid_until_ = std::min(valid_until_, handshake_submitted + settings_.timeout - settings_.margin);
   reattach_submitted_ = handshake_submitted;
 }
 
 void lease::disconnected() noexcept {
   requests_.clear();
-  firsts_.clear();
+  first_transactions_.clear();
   reattach_submitted_ = time_point::min();
 }
 
 void lease::request_acked(time_point submitted, time_point received) noexcept {
-  requests_.add({submitted, received}, rules_.timeout / 32);
+  requests_.add({submitted, received}, settings_.timeout / 32);
 }
 
 void lease::transaction_acked(time_point submitted, time_point received) noexcept {
+  // A reconnect touches the session at the leader itself. This commit shows that the leader is still in office.
   if (reattach_submitted_ != time_point::min()) {
     extend(reattach_submitted_);
     reattach_submitted_ = time_point::min();
   }
-  extend(firsts_.best(submitted));                                                                 // as k2
+  // A transaction can play all three roles, each in another chain.
+  extend(first_transactions_.best(submitted));                                                     // as k2
   if (const auto touched = requests_.best(submitted - spacing()); touched != time_point::min()) {  // as k1
-    firsts_.add({touched, received}, duration(1));
+    first_transactions_.add({touched, received}, duration(1));
   }
   request_acked(submitted, received);  // as j
 }
 
+// The leader pings every half tick, and T is at least two ticks. The 20 ms allow for a ping that is sent late.
 duration lease::spacing() const noexcept {
-  return rules_.timeout / (rules_.tick_is_quarter ? 8 : 4) + milliseconds(20);
+  return settings_.timeout / (settings_.tick_is_quarter ? 8 : 4) + milliseconds(20);
 }
 
-// With S/4, a lease has to last for S and two intervals, which leaves as much of it as the shorter S of `tick_time` does.
+// With S/4, a lease has to last for S and two intervals. That leaves as much of it as the S of `tick_time` does.
 duration lease::interval() const noexcept {
-  return rules_.timeout >= long_timeout && !rules_.tick_is_quarter ? spacing() / 4 : spacing();
+  return settings_.timeout >= long_timeout && !settings_.tick_is_quarter ? spacing() / 4 : spacing();
 }
 
 // A renewal rests on the one before it, so a lease has to last for two spacings. The history may have
 // kept a slightly older request instead of that one.
 duration lease::reserve() const noexcept {
-  return std::max(duration::zero(), rules_.timeout - rules_.margin - 2 * spacing() - rules_.timeout / 32);
+  return std::max(duration::zero(), settings_.timeout - settings_.margin - 2 * spacing() - settings_.timeout / 32);
 }
 
 bool lease::transaction_extends(time_point now, duration by) const noexcept {
-  const auto touched = std::max(reattach_submitted_, firsts_.best(now));
-  return touched != time_point::min() && touched + rules_.timeout - rules_.margin > valid_until_ + by;
+  const auto touched = std::max(reattach_submitted_, first_transactions_.best(now));
+  return touched != time_point::min() && touched + settings_.timeout - settings_.margin > valid_until_ + by;
 }
 
 bool lease::link_ready(time_point now, time_point beyond) const noexcept {
   const auto reaches = [&](time_point touched) {
-    return touched != time_point::min() && touched + rules_.timeout - rules_.margin > beyond;
+    return touched != time_point::min() && touched + settings_.timeout - settings_.margin > beyond;
   };
-  return reaches(reattach_submitted_) || reaches(firsts_.best(now)) || reaches(requests_.best(now - spacing()));
+  return reaches(reattach_submitted_) || reaches(first_transactions_.best(now)) ||
+         reaches(requests_.best(now - spacing()));
 }
 
+// The oldest j that would give a longer lease is the first one that a k1 can rest on.
 time_point lease::renewable_at(time_point now) const noexcept {
   for (const auto& one : requests_.all()) {
-    if (one.touched + rules_.timeout - rules_.margin > std::max(now, valid_until_))
+    if (one.touched + settings_.timeout - settings_.margin > std::max(now, valid_until_))
       return std::max(now, one.acked + spacing());
   }
   return no_deadline;
 }
 
+// Each recorded j extends the lease S after its reply, which helps only if more than `least` is left at that time.
 bool lease::can_keep(time_point now, duration least) const noexcept {
   if (valid_until_ <= now + least) return false;
-  auto until = std::max(valid_until_, reattach_submitted_ + rules_.timeout - rules_.margin);
+  auto until = std::max(valid_until_, reattach_submitted_ + settings_.timeout - settings_.margin);
   for (const auto& one : requests_.all()) {
-    if (one.acked + spacing() + least < until) until = std::max(until, one.touched + rules_.timeout - rules_.margin);
+    if (one.acked + spacing() + least < until)
+      until = std::max(until, one.touched + settings_.timeout - settings_.margin);
   }
   return now + spacing() + least < until;
 }

@@ -7,87 +7,97 @@
 
 #include "zkrecipes/clock.hpp"
 
+// The *lease* is the time until which a session is certain to be alive, even if the client hears nothing more.
+//
+// The ZooKeeper leader expires a session when it has not heard of it for the session timeout T. A follower answers
+// reads and pings by itself, even while it is cut off from the leader, so such a reply does not extend the lease. The
+// follower reports the session's activity only in its reply to the leader's next ping. The client therefore needs
+// three requests on one connection to prove that this report has arrived:
+//
+//   j   is any acknowledged request. It *touches* the session at the follower.
+//   k1  is a transaction that is submitted at least S = spacing() after the reply to j. S is longer than the interval
+//       of the leader's pings, so the follower has answered a ping before it sees the commit of k1.
+//   k2  is a transaction that is submitted after the reply to k1. It follows the report on the way to the leader.
+//
+// When k2 is acknowledged, the lease lasts until submitted(j) + T - margin. k1 alone proves nothing, because the other
+// servers can commit it although the follower's report is lost. The margin of at least T/10 allows for clocks that run
+// at different rates. docs/design/leases.md has the full proof and its premises.
 namespace zkr::detail {
 
-/// How long a session is certain to live on the server: the rule of docs/recipes/leases.md, and nothing else. Pure: every time is
-/// an argument.
-///
-/// On one connection: j any acknowledged request; k1 a transaction of ours, submitted at least `spacing` after j's
-/// acknowledgement; k2 a transaction of ours, submitted after k1's acknowledgement. When k2 is acknowledged the session
-/// lives until submitted(j) + T, less the margin. (Why: j touched the session at the follower; the ping that carries the
-/// touch to the leader left before k1's commit came back, and arrived before k2.) k1 alone proves nothing, because
-/// the leader can commit it without having heard the follower's reply to that ping.
+/// Computes the lease of one session. It does no I/O and reads no clock, so every time is an argument.
 class lease {
  public:
   struct settings {
     duration timeout{};            ///< T, as negotiated.
-    duration margin{};             ///< At least T/10 is used, whatever stands here.
-    bool tick_is_quarter = false;  ///< Asserted: tick <= T/4.
+    duration margin{};             ///< A value below T/10 counts as T/10.
+    bool tick_is_quarter = false;  ///< The option `tick_time` is at most T/4, which allows a shorter S.
   };
 
-  /// From this timeout on, the client renews four times per spacing. That costs little more than the default timeout does.
+  /// From this timeout on, the client renews four times per S. That costs little more than the default timeout does.
   static constexpr duration long_timeout = std::chrono::seconds(30);
 
-  /// A new session's handshake was answered: its creation was committed.
-  void session_created(const settings& rules, time_point handshake_submitted) noexcept;
-  /// The session was resumed on a new connection. T never grows; where it is shorter than before, so is the lease, at once.
-  void reattached(const settings& rules, time_point handshake_submitted) noexcept;
-  /// The connection is gone: nothing from before may be a link any more.
+  /// Starts the lease of a new session. The leader has committed its creation, so the handshake alone is a proof.
+  void session_created(const settings& given, time_point handshake_submitted) noexcept;
+  /// The session has been resumed on a new connection. The first transaction that is acknowledged on it extends the
+  /// lease, counted from the handshake. If the server has negotiated a shorter T, the lease may shrink at once.
+  void reattached(const settings& given, time_point handshake_submitted) noexcept;
+  /// The lease keeps its end, but the requests of the lost connection can no longer serve as j or k1.
   void disconnected() noexcept;
-  /// A read, ping or sync of this connection was acknowledged.
+  /// Records the reply to a read, ping or sync on this connection.
   void request_acked(time_point submitted, time_point received) noexcept;
-  /// A transaction of ours (a write, a multi) of this connection was acknowledged: it was committed.
+  /// Records the reply to a transaction on this connection that the leader has committed, as a success or a failure.
   void transaction_acked(time_point submitted, time_point received) noexcept;
 
-  /// Until when the session is certain to live. Only a shorter time-out makes it earlier.
+  /// Returns the end of the lease. Only a shorter session timeout can make it earlier.
   [[nodiscard]] time_point valid_until() const noexcept { return valid_until_; }
-  [[nodiscard]] duration timeout() const noexcept { return rules_.timeout; }
-  [[nodiscard]] duration margin() const noexcept { return rules_.margin; }
-  /// S: the least time between j's acknowledgement and k1.
+  [[nodiscard]] duration timeout() const noexcept { return settings_.timeout; }
+  [[nodiscard]] duration margin() const noexcept { return settings_.margin; }
+  /// Returns S, the least time between the reply to j and the submission of k1. It is about T/4.
   [[nodiscard]] duration spacing() const noexcept;
   /// The time from the reply to one renewal until the next. Safety does not depend on it.
   [[nodiscard]] duration interval() const noexcept;
   /// The least that is left of a healthy holder's lease when a renewal begins, whatever the interval.
   [[nodiscard]] duration reserve() const noexcept;
-  /// True where a transaction sent at `now` would by itself extend the lease by more than `by`, once acknowledged.
+  /// Whether the reply to one transaction that is sent at `now` would extend the lease by more than `by`.
   [[nodiscard]] bool transaction_extends(time_point now, duration by = duration::zero()) const noexcept;
-  /// True where a transaction sent at `now` would, once acknowledged, prove a lease beyond `beyond`: no need to wait.
+  /// Whether a transaction that is sent at `now` can serve as k1 or k2 for a lease that ends after `beyond`.
   [[nodiscard]] bool link_ready(time_point now, time_point beyond) const noexcept;
-  /// The earliest time, from `now` on, at which transactions can extend the lease; no_deadline without a recent request.
+  /// Returns the earliest time from `now` on at which transactions can extend the lease, or no_deadline without a j.
   [[nodiscard]] time_point renewable_at(time_point now) const noexcept;
   /// Whether renewals can keep more than `least` of the lease left, until a request of `now` can support it.
   [[nodiscard]] bool can_keep(time_point now, duration least) const noexcept;
 
  private:
-  static constexpr std::size_t kept = 48;
+  static constexpr std::size_t capacity = 48;
 
-  /// An acknowledged request (j), or an acknowledged k1 with the best j in front of it.
+  /// One link of the chain j, k1, k2. It is either a j, or a k1 together with the latest j that it can rest on.
   struct link {
     time_point touched;  ///< submitted(j)
-    time_point acked;
+    time_point acked;    ///< When the reply to this link's own request arrived.
   };
-  /// The latest few links, thinned to one every T/32, in order of `acked`.
+  /// The latest links, in the order of `acked`. Forgetting a link is safe, because it can only shorten the lease.
   class history {
    public:
     void add(const link& one, duration least_step) noexcept;
     void clear() noexcept { size_ = 0; }
-    /// The latest touch among links acknowledged at or before `limit`; time_point::min() where there is none.
+    /// Returns the latest `touched` of the links that were acknowledged by `limit`, or time_point::min().
     [[nodiscard]] time_point best(time_point limit) const noexcept;
     [[nodiscard]] std::span<const link> all() const noexcept { return {links_.data(), size_}; }
 
    private:
-    std::array<link, kept> links_{};
+    std::array<link, capacity> links_{};
     std::size_t size_ = 0;
   };
 
-  void adopt(const settings& rules) noexcept;
+  void apply(const settings& given) noexcept;
   void extend(time_point touched) noexcept;
 
-  settings rules_;
+  settings settings_;
   time_point valid_until_ = time_point::min();
-  time_point reattach_submitted_ = time_point::min();  ///< min(): no re-attachment waits for its first transaction.
-  history requests_;
-  history firsts_;
+  /// When the handshake of a reconnect was submitted. It is min() unless we wait for the first transaction after it.
+  time_point reattach_submitted_ = time_point::min();
+  history requests_;            ///< The candidates for j.
+  history first_transactions_;  ///< The candidates for k1.
 };
 
 }  // namespace zkr::detail

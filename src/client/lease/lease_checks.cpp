@@ -4,12 +4,22 @@
 #include "client/lease/lease_keeper.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 
-// How the lease keeper verifies the znodes that grants rest on. Heartbeats check all of them in rounds. A transaction stops
-// at its first failed check, so the znodes after that one are read instead, many at a time.
+// How the lease keeper verifies the znodes that grants rest on. It sets no watches. Instead, each heartbeat checks
+// that such a znode exists, and has the data version that the keeper saw last.
+//
+//  - If the znode is gone, the grant ends. Another client has deleted it then, and a successor may have got the grant
+//    at that moment. Until this check, held() can be true in both processes, and only fencing tokens protect you.
+//  - If the version has changed, the keeper reads the znode. New data does no harm, unless it is the mark with which an
+//    operator's `zkr break` takes the grant away. A grant that rests on a particular version, as that of a claim
+//    election does, ends with any change.
+//  - If the ACL no longer lets the holder read the znode, the grant ends too.
+//
+// A client may hold more grants than one heartbeat can check, so a *round* of checks may take several heartbeats. A
+// transaction stops at its first failed check, so the znodes after that one are read instead, many at a time.
 namespace zkr::detail {
 namespace {
 
-// docs/recipes/leases.md: a heartbeat is one transaction of at most this many bytes of checks.
+/// Keeps a heartbeat well below the servers' limit for a request, which is 1 MiB by default.
 constexpr std::size_t largest_heartbeat_bytes = std::size_t{256} * 1024;
 constexpr std::size_t bytes_beside_path = 21;  // op header, length of the path, version
 /// Leaves room among the client's own requests for heartbeats and releases.
@@ -22,6 +32,7 @@ constexpr std::string_view unreadable_text = "the holder may not read its znode,
 
 }  // namespace
 
+// Fills the next heartbeat with the checks that are due.
 void lease_keeper::add_checks(transaction& checks) {
   const auto is_due = [](const holder& one) { return one.check == holder::stage::due; };
   bool in_round = std::any_of(holders_.begin(), holders_.end(), is_due);
@@ -47,9 +58,10 @@ void lease_keeper::add_checks(transaction& checks) {
     checks.check(from.check_path, one.grant->expected_version());
     checked_.push_back(one.grant);
   }
-  if (checked_.empty()) checks.check("/");  // nothing to check yet; the transaction is what counts
+  if (checked_.empty()) checks.check("/");  // Without a znode to check, the lease still needs a transaction.
 }
 
+// The heartbeat has verified nothing, so the round starts again.
 void lease_keeper::checks_unanswered() {
   if (checked_.empty()) return;
   checked_.clear();
@@ -80,6 +92,7 @@ bool lease_keeper::checks_answered(const error* problem, time_point submitted) {
                      [](const holder& one) { return one.check == holder::stage::due; });
 }
 
+// The znode that was verified longest ago limits the lease of all grants; see lease_may_have_grown().
 void lease_keeper::note_verified() {
   all_verified_ = out_.now();
   for (const auto& one : holders_) {
@@ -123,7 +136,7 @@ void lease_keeper::read_done(const znode_read& asked, const result<node>& found)
   } else if (!found) {
     const auto code = found.error().code();
     if (code == errc::no_node || code == errc::no_auth) return revoke(grant, code == errc::no_node, unreadable_text);
-    one->check = holder::stage::due;
+    one->check = holder::stage::due;  // Another error says nothing about the znode, so a heartbeat checks it again.
   } else if (from.check_version != any_version) {
     if (found->stat.version != from.check_version) return revoke(grant, false, replaced_text);
   } else if (is_marked(*found)) {
@@ -132,12 +145,12 @@ void lease_keeper::read_done(const znode_read& asked, const result<node>& found)
     // A check of the version -1 accepts every version. Another number fails, so each renewal then reads the znode.
     grant.saw_version(found->stat.version == any_version ? any_version - 1 : found->stat.version);
   }
-  if (one->check == holder::stage::passed) one->verified = std::max(one->verified, asked.beat_submitted);
+  if (one->check == holder::stage::passed) one->verified = std::max(one->verified, asked.heartbeat_submitted);
   if (!one->given) lease_may_have_grown();
 }
 
-// While the znode exists, nobody else can hold. So it stays until the holder releases, or until the time that remaining() has
-// promised is over: work that is in flight can finish or be stopped first.
+// The grant ends at once. If its znode still exists, no other process can take over yet. The recipe deletes it only
+// when the holder releases, or when the time that remaining() has promised is over, so the holder can stop its work.
 void lease_keeper::revoke(const grant_state& grant, bool znode_is_gone, std::string_view reason) {
   auto* const one = holders_.find(&grant);
   if (one == nullptr) return;

@@ -7,70 +7,82 @@
 #include "client/lease/heartbeat_call.hpp"
 #include "core/duration_text.hpp"
 
+// lease_keeper.hpp has the algorithm. lease_may_have_grown() gives grants and publishes the lease, and end() ends a
+// grant.
 namespace zkr::detail {
 
-lease::settings lease_keeper::rules_for(duration timeout) const noexcept {
+lease::settings lease_keeper::lease_settings(duration timeout) const noexcept {
   return {.timeout = timeout,
-          .margin = rules_.margin.value_or(duration::zero()),
-          .tick_is_quarter = rules_.tick_time && *rules_.tick_time <= timeout / 4};
+          .margin = settings_.margin.value_or(duration::zero()),
+          .tick_is_quarter = settings_.tick_time && *settings_.tick_time <= timeout / 4};
 }
 
-// The last sixteenth of the reserve is for the round trips of the renewal.
+// A healthy holder must never be warned, so the reserve limits the option. Its last sixteenth is for the round trips of
+// the renewal.
 duration lease_keeper::warn_before() const noexcept {
-  return std::min(rules_.warn_before.value_or(lease_.timeout() / 10), lease_.reserve() / 16 * 15);
+  return std::min(settings_.warn_before.value_or(lease_.timeout() / 10), lease_.reserve() / 16 * 15);
 }
+
+// ---- sessions and connections ---------------------------------------------------------------------------------------
 
 void lease_keeper::session_began(const transport::session_event& event) {
   premises_.session_began();
   lease_ = {};
-  lease_.session_created(rules_for(event.session_timeout), event.handshake_submitted);
-  cell_ = std::make_shared<lease_cell>();
+  lease_.session_created(lease_settings(event.session_timeout), event.handshake_submitted);
+  cell_ = std::make_shared<lease_cell>();  // The grants of an earlier session must not see this session's lease.
   cell_->valid_until = lease_.valid_until();
   connected_ = true;
-  forget_beat();
-  beats_.session_began(event.at);
-  plan();
+  forget_heartbeat();
+  schedule_.session_began(event.at);
+  schedule_heartbeat();
 }
 
 void lease_keeper::reattached(const transport::session_event& event) {
-  lease_.reattached(rules_for(event.session_timeout), event.handshake_submitted);
-  if (lease_.valid_until() < cell_->valid_until.load())
-    cell_->valid_until = lease_.valid_until();  // a shorter time-out
+  lease_.reattached(lease_settings(event.session_timeout), event.handshake_submitted);
+  // The handshake alone never extends the lease. It can shorten it, if the server has negotiated a shorter timeout.
+  if (lease_.valid_until() < cell_->valid_until.load()) cell_->valid_until = lease_.valid_until();
   connected_ = true;
-  forget_beat();
-  beats_.reattached();
-  plan();
-  arm_loss();
+  forget_heartbeat();
+  schedule_.reattached();  // A heartbeat is due at once.
+  schedule_heartbeat();
+  set_loss_alarm();
 }
 
+// The grants stay held, and the loss alarm stays set. It ends them unless a new connection renews the lease in time.
 void lease_keeper::disconnected() {
   connected_ = false;
-  forget_beat();
+  forget_heartbeat();
   lease_.disconnected();
   premises_.disconnected();
-  plan();
+  schedule_heartbeat();
 }
 
+// The session has expired or was closed, and its znodes go with it. All grants end at once, whatever the lease says.
 void lease_keeper::session_over(const error& why) {
   connected_ = false;
-  forget_beat();
+  forget_heartbeat();
   for (auto& one : holders_) end(one, why);
   holders_.clear();
   waiting_.clear();
   warned_ = 0;
   to_read_.clear();
   lease_ = {};
-  plan();
-  arm_loss();
+  schedule_heartbeat();
+  set_loss_alarm();
 }
 
-// What is under way is of an earlier connection, or has been answered.
-void lease_keeper::forget_beat() {
+// Stops waiting for the heartbeat in flight, because it has been answered or its connection is gone.
+void lease_keeper::forget_heartbeat() {
   checks_unanswered();
-  beats_.forget();
-  beat_sent_ = no_deadline;
+  schedule_.forget();
+  unanswered_since_ = no_deadline;
 }
 
+// ---- replies --------------------------------------------------------------------------------------------------------
+
+// `proof` is `commit` for a transaction that the leader has applied, and for a `multi` that it has rejected. A
+// heartbeat with a failed check therefore still renews the lease for the other grants. `proof` is `nothing` for an
+// error that any server can give by itself, such as `throttled`, and `heard` for other replies, such as that to a read.
 std::optional<duration> lease_keeper::on_reply(const call& one, const call_reply& reply, lease_proof proof) {
   if (one.heartbeat != 0) {  // A failed check ends its grant before the same reply renews the lease.
     std::optional<error> problem;
@@ -87,9 +99,10 @@ std::optional<duration> lease_keeper::on_reply(const call& one, const call_reply
 
 void lease_keeper::acked(const transport::reply_info& info, bool transaction) {
   if (!connected_) return;
-  premises_.saw_zxid(info.zxid);
+  premises_.saw_zxid(info.zxid);  // A zxid shows whether the servers are an ensemble, whose tick must be checked.
   on_receiving(info);
-  beats_.request_acked(info.received);
+  schedule_.request_acked(info.received);
+  // A follower answers a read by itself, so that reply can only support a later renewal.
   if (!transaction) {
     lease_.request_acked(info.submitted, info.received);
     return;
@@ -98,27 +111,32 @@ void lease_keeper::acked(const transport::reply_info& info, bool transaction) {
   lease_may_have_grown();
 }
 
-void lease_keeper::take(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who) {
+// ---- giving and ending grants ---------------------------------------------------------------------------------------
+
+void lease_keeper::take(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> watcher) {
   const auto& session = out_.current_session();
+  // The session of the grant's znode may have ended before the recipe has heard of that.
   if (grant->generation() != session.generation || session.state == session_state::lost ||
       session.state == session_state::closed) {
     grant->end();
-    return out_.post(lane::scheduler, [who = std::move(who)] { who->on_ended(error(errc::session_lost, "lease")); });
+    return out_.post(lane::scheduler,
+                     [watcher = std::move(watcher)] { watcher->on_ended(error(errc::session_lost, "lease")); });
   }
   ZKRECIPES_EXPECT(holders_.find(grant.get()) == nullptr);
-  beats_.keep_warm_until(deadline_after(out_.now(), lease_.timeout()));
+  schedule_.keep_warm_until(deadline_after(out_.now(), lease_.timeout()));
   premises_.saw_zxid(grant->from().fencing_token);
   const auto* const key = grant.get();
-  waiting_.push_back(&holders_.push_back(key, {std::move(grant), std::move(who)}));
+  waiting_.push_back(&holders_.push_back(key, {std::move(grant), std::move(watcher)}));
   lease_may_have_grown();
-  plan();
+  schedule_heartbeat();
 }
 
+// The renewals go on for another T, because the next grant often follows soon.
 void lease_keeper::drop(const grant_state& grant) {
-  beats_.keep_warm_until(deadline_after(out_.now(), lease_.timeout()));
+  schedule_.keep_warm_until(deadline_after(out_.now(), lease_.timeout()));
   if (const auto* one = holders_.find(&grant)) remove(*one);
-  plan();
-  arm_loss();
+  schedule_heartbeat();
+  set_loss_alarm();
 }
 
 void lease_keeper::remove(const holder& one) {
@@ -128,46 +146,53 @@ void lease_keeper::remove(const holder& one) {
 }
 
 void lease_keeper::keep_warm(int change) {
-  beats_.keep_warm(change);
-  beats_.keep_warm_until(deadline_after(out_.now(), lease_.timeout()));
-  plan();
+  schedule_.keep_warm(change);
+  schedule_.keep_warm_until(deadline_after(out_.now(), lease_.timeout()));
+  schedule_heartbeat();
 }
 
 void lease_keeper::keep_reading(int change, int contenders) {
   premises_.count_contenders(contenders);
-  beats_.keep_reading(change);
-  plan();
+  schedule_.keep_reading(change);
+  schedule_heartbeat();
 }
 
+// Publishes the lease to the holders, and gives the grants that have waited for it.
 void lease_keeper::lease_may_have_grown() {
   const auto now = out_.now();
-  // Whatever ran out before this renewal stays ended, even though no alarm has told of it yet.
+  // A renewal must not revive a grant whose lease has run out. After a pause of the process, the reply may come before
+  // the loss alarm.
   end_lapsed(now);
   refuse_unsound_settings(now);
-  if (!premises_.hold(lease_.timeout())) return arm_loss();
-  // Any transaction proves that the session lives. But `zkr break --lease` deletes a znode one timeout after it has marked it, so
-  // the grants must also end within a timeout of their last check.
+  if (!premises_.hold(lease_.timeout())) return set_loss_alarm();  // T may be too short for the servers' tick.
+  // Any transaction can prove that the session lives. But `zkr break --lease` deletes a znode one timeout after it has
+  // marked it, so the grants must also end within a timeout of their last check.
   if (given() == 0) all_verified_ = now;
   const auto until = std::min(lease_.valid_until(), all_verified_ + lease_.timeout() - lease_.margin());
   if (until > cell_->valid_until.load()) cell_->valid_until = until;
+  // A new grant does not wait for a check of its znode, which would cost a round trip. It waits only if a check has
+  // already raised a doubt.
   for (auto* one : waiting_) {
     if (one->check == holder::stage::reading || one->grant->ended() || !is_long_enough(*one, now)) continue;
     one->given = true;
     one->verified = now;
-    out_.post(lane::inner_strand, [who = one->who] { who->on_given(); });
+    out_.post(lane::inner_strand, [watcher = one->watcher] { watcher->on_given(); });
   }
   std::erase_if(waiting_, [](const holder* one) { return one->given; });
-  arm_loss();
+  set_loss_alarm();
 }
 
+// If the timeout or the margin allows no lease, waiting would not help, so the acquisitions fail.
 void lease_keeper::refuse_unsound_settings(time_point now) {
   if (waiting_.empty()) return;
   const auto reason = premises_.refusal(lease_, now);
   if (reason.empty()) return;
   for (auto* one : std::exchange(waiting_, {})) {
     one->grant->end();
-    out_.post(lane::scheduler, [who = one->who, why = error(errc::invalid_argument, "lease", one->grant->from().path,
-                                                            reason)] { who->on_refused(why); });
+    out_.post(lane::scheduler,
+              [watcher = one->watcher, why = error(errc::invalid_argument, "lease", one->grant->from().path, reason)] {
+                watcher->on_refused(why);
+              });
     remove(*one);
   }
 }
@@ -178,6 +203,7 @@ std::optional<duration> lease_keeper::take_probe() {
   return timeout;
 }
 
+// If the tick is still unknown and T is too short to do without it, new grants keep waiting while the client retries.
 void lease_keeper::probed(duration timeout, const tick_verdict& verdict) {
   premises_.probed(timeout, verdict, out_.now());
   if (verdict.is == tick_verdict::kind::unknown && connected_ && wants_lease() && !premises_.hold(timeout)) {
@@ -189,11 +215,11 @@ void lease_keeper::probed(duration timeout, const tick_verdict& verdict) {
                     format_duration(timeout),
                     timeout < presumed_two_ticks ? format_duration(presumed_two_ticks) : "8 ticks")));
   }
-  // A holder has no call that could fail.
+  // A holder has no call that could fail, so the observer gets the error.
   if (const auto reason = premises_.refusal(lease_, out_.now()); given() != 0 && !reason.empty())
     out_.report(error(errc::invalid_argument, "lease", {}, reason));
   lease_may_have_grown();
-  plan();
+  schedule_heartbeat();
 }
 
 // After an idle time, the lease may rest on an old request and run low before it can be renewed. The grant then waits.
@@ -201,12 +227,14 @@ void lease_keeper::probed(duration timeout, const tick_verdict& verdict) {
 bool lease_keeper::is_long_enough(holder& one, time_point now) const noexcept {
   const auto valid_until = cell_->valid_until.load();
   if (valid_until <= now) return false;
-  one.put_off = std::min(one.put_off, now + lease_.spacing() + renew_before());
-  return valid_until > one.put_off || (valid_until > now + renew_before() && lease_.can_keep(now, renew_before()));
+  one.enough_lease = std::min(one.enough_lease, now + lease_.spacing() + renew_before());
+  return valid_until > one.enough_lease || (valid_until > now + renew_before() && lease_.can_keep(now, renew_before()));
 }
 
+// Ends the given grants whose lease has run out. A grant that still waits for its lease keeps waiting.
 void lease_keeper::end_lapsed(time_point now) {
   const bool lapsed = now >= cell_->valid_until.load();
+  // held() may have ended a grant on another thread, just before a renewal moved the lease on.
   if (!cell_->holder_saw_end.exchange(false) && !lapsed) return;
   for (auto next = holders_.begin(); next != holders_.end();) {
     auto& one = *next++;
@@ -218,25 +246,29 @@ void lease_keeper::end_lapsed(time_point now) {
   }
 }
 
-// What its holder gave back is not lost any more: the machine hears of the release, and its verdict is the server's.
 void lease_keeper::end(holder& one, const error& why, time_point clean_up_at) {
+  // A released grant is not lost. Its recipe is deleting the znode already, and reports how that ends.
   if (one.grant->released()) return;
   one.grant->end();
+  // The runtime has a thread only for these signals, so that a slow handler of the application cannot delay them.
   out_.post(lane::loss_thread, [grant = one.grant] { grant->lose(); });
-  if (clean_up_at <= out_.now()) return out_.post(lane::scheduler, [who = one.who, why] { who->on_ended(why); });
-  out_.post_at(clean_up_at, [weak = std::weak_ptr(one.who), why] {
-    if (const auto who = weak.lock()) who->on_ended(why);
+  if (clean_up_at <= out_.now())
+    return out_.post(lane::scheduler, [watcher = one.watcher, why] { watcher->on_ended(why); });
+  out_.post_at(clean_up_at, [weak = std::weak_ptr(one.watcher), why] {
+    if (const auto watcher = weak.lock()) watcher->on_ended(why);
   });
 }
 
-// Decides when the next heartbeat (or read) is due, and sets the alarm for it.
-time_point lease_keeper::plan() {
+// ---- heartbeats -----------------------------------------------------------------------------------------------------
+
+// Returns when the next heartbeat is due, and sets the alarm for it.
+time_point lease_keeper::schedule_heartbeat() {
   const auto now = out_.now();
-  const auto due = beats_.next_due(now, connected_, lease_,
-                                   {.has_grants = holds(),
-                                    .awaits_lease = !waiting_.empty() && premises_.hold(lease_.timeout()),
-                                    .warn_before = warn_before(),
-                                    .renew_before = renew_before()});
+  const auto due = schedule_.next_due(now, connected_, lease_,
+                                      {.has_grants = holds(),
+                                       .awaits_lease = !waiting_.empty() && premises_.hold(lease_.timeout()),
+                                       .warn_before = warn_before(),
+                                       .renew_before = renew_before()});
   out_.set_alarm(alarm::renewal, due <= now ? no_deadline : due);  // The core asks for due requests after every event.
   return due;
 }
@@ -247,68 +279,73 @@ void lease_keeper::send_due_requests() {
 }
 
 std::optional<lease_keeper::heartbeat> lease_keeper::take_request() {
-  if (const auto due = plan(); due > out_.now()) return std::nullopt;
+  if (const auto due = schedule_heartbeat(); due > out_.now()) return std::nullopt;
   heartbeat beat;
-  beat.number = beats_.sent();
-  if (!holds() && !beats_.is_warm()) {
+  beat.number = schedule_.sent();
+  // If no grant is held or expected, a read is enough. It costs the ensemble no commit.
+  if (!holds() && !schedule_.is_warm()) {
     beat.read = true;
     return beat;
   }
-  beat_sent_ = std::min(beat_sent_, out_.now());  // of the first that has no answer
-  watch_server();
+  unanswered_since_ = std::min(unanswered_since_, out_.now());  // A retry does not give the server more time.
+  set_leave_alarm();
   add_checks(beat.checks);
   return beat;
 }
 
 void lease_keeper::heartbeat_done(std::uint64_t number, const error* problem, const transport::reply_info& info) {
-  if (!beats_.is_in_flight(number)) return;  // of an earlier connection
+  if (!schedule_.is_in_flight(number)) return;  // It was sent on an earlier connection.
   if (info.connection == 0) {
-    // Any reply has proved nothing, so the server still counts as silent.
+    // The server may have throttled the heartbeat. That neither renews the lease nor ends a grant. We retry after T/40,
+    // and the server still counts as silent.
     checks_unanswered();
-    beats_.forget(out_.now() + lease_.timeout() / 40);
-    plan();
+    schedule_.forget(out_.now() + lease_.timeout() / 40);
+    schedule_heartbeat();
     return;
   }
-  if (beat_sent_ != no_deadline) stall_.answered(info.received - beat_sent_, lease_.timeout());
-  beats_.answered(info.received, checks_answered(problem, info.submitted));
-  forget_beat();
-  plan();
-  arm_loss();
+  if (unanswered_since_ != no_deadline) stall_.answered(info.received - unanswered_since_, lease_.timeout());
+  schedule_.answered(info.received, checks_answered(problem, info.submitted));
+  forget_heartbeat();
+  schedule_heartbeat();
+  set_loss_alarm();
 }
+
+// ---- alarms ---------------------------------------------------------------------------------------------------------
 
 bool lease_keeper::take_leave() {
   const auto now = out_.now();
   const auto at = leave_at();
   if (at == no_deadline) return false;
   if (now < at) {
-    watch_server();
+    set_leave_alarm();
     return false;
   }
   stall_.left(now, lease_.timeout());
-  beat_sent_ = no_deadline;
-  return true;
+  unanswered_since_ = no_deadline;
+  return true;  // The session and its grants move with the client.
 }
 
 // Returns when to leave the current server, or no_deadline if there is no reason to.
 time_point lease_keeper::leave_at() const noexcept {
-  if (!can_leave_ || beat_sent_ == no_deadline) return no_deadline;
-  return stall_.leave_at(beat_sent_, lease_.timeout(), reconnect_by(), warn_before());
+  if (!can_leave_ || unanswered_since_ == no_deadline) return no_deadline;
+  return stall_.leave_at(unanswered_since_, lease_.timeout(), reconnect_by(), warn_before());
 }
 
-// Sets the alarm for the moment at which the server has not answered for too long. One that stands is early at worst, and
-// sets itself anew.
-void lease_keeper::watch_server() { out_.set_alarm_by(alarm::leave_server, leave_at()); }
+// An alarm that is already set for an earlier time stays. take_leave() then sets it again.
+void lease_keeper::set_leave_alarm() { out_.set_alarm_by(alarm::leave_server, leave_at()); }
 
-// Sets the alarm for the next warning or end of lease that a grant has to be told of.
-void lease_keeper::arm_loss() {
+// Sets the alarm for the next warning, or for the end of the lease if all holders have been warned.
+void lease_keeper::set_loss_alarm() {
   ZKRECIPES_EXPECT(waiting_.size() + warned_ <= holders_.size());
   auto at = no_deadline;
   const auto valid_until = cell_->valid_until.load();
   if (given() != 0) at = warned_ == given() ? valid_until : valid_until - warn_before();
-  // A renewal only moves the time on: the alarm that stands is early, and sets itself anew.
-  at == no_deadline ? out_.set_alarm(alarm::lease_end, at) : out_.set_alarm_by(alarm::lease_end, at);
+  if (at == no_deadline) return out_.set_alarm(alarm::lease_end, no_deadline);
+  // An earlier alarm stays, so that a renewal need not move a timer. on_loss_alarm() then finds nothing to do.
+  out_.set_alarm_by(alarm::lease_end, at);
 }
 
+// After a long pause of the process, this ends the grants without an earlier warning. held() is false already.
 void lease_keeper::on_loss_alarm() {
   const auto now = out_.now();
   end_lapsed(now);
@@ -319,8 +356,8 @@ void lease_keeper::on_loss_alarm() {
       out_.post(lane::loss_thread, [grant = one.grant] { grant->warn(); });
     }
   }
-  plan();
-  arm_loss();
+  schedule_heartbeat();
+  set_loss_alarm();
 }
 
 }  // namespace zkr::detail

@@ -15,21 +15,42 @@
 #include "core/indexed_list.hpp"
 #include "transport/transport.hpp"
 
+// The lease keeper makes sure that a holder stops believing in its grant before the servers can expire its session. A
+// *grant* is a lock or a leadership, and the *lease* (lease.hpp) is the time until which the session is certain to be
+// alive. All grants of a session share one lease. T is the session timeout.
+//
+//  1. A recipe whose turn has come calls take(). The keeper gives the grant as soon as the lease is long enough, which
+//     is usually at once. Otherwise the grant waits for a renewal, and so does the recipe's caller.
+//  2. The keeper renews the lease about every T/4 with *heartbeats*. A heartbeat is a transaction that only checks the
+//     znodes of the grants (lease_checks.cpp). With the defaults, 0.4 T to 0.65 T of the lease is left at any time.
+//  3. It publishes the end of the lease in a lease_cell. held() compares that time with the clock, so it needs neither
+//     the keeper nor a connection (grant_state.hpp).
+//  4. If only T/10 is left (the option `warn_before`), the keeper fires the holder's at_risk(). The grant is still
+//     held, and a renewal can still save it.
+//  5. It ends a grant when the lease runs out, when the grant's znode fails a check, or when the session ends. It fires
+//     the holder's lost() and notifies the recipe, which deletes the znode. The grant never becomes held again.
+//
+// A lost connection does not end a grant. The lease just keeps running, and the first heartbeat on a new connection
+// renews it. If that comes too late, the grant is lost, although the session and the znode may still exist. If a server
+// leaves a heartbeat unanswered, the keeper has the client move to another one, after T/3 at most, and earlier if the
+// warning is near. It backs off if the next server is slow too.
+//
+// The keeper does no I/O. The client core calls it with the core's lock held, and performs what it asks of `effects`.
 namespace zkr::detail {
 
-/// The recipe's side of a grant.
+/// The recipe's side of a grant. The driver of the recipe's machine implements it.
 struct grant_watcher {
   virtual ~grant_watcher() = default;
-  virtual void on_given() = 0;                  ///< Among the client's inner work.
-  virtual void on_ended(const error& why) = 0;  ///< On the scheduler's thread.
+  virtual void on_given() = 0;                  ///< It runs on the client's inner strand, like the machines.
+  virtual void on_ended(const error& why) = 0;  ///< It runs on the scheduler's thread.
   /// Takes the place of on_ended() if the settings allow no lease, so that asking again would not help.
   virtual void on_refused(const error& why) { on_ended(why); }
 };
 
-/// The part of the core that owns the session's lease and its grants. It sends the heartbeats, gives a grant once the lease is
-/// certain, and ends the grant when the lease runs out or its znode fails a check.
+/// The part of the client core that owns the session's lease and its grants.
 class lease_keeper {
  public:
+  /// The client options `tick_time`, `lease_margin` and `warn_before`.
   struct settings {
     std::optional<duration> tick_time;
     std::optional<duration> margin;
@@ -38,54 +59,56 @@ class lease_keeper {
 
   static constexpr std::string_view lapsed_message = "the lease expired before it could be renewed";
 
-  lease_keeper(effects& out, const settings& rules) : out_(out), rules_(rules) {}
+  lease_keeper(effects& out, const settings& given) : out_(out), settings_(given) {}
 
-  // What the core reports.
+  // Events from the core.
   void session_began(const transport::session_event& event);
   void reattached(const transport::session_event& event);
   void disconnected();
   void on_loss_alarm();
   void session_over(const error& why);
-  /// Returns how much of the lease was left, if the reply has extended it for a holder.
+  /// Receives every reply of the session, because the application's requests can renew the lease too. Returns how much
+  /// of the lease was left, if the reply has extended it for a holder.
   std::optional<duration> on_reply(const call& one, const call_reply& reply, lease_proof proof);
   void acked(const transport::reply_info& info, bool transaction);
   /// The server is sending a reply. If the heartbeat has to wait for that reply, the server is not stalled.
   void on_receiving(const transport::reply_info& info) noexcept {
-    if (info.submitted <= beat_sent_) stall_.heard(info.received);
+    if (info.submitted <= unanswered_since_) stall_.heard(info.received);
   }
 
-  /// Whether the transport can go to another server by itself; until then it cannot.
+  /// Records whether the transport can move to another server on request.
   void can_leave_server(bool can) noexcept { can_leave_ = can; }
   /// Until when a new connection can save the grants. The time is in the past if there are none.
   [[nodiscard]] time_point reconnect_by() const noexcept {
     return can_leave_ && given() != 0 ? valid_until() : time_point::min();
   }
 
-  // What recipes want.
-  /// Adds a grant: the keeper notifies `who` when it gives or ends the grant.
-  void take(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> who);
+  // Requests from recipes.
+  /// Adds a grant. The keeper notifies `watcher` when it gives or ends the grant.
+  void take(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> watcher);
   /// Forgets a grant that its recipe has released or given up.
   void drop(const grant_state& grant);
-  /// A contender is near the front (+1), or not any more (-1).
+  /// Counts a contender that is next in line (+1), or no longer is (-1). The keeper renews the lease in advance for it.
   void keep_warm(int change);
-  /// An exclusive recipe object exists (+1), or not any more (-1): a read every T/4 keeps the lease's chain short.
+  /// Counts a recipe object that may need a grant later (+1 or -1). The keeper sends a read every T/4 for it, so that a
+  /// renewal has a recent request to rest on.
   void keep_reading(int change, int contenders = 0);
 
-  /// True while take_request() can have nothing.
-  [[nodiscard]] bool idle() const noexcept { return holders_.empty() && beats_.is_idle(); }
+  /// Whether the keeper has no reason to send anything.
+  [[nodiscard]] bool idle() const noexcept { return holders_.empty() && schedule_.is_idle(); }
   [[nodiscard]] bool holds() const noexcept { return !holders_.empty(); }
   [[nodiscard]] time_point valid_until() const noexcept { return cell_->valid_until.load(); }
   [[nodiscard]] const std::shared_ptr<lease_cell>& cell() const noexcept { return cell_; }
 
-  /// True where the server is to be left for another now, because it does not answer a heartbeat, or a handshake while a
-  /// lease runs out; it counts as left.
+  /// Returns true if the core must now move to another server, because a heartbeat has gone unanswered for too long.
   [[nodiscard]] bool take_leave();
 
-  /// Returns the session timeout for which the core must now call probe_tick(), if any.
+  /// The lease is sound only if T is at least two of the servers' ticks, which `premises_` decides. This returns the
+  /// session timeout for which the core must now check that with probe_tick(), if any.
   [[nodiscard]] std::optional<duration> take_probe();
   void probed(duration timeout, const tick_verdict& verdict);
-  /// Returns why the settings allow no lease at present, or an empty string. Given grants must run out first, because they may
-  /// rest on the znode of a contender, such as a queue's worker.
+  /// Returns why the settings allow no lease at present, or an empty string. Given grants must run out first, because
+  /// they may rest on the znode of a contender, such as a queue's worker.
   [[nodiscard]] std::string refusal() const {
     return connected_ && given() == 0 ? premises_.refusal(lease_, out_.now()) : "";
   }
@@ -94,14 +117,14 @@ class lease_keeper {
   /// The core calls this after every event while it is connected.
   void send_due_requests();
   struct heartbeat {
-    bool read = false;         ///< A local read instead of a transaction.
-    transaction checks;        ///< Heartbeat: what holds while the grants do.
-    std::uint64_t number = 0;  ///< To be given back to heartbeat_done().
+    bool read = false;         ///< Whether it is a read instead of a transaction.
+    transaction checks;        ///< The checks of the grants' znodes.
+    std::uint64_t number = 0;  ///< Identifies it in heartbeat_done().
   };
-  /// The request that is due now, if any; it counts as sent.
+  /// Returns the heartbeat that is due now, if any. The caller must send it.
   [[nodiscard]] std::optional<heartbeat> take_request();
-  /// `problem` names the check that failed, where one did. `info` of connection 0: there was no answer, or one that proves
-  /// nothing. Then the heartbeat is repeated soon.
+  /// `problem` names the check that has failed, if any. If `info.connection` is 0, there was no reply, or one that
+  /// proves nothing.
   void heartbeat_done(std::uint64_t number, const error* problem, const transport::reply_info& info);
 
  private:
@@ -109,22 +132,23 @@ class lease_keeper {
   struct znode_read {
     std::shared_ptr<grant_state> grant;
     std::string path;
-    time_point beat_submitted;  ///< The read shows every write before this time, because it follows that heartbeat.
+    time_point heartbeat_submitted;  ///< The read follows that heartbeat, so it shows every earlier write.
   };
+  /// A grant from take() until it ends. It waits for the lease while `given` is false.
   struct holder {
     /// How far the current round of checks has come with this grant.
     enum class stage : std::uint8_t { passed, due, reading };
 
     std::shared_ptr<grant_state> grant;
-    std::shared_ptr<grant_watcher> who;
+    std::shared_ptr<grant_watcher> watcher;
     bool given = false;
-    bool warned = false;
-    time_point put_off = time_point::max();  ///< A lease beyond this time is long enough to give it.
+    bool warned = false;                          ///< at_risk() has fired.
+    time_point enough_lease = time_point::max();  ///< A lease beyond this time is long enough to give the grant.
     stage check = stage::passed;
     time_point verified = time_point::min();  ///< When the grant was given, or its znode last known to be intact.
   };
 
-  [[nodiscard]] lease::settings rules_for(duration timeout) const noexcept;
+  [[nodiscard]] lease::settings lease_settings(duration timeout) const noexcept;
   [[nodiscard]] duration warn_before() const noexcept;
   /// A renewal that begins with this much of the lease left has time to finish before the warning.
   [[nodiscard]] duration renew_before() const noexcept { return warn_before() + lease_.timeout() / 64; }
@@ -137,11 +161,11 @@ class lease_keeper {
   void end_lapsed(time_point now);
   void remove(const holder& one);
   [[nodiscard]] std::size_t given() const noexcept { return holders_.size() - waiting_.size(); }
-  void forget_beat();
-  time_point plan();
+  void forget_heartbeat();
+  time_point schedule_heartbeat();
   [[nodiscard]] time_point leave_at() const noexcept;
-  void watch_server();
-  void arm_loss();
+  void set_leave_alarm();
+  void set_loss_alarm();
 
   // lease_checks.cpp
   void add_checks(transaction& checks);
@@ -154,17 +178,17 @@ class lease_keeper {
   void revoke(const grant_state& grant, bool znode_is_gone, std::string_view reason);
 
   effects& out_;
-  const settings rules_;
+  const settings settings_;
 
   lease lease_;
-  lease_premises premises_{rules_.tick_time};
-  std::shared_ptr<lease_cell> cell_ = std::make_shared<lease_cell>();
+  lease_premises premises_{settings_.tick_time};
+  std::shared_ptr<lease_cell> cell_ = std::make_shared<lease_cell>();  ///< What held() reads.
   // A worker can hold thousands of grants, so taking or dropping one must not visit the others.
   indexed_list<const grant_state*, holder> holders_;
   std::vector<holder*> waiting_;  ///< The holders whose grant is not given yet.
   std::size_t warned_ = 0;        ///< The number of holders that have been warned.
   bool connected_ = false;
-  heartbeat_schedule beats_;
+  heartbeat_schedule schedule_;  ///< Decides when the next heartbeat is due. At most one is in flight.
 
   std::vector<std::shared_ptr<grant_state>> checked_;  ///< The grants that the outstanding heartbeat checks, in order.
   time_point round_began_ = time_point::min();
@@ -173,8 +197,8 @@ class lease_keeper {
   std::size_t reads_in_flight_ = 0;
 
   bool can_leave_ = false;
-  stall_rule stall_;
-  time_point beat_sent_ = no_deadline;  ///< When the first transaction was sent that has no answer; no_deadline: none.
+  stall_rule stall_;                           ///< Decides when to leave a server that does not answer.
+  time_point unanswered_since_ = no_deadline;  ///< When the oldest unanswered heartbeat was sent, if there is one.
 };
 
 }  // namespace zkr::detail

@@ -123,7 +123,7 @@ class mutex_in_a_crowd final : public queue_campaign {
   static std::unique_ptr<machine> machine_in_crowd() {
     auto queue = mutex_queue({.path = "/e", .id = "me"});
     queue.marks_from = 0;
-    queue.crowds = std::make_shared<queue_crowds>();
+    queue.local = std::make_shared<local_queues>();
     return std::make_unique<queue_machine>(std::move(queue));
   }
 };

@@ -771,7 +771,7 @@ TEST_F(MutexQueue, extra_patterns_cost_no_listing_behind_a_contender_of_a_known_
 // ---- long queues, and crowds of one client ------------------------------------------------------------------------------
 
 struct LongQueue : ::testing::Test {
-  const std::shared_ptr<queue_crowds> crowds = std::make_shared<queue_crowds>();
+  const std::shared_ptr<local_queues> crowds = std::make_shared<local_queues>();
   std::deque<machine_script> all;
 
   static std::string name(int number) { return fmt::format("_c_x{0}-lock-{0:010}", number); }
@@ -789,7 +789,7 @@ struct LongQueue : ::testing::Test {
   machine_script& join() {
     auto queue = mutex_queue({.path = "/m"});
     queue.marks_from = 0;
-    queue.crowds = crowds;
+    queue.local = crowds;
     auto& m = all.emplace_back(std::make_unique<queue_machine>(std::move(queue)));
     EXPECT_EQ(m.tell(start{}), lines{"create /m/_c_u1-lock- ephemeral_sequential ''"});
     return m;

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "zkrecipes/recipes/machine.hpp"
+
+// One client may have thousands of contenders in a queue. If each of them listed the queue, the traffic would grow with
+// the square of their number. These *local* contenders therefore share their listings, and what they know of the
+// queue's end. queue_machine::shares_listings() decides when.
+namespace zkr::recipes {
+
+/// One listing of a queue, for all local contenders that need one while it is in flight.
+struct shared_listing {
+  std::optional<result<contender_list>> reply;
+};
+
+/// What the contenders of one client in one queue have in common.
+struct local_contenders {
+  std::size_t count = 0;
+  std::weak_ptr<shared_listing> listing;  ///< The one that was sent last.
+  std::vector<contender> newest;    ///< The latest znodes of the client, newest first, if their numbers have no gap.
+  std::uint64_t interruptions = 0;  ///< Changes at each reconnect, and at the end of a session.
+
+  /// Servers that were restored from a backup may assign the same sequence numbers again.
+  void interrupt() {
+    newest.clear();
+    ++interruptions;
+  }
+};
+
+/// The queues in which one client has contenders. It needs no lock, because a client's machines run one at a time.
+class local_queues {
+ public:
+  /// The parent's path, and the markers by which its children are sorted.
+  using queue_name = std::pair<std::string, std::vector<std::string>>;
+
+  /// Counts a contender. The reference is valid until that contender calls leave().
+  [[nodiscard]] local_contenders& join(queue_name queue) {
+    auto& joined = all_[std::move(queue)];
+    ++joined.count;
+    return joined;
+  }
+  void leave(const queue_name& queue) {
+    if (--all_.at(queue).count == 0) all_.erase(queue);
+  }
+
+ private:
+  std::map<queue_name, local_contenders> all_;
+};
+
+}  // namespace zkr::recipes

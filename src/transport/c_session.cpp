@@ -152,7 +152,8 @@ void c_session::report_open_failure(const error& why) {
 }
 
 void c_session::log_problems(const std::vector<std::string>& problems) {
-  for (const auto& problem : problems) log_->push({4, describe_failed_lookup(problem), notice::lookup_failed});
+  for (const auto& problem : problems)
+    log_->push({severity::warning, describe_failed_lookup(problem), notice::lookup_failed});
 }
 
 // With busy_ set, which it resets. From then on close() may return at any moment, and nothing but this object is left.
@@ -177,7 +178,7 @@ result<void> c_session::start_handle() {
   std::unique_ptr<c_handle> failed;
   if (zh == nullptr) {
     done = started.error();
-    log_->push({3, done.error().message()});
+    log_->push({severity::error, done.error().message()});
   }
   const std::scoped_lock lock(mutex_);
   handle->zh = zh;
@@ -327,7 +328,7 @@ void c_session::on_deadline() {
 
 void c_session::replace(std::unique_ptr<c_handle> old) {
   if (old) {
-    log_->push({4, "the handshake timed out; trying the next server"});
+    log_->push({severity::warning, "the handshake timed out; trying the next server"});
     end_handle(std::move(old), errc::connection_loss);
   }
   {

@@ -162,7 +162,7 @@ void native_session::notify(notice what, const std::string& line) {
 void native_session::log_lookup_problems(const std::vector<std::string>& problems) {
   for (const auto& one : locked([&] { return search_.failures().set_lookup_problems(problems); })) {
     const auto line = describe_failed_lookup(one);
-    log(4, line);
+    log(severity::warning, line);
     notify(notice::lookup_failed, line);
   }
 }
@@ -232,7 +232,7 @@ void native_session::connect() {
     const auto self = weak.lock();
     if (!self) return;
     std::unique_lock lock(mutex_);
-    protocol_.handshake(link_->out, here_.clock.now());
+    protocol_.handshake(link_->out.bytes(), here_.clock.now());
     link_->has_sent_handshake = true;
     flush(link_, std::move(lock));
     wait_readable();
@@ -295,7 +295,7 @@ void native_session::on_handshake(std::string_view frame) {
     notify(notice::awaits_confirmation, describe(at, why));
     return lose_connection({cause::closed, why}, loss::wanted);
   }
-  for (const auto& one : locked([&] { return search_.accept_session(); })) log_stranger(4, one);
+  for (const auto& one : locked([&] { return search_.accept_session(); })) log_stranger(severity::warning, one);
   // TLS and Kerberos need the server's name. The address is better otherwise, because a name can stand for several servers.
   const auto& name = at.name.empty() ? at.ip : at.name;
   event->server = host_and_port(options_.tls || options_.kerberos ? name : at.ip, at.port);
@@ -387,7 +387,7 @@ void native_session::lose_connection(const wire::ending& why, loss how) {
     locked([&] { search_.on_failure(at, why, how, now); });
   }
   const auto unanswered = drop_link(phase::waiting);
-  if (!has_paused_ || how == loss::wanted) log(was_ready ? 4 : 6, describe(at, why.text));
+  if (!has_paused_ || how == loss::wanted) log(was_ready ? severity::warning : severity::info, describe(at, why.text));
   if (why.cause == cause::other_protocol) notify(notice::other_protocol, describe(at, why.text));
   // The failure may complete a vote on the session, or a round in which all certificates were rejected.
   if (apply_vote()) return;
@@ -411,7 +411,7 @@ void native_session::lose_connection(const wire::ending& why, loss how) {
 bool native_session::apply_vote() {
   const auto verdict = locked([&] { return search_.count_votes(here_.clock.now()); });
   if (verdict.creator) {
-    log_stranger(6, *verdict.creator);  // This is normal with local sessions.
+    log_stranger(severity::info, *verdict.creator);  // This is normal with local sessions.
     drop_link(phase::waiting);
     drop_overdue();
     locked([&] { protocol_.forget_session(); });

@@ -2,10 +2,10 @@
 
 #include <atomic>
 #include <mutex>
-#include <thread>
 
 #include "core/spinning_mutex.hpp"
 #include "transport/addresses/server_search.hpp"
+#include "transport/send_buffer.hpp"
 #include "wire/sasl.hpp"
 
 namespace zkr::transport {
@@ -22,7 +22,8 @@ struct surroundings {
   std::function<decltype(resolve_in_background)> start_lookups = resolve_in_background;
 };
 
-/// The I/O of one session, which `protocol` and `server_search` direct. It may outlive its transport while it closes.
+/// The I/O of one session, which `protocol`, `server_search` and `send_buffer` direct. It may outlive its transport
+/// while it closes.
 ///
 /// Threads. Only the scheduler's thread opens, reads and closes connections, and calls the sink. Any thread may send requests.
 ///
@@ -71,20 +72,10 @@ class native_session final : public std::enable_shared_from_this<native_session>
     std::shared_ptr<wire::sasl_login> login;  ///< It is set during the SASL authentication.
     session_event connected_event;            ///< The sink gets it when the phase becomes `ready`.
     bool has_sent_handshake = false;
-    std::atomic<bool> many_came = false;  ///< The last read had many replies, so many requests are likely to follow.
 
     // Guarded by the session's mutex.
     bool is_unlisted = false;  ///< The server was removed from the list. The session leaves it after the last reply.
-    std::string out;           ///< The bytes that have yet to be written to the stream.
-    std::string spare;         ///< It is empty, and takes the place of `out` during a write.
-    std::thread::id last_by;   ///< The thread that submitted the last request.
-    time_point last_at;        ///< When it did so.
-    int row = 0;               ///< How many requests it had submitted in quick succession.
-    bool flushing = false;     ///< A thread is writing, and will also write what others append to `out`.
-    bool full = false;         ///< The stream takes no more bytes. The scheduler's thread continues when it does.
-    bool due = false;          ///< A flush has been posted to the scheduler.
-    bool held = false;         ///< A batch of handlers will flush at its end.
-    bool timed = false;        ///< A timer will flush, in case a handler of that batch blocks.
+    send_buffer out;
   };
 
   /// Passes work from other threads to the scheduler, which may be destroyed while those threads are still busy.
@@ -137,9 +128,10 @@ class native_session final : public std::enable_shared_from_this<native_session>
   void watch_deadlines();
   void on_deadline();
 
-  // native_session_io.cpp. The first two run on any thread, and release `lock`.
+  // native_session_io.cpp. The first three run on any thread. Those that take `lock` release it.
   void send_soon(const link& on, time_point now, std::unique_lock<detail::spinning_mutex> lock);
   void flush(const link& on, std::unique_lock<detail::spinning_mutex> lock);
+  [[nodiscard]] unique_function<void()> flush_task(const link& on, send_buffer::trigger which);
   void send_own(const wire::request& of);
   void wait_readable();
   void wait_writable();

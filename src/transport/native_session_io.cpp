@@ -1,4 +1,5 @@
 #include <array>
+#include <thread>
 #include <utility>
 
 #include "core/batch.hpp"
@@ -8,22 +9,9 @@
 namespace zkr::transport {
 namespace {
 
-using namespace std::chrono_literals;
-
 constexpr std::size_t read_bytes = std::size_t{64} << 10U;
 /// Servers accept at most 1 MiB by default, but their replies have no limit, as for a znode with a million children.
 constexpr std::size_t largest_reply_bytes = std::size_t{256} << 20U;
-/// With more requests in flight, a system call for each costs more than passing them to the scheduler's thread.
-constexpr std::size_t few_requests = 16;
-/// The same holds if a thread submits more than `few_in_a_row` requests with less than `in_a_row` between them.
-constexpr int few_in_a_row = 4;
-constexpr auto in_a_row = 10us;
-/// The longest time that a handler's request waits for the later handlers of its batch.
-constexpr auto longest_hold = 1ms;
-/// This many bytes are worth a system call, so that the server can begin its work.
-constexpr std::size_t most_held_bytes = 4096;
-/// After a flood of requests, a connection keeps only one large buffer.
-constexpr std::size_t largest_spare_bytes = std::size_t{64} << 10U;
 
 /// The session whose replies this thread is processing.
 thread_local const native_session* reading = nullptr;
@@ -37,7 +25,7 @@ errc native_session::submit(std::uint64_t id, const wire::request& of, watch_mod
   if (link_->is_unlisted) return errc::overloaded;  // The caller retries after the disconnect, which follows soon.
   const auto on = link_;
   const auto now = here_.clock.now();
-  const auto code = protocol_.ask(on->out, id, of, now, watch);
+  const auto code = protocol_.ask(on->out.bytes(), id, of, now, watch);
   // read() sends the requests that are submitted while it processes replies.
   if (code == errc::ok && reading != this) send_soon(on, now, std::move(lock));
   return code;
@@ -46,66 +34,46 @@ errc native_session::submit(std::uint64_t id, const wire::request& of, watch_mod
 // Sends a request of the transport itself, for which the sink does not wait.
 void native_session::send_own(const wire::request& of) {
   std::unique_lock lock(mutex_);
-  (void)protocol_.ask(link_->out, 0, of, here_.clock.now());
+  (void)protocol_.ask(link_->out.bytes(), 0, of, here_.clock.now());
   flush(link_, std::move(lock));
 }
 
-// Sends a single request at once, and others together with those that are about to follow.
 void native_session::send_soon(const link& on, time_point now, std::unique_lock<detail::spinning_mutex> lock) {
-  const auto by = std::this_thread::get_id();
-  on->row = by == on->last_by && now - on->last_at < in_a_row ? on->row + 1 : 0;
-  on->last_by = by;
-  on->last_at = now;
-  // Returns a task that flushes the connection, and clears the flag which says that such a task is pending.
-  const auto send_later = [&](bool connection::*mark) {
-    return [weak = weak_from_this(), to = std::weak_ptr(on), mark] {
-      const auto self = weak.lock();
-      if (!self || !self->is_own_process()) return;
-      // A batch may outlive the client and its scheduler. Closing sends what is left.
-      const std::scoped_lock not_closed(self->mailbox_->mutex);
-      const auto there = self->mailbox_->clock != nullptr ? to.lock() : nullptr;
-      if (!there) return;
-      std::unique_lock again(self->mutex_);
-      (*there).*mark = false;
-      self->flush(there, std::move(again));
-    };
+  using trigger = send_buffer::trigger;
+  auto* const batch = detail::batch::here();
+  const auto wanted = on->out.on_request(std::this_thread::get_id(), now, protocol_.outstanding(), batch != nullptr);
+  if (wanted.now) return flush(on, std::move(lock));
+  lock.unlock();
+  if (batch != nullptr && wanted.at_batch_end) batch->at_end(flush_task(on, trigger::batch_end));
+  if (wanted.by_timer) here_.clock.schedule(now + send_buffer::longest_hold, flush_task(on, trigger::timer));
+  if (wanted.on_scheduler) here_.clock.post(flush_task(on, trigger::scheduler));
+}
+
+unique_function<void()> native_session::flush_task(const link& on, send_buffer::trigger which) {
+  return [weak = weak_from_this(), to = std::weak_ptr(on), which] {
+    const auto self = weak.lock();
+    if (!self || !self->is_own_process()) return;
+    // A batch may outlive the client and its scheduler. Closing sends what is left.
+    const std::scoped_lock not_closed(self->mailbox_->mutex);
+    const auto there = self->mailbox_->clock != nullptr ? to.lock() : nullptr;
+    if (!there) return;
+    std::unique_lock lock(self->mutex_);
+    there->out.on_trigger(which);
+    self->flush(there, std::move(lock));
   };
-  if (auto* const current = detail::batch::here()) {
-    if (on->out.size() >= most_held_bytes) return flush(on, std::move(lock));
-    if (!std::exchange(on->held, true)) current->at_end(send_later(&connection::held));
-    if (std::exchange(on->timed, true)) return;
-    lock.unlock();
-    here_.clock.schedule(now + longest_hold, send_later(&connection::timed));
-  } else if (protocol_.outstanding() <= few_requests && on->row < few_in_a_row && !on->many_came) {
-    flush(on, std::move(lock));
-  } else if (!std::exchange(on->due, true)) {
-    lock.unlock();
-    here_.clock.post(send_later(&connection::due));
-  }
 }
 
 void native_session::flush(const link& on, std::unique_lock<detail::spinning_mutex> lock) {
-  if (on->flushing || on->full || on->out.empty()) return;
-  on->flushing = true;
-  auto bytes = std::exchange(on->spare, {});
-  while (!on->out.empty() && !on->full) {
-    bytes.swap(on->out);
+  if (!on->out.begin_flush()) return;
+  for (auto bytes = on->out.next_write(); !bytes.empty(); bytes = on->out.next_write()) {
     lock.unlock();
     const auto sent = on->wire->write(bytes);
     lock.lock();
-    // If the connection has ended, read() handles that.
-    if (sent.bytes < bytes.size() && !sent.over) {
-      on->out.insert(0, bytes, sent.bytes);
-      on->full = true;
-    }
-    bytes.clear();
+    on->out.on_written(sent.over ? bytes.size() : sent.bytes);  // If the connection has ended, read() handles that.
   }
-  if (on->out.empty()) on->out.swap(bytes);  // keeps the capacity
-  if (bytes.capacity() <= largest_spare_bytes) on->spare = std::move(bytes);
-  on->flushing = false;
-  const bool full = on->full;
+  const bool is_blocked = on->out.end_flush();
   lock.unlock();
-  if (!full) return;
+  if (!is_blocked) return;
   here_.clock.post([self = shared_from_this(), on] {
     if (self->link_ == on) self->wait_writable();
   });
@@ -123,7 +91,7 @@ void native_session::wait_writable() {
     const auto self = weak.lock();
     if (!self || on != self->link_.get()) return;
     std::unique_lock lock(self->mutex_);
-    self->link_->full = false;
+    self->link_->out.on_writable();
     self->flush(self->link_, std::move(lock));
   });
 }
@@ -164,7 +132,7 @@ void native_session::read() {
 // Leaves an incomplete frame in `received`. Returns false if the connection has ended.
 bool native_session::process_frames(const link& on, std::string_view& received) {
   for (std::size_t frames = 0;; ++frames) {
-    on->many_came.store(frames > few_requests, std::memory_order_relaxed);
+    on->out.on_replies(frames);
     const auto next = wire::split_frame(received, largest_reply_bytes);
     if (next.status == wire::frame_status::need_more) return true;
     if (next.status == wire::frame_status::bad_length) {

@@ -4,6 +4,14 @@
 
 namespace zkr::transport {
 
+/// The levels of a transport's log lines. They have the numbers of syslog, so a lower one is more severe.
+namespace severity {
+inline constexpr int error = 3;
+inline constexpr int warning = 4;
+inline constexpr int info = 6;
+inline constexpr int debug = 7;
+}  // namespace severity
+
 /// An event of the search for a server that the tool acts on.
 enum class notice : std::uint8_t {
   lookup_failed,        ///< The lookup of a host name has failed, and had not failed in this way just before.

@@ -89,7 +89,7 @@ class sink {
   virtual void on_reply(std::uint64_t id, errc code, const wire::reply& body, const reply_info& info) = 0;
   /// More of a large reply has arrived. Not every transport can report this.
   virtual void on_partial_reply(const reply_info& /*info*/) {}
-  /// A line of diagnosis; `level` as in syslog (3 error, 4 warning, 6 info, 7 debug).
+  /// Passes on a log line. `level` is one of the constants in `severity`.
   virtual void on_log(int level, std::string_view line) = 0;
   /// Reports an event that code may act on. `line` describes it in the words of the log.
   virtual void on_notice(notice /*what*/, std::string_view /*line*/) {}

@@ -34,9 +34,9 @@ void receive_on(std::size_t number, const char* line) {
   if (line == nullptr) return;
   auto parsed = parse_log_line(line);
   // zoo_amulti logs such lines while its caller holds the gate.
-  if (parsed.level > 4 || parsed.text == "out of memory") return;
+  if (parsed.level > severity::warning || parsed.text == "out of memory") return;
   auto& entry = registry()[number];
-  if (parsed.level == 3) entry.close_gates();
+  if (parsed.level == severity::error) entry.close_gates();
   std::shared_ptr<log_queue> queue;
   {
     const std::scoped_lock lock(entry.mutex);
@@ -57,9 +57,9 @@ constexpr std::array<log_channel::function, sizeof...(Numbers)> make_callbacks(s
 constexpr auto callbacks = make_callbacks(std::make_index_sequence<channels>());
 
 int level_of(std::string_view name) noexcept {
-  if (name == "ERROR") return 3;
-  if (name == "WARN") return 4;
-  return name == "DEBUG" ? 7 : 6;
+  if (name == "ERROR") return severity::error;
+  if (name == "WARN") return severity::warning;
+  return name == "DEBUG" ? severity::debug : severity::info;
 }
 
 }  // namespace

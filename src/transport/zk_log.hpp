@@ -19,12 +19,12 @@
 namespace zkr::transport {
 
 struct log_line {
-  int level = 6;  ///< As in syslog: 3 error, 4 warning, 6 info, 7 debug.
+  int level = severity::info;
   std::string text;
   std::optional<notice> event = {};  ///< Set if the line describes such an event.
 };
 
-/// Takes "2026-01-02 03:04:05,678:99(0x7f01):ZOO_WARN@do_io@380: text" apart; any other line is a text of level 6.
+/// Takes "2026-01-02 03:04:05,678:99(0x7f01):ZOO_WARN@do_io@380: text" apart; any other line has the level `info`.
 [[nodiscard]] log_line parse_log_line(std::string_view line);
 
 /// Switches the library's log on, for errors only, if the program has switched it off. The caller must not hold a gate.

@@ -53,10 +53,11 @@ class session_link final : public transport::sink, public std::enable_shared_fro
   void on_partial_reply(const transport::reply_info& info) override { core_->on_partial_reply(*this, info); }
   void on_log(int level, std::string_view line) override {
     if (core_->dispatch().is_retired()) return;
-    const auto kind = level <= 3   ? log_level::error
-                      : level == 4 ? log_level::warning
-                      : level <= 6 ? log_level::info
-                                   : log_level::debug;
+    namespace severity = transport::severity;
+    const auto kind = level <= severity::error     ? log_level::error
+                      : level == severity::warning ? log_level::warning
+                      : level <= severity::info    ? log_level::info
+                                                   : log_level::debug;
     core_->observer().on_log(kind, line);
   }
   void on_notice(transport::notice what, std::string_view line) override {

@@ -4,6 +4,7 @@ zkr_add_test(
   protocol_test.cpp
   request_check_test.cpp
   resolver_test.cpp
+  send_buffer_test.cpp
   server_search_test.cpp
   session_test.cpp
   LIBS

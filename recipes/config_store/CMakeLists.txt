@@ -6,7 +6,6 @@ target_sources(
     config_publication.cpp
     config_store.cpp
     config_text.cpp
-    generation_acl.cpp
     index_recovery.cpp
     last_known_good.cpp
     publish_machine.cpp)

@@ -1,7 +1,7 @@
 #include "recipes/config_store/config_publication.hpp"
 
+#include "kit/acl_inheritance.hpp"
 #include "recipes/common/campaign.hpp"
-#include "recipes/config_store/generation_acl.hpp"
 #include "recipes/config_store/index_recovery.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/tree.hpp"
@@ -82,14 +82,14 @@ void config_publication::read_index() {
 void config_publication::on_read(const result<node>& index, const result<acl_list>& acl) {
   if (over_) return;
   if (!index || !acl) return on_unread(index ? acl.error() : index.error());
-  if (auto chosen = of_->options().acl.empty() ? generation_acl(*acl) : std::optional(*acl)) {
+  if (auto chosen = of_->options().acl.empty() ? zkr::detail::acl_for_readers(*acl) : std::optional(*acl)) {
     acl_ = *std::move(chosen);
     return on_index(*index);
   }
   auto identified = [self = shared_from_this(), index = *index, acl = *acl](const result<std::vector<identity>>& own) {
     if (self->over_) return;
     if (!own && own.error().code() != errc::unsupported) return self->on_unread(own.error());
-    auto chosen = own ? generation_acl(acl, *own) : std::nullopt;
+    auto chosen = own ? zkr::detail::acl_for_readers(acl, *own) : std::nullopt;
     if (!chosen) {
       return self->end(self->failure(errc::no_auth,
                                      "copying the store's ACL to a new generation requires ADMIN permission; get that "

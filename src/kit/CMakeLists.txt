@@ -2,6 +2,7 @@
 target_sources(
   zkrecipes_client
   PRIVATE
+    acl_inheritance.cpp
     commit_traces.cpp
     conditions.cpp
     contender_data.cpp

@@ -9,27 +9,21 @@
 #include "cli/common/acl_text.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
+#include "client/core/acl_trial.hpp"
+#include "kit/acl_inheritance.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/transaction.hpp"
 
 namespace zkr::cli {
 namespace {
 
-/// Runs a transaction that creates a znode with the ACL, uses the needed permissions on it, and always fails. In this way
-/// the server evaluates the ACL, with all of its schemes and superusers, and nothing is written.
-/// @return the error of the first operation that failed.
+/// Tries the ACL on a new child of `directory`. Returns the error of the first operation that failed.
 error probe_acl(operations& client, const acl_list& acl, std::string_view directory, std::int32_t needed,
                 const call_options& wait) {
   const auto probe = join_path(directory, fmt::format("zkr-acl-probe-{}-{}", getpid(), nanoseconds(boot_clock::now())));
-  transaction steps;
-  steps.create(probe, {}, {.acl = acl});
-  if ((needed & perms::read) != 0) steps.check(probe);
-  if ((needed & perms::write) != 0) steps.set(probe, {});
-  if ((needed & (perms::create | perms::remove)) != 0) steps.create(probe + "/child");
-  if ((needed & perms::remove) != 0) steps.remove(probe + "/child");
-  steps.check(probe + "/missing");
+  const detail::acl_trial trial(probe, acl, needed);
   for (const auto deadline = boot_clock::now() + wait.timeout.value_or(default_timeout);;) {
-    auto outcome = client.commit(steps, wait);
+    auto outcome = client.commit(trial.steps(), wait);
     if (outcome)
       return error(errc::data_inconsistency, "acl", probe, "the server applied a transaction that had to fail");
     if (outcome.error().code() != errc::connection_loss || boot_clock::now() > deadline) return outcome.error();
@@ -101,7 +95,7 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
 result<acl_list> inherited_acl(operations client, const std::string& path, const call_options& wait) {
   auto acl = client.get_acl(path, wait);
   if (!acl && (acl.error().code() == errc::no_node || acl.error().code() == errc::no_auth)) return acl_list();
-  if (!acl || std::none_of(acl->begin(), acl->end(), hides_its_hash)) return acl;
+  if (!acl || detail::can_be_copied(*acl)) return acl;
   print_message(
       "warning: copying the ACL of {} requires ADMIN permission, so new znodes get the open ACL and every client can "
       "change them; pass --acl",

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "cli/common/text.hpp"
+#include "kit/acl_inheritance.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -46,12 +47,10 @@ std::optional<acl_entry> parse_acl(std::string_view text) {
 
 std::string acl_argument_error(std::string_view text) {
   const auto entry = parse_acl(text);
-  if (entry && !hides_its_hash(*entry)) return {};
+  if (entry && !detail::hides_its_hash(*entry)) return {};
   return "'" + printable(text) +
          (entry ? "' has x in place of the password hash; give the real hash"
                 : "' is not an ACL entry; use SCHEME:ID:PERMISSIONS, such as world:anyone:cdrwa");
 }
-
-bool hides_its_hash(const acl_entry& entry) noexcept { return entry.scheme == "digest" && entry.id.ends_with(":x"); }
 
 }  // namespace zkr::cli

@@ -17,7 +17,5 @@ namespace zkr::cli {
 [[nodiscard]] std::optional<acl_entry> parse_acl(std::string_view text);
 /// Explains why a command-line argument is not a usable ACL entry. Returns an empty string if it is one.
 [[nodiscard]] std::string acl_argument_error(std::string_view text);
-/// Servers show "digest:USER:x" to clients without ADMIN permission. No password matches such an entry.
-[[nodiscard]] bool hides_its_hash(const acl_entry& entry) noexcept;
 
 }  // namespace zkr::cli

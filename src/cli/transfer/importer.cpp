@@ -14,6 +14,7 @@
 #include "cli/transfer/live_tree.hpp"
 #include "client/core/access.hpp"
 #include "client/null_data.hpp"
+#include "kit/acl_inheritance.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -365,7 +366,8 @@ void importer::keep(std::size_t which) {
   if (!wanted) return window_.fail(wanted.error());
   if (has_temporary_acl(*list, *wanted)) {
     deferred_acls_.push_back(which);
-  } else if (!list->empty() && *list != *wanted && login_.is_temporary(list->back()) && hides_its_hash(list->back())) {
+  } else if (!list->empty() && *list != *wanted && login_.is_temporary(list->back()) &&
+             detail::hides_its_hash(list->back())) {
     window_.fail(
         error(errc::no_auth, verb_, entry(which).path,
               "an interrupted run left a temporary entry in this ACL; continue as the same user on the same host, or "

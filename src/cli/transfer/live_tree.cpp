@@ -8,6 +8,7 @@
 #include "cli/common/acl_text.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/trees/tree_listing.hpp"
+#include "kit/acl_inheritance.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -35,7 +36,7 @@ class list_index {
 
 /// A list that could not be given to another node is an error.
 result<acl_list> whole(result<acl_list> list, const std::string& path) {
-  if (list && std::any_of(list->begin(), list->end(), hides_its_hash)) {
+  if (list && !detail::can_be_copied(*list)) {
     return error(errc::no_auth, "get_acl", path,
                  "the server hides the password hashes in this ACL from clients without the ADMIN permission; pass "
                  "credentials with --auth or ZKR_AUTH");

@@ -13,6 +13,7 @@
 #include "cli/common/text.hpp"
 #include "cli/files/json_text.hpp"
 #include "core/base64.hpp"
+#include "kit/acl_inheritance.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -44,7 +45,7 @@ result<void> take_acl(const nlohmann::json& from, exported_node& into) {
     if (!one)
       return wrong_line(text.dump() +
                         " is not an ACL entry; use SCHEME:ID:PERMISSIONS, such as \"world:anyone:cdrwa\"");
-    if (hides_its_hash(*one))
+    if (detail::hides_its_hash(*one))
       return wrong_line(text.dump() + " has x in place of the password hash; export again with the ADMIN permission");
     into.acl.push_back(*one);
   }

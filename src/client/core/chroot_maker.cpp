@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "client/core/acl_trial.hpp"
 #include "client/core/client_core.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/transaction.hpp"
@@ -28,32 +29,22 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
   }
 
  private:
-  /// Tries the ACL on the first missing znode after the position `from`, in a transaction that always fails. A mistyped ACL
-  /// would otherwise leave a chroot that no client can use.
+  /// Tries the ACL on the first missing znode after the position `from`. A mistyped ACL would otherwise leave a chroot
+  /// that no client can use.
   void try_acl(std::size_t from) {
     const auto path = chroot_.substr(0, chroot_.find('/', from + 1));
-    transaction trial;
-    trial.create(path, {}, {.acl = acl_}).create(path + "/child");
-    std::vector<std::string> tested{"", "CREATE"};  // the permission that each operation needs
-    const auto needs = [&](std::int32_t permission, const char* name) {
-      if ((needed_ & permission) != 0) tested.emplace_back(name);
-      return (needed_ & permission) != 0;
-    };
-    if (needs(perms::remove, "DELETE")) trial.remove(path + "/child");
-    if (needs(perms::read, "READ")) trial.check(path);
-    if (needs(perms::write, "WRITE")) trial.set(path, {});
-    trial.check(path + "/missing");
-    const auto judge = [self = shared_from_this(), path, tested](const result<std::vector<transaction_result>>& tried) {
+    const acl_trial trial(path, acl_, needed_ | perms::create);
+    const auto judge = [self = shared_from_this(), path, trial](const result<std::vector<transaction_result>>& tried) {
       if (!tried && tried.error().code() == errc::invalid_acl) return self->end(tried.error());
       const auto failed = tried ? std::nullopt : tried.error().failed_operation();
       if (failed == 0U && path != self->chroot_) return self->try_acl(path.size());
-      const auto at = failed.value_or(0);
-      if (at == 0 || at >= tested.size() || tried.error().code() != errc::no_auth) return self->choose_parent_acl(path);
+      const std::string denied(tried ? "" : trial.denied_permission(tried.error()));
+      if (denied.empty()) return self->choose_parent_acl(path);
       self->end(error(errc::invalid_acl, "create", self->chroot_,
-                      "the ACL would lock this client out of its chroot; give it the " + tested[at] + " permission"));
+                      "the ACL would lock this client out of its chroot; give it the " + denied + " permission"));
     };
     operations(core_, core_->inner_executor(), 0)
-        .async_commit(std::move(trial), judge, {.timeout = core_->options().operation_timeout});
+        .async_commit(trial.steps(), judge, {.timeout = core_->options().operation_timeout});
   }
   /// Other chroots may share the missing parents, so these stay open, unless the znode above the first of them is protected.
   void choose_parent_acl(const std::string& first_missing) {

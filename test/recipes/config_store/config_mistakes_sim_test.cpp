@@ -1,8 +1,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "kit/acl_inheritance.hpp"
 #include "recipes/config_store/config_index.hpp"
-#include "recipes/config_store/generation_acl.hpp"
 #include "sim/wait_for.hpp"
 #include "support/code_of.hpp"
 
@@ -164,17 +164,17 @@ TEST_F(mistaken_store, can_be_replaced_after_a_change_of_password_has_locked_its
 }
 
 TEST(acl_of_a_generation, replaces_hidden_entries_only_if_the_readers_stay_the_same) {
-  using recipes::generation_acl;
+  using zkr::detail::acl_for_readers;
   const acl_entry ann{perms::read | perms::write, "digest", "ann:x"};
   const acl_entry readers{perms::read, "ip", "10.0.0.0/8"};
   const std::vector<identity> as_ann{{"ip", "10.0.0.1"}, {"digest", "ann"}};
-  EXPECT_EQ(generation_acl({ann, read_acl().front()}), read_acl());
-  EXPECT_EQ(generation_acl({{perms::write, "digest", "bob:x"}, readers}), acl_list{readers});
-  EXPECT_EQ(generation_acl({ann, readers}, as_ann), (acl_list{readers, {ann.perms, "auth", ""}}));
-  EXPECT_FALSE(generation_acl({ann, readers})) << "ann would lose her access";
-  EXPECT_FALSE(generation_acl({ann}, {{"digest", "ann"}, {"digest", "bob"}})) << "bob would gain access";
-  EXPECT_FALSE(generation_acl({ann, ann}, as_ann)) << "her other password would lose its access";
-  EXPECT_EQ(generation_acl({{perms::read, "digest", "ann:x"}, {perms::write, "digest", "ann:x"}}, as_ann),
+  EXPECT_EQ(acl_for_readers({ann, read_acl().front()}), read_acl());
+  EXPECT_EQ(acl_for_readers({{perms::write, "digest", "bob:x"}, readers}), acl_list{readers});
+  EXPECT_EQ(acl_for_readers({ann, readers}, as_ann), (acl_list{readers, {ann.perms, "auth", ""}}));
+  EXPECT_FALSE(acl_for_readers({ann, readers})) << "ann would lose her access";
+  EXPECT_FALSE(acl_for_readers({ann}, {{"digest", "ann"}, {"digest", "bob"}})) << "bob would gain access";
+  EXPECT_FALSE(acl_for_readers({ann, ann}, as_ann)) << "her other password would lose its access";
+  EXPECT_EQ(acl_for_readers({{perms::read, "digest", "ann:x"}, {perms::write, "digest", "ann:x"}}, as_ann),
             (acl_list{{perms::read, "auth", ""}}))
       << "the entry for writing may have another password";
 }

@@ -1,5 +1,6 @@
 zkr_add_test(
   unit_client
+  acl_trial_test.cpp
   call_pipeline_test.cpp
   call_queue_test.cpp
   client_options_test.cpp

@@ -6,17 +6,17 @@
 #include <charconv>
 #include <set>
 
+#include "client/session/uuid_layout.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
 namespace {
 
+namespace uuid_layout = zkr::detail::uuid_layout;
+
 constexpr std::string_view index_magic = "zkr-config 1";
 constexpr std::string_view publisher_prefix = "publisher-";
 constexpr std::string_view part_prefix = "data-";
-constexpr std::size_t uuid_length = 36;
-constexpr std::size_t uuid_variant_at = 19;  // The digits before it identify the client to its search for strays.
-constexpr std::size_t uuid_number_at = 24;
 
 template <typename Number>
 bool parse_number(std::string_view text, Number& into, int base = 10) {
@@ -123,15 +123,15 @@ config_index with_next(const config_index& seen, std::int64_t seen_mtime_ms, con
 
 std::string numbered_uuid(std::string uuid, std::uint64_t generation) {
   const auto digits = fmt::format("{:012x}", generation);
-  if (uuid.size() != uuid_length || digits.size() != uuid_length - uuid_number_at) return uuid;
-  uuid[uuid_variant_at] = 'e';
-  uuid.replace(uuid_number_at, digits.size(), digits);
+  if (uuid.size() != uuid_layout::length || digits.size() != uuid_layout::number.size) return uuid;
+  uuid[uuid_layout::flags.at] = 'e';
+  uuid.replace(uuid_layout::number.at, digits.size(), digits);
   return uuid;
 }
 
 std::uint64_t generation_in(std::string_view uuid) {
-  if (uuid.size() != uuid_length || uuid[uuid_variant_at] != 'e') return 0;
-  return parse_hexadecimal(uuid.substr(uuid_number_at)).value_or(0);
+  if (uuid.size() != uuid_layout::length || uuid[uuid_layout::flags.at] != 'e') return 0;
+  return parse_hexadecimal(uuid.substr(uuid_layout::number.at)).value_or(0);
 }
 
 std::string publisher_node(std::string_view uuid) { return std::string(publisher_prefix).append(uuid); }

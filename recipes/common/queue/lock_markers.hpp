@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/session/uuid_layout.hpp"
+
 // The text before the sequence number in the names of contenders, as Curator has it. A mutex and a shared_mutex on one path
 // exclude each other, so each knows the other's names.
 namespace zkr::recipes {
@@ -24,7 +26,7 @@ inline constexpr std::string_view release_mark = "zkrecipes-released ";
 /// The fourth group of the UUID of a writer that writes to its znode before it downgrades, and of a ranked candidate that
 /// writes to its znode when it leads. In a random UUID, that group starts with 8, 9, a or b.
 inline constexpr std::string_view announcing_group = "-e0d6-";
-inline constexpr std::size_t announcing_group_at = 18;
+inline constexpr std::size_t announcing_group_at = zkr::detail::uuid_layout::flags.at - 1;  // at the hyphen
 
 [[nodiscard]] inline bool announces_itself(std::string_view name) {
   constexpr auto at = std::string_view("_c_").size() + announcing_group_at;

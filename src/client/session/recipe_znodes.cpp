@@ -3,16 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/session/uuid_layout.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::detail {
 
-// The mark is the second and third group with their hyphens. A recipe that shortens a UUID keeps one of its ends.
 void recipe_znodes::mark(std::string& uuid) {
-  constexpr std::size_t mark_at = 8;
-  constexpr std::size_t mark_size = 11;
-  if (mark_.empty()) mark_ = uuid.substr(mark_at, mark_size);
-  uuid.replace(mark_at, mark_size, mark_);
+  using uuid_layout::client_mark;
+  if (mark_.empty()) mark_ = uuid.substr(client_mark.at, client_mark.size);
+  uuid.replace(client_mark.at, client_mark.size, mark_);
 }
 
 bool recipe_znodes::is_marked(std::string_view path) const noexcept {

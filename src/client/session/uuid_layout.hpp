@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstddef>
+
+// Which digits of a recipe's UUID carry information. These UUIDs are stored in the names of znodes, and other releases
+// read them, so a field must not move.
+//
+//   xxxxxxxx-cccc-cccc-ffff-nnnnnnnnnnnn
+//
+// The digits `x` are always random, and so are `f` and `n` unless a recipe sets them. A recipe that shortens a UUID
+// keeps one of its ends.
+namespace zkr::detail::uuid_layout {
+
+/// A range of characters in the text of a UUID.
+struct field {
+  std::size_t at = 0;
+  std::size_t size = 0;
+
+  [[nodiscard]] constexpr std::size_t end() const noexcept { return at + size; }
+};
+
+inline constexpr std::size_t length = 36;
+
+/// The digits `c` with their hyphens are the same in all UUIDs that one client gives to its machines. The search for
+/// strays recognizes the client's znodes by them, so a recipe must leave them as they are.
+inline constexpr field client_mark{8, 11};
+
+/// In a random UUID, the group `f` starts with 8, 9, a or b. A recipe starts it with `e` to say something: a contender
+/// that it announces itself (lock_markers.hpp), and the configuration store that `number` is set.
+inline constexpr field flags{19, 4};
+
+/// The configuration store writes the generation into the group `n`, in hexadecimal.
+inline constexpr field number{24, 12};
+
+static_assert(client_mark.end() <= flags.at && flags.end() <= number.at && number.end() == length);
+
+}  // namespace zkr::detail::uuid_layout

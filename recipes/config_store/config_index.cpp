@@ -108,7 +108,8 @@ std::optional<config_index> parse_index(std::string_view data) {
 }
 
 std::optional<config_index> intact_index(const node& index) {
-  return index.data.empty() && index.stat.version != 0 ? std::nullopt : parse_index(index.data);
+  const bool was_used = index.stat.version != 0 || index.stat.num_children != 0;
+  return index.data.empty() && was_used ? std::nullopt : parse_index(index.data);
 }
 
 config_index with_next(const config_index& seen, std::int64_t seen_mtime_ms, config_entry next, std::size_t keep) {
@@ -166,6 +167,14 @@ std::vector<std::string> leftovers(const std::vector<std::string>& children, con
     if (all.find_publication(uuid) == nullptr) left.push_back(name);
   }
   return left;
+}
+
+bool shows_publication(const std::vector<std::string>& children) {
+  int unnumbered = 0;
+  return std::ranges::any_of(leftovers(children, {}), [&](const std::string& name) {
+    const auto number = generation_in(uuid_of_part(name));
+    return number > 1 || (number == 0 && name.ends_with("-0") && ++unnumbered > 1);
+  });
 }
 
 result<config_content> assemble(const std::vector<std::string>& parts, const config_entry& of) {

@@ -45,7 +45,7 @@ struct config_index {
 [[nodiscard]] std::string to_text(const config_index& all);
 /// Unset where it is no index. Empty data are one without generations.
 [[nodiscard]] std::optional<config_index> parse_index(std::string_view data);
-/// Like parse_index(), but also unset if the znode was emptied.
+/// Like parse_index(), but also unset if the znode may have been emptied. Only its children show that in a copy.
 [[nodiscard]] std::optional<config_index> intact_index(const node& index);
 /// The index after a further publication, of which `keep` generations are left.
 [[nodiscard]] config_index with_next(const config_index& seen, std::int64_t seen_mtime_ms, config_entry next,
@@ -76,6 +76,8 @@ inline constexpr const char* no_config_key =
 [[nodiscard]] std::string_view uuid_of_part(std::string_view name);
 /// Which of a store's children belong to no generation of the index and to no publisher that is at work.
 [[nodiscard]] std::vector<std::string> leftovers(const std::vector<std::string>& children, const config_index& all);
+/// Whether a store's children are more than failed first publications can leave behind.
+[[nodiscard]] bool shows_publication(const std::vector<std::string>& children);
 
 /// The content that parts make up, or what is wrong with them.
 [[nodiscard]] result<config_content> assemble(const std::vector<std::string>& parts, const config_entry& of);

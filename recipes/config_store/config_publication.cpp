@@ -108,8 +108,11 @@ void config_publication::on_unread(const error& why) {
 }
 
 void config_publication::on_index(const node& index) {
-  stat_ = index.stat;
+  auto known = std::exchange(index_, {});
+  const bool is_unchanged = std::exchange(stat_, index.stat).mzxid == index.stat.mzxid;
   if (auto all = intact_index(index)) return on_history(*std::move(all));
+  // A second recovery could take the pieces of this repair's first attempt for a generation.
+  if (is_unchanged && known.current() != 0) return on_history(std::move(known));
   auto recovered = [self = shared_from_this()](result<config_index> all) {
     run_handler(self->of_->client(), [self, all = std::move(all)]() mutable {
       if (self->over_) return;

@@ -20,8 +20,8 @@ using found_generations = std::multimap<std::int64_t, config_entry>;
 /// Lists a store's pieces, and reads them one generation at a time.
 class recovery_machine final : public settled_machine {
  public:
-  recovery_machine(std::string path, std::int64_t overwritten_at, std::shared_ptr<found_generations> into)
-      : settled_machine("config_store", std::move(path)), overwritten_at_(overwritten_at), into_(std::move(into)) {}
+  recovery_machine(std::string path, bool may_be_new, std::shared_ptr<found_generations> into)
+      : settled_machine("config_store", std::move(path)), may_be_new_(may_be_new), into_(std::move(into)) {}
 
  private:
   /// A lagging server could omit a generation, which the repair would then delete.
@@ -35,6 +35,8 @@ class recovery_machine final : public settled_machine {
 
   void on_listed(settled<child_list> children) {
     if (!children) return fail(own_error(children.error()));
+    // If the index has been written since it was read, the pieces may be those of later publications.
+    if (may_be_new_ && (children->stat.version != 0 || !shows_publication(children->names))) return succeed();
     for (const auto& name : leftovers(children->names, {})) ++unread_[std::string(uuid_of_part(name))];
     read_next();
   }
@@ -65,13 +67,12 @@ class recovery_machine final : public settled_machine {
     const auto& first = pieces_.front().stat;
     std::string text;
     for (const auto& one : pieces_) text += one.data;
-    const bool is_complete = (text.empty() || text.ends_with('\n')) && parse_config(text).has_value();
-    if (!is_complete || first.czxid > overwritten_at_) return;  // The latter is left from a repair that has failed.
+    if ((!text.empty() && !text.ends_with('\n')) || !parse_config(text).has_value()) return;
     into_->emplace(first.czxid, config_entry{generation_in(uuid), uuid, pieces_.size(), text.size(), checksum_of(text),
                                              first.ctime});
   }
 
-  const std::int64_t overwritten_at_;
+  const bool may_be_new_;  // The index is empty and has the version 0, as that of a new store or of a copy has.
   const std::shared_ptr<found_generations> into_;
   std::map<std::string, std::size_t> unread_;  // the number of pieces, by UUID
   std::vector<node> pieces_;                   // of the first of those
@@ -107,8 +108,8 @@ void recover_index(const operations& client, const std::string& path, const node
       return error(errc::data_inconsistency, "config_store", path, "the znode is not a configuration store");
     return index_of(*found, version);
   };
-  run_machine(client, std::make_unique<recovery_machine>(path, index.stat.mzxid, found), std::move(done),
-              std::move(wait), std::move(rebuild));
+  run_machine(client, std::make_unique<recovery_machine>(path, index.data.empty() && index.stat.version == 0, found),
+              std::move(done), std::move(wait), std::move(rebuild));
 }
 
 error overwritten_index(const std::string& path, const config_index& recovered) {

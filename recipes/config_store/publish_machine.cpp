@@ -129,7 +129,10 @@ void publish_machine::on_index(settled<node> index) {
   }
   if (!has_concluded()) judge(*index);
   const auto now = intact_index(*index);  // Without the index, the parts are all that is left of the history.
-  const auto names = now ? leftovers(children_, *now) : std::vector<std::string>();
+  auto names = leftovers(children_, now.value_or(config_index()));
+  // If this index has never named our own parts, they go all the same. A repair would take them for a generation.
+  const bool unused = index->stat.mzxid == settings_.seen_stat.mzxid || index->stat.czxid != settings_.seen_stat.czxid;
+  if (!now) std::erase_if(names, [&](const auto& name) { return !unused || uuid_of_part(name) != entry_.uuid; });
   unanswered_ = names.size();
   for (const auto& name : names) {
     // The index may name the part again if the servers are restored before this request arrives.

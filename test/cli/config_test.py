@@ -131,6 +131,25 @@ class config_test(tool_test):
         self.assertEqual(self.publish("a=new\n"), "generation 13\n~ a=new\n")
         self.assertEqual(self.config("history").count("\n"), 12)
 
+    def test_a_copy_of_an_overwritten_store_is_repaired_like_the_original(self):
+        for name, damage in ("text", "a=5"), ("empty", ""):
+            store = f"/{name}"
+            for number in range(1, 4):
+                self.succeeds("config", "set", store, f"a={number}")
+                if number == 2:
+                    self.succeeds("cp", store, f"/mirrored{store}")
+            self.zkr("set", store, damage)
+            self.succeeds("cp", store, f"/copied{store}")
+            self.assertEqual(self.zkr("import", "--under", "/imported", data=self.zkr("export", store).stdout).returncode, 0)
+            self.assertEqual(self.zkr("mirror", store, f"/mirrored{store}").returncode, 0)
+            for copy in (f"/{how}{store}" for how in ("copied", "imported", "mirrored")):
+                with self.subTest(copy):
+                    self.fails(1, "still hold generations 1 to 3", "config", "set", copy, "b=1")
+                    self.assertIn(b"was overwritten", self.zkr("overview", copy).stdout)
+                    self.assertRegex(self.succeeds("config", "rollback", copy, "3"), "^generation 4\n")
+                    kept = [self.succeeds("config", "get", copy, "a", "--generation", str(number)) for number in range(1, 5)]
+                    self.assertEqual(kept, ["1", "2", "3", "3"])
+
     def watch(self, *words):
         return self.start(TOOL, "config", "watch", PATH, *words, env=self.env)
 

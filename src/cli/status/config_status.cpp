@@ -18,9 +18,10 @@ result<std::optional<config_status>> read_config_status(client& with, const std:
   const auto index = own->data.empty() ? std::nullopt : recipes::parse_index(own->data);
   auto children = with.children(path);
   if (!children) return std::move(children).error();
-  // The first publication creates its pieces before it writes the index.
-  const bool has_pieces =
-      own->stat.version != 0 && std::any_of(children->names.begin(), children->names.end(), is_config_piece);
+  // The first publication creates its pieces before it writes the index. The index of a copy has the version 0 too.
+  const bool was_written = own->stat.version != 0 || !own->data.empty() ||
+                           (children->stat.version == 0 && recipes::shows_publication(children->names));
+  const bool has_pieces = was_written && std::any_of(children->names.begin(), children->names.end(), is_config_piece);
   if (!index) return has_pieces ? std::optional(config_status{.is_overwritten = true}) : std::nullopt;
   config_status config{.generation = index->current(), .published_ms = own->stat.mtime};
   if (!index->entries.empty()) {

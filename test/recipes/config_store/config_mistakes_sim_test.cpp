@@ -115,6 +115,34 @@ TEST_F(mistaken_store, keeps_its_history_if_a_repair_fails) {
   EXPECT_THAT(history().value(), ElementsAre(3, 2, 1));
 }
 
+TEST_F(mistaken_store, is_repaired_as_a_copy_whose_pieces_are_younger_than_its_emptied_znode) {
+  create("/c", "");
+  for (const std::uint64_t number : {1U, 2U}) {  // as an earlier release has named them
+    const auto uuid = std::to_string(number) + "0000000-0000-4000-8000-000000000000";
+    create("/c/" + recipes::part_node(uuid, 0), format_config(numbered(number)));
+  }
+  EXPECT_EQ(code_of(history()), errc::data_inconsistency);
+  EXPECT_EQ(rollback(1).value().generation, 3U);
+  world.run_for(1s);
+  EXPECT_THAT(history().value(), ElementsAre(3, 2, 1));
+  EXPECT_EQ(content(2).value(), numbered(2));
+}
+
+TEST_F(mistaken_store, needs_no_repair_after_its_first_publishers_have_crashed) {
+  create("/c", "");
+  for (const std::string uuid : {"10000000-0000-4000-e000-000000000001", "20000000-0000-4000-e000-000000000001",
+                                 "30000000-0000-4000-8000-000000000000"}) {
+    create("/c/" + recipes::part_node(uuid, 0), "k=1\n");
+  }
+  EXPECT_THAT(history().value(), ElementsAre());
+  const auto changed = wait_for<config_published>(world, [&](auto done) {
+    store.async_publish({{"l", "1"}}, 0, std::move(done));
+  });
+  EXPECT_EQ(changed.value().generation, 1U);
+  world.run_for(1s);
+  EXPECT_EQ(world.nodes("/c/data-").size(), 1U);
+}
+
 TEST_F(mistaken_store, is_repaired_once_whichever_request_or_reply_is_lost) {
   publish_up_to(4);
   std::uint64_t last = 4;

@@ -1,12 +1,16 @@
 #include "cli/arguments.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <string_view>
 
 #include "cli/common/command_line.hpp"
+#include "cli/common/text.hpp"
 #include "cli/files/text_lines.hpp"
+#include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -80,6 +84,18 @@ void restore_literal_values(CLI::App& app) {
   for (CLI::App* command : app.get_subcommands({})) restore_literal_values(*command);
 }
 
+/// Whether the user has chosen this command to read a whole subtree, and does not see its result on a terminal.
+bool reads_subtree_unseen(const CLI::App& command) {
+  constexpr std::array tree_readers{"data export", "data log", "doctor", "export", "overview", "tree"};
+  const auto* const tree = command.get_option_no_throw("--tree");
+  const auto* const output = command.get_option_no_throw("--output");
+  const bool reads_subtree =
+      std::find(tree_readers.begin(), tree_readers.end(), command_path(command)) != tree_readers.end() ||
+      (tree != nullptr && tree->count() > 0);
+  return command.parsed() && reads_subtree &&
+         (::isatty(STDOUT_FILENO) == 0 || (output != nullptr && output->count() > 0));
+}
+
 }  // namespace
 
 const CLI::App* find_command(const CLI::App& app, const std::string& name) {
@@ -137,8 +153,14 @@ void accept_trailing_slashes(CLI::App& app) {
   if (std::find(readers.begin(), readers.end(), command_path(app)) == readers.end()) return;
   for (CLI::Option* option : app.get_options()) {
     if (option->get_name() != "PATH" && option->get_type_name() != "PATH") continue;
-    option->transform([](std::string path) {
-      if (path.size() > 1 && path.ends_with('/') && !path.ends_with("//")) path.pop_back();
+    option->transform([&app](std::string path) {
+      if (path.size() <= 1 || !path.ends_with('/') || path.ends_with("//")) return path;
+      path.pop_back();
+      if (reads_subtree_unseen(app) && check_path(path)) {
+        print_message(
+            "warning: {0}/ ends with a slash, as it would if a shell variable were not set; reading all of {0}",
+            printable(path));
+      }
       return path;
     });
   }

@@ -14,7 +14,7 @@ import unittest
 
 from help_test import below, commands, output, run, usage
 from options_test import options
-from tool import FACTOR, PLAIN, TOOL, tool_test
+from tool import FACTOR, PLAIN, TOOL, tool_test, wait_until
 
 
 def on_terminal(width, *words):
@@ -114,9 +114,30 @@ class spellings(tool_test):
         self.fails(2, "PATH is required", "tree", "--json")
 
     def test_a_reader_accepts_a_trailing_slash(self):
-        for line in ("ls", "tree", "get", "stat", "acl get", "export"):
+        for line in ("ls", "get", "stat", "acl get"):
             self.assertEqual(self.succeeds(*line.split(), "/app/"), self.succeeds(*line.split(), "/app"), line)
         self.fails(2, "PATH", "ls", "//")
+
+    def test_a_reader_of_a_subtree_warns_of_a_trailing_slash_and_does_its_job(self):
+        warning = "zkr: warning: /app/ ends with a slash, as it would if a shell variable were not set; reading all of /app\n"
+        for command in "tree", "export", "overview", "doctor":
+            run, plain = self.zkr(command, "/app/"), self.zkr(command, "/app")
+            self.assertEqual((run.returncode, run.stdout, run.stderr.decode()), (0, plain.stdout, warning + plain.stderr.decode()), command)
+        for words in ("export", self.folder, "/app/"), ("log", self.folder, "--path", "/app/"):
+            self.assertTrue(self.zkr("data", *words).stderr.decode().startswith(warning), words)
+        for words, said in (["--tree"], warning), ([], ""):
+            watching = self.start(TOOL, "watch", "/app/", *words, env=self.env)
+            wait_until(watching.out, "the initial state")
+            self.assertEqual(watching.err(), said)
+        self.fails(2, "PATH", "export", "app/")
+
+    def test_a_trailing_slash_needs_no_warning_if_the_result_is_on_a_terminal(self):
+        for words, warns in (["tree"], False), (["export"], False), (["export", "-o", self.folder / "file"], True):
+            outer, inner = os.openpty()
+            self.addCleanup(os.close, outer)
+            self.addCleanup(os.close, inner)
+            run = self.start(TOOL, *words, "/app/", env=self.env, stdout=inner)
+            self.assertEqual((run.wait(), "warning" in run.err()), (0, warns), words)
 
     def test_a_search_whose_result_may_be_deleted_rejects_a_trailing_slash(self):
         for line in ("find", "grep data"):

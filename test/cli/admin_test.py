@@ -130,6 +130,7 @@ class commands(admin_test):
         self.serve("--admin", "0", "--data", str(self.folder / "data"))
         self.succeeds("create", "/a", "1")
         for short, (name, members) in MEMBERS.items():
+            members += "".join(f" {one}_hex" for one in members.split() if "session_id" in one)
             for asked in [short, name]:
                 answer = self.command(asked)
                 self.assertEqual(sorted(answer), sorted([*members.split(), "command", "error"]), asked)
@@ -161,6 +162,11 @@ class commands(admin_test):
         self.assertEqual(self.command("wchs")["num_connections"], 1)
         self.assertEqual(self.command("wchc")["session_id_to_watched_paths"], {str(watcher): [path]})
         self.assertEqual(self.command("wchp")["path_to_session_ids"], {path: [watcher]})
+        self.assertEqual(one["session_id_hex"], hex(session))
+        self.assertEqual(self.command("dump")["session_id_to_ephemeral_paths_hex"][hex(session)], [path])
+        self.assertCountEqual(sum(self.command("dump")["expiry_time_to_session_ids_hex"].values(), []), [hex(session), hex(watcher)])
+        self.assertEqual(self.command("wchc")["session_id_to_watched_paths_hex"], {hex(watcher): [path]})
+        self.assertEqual(self.command("wchp")["path_to_session_ids_hex"], {path: [hex(watcher)]})
         for process in [candidate, follower]:
             process.send(signal.SIGTERM)
             process.wait()

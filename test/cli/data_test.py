@@ -99,12 +99,13 @@ class explaining(folder_test):
         self.assertEqual(nodes["/app"]["data"], "changed")
         self.assertEqual(nodes["/app"]["acl"], ["world:anyone:cdrwa"])
         self.assertEqual(nodes["/app/mine"]["kind"], "ephemeral")
-        mine = {"session": self.session.session, "timeout_ms": 30000, "ephemerals": ["/app/mine"]}
+        mine = {"session": self.session.session, "session_hex": hex(self.session.session), "timeout_ms": 30000, "ephemerals": ["/app/mine"]}
         self.assertIn(mine, [one for one in found if "session" in one])
         self.assertNotIn("data", next(one for one in self.objects("dump") if one.get("path") == "/app"))
         text = self.data("dump", "--data").stdout
         self.assertRegex(text, r"(?m)^/app czxid=0x\d mzxid=0x\w+ pzxid=0x\w+ ctime=20\S+Z .* data_length=7 num_children=2 acl=\[world:anyone:cdrwa\] data=changed$")
         self.assertIn("data=é\\x1b\n", text)
+        self.assertNotIn("_hex", text)
 
     def test_the_log(self):
         self.server.kill()
@@ -113,6 +114,7 @@ class explaining(folder_test):
         created = next(one for one in everything if one.get("path") == "/app/mine")
         self.assertEqual((created["type"], created["kind"], created["session"], created["data_length"]),
                          ("create", "ephemeral", self.session.session, 4))
+        self.assertEqual(created["session_hex"], hex(self.session.session))
         self.assertEqual([one["zxid"] for one in self.objects("log", "--from", "3", "--to", "0x5")], [3, 4, 5])
         about = {one["path"] for one in self.objects("log", "--path", "/app") if "path" in one}
         self.assertEqual(about, {"/app", "/app/deep", "/app/deep/down", "/app/mine"})

@@ -209,9 +209,9 @@ class sessions(operators_test):
         follower = self.plays(srvr(), cons=cons)
         told = json.loads(self.says("sessions", "--json", servers=[follower, leader])[1])["sessions"]
         self.assertEqual(told, [
-            {"session": 0x200035bb6c20000, "server": follower, "client": "127.0.0.1:60608", "timeout_ms": 20000,
+            {"session": 0x200035bb6c20000, "session_hex": "0x200035bb6c20000", "server": follower, "client": "127.0.0.1:60608", "timeout_ms": 20000,
              "since_ms": 1797817386291, "expires": "2026-12-21T01:43:26Z", "ephemerals": 2},
-            {"session": 0x100000000000001, "expires": "Mon Dec 21 01:43:27 CET 2026", "ephemerals": 0}])
+            {"session": 0x100000000000001, "session_hex": "0x100000000000001", "expires": "Mon Dec 21 01:43:27 CET 2026", "ephemerals": 0}])
 
     def test_servers_that_do_not_tell_name_the_setting(self):
         closed = self.plays(srvr("leader"))

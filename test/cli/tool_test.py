@@ -252,6 +252,17 @@ class faults(tool_test):
         self.assertEqual(self.ask("POST", "/step_clock", {"ms": 3_600_000}), (200, {}))
         wait_until(lambda: holder.events("ended"), "the end of the term")
 
+    def test_a_session_id_can_be_a_string(self):
+        holder = self.elect("/e", "--events")
+        wait_until(lambda: holder.events("granted"), "the grant")
+        (number,), (text,) = self.ask("GET", "/sessions")[1], self.ask("GET", "/sessions?format=hex")[1]
+        self.assertEqual(text, hex(number))
+        for field in "session_id", "session_id_hex":
+            self.ask("POST", "/faults", {"at": "set_acl", field: text})
+        self.assertEqual([(one["session_id"], one["session_id_hex"]) for one in self.ask("GET", "/faults")[1]], [(number, text)] * 2)
+        self.assertEqual(self.ask("POST", "/expire_session", {"session_id": text}), (200, {}))
+        self.assertNotIn(number, self.ask("GET", "/sessions")[1])
+
     def test_sequence_numbers_at_their_end(self):
         """As Apache: the last number comes again, and behind it nothing can be created."""
         self.succeeds("create", "/q")
@@ -277,6 +288,8 @@ class faults(tool_test):
             (400, "ms", "POST", "/step_clock", {"ms": "1"}),
             (400, "ms", "POST", "/step_clock", {"ms": -1}),
             (400, "session_id", "POST", "/expire_session", {}),
+            (400, "session_id", "POST", "/expire_session", {"session_id": "0xg"}),
+            (400, "format must be hex", "GET", "/sessions?format=octal", None),
             (400, "number", "POST", "/set_next_sequence", {"path": "/"}),
             (400, "number", "POST", "/set_next_sequence", {"path": "/", "number": 2147483648}),
             (400, "number", "POST", "/set_next_sequence", {"path": "/", "number": 1.5}),

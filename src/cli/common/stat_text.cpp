@@ -53,6 +53,11 @@ std::string utc(std::int64_t milliseconds) {
 
 std::string hex(std::int64_t number) { return fmt::format("{:#x}", static_cast<std::uint64_t>(number)); }
 
+std::optional<std::int64_t> parse_session(std::string_view text) {
+  if (text.starts_with('-')) return parse_number<std::int64_t>(text);
+  return text.starts_with("0x") ? parse_number<std::uint64_t>(text.substr(2), 16) : parse_number<std::uint64_t>(text);
+}
+
 std::string stat_lines(const stat_t& stat) {
   return fmt::format(
       "czxid {}\nmzxid {}\npzxid {}\nctime {}\nmtime {}\nversion {}\ncversion {}\naversion {}\n"
@@ -71,6 +76,7 @@ nlohmann::ordered_json stat_json(const stat_t& stat) {
           {"cversion", stat.cversion},
           {"aversion", stat.aversion},
           {"ephemeral_owner", stat.ephemeral_owner},
+          {"ephemeral_owner_hex", hex(stat.ephemeral_owner)},
           {"data_length", stat.data_length},
           {"num_children", stat.num_children}};
 }

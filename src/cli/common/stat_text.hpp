@@ -2,7 +2,9 @@
 
 #include <cstdint>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "zkrecipes/node.hpp"
 
@@ -14,6 +16,8 @@ namespace zkr::cli {
 [[nodiscard]] std::string utc(std::int64_t milliseconds);
 /// As zxids and sessions are written.
 [[nodiscard]] std::string hex(std::int64_t number);
+/// Parses a session ID as the tool prints it: "0x1f", or a signed decimal number.
+[[nodiscard]] std::optional<std::int64_t> parse_session(std::string_view text);
 /// Metadata as lines "name value", one each, times in UTC.
 [[nodiscard]] std::string stat_lines(const stat_t& stat);
 [[nodiscard]] nlohmann::ordered_json stat_json(const stat_t& stat);

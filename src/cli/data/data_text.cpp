@@ -138,6 +138,7 @@ json transaction_json(const backend::transaction& what) {
   json object{{"zxid", what.header.zxid},
               {"time_ms", what.header.time_ms},
               {"session", what.header.session},
+              {"session_hex", hex(what.header.session)},
               {"cxid", what.header.cxid}};
   std::visit([&](const auto& record) { put(object, record); }, what.record);
   return object;
@@ -157,12 +158,16 @@ json node_json(const database& of, const backend::node& which, data_of_nodes dat
 json session_json(const database& of, std::int64_t id) {
   json ephemerals = json::array();
   for (const auto& [zxid, one] : of.nodes().ephemerals_of(id)) ephemerals.push_back(one->path);
-  return {{"session", id}, {"timeout_ms", of.sessions().at(id)}, {"ephemerals", std::move(ephemerals)}};
+  return {{"session", id},
+          {"session_hex", hex(id)},
+          {"timeout_ms", of.sessions().at(id)},
+          {"ephemerals", std::move(ephemerals)}};
 }
 
 std::string object_line(const json& object) {
   std::string line;
   for (const auto& [name, value] : object.items()) {
+    if (std::string_view(name).ends_with("_hex")) continue;  // The line has the number itself in this form.
     const bool begins = line.empty();
     if (!begins) line += ' ';
     const bool is_time = name == "time_ms" || name == "ctime_ms" || name == "mtime_ms";

@@ -65,7 +65,7 @@ std::string table_of(const session_survey& all) {
 json json_of(const session_survey& all) {
   json list = json::array();
   for (const auto& one : all.sessions) {
-    json entry{{"session", one.id}};
+    json entry{{"session", one.id}, {"session_hex", hex(one.id)}};
     const auto put = [&entry](const char* name, const auto& value) {
       if (value) entry[name] = *value;
     };

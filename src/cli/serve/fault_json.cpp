@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/common/stat_text.hpp"
+
 namespace zkr::cli {
 
 namespace {
@@ -42,6 +44,12 @@ bool take_text(const nlohmann::json& from, std::string& into) {
 
 }  // namespace
 
+std::optional<std::int64_t> session_from(const nlohmann::json& value) {
+  if (value.is_string()) return parse_session(value.get_ref<const std::string&>());
+  if (!value.is_number_integer() || (value.is_number_unsigned() && value.get<std::uint64_t>() > INT64_MAX)) return {};
+  return value.get<std::int64_t>();
+}
+
 result<fault_rule> rule_from(const nlohmann::json& object) {
   if (!object.is_object()) return error(errc::invalid_argument, "fault rule", {}, "must be a JSON object");
   fault_rule rule;
@@ -54,11 +62,10 @@ result<fault_rule> rule_from(const nlohmann::json& object) {
       if (!take_text(value, rule.path)) return bad(member, "must be a string");
     } else if (member == "path_prefix") {
       if (!take_text(value, rule.path_prefix)) return bad(member, "must be a string");
-    } else if (member == "session_id") {
-      if (!value.is_number_integer() || (value.is_number_unsigned() && value.get<std::uint64_t>() > INT64_MAX)) {
-        return bad(member, "must be a signed 64-bit integer");
-      }
-      rule.session_id = value.get<std::int64_t>();
+    } else if (member == "session_id" || member == "session_id_hex") {
+      const auto session = session_from(value);
+      if (!session) return bad(member, "must be a signed 64-bit integer, or a string such as \"0x1000ba2c5c40000\"");
+      if (member == "session_id" || !object.contains("session_id")) rule.session_id = *session;
     } else if (member == "skip") {
       if (!take_count(value, rule.skip)) return bad(member, "must be a non-negative integer");
     } else if (member == "times") {
@@ -90,7 +97,10 @@ nlohmann::json to_json(const fault_report& report) {
   made["times"] = rule.times == fault_rule::always ? nlohmann::json("always") : nlohmann::json(rule.times);
   if (!rule.path.empty()) made["path"] = rule.path;
   if (!rule.path_prefix.empty()) made["path_prefix"] = rule.path_prefix;
-  if (rule.session_id != 0) made["session_id"] = rule.session_id;
+  if (rule.session_id != 0) {
+    made["session_id"] = rule.session_id;
+    made["session_id_hex"] = hex(rule.session_id);
+  }
   if (rule.delay.count() != 0) made["delay_ms"] = rule.delay.count();
   return made;
 }

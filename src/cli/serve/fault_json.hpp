@@ -1,11 +1,16 @@
 #pragma once
 
+#include <cstdint>
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include "zkrecipes/faults.hpp"
 #include "zkrecipes/server.hpp"
 
 namespace zkr::cli {
+
+/// Returns the session ID in a JSON number, or in a string for parse_session().
+[[nodiscard]] std::optional<std::int64_t> session_from(const nlohmann::json& value);
 
 /// A rule from a JSON object: the members of fault_rule, enumerators by name, `delay` as `delay_ms`; `times` may be
 /// "always". Members that are not there keep their defaults.

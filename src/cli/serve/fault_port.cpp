@@ -4,6 +4,7 @@
 #include <random>
 
 #include "cli/common/http.hpp"
+#include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/files/json_text.hpp"
 #include "cli/serve/fault_json.hpp"
@@ -132,8 +133,10 @@ struct fault_port {
   }
 
   http_answer expire_session(const http_request& from) {
-    const auto session = number_of(from, "session_id");
-    if (!session) return refuse(400, "the body must be {\"session_id\": NUMBER}");
+    const nlohmann::json body = json_body(from);
+    const bool fits = body.is_object() && body.size() == 1 && body.contains("session_id");
+    const auto session = fits ? session_from(body["session_id"]) : std::nullopt;
+    if (!session) return refuse(400, R"(the body must be {"session_id": NUMBER} or {"session_id": "0x..."})");
     if (!zookeeper.expire_session(*session)) return refuse(404, "there is no such session");
     return say(nlohmann::json::object());
   }
@@ -160,7 +163,14 @@ struct fault_port {
   }
 
   // NOLINTNEXTLINE(readability-make-member-function-const)
-  http_answer sessions(const http_request&) { return say(zookeeper.sessions()); }
+  http_answer sessions(const http_request& from) {
+    const auto format = from.parameters.find("format");
+    if (format == from.parameters.end()) return say(zookeeper.sessions());
+    if (format->second != "hex") return refuse(400, "format must be hex; omit it to get numbers");
+    nlohmann::json all = nlohmann::json::array();
+    for (const std::int64_t id : zookeeper.sessions()) all.push_back(hex(id));
+    return say(all);
+  }
   // NOLINTNEXTLINE(readability-make-member-function-const)
   http_answer statistics(const http_request&) { return say(to_json(zookeeper.statistics())); }
 

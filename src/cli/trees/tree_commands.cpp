@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "cli/common/command_line.hpp"
+#include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 
 namespace zkr::cli {
@@ -52,12 +53,6 @@ If the original data does not end with a newline, the final newline that editors
 
 Example:
   EDITOR='code --wait' zkr edit /app/config)";
-
-/// Parses a session id as the tool prints it: "0x1f" in text, or "31" in JSON. In JSON, an id with the top bit set is negative.
-std::optional<std::int64_t> parse_session(std::string_view text) {
-  if (text.starts_with('-')) return parse_number<std::int64_t>(text);
-  return text.starts_with("0x") ? parse_number<std::uint64_t>(text.substr(2), 16) : parse_number<std::uint64_t>(text);
-}
 
 /// Bytes, or "100k", or "1m".
 std::optional<std::uint64_t> parse_size(std::string_view text) {

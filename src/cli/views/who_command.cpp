@@ -157,6 +157,7 @@ json lock_status_json(const std::string& path, const lock_status& what) {
   for (const auto& one : what.contenders) {
     json entry{{"state", to_string(one.now)}, {"mode", to_string(one.wants)}, {"node", one.path}};
     entry["session"] = one.node.stat.ephemeral_owner;
+    entry["session_hex"] = hex(one.node.stat.ephemeral_owner);
     entry["since_ms"] = one.node.stat.ctime;
     entry["fencing_token"] = one.node.stat.czxid;
     put_data(entry, one.node.data);
@@ -202,7 +203,7 @@ int who(const connection_settings& settings, const std::string& path, bool watch
   if (as_json) {
     auto object = lock_status_json(path, *found);
     for (const auto session : details.watchers)
-      object["watchers"].push_back({{"session", session}, {"host", host_of(session)}});
+      object["watchers"].push_back({{"session", session}, {"session_hex", hex(session)}, {"host", host_of(session)}});
     if (job != nullptr) object["job"] = {{"schedule", job->schedule}, {"state", job->text}};
     object["problems"] = missing;
     return status(print_json(object));

@@ -94,6 +94,9 @@ json last_snapshot(const question& of) {
 
 // ---- connections and sessions ---------------------------------------------------------------------------------------
 
+/// Many JSON parsers round a 64-bit number, so each field with session IDs has a twin with these strings.
+std::string session_as_hex(session_id id) { return fmt::format("{:#x}", static_cast<std::uint64_t>(id)); }
+
 json connection_basics(const connection& one) {
   return {{"remote_socket_address", fmt::format("{}:{}", one.peer.address, one.peer.port)},
           {"interest_ops", 1},
@@ -117,6 +120,7 @@ json connections(const question& of) {
     json shown = connection_basics(*one);
     if (one->session != nullptr) {
       shown["session_id"] = one->last_session;
+      shown["session_id_hex"] = session_as_hex(one->last_session);
       shown["last_operation"] = short_name(one->last_operation);
       shown["established"] = one->established_ms;
       shown["session_timeout"] = whole_ms(one->session->timeout);
@@ -139,17 +143,24 @@ json dump(const question& of) {
     sets[whole_ms(one.deadline.time_since_epoch())].push_back(id);
   }
   json expiries = json::object();
+  json expiries_hex = json::object();
   for (auto& [deadline, ids] : sets) {
     std::sort(ids.begin(), ids.end());
     expiries[std::to_string(deadline)] = ids;
+    json& strings = expiries_hex[std::to_string(deadline)];
+    for (const session_id id : ids) strings.push_back(session_as_hex(id));
   }
   json ephemerals = json::object();
+  json ephemerals_hex = json::object();
   for (const auto& [id, nodes] : of.server.state().nodes().ephemerals_by_session()) {
     json& paths = ephemerals[std::to_string(id)] = json::array();
     for (const auto& [zxid, one] : nodes) paths.push_back(one->path);
+    ephemerals_hex[session_as_hex(id)] = paths;
   }
   return {{"expiry_time_to_session_ids", std::move(expiries)},
-          {"session_id_to_ephemeral_paths", std::move(ephemerals)}};
+          {"expiry_time_to_session_ids_hex", std::move(expiries_hex)},
+          {"session_id_to_ephemeral_paths", std::move(ephemerals)},
+          {"session_id_to_ephemeral_paths_hex", std::move(ephemerals_hex)}};
 }
 
 json connection_stat_reset(const question& of) {
@@ -175,8 +186,12 @@ json watch_list(const question& of) {
     for (const connection_id id : who) by_session[session_of(of.server, id)].push_back(path);
   }
   json shown = json::object();
-  for (auto& [id, paths] : by_session) shown[std::to_string(id)] = std::move(paths);
-  return {{"session_id_to_watched_paths", std::move(shown)}};
+  json shown_hex = json::object();
+  for (auto& [id, paths] : by_session) {
+    shown_hex[session_as_hex(id)] = paths;
+    shown[std::to_string(id)] = std::move(paths);
+  }
+  return {{"session_id_to_watched_paths", std::move(shown)}, {"session_id_to_watched_paths_hex", std::move(shown_hex)}};
 }
 
 json watches_by_path(const question& of) {
@@ -185,7 +200,11 @@ json watches_by_path(const question& of) {
     json& ids = shown[std::string(path)] = json::array();
     for (const connection_id id : who) ids.push_back(session_of(of.server, id));
   }
-  return {{"path_to_session_ids", std::move(shown)}};
+  json shown_hex = shown;
+  for (json& ids : shown_hex) {
+    for (json& id : ids) id = session_as_hex(id.get<session_id>());
+  }
+  return {{"path_to_session_ids", std::move(shown)}, {"path_to_session_ids_hex", std::move(shown_hex)}};
 }
 
 json watch_summary(const question& of) {

@@ -80,6 +80,7 @@ target_sources(
     breaking/takeover.cpp
     breaking/tree_removal.cpp
     bulk/tree_walk.cpp
+    bulk/write_trials.cpp
     bulk/znode_deleter.cpp
     common/progress.cpp
     inspect/certificate_expiry.cpp
@@ -174,6 +175,7 @@ target_sources(
     transfer/mirror.cpp
     transfer/mirror_pass.cpp
     transfer/move.cpp
+    transfer/move_permissions.cpp
     transfer/node_source.cpp
     transfer/queue_merges.cpp
     transfer/sequence_counters.cpp

@@ -102,7 +102,7 @@ class there_and_back(export_test):
         exported = self.zkr("export", env=large).stdout
         run = self.zkr("import", data=line("/first").encode() + exported)
         self.assertEqual(run.returncode, 1)
-        self.assertRegex(run.stderr.decode(), r"zkr: import /large: too_large \(.*4000000 bytes.*jute.maxbuffer limit\); .*created 1 nodes")
+        self.assertRegex(run.stderr.decode(), r"zkr: import /large: too_large \(.*4000000 bytes.*jute.maxbuffer limit\); .*created at least 1 nodes")
 
 
 class files(export_test):
@@ -194,7 +194,7 @@ class interrupted(export_test):
         path = self.write(line("/shut", acl=["world:anyone:r"]) + "".join(line(f"/shut/{i:03}") for i in range(1000)))
         run = self.zkr("import", path, env=at)
         self.assertEqual((run.returncode, run.stdout), (1, b""))
-        said = re.search(r"connection_loss .*; created (\d+) nodes of 1001; to continue, run the command again with --keep and ZKR_AUTH=(\S+)\n$",
+        said = re.search(r"connection_loss .*; created at least (\d+) nodes of 1001; to continue, run the command again with --keep and ZKR_AUTH=(\S+)\n$",
                          run.stderr.decode())
         self.assertIsNotNone(said, run.stderr)
         self.assertGreater(int(said[1]), 0)

@@ -67,6 +67,26 @@ class negative_ids(tool_test):
             self.assertEqual(self.succeeds("find", "/job", condition), znode + "\n")
         self.fails(2, "--owner", "find", "/job", f"--owner={-2**63 - 1}")
 
+    def test_each_session_id_in_json_has_a_string_that_find_accepts(self):
+        znode, _ = self.hold_lock()
+        self.elect("/job", "--", "true", verb="lock", session_ms=30000)
+        wait_until(lambda: b'"watchers":[{' in self.zkr("who", znode, "--watchers", "--json").stdout, "the waiter's watch")
+
+        def sessions_in(value):
+            """Yields the number and the string of each field that has a session ID."""
+            for name, inner in value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ():
+                if isinstance(inner, int) and inner < -2**53:
+                    yield inner, value[f"{name}_hex"]
+                yield from sessions_in(inner)
+
+        for line in (f"stat {znode}", f"get {znode}", "tree /job", "find /job", "who /job", f"who {znode} --watchers", "sessions"):
+            found = list(sessions_in(json.loads(self.succeeds(*line.split(), "--json"))))
+            self.assertTrue(found, line)
+            self.assertEqual(found, [(number, unsigned(number)) for number, _ in found], line)
+        for path, owned in (znode, znode + "\n"), ("/job", ""):
+            owner = json.loads(self.succeeds("stat", path, "--json"))["stat"]["ephemeral_owner_hex"]
+            self.assertEqual(self.succeeds("find", "/job", "--owner", owner), owned)
+
     def test_sessions_stat_and_export(self):
         znode, session = self.hold_lock()
         listed = {one["session"]: one for one in json.loads(self.succeeds("sessions", "--json"))["sessions"]}

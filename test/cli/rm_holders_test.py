@@ -7,9 +7,9 @@ import sys
 import time
 import unittest
 
-from faulty_relay import WRITES, bystander, relays
+from faulty_relay import WRITES, bystander, fault, relays
 from kazoo.client import KazooClient
-from kazoo.security import make_acl
+from kazoo.security import make_acl, make_digest_acl
 from tool import FACTOR, PLAIN, SESSION_MS, TICK_MS, TOOL, tool_test, wait_until
 
 HOLDER = sys.argv.pop(1)
@@ -90,7 +90,7 @@ class removing(tool_test):
         wait_until(lambda: len(self.client.get_children("/app/lock")) == 3, "the contenders")
         run = self.zkr("rm", "-r", "/app")
         self.assertEqual(run.returncode, 1, run.stderr)
-        self.assertIn(b"needs CREATE permission", run.stderr)
+        self.assertIn(b"needs CREATE and DELETE permission on its path", run.stderr)
         self.assertNotIn(b"asking", run.stderr)
         self.assertEqual(self.client.get("/app/data")[0], b"old")
 
@@ -116,7 +116,7 @@ class removing(tool_test):
         network = self.enterContext(contextlib.closing(relays()))
         status, said = network.run([TOOL, "rm", "-r", "/app"], PLAIN | {"ZKR_SERVERS": network.add(self.servers)}, other=late_contenders())
         self.assertEqual(status, 1)
-        self.assertIn("needs CREATE permission", said)
+        self.assertIn("needs CREATE and DELETE permission on its path", said)
         self.assertEqual(self.client.get("/app/data")[0], b"old")
 
     def test_a_mutex_and_a_shared_mutex_on_one_path_have_one_queue(self):
@@ -339,6 +339,108 @@ class removing(tool_test):
                 self.assertTrue(all(child.get() for child in children))
                 self.client.set_acls(sealed, allowing)
         self.remove()
+
+    def fill(self):
+        """Adds more znodes than an ordinary transaction of the command deletes."""
+        batch = self.client.transaction()
+        for number in range(400):
+            batch.create(f"/app/data/{number:0100}")
+        batch.commit()
+
+    def assert_whole(self):
+        self.assertEqual(self.client.exists("/app/data").numChildren, 400)
+
+    def seal(self, path):
+        self.client.set_acls(path, [make_acl("world", "anyone", read=True)])
+
+    def protected_holder(self, others):
+        """Starts a holder that gives other clients only these permissions on the lock's znodes."""
+        holder = self.elect("/app/lock", "--auth", "digest:user:secret", "--acl", "auth::cdrwa", "--acl", f"world:anyone:{others}",
+                            "-c", "echo held; sleep 600", verb="lock")
+        wait_until(holder.out, "the holder")
+        return holder
+
+    def test_an_ephemeral_znode_that_may_not_be_deleted_keeps_a_large_tree_and_its_holders(self):
+        self.fill()
+        self.client.create("/app/workers/one", ephemeral=True, makepath=True)
+        self.seal("/app/workers")
+        self.contenders("mutex", 1)
+        self.fails(1, "/app/workers/one: no_auth", "rm", "-r", "/app")  # in one line, so it has asked no holder
+        self.assert_whole()
+
+    def test_a_holder_that_can_be_neither_asked_nor_deleted_keeps_a_large_tree(self):
+        self.fill()
+        self.assertTrue(self.client.Lock("/app/kazoo").acquire())
+        self.seal("/app/kazoo")
+        run = self.zkr("rm", "-r", "/app")
+        self.assertEqual(run.returncode, 1, run.stderr)
+        self.assertRegex(run.stderr.decode(), r"/app/kazoo/\w+: no_auth")
+        self.assert_whole()
+
+    def test_a_holder_that_deletes_its_own_znode_needs_no_permission(self):
+        for others in "rw", "crw":
+            with self.subTest(others):
+                self.client.ensure_path("/app/data")
+                self.fill()
+                holder = self.protected_holder(others)
+                self.assertNotIn("warning", self.remove())
+                self.assertEqual(holder.wait(), 111)
+
+    def test_a_leader_that_deletes_its_own_claim_needs_no_permission(self):
+        self.client.create("/app/leader_epoch", b"0")
+        self.client.add_auth("digest", "user:secret")
+        self.client.set_acls("/app", [make_acl("world", "anyone", read=True), make_acl("auth", "", all=True)])
+        leader = self.elect("/app/leader", "--claim", "--auth", "digest:user:secret", "--", "sh", "-c", "echo leading; sleep 600")
+        wait_until(leader.out, "the leader")
+        run = self.zkr("rm", "-r", "/app/leader")
+        self.assertEqual(run.returncode, 0, run.stderr)
+        self.assertIsNone(self.client.exists("/app/leader"))
+
+    def slow_holder(self, *words):
+        """Starts a command, and returns it once it waits for a holder. Also returns the holder's znode."""
+        holder = self.client.create("/app/lock/_c_0-lock-", ephemeral=True, sequence=True, makepath=True)
+        run = self.start(TOOL, *words, env=self.env)
+        wait_until(lambda: self.client.exists(holder).version, "the request")
+        return run, holder
+
+    def test_a_znode_that_is_protected_during_the_wait_for_a_holder_keeps_a_large_tree(self):
+        self.fill()
+        run, holder = self.slow_holder("rm", "-r", "/app")
+        self.client.create("/app/late/child", makepath=True)
+        self.seal("/app/late")
+        self.client.delete(holder)
+        self.assertEqual(run.wait(), 1)
+        self.assertIn("/app/late/child: no_auth", run.err())
+        self.assert_whole()
+
+    def test_the_timeout_does_not_limit_the_wait_for_a_holder(self):
+        run, holder = self.slow_holder("--timeout", f"{FACTOR}s", "rm", "-r", "/app")
+        ends = time.monotonic() + 1.5 * FACTOR
+        wait_until(lambda: time.monotonic() > ends, "the timeout to pass")
+        self.client.delete(holder)
+        self.assertEqual(run.wait(), 0, run.err())
+
+    def test_a_lost_reply_does_not_skip_the_check_of_permissions(self):
+        self.fill()
+        self.client.create("/app/sealed/child", makepath=True)
+        self.seal("/app/sealed")
+        network = self.enterContext(contextlib.closing(relays()))
+        status, said = network.run([TOOL, "rm", "-r", "/app"], PLAIN | {"ZKR_SERVERS": network.add(self.servers)}, fault(0, True, True, False))
+        self.assertEqual(status, 1)
+        self.assertIn("/app/sealed/child: no_auth", said)
+        self.assert_whole()
+
+    def test_directories_with_one_hidden_acl_share_their_check(self):
+        without_admin = [make_digest_acl("user", "secret", read=True, write=True, create=True, delete=True)]
+        self.client.add_auth("digest", "user:secret")
+        batch = self.client.transaction()
+        for number in range(200):
+            batch.create(f"/app/{number}", acl=without_admin)
+            batch.create(f"/app/{number}/child")
+        batch.commit()
+        before = self.client.exists("/app/0").czxid
+        self.succeeds("--auth", "digest:user:secret", "rm", "-r", "/app")
+        self.assertLess(self.client.exists("/").pzxid - before, 10)
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import stat
 import struct
@@ -19,6 +20,7 @@ from tool import FACTOR, PLAIN, TOOL, wait_until
 from tree_model import OPEN, digest_entry, subtree, tree_client, znode
 from trees_test import trees_test
 
+MULTI = 14
 READ_ONLY = ((1, b"world", b"anyone"),)
 QUEUE = {"/q": znode(None, counter=900), "/q/n-0000000004": znode(b""), "/q/empty": znode(b"\xff", counter=7),
          "/q/locked": znode(None, READ_ONLY, 3)}
@@ -229,7 +231,32 @@ class interruptions(transfer_test):
         for words in (["cp", "/a", "/b", "--replace"], ["mirror", "/a", "/c"], ["mv", "/a", "/d"]):
             status, said = self.interrupted(fault(0, True, True, False), *words)
             self.assertEqual(status, 1)
-            self.assertRegex(said, r"the outcome of \d writes is unknown; .*run the command again\n$")
+            self.assertRegex(said, r"the outcome of \d writes is unknown; created at least 0 .*run the command again\n$")
+
+    def test_a_move_counts_the_deletions_whose_outcome_is_unknown(self):
+        class lost_deletion(fault):
+            def hits(self, opcode):
+                self.skip -= opcode == MULTI and bool(guards)
+                return opcode == MULTI and self.skip == -1
+
+        guards = []
+        self.here.write({"/a": znode()} | {f"/a/{number}": znode() for number in range(50)})
+        other = single_turn(lambda: guards.append(True), lambda frame: b"/_zkr_mv_" in frame)
+        status, said = self.interrupted(lost_deletion(0, True, True, False), "mv", "/a", "/b", other=other)
+        self.assertEqual((status, list(self.here.tree("/a"))), (1, ["/a"]))
+        self.assertIn("between 0 and 50 of 51 source znodes were deleted", said)
+
+    def test_the_printed_credential_continues_an_import_whose_key_is_lost(self):
+        file = self.folder / "file"
+        file.write_bytes(json_lines({"path": "/new", "acl": ["world:anyone:r"]}, *({"path": f"/new/{number}"} for number in range(5))))
+        status, said = self.interrupted(fault(2, True, False, False), "import", str(file))
+        self.assertEqual(status, 1)
+        (self.folder / "state/zkr/import-key").unlink()
+        self.assertEqual(self.interrupted(None, "import", str(file), "--keep")[0], 1)
+        credential = re.search(r"ZKR_AUTH=(digest:\S+)\n", said)[1]
+        self.succeeds("import", str(file), "--keep", env={"ZKR_AUTH": credential})
+        self.assertEqual((len(self.here.tree("/new")), self.here.tree()["/new"].acl), (6, READ_ONLY))
+        self.fails(1, "no_auth", "create", "/new/more", env={"ZKR_AUTH": credential})
 
     def test_opposite_moves_do_not_delete_each_others_copy(self):
         self.here.write({"/a": znode(b"only copy"), "/b": znode(b"only copy")})
@@ -345,8 +372,26 @@ class live_applications(transfer_test):
 
     def test_a_deletion_that_cannot_be_guarded_is_refused(self):
         self.here.write({"/a": znode(b"", ((1 | 8, b"world", b"anyone"),)), "/a/x": znode(b"1", READ_ONLY)})
+        before = self.here.tree()
         self.fails(1, "a safe deletion needs a temporary znode", "mv", "/a", "/b")
-        self.assertEqual((self.data("/a"), self.data("/b")), ({"/a": b"", "/a/x": b"1"}, {"/b": b"", "/b/x": b"1"}))
+        self.assertEqual(self.here.tree(), before)
+
+    def test_a_source_that_may_not_be_deleted_is_not_copied(self):
+        self.here.authenticate(b"ann:one")
+        hers = (digest_entry(b"ann:one"), (1 | 16, b"world", b"anyone"))  # ADMIN reveals the hash
+        for number, protected in enumerate(("", "/a", "/a/x")):
+            top = f"/top{number}"
+            self.here.write({top + path: znode(b"1", hers if path == protected else OPEN) for path in ("", "/a", "/a/x", "/a/x/y", "/a/z")})
+            before = self.here.tree()
+            self.fails(1, "needs the DELETE permission on its parent", "mv", f"{top}/a", f"/new{number}")
+            self.assertIn("the move would fail", self.warnings("mv", f"{top}/a", f"/new{number}", "--dry-run"))
+            self.assertEqual(self.here.tree(), before)
+            self.assertEqual(self.succeeds("--auth", "digest:ann:one", "mv", f"{top}/a", f"/new{number}"), "moved 4 nodes\n")
+
+    def test_a_move_needs_no_more_permissions_than_one_kind_of_guard(self):
+        read_and_delete = ((1 | 8, b"world", b"anyone"),)
+        self.here.write({"/a": znode(b"", read_and_delete), "/a/inside": znode(), "/a/inside/beside": znode(b"1", READ_ONLY)})
+        self.assertEqual(self.succeeds("mv", "/a", "/b"), "moved 3 nodes\n")
 
     def test_a_deletion_during_a_move_is_reported(self):
         self.here.write({"/a": znode(), "/a/x": znode(), "/a/y": znode()})

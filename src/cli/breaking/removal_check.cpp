@@ -3,28 +3,21 @@
 #include <algorithm>
 #include <unordered_set>
 
+#include "cli/bulk/write_trials.hpp"
 #include "cli/common/acl_text.hpp"
+#include "cli/status/recognition.hpp"
 #include "core/batch.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
 namespace {
 
-/// Tries to delete each znode in a transaction that always fails, and passes the index and the error to `judge`. A server checks
-/// the permission before it looks at the children. The deletion itself reports other errors, such as a lost connection.
-template <typename Judge>
-result<void> try_deletions(operations& on, const std::vector<std::string_view>& paths, Judge judge) {
-  request_window window;
-  for (std::size_t i = 0; i < paths.size() && window.admit(); ++i) {
-    const auto take = [&window, &judge, i](const result<std::vector<transaction_result>>& tried) {
-      if (tried) return;
-      if (const result<void> judged = judge(i, tried.error()); !judged) window.fail(judged.error());
-    };
-    transaction trial;
-    trial.remove(std::string(paths[i])).check(std::string(paths[i]));
-    on.async_commit(std::move(trial), window.then<std::vector<transaction_result>>(take), {.timeout = duration::max()});
-  }
-  return window.finish();
+/// Whether a takeover may get the owner to delete this znode: a contender, the claim of an election, which is written
+/// once after its creation, or the claim of a partition.
+bool may_be_given_up(const scanned_tree& tree, const std::string& path) {
+  const auto found = tree.ephemerals.find(path);
+  return found != tree.ephemerals.end() &&
+         (may_be_contender(path) || found->second.version != 0 || node_name(parent_path(path)) == "owners");
 }
 
 bool lets_anyone_delete(const acl_entry& entry) {
@@ -33,13 +26,26 @@ bool lets_anyone_delete(const acl_entry& entry) {
 
 }  // namespace
 
-result<void> check_hidden_children(operations on, const scanned_tree& tree) {
-  std::vector<std::string_view> paths;
-  paths.reserve(tree.denied.size());
-  for (const auto& one : tree.denied) paths.emplace_back(one.path());
-  return try_deletions(on, paths, [&tree](std::size_t which, const error& why) {
-    return why.code() == errc::not_empty ? result<void>(tree.denied[which]) : result<void>();
-  });
+result<void> check_hidden_children(operations on, std::optional<duration> timeout, const scanned_tree& tree) {
+  const auto outcomes = run_trials(std::move(on), timeout, tree.denied.size(),
+                                   [&tree](std::size_t i) { return deletion_trial(tree.denied[i].path()); });
+  if (!outcomes) return outcomes.error();
+  for (std::size_t i = 0; i < outcomes->size(); ++i) {
+    if ((*outcomes)[i].code() == errc::not_empty) return tree.denied[i];
+  }
+  return {};
+}
+
+result<void> check_before_deleting(const operations& on, std::optional<duration> timeout, const scanned_tree& tree,
+                                   bool was_checked) {
+  std::unordered_set<std::string_view> parents;
+  delete_permission_check permission(on, timeout);
+  for (const auto& one : tree.znodes) {
+    if (was_checked && !may_be_given_up(tree, one.path)) continue;
+    if (const auto parent = parent_path(one.path); parents.insert(parent).second)
+      permission.add_parent(std::string(parent));
+  }
+  return permission.finish(tree, false);
 }
 
 void delete_permission_check::add_parent(std::string path) {
@@ -67,23 +73,27 @@ void delete_permission_check::read_acl(std::string path) {
     const std::size_t unused = groups_.size();
     groups_.emplace(path, acl ? group_of_acl_.try_emplace(std::move(text), unused).first->second : unused);
   };
-  on_.async_get_acl(std::move(path), window_.then<acl_list>(std::move(take)), {.timeout = duration::max()});
+  on_.async_get_acl(std::move(path), window_.then<acl_list>(std::move(take)), window_.wait());
 }
 
 // A failed transaction costs the servers a write. So the function tries one child for each group of parents.
-result<void> delete_permission_check::finish(const scanned_tree& tree) {
+result<void> delete_permission_check::finish(const scanned_tree& tree, bool skips_holders) {
   read_acls();
   if (auto read = window_.finish(); !read) return read;
   std::unordered_set<std::size_t> sampled;
   std::vector<std::string_view> samples;
   for (const auto& one : tree.znodes) {
     const auto group = groups_.find(parent_path(one.path));
-    if (group == groups_.end() || tree.ephemerals.contains(one.path)) continue;
+    if (group == groups_.end() || (skips_holders && may_be_given_up(tree, one.path))) continue;
     if (sampled.insert(group->second).second) samples.emplace_back(one.path);
   }
-  return try_deletions(on_, samples, [](std::size_t /*which*/, const error& why) {
-    return why.code() == errc::no_auth && why.failed_operation() == 0U ? result<void>(why) : result<void>();
-  });
+  const auto outcomes =
+      run_trials(on_, timeout_, samples.size(), [&samples](std::size_t i) { return deletion_trial(samples[i]); });
+  if (!outcomes) return outcomes.error();
+  for (const error& why : *outcomes) {
+    if (is_denial(why)) return why;
+  }
+  return {};
 }
 
 }  // namespace zkr::cli

@@ -84,11 +84,12 @@ std::string_view without_leases(std::string_view lock) {
   return node_name(lock) == "leases" ? parent_path(lock) : lock;
 }
 
-error cannot_hold_back(const std::string& lock, std::string_view needed) {
+error cannot_hold_back(const std::string& lock, std::string_view znode) {
   return error(
       errc::no_auth, "create", lock,
-      fmt::format("keeping other clients from taking it needs {}; authenticate with --auth, or stop those clients",
-                  needed));
+      fmt::format("keeping other clients from taking it needs CREATE and DELETE permission on {}; authenticate with "
+                  "--auth, or stop those clients",
+                  znode));
 }
 
 error still_held(const std::string& lock, const std::string& holder, std::string_view reason) {
@@ -151,7 +152,7 @@ bool takeover::is_blocker(std::string_view path) const { return node_name(path).
 
 void takeover::take_queues(const std::string& directory, const std::set<std::string_view>& kinds,
                            const std::string& root) {
-  const auto children = on_.children(directory);
+  const auto children = in_time(on_.children(directory));
   if (!children && children.error().code() == errc::no_auth)
     return give_up(directory, "a client",
                    "its contenders could not be listed: " + printable(children.error().message()));
@@ -221,7 +222,10 @@ void takeover::take_contender(const std::string& directory, detail::break_reques
 /// Queues up, so that no contender that comes later gets the lock.
 errc takeover::add_blockers(const std::string& directory, std::string_view marker,
                             const std::vector<std::string>& queue) {
+  // Blockers that this client may not delete would keep it from deleting the tree.
+  const auto trial = join_path(directory, blocker_prefix_ + "trial");
   transaction writes;
+  writes.create(trial).remove(trial);
   for (const auto& one : queue) {
     if (is_blocker(one)) writes.remove(one);  // another client has deleted its partner
   }
@@ -229,7 +233,7 @@ errc takeover::add_blockers(const std::string& directory, std::string_view marke
     writes.create(join_path(directory, blocker_prefix_ + std::string(marker)), remover_id,
                   create_options{.mode = create_mode::ephemeral_sequential});
   }
-  const auto added = on_.commit(std::move(writes));
+  const auto added = in_time(on_.commit(std::move(writes)));
   has_acted_ = has_acted_ || added || added.error().outcome() == outcome::unknown;
   return code_of(added);
 }
@@ -239,8 +243,7 @@ errc takeover::add_blockers(const std::string& directory, std::string_view marke
 void takeover::leave_open(const std::string& lock, std::string_view kind, bool has_waiters) {
   const bool is_first_holder = open_locks_.emplace(lock, kind).second;
   if (is_first_holder && !has_waiters && is_tree_small_) return;
-  fail(cannot_hold_back(lock,
-                        kind.empty() ? "CREATE and DELETE permission on its parent" : "CREATE permission on its path"));
+  fail(cannot_hold_back(lock, kind.empty() ? "its parent" : "its path"));
 }
 
 /// Deletes the waiters that are certain to list the queue again. They join it behind the blockers, and never get the lock.
@@ -252,11 +255,11 @@ void takeover::send_back_waiters() {
 /// Deletes all but the first `staying` contenders, on the condition that the queue has not advanced.
 void takeover::delete_waiters(const std::vector<std::string>& ahead, std::size_t holders, std::size_t staying) {
   constexpr std::size_t most_at_once = 1000;
-  for (auto end = ahead.size(); end > staying;) {
+  for (auto end = ahead.size(); end > staying && !failure_;) {
     transaction writes;
     writes.check(ahead.front()).check(ahead[holders]);
     for (std::size_t count = 0; count < most_at_once && end > staying; ++count) writes.remove(ahead[--end]);
-    const auto deleted = on_.commit(std::move(writes));
+    const auto deleted = in_time(on_.commit(std::move(writes)));
     has_acted_ = has_acted_ || deleted || deleted.error().code() != errc::no_auth;
     if (!deleted) return;
   }
@@ -292,7 +295,7 @@ void takeover::take_claims(const scanned_tree& tree) {
   }
   std::erase_if(epochs, [this](const auto& one) { return !can_ask(one.first, one.first); });
   for (const auto& [claim, epoch] : epochs) {
-    if (!may_occupy(claim)) leave_open(claim, "", false);
+    if (!failure_ && !may_occupy(claim)) leave_open(claim, "", false);
   }
 
   bool has_replaced = false;
@@ -307,7 +310,8 @@ void takeover::take_claims(const scanned_tree& tree) {
       if (event.type != watch_event_type::removed || over.stop_requested()) return;
       on.async_create(path, remover_id, create_options{.mode = create_mode::ephemeral}, {});
     };
-    (void)on_.children(claim, read_options{.watch = std::move(occupy)});  // new data does not use up such a watch
+    // New data does not use up a child watch.
+    (void)in_time(on_.children(claim, read_options{.watch = std::move(occupy)}));
     ask(claim, {.path = claim, .epoch_path = epoch, .czxid = tree.ephemerals.at(claim).czxid});
   }
   if (has_replaced) outlast_leases();
@@ -317,7 +321,7 @@ void takeover::take_claims(const scanned_tree& tree) {
 bool takeover::may_occupy(const std::string& claim) {
   transaction trial;
   trial.create(claim).remove(claim).check(claim);
-  return code_of(on_.commit(std::move(trial))) != errc::no_auth;
+  return code_of(in_time(on_.commit(std::move(trial)))) != errc::no_auth;
 }
 
 /// Takes the leader's place in one transaction, which leaves the followers no gap. The new znode belongs to a session with the
@@ -332,7 +336,7 @@ bool takeover::replace_claim(const std::string& claim, const std::string& epoch_
     if (!occupant_) {
       fail(why);
     } else if (why.code() == errc::no_auth) {
-      fail(cannot_hold_back(claim, "CREATE and DELETE permission on its parent"));
+      fail(cannot_hold_back(claim, "its parent"));
     }
     return false;
   };
@@ -392,22 +396,22 @@ void takeover::take_partitions(const scanned_tree& tree) {
 /// A member without a plan releases its partitions and can claim none. No planner writes new plans, because this client holds
 /// their election by now.
 void takeover::empty_group(const std::string& group) {
-  const auto plans = on_.children(join_path(group, "plan"));
+  const auto plans = in_time(on_.children(join_path(group, "plan")));
   std::optional<error> denied;
   if (!plans && plans.error().code() == errc::no_auth) denied = plans.error();
-  for (std::size_t i = 0; plans && i < plans->names.size(); ++i) {
-    const auto removed = on_.remove(join_path(join_path(group, "plan"), plans->names[i]));
+  for (std::size_t i = 0; plans && !failure_ && i < plans->names.size(); ++i) {
+    const auto removed = in_time(on_.remove(join_path(join_path(group, "plan"), plans->names[i])));
     if (removed) has_acted_ = true;
     if (!removed && removed.error().code() == errc::no_auth) denied = removed.error();
   }
   const auto find_owner = [&]() -> std::optional<std::string> {
     const auto owners = join_path(group, "owners");
-    const auto claims = on_.children(owners);
+    const auto claims = in_time(on_.children(owners));
     if (!claims) return claims.error().code() == errc::no_node ? std::nullopt : std::optional(owners);
     const auto claim = std::find_if_not(claims->names.begin(), claims->names.end(), recipes::tree_guard::is_guard_name);
     return claim == claims->names.end() ? std::nullopt : std::optional(join_path(owners, *claim));
   };
-  if (!find_owner()) return;
+  if (!find_owner() || failure_) return;
   if (denied) return give_up(group, "a member", "it could not be asked: " + printable(denied->message()));
   if (given_up_.contains(join_path(group, "planner")))
     return give_up(group, "a member", "the planner could not be stopped, so it assigns the partitions again");
@@ -418,7 +422,7 @@ void takeover::empty_group(const std::string& group) {
   const auto began = boot_clock::now();
   while (const auto owner = find_owner()) {
     if (is_interrupted(signals_, std::chrono::milliseconds(100))) stop_.request_stop();
-    if (stop_.stop_requested()) return;
+    if (has_ended()) return;
     // This is as long as a break waits.
     if (boot_clock::now() - began > limit.known() * 22 / 10)
       return fail(still_held(group, "a member", *owner + " has not been released"));
@@ -428,7 +432,7 @@ void takeover::empty_group(const std::string& group) {
 // ---- asking ---------------------------------------------------------------------------------------------------------
 
 bool takeover::can_ask(const std::string& lock, const std::string& holder) {
-  if (given_up_.contains(lock)) return false;
+  if (failure_ || given_up_.contains(lock)) return false;
   const auto is_in = [&holder](const char* variable) {
     const char* const lines = std::getenv(variable);
     return lines != nullptr && fmt::format("\n{}\n", lines).find('\n' + holder + '\n') != std::string::npos;
@@ -438,7 +442,8 @@ bool takeover::can_ask(const std::string& lock, const std::string& holder) {
     return false;
   }
   if (lock == holder || has_protected_name(holder)) return true;
-  if (const auto stat = on_.exists(holder); stat ? stat->ephemeral_owner == 0 : stat.error().code() == errc::no_node)
+  if (const auto stat = in_time(on_.exists(holder));
+      stat ? stat->ephemeral_owner == 0 : stat.error().code() == errc::no_node)
     return true;
   give_up(lock, name_of(holder), "it is not a client of zkrecipes, so it cannot be asked");
   return false;
@@ -454,9 +459,11 @@ void takeover::await_answers() {
   std::vector<std::pair<std::string, std::string>> asked;  // the lock and the holder
   for (std::size_t i = 0; i < requests_.size(); ++i) {
     if (given_up_.contains(locks_[i])) continue;
+    const auto name = name_of(requests_[i].path);
+    if (failure_) return;
     asked.emplace_back(locks_[i], requests_[i].path);
     print_message(
-        "asking {} to give up {}; waiting until it does or its session expires", name_of(requests_[i].path),
+        "asking {} to give up {}; waiting until it does or its session expires", name,
         printable(has_marker(requests_[i].path, recipes::lease_marker) ? without_leases(locks_[i]) : locks_[i]));
     requests.push_back(std::move(requests_[i]));
   }
@@ -487,11 +494,12 @@ void takeover::await_answers() {
 // ---- warnings and errors --------------------------------------------------------------------------------------------
 
 std::string takeover::name_of(const std::string& holder) {
-  const auto found = on_.get(holder);
+  const auto found = failure_ ? result<node>(*failure_) : in_time(on_.get(holder));
   return holder_name(holder, found ? *found : node{});
 }
 
 void takeover::give_up(const std::string& lock, const std::string& name, std::string_view reason) {
+  if (failure_) return;  // Nothing will be deleted.
   given_up_.insert(lock);
   print_message(
       "warning: deleting {} although {} holds it: {}. Another process can hold it at the same time, until that holder "

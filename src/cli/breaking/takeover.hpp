@@ -76,6 +76,12 @@ class takeover {
   void await_answers();
   void give_up(const std::string& lock, const std::string& name, std::string_view reason);
   void fail(error why);
+  /// Passes a reply on, and fails if --timeout has run out. The next round retries a request after most other errors.
+  template <typename T>
+  result<T> in_time(result<T> reply) {
+    if (settings_.timeout && code_of(reply) == errc::timed_out) fail(reply.error());
+    return reply;
+  }
   [[nodiscard]] bool has_ended() const { return failure_ || stop_.stop_requested(); }
 
   [[nodiscard]] bool is_own(const stat_t& stat) const;

@@ -14,11 +14,12 @@ namespace zkr::cli {
 namespace {
 
 /// Fails if a znode hides its children, and with `checks_deletion` also if this client may not delete a znode.
-result<scanned_tree> scan_tree(const operations& on, const std::string& root, bool checks_deletion) {
+result<scanned_tree> scan_tree(const operations& on, std::optional<duration> timeout, const std::string& root,
+                               bool checks_deletion) {
   progress shown;
   shown.begin("reading the tree");
   scanned_tree tree;
-  delete_permission_check permission(on);
+  delete_permission_check permission(on, timeout);
   const auto visit = [&](tree_node& one, const error* unread) {
     if (checks_deletion && tree.znodes.empty()) permission.add_parent(std::string(parent_path(root)));
     const bool is_hidden = unread != nullptr && one.stat.mzxid == 0;
@@ -33,10 +34,11 @@ result<scanned_tree> scan_tree(const operations& on, const std::string& root, bo
   const auto descend = [&](const std::string& path, const std::vector<std::string>& /*names*/) {
     if (checks_deletion) permission.add_parent(path);
   };
-  if (auto walked = walk_trees(on, {root}, {.visit = visit, .descend = descend}); !walked) return walked.error();
+  if (auto walked = walk_trees(on, timeout, {root}, {.visit = visit, .descend = descend}); !walked)
+    return walked.error();
   if (tree.znodes.empty()) return error(errc::no_node, "remove_tree", root);
-  if (auto checked = check_hidden_children(on, tree); !checked) return checked.error();
-  if (auto checked = permission.finish(tree); !checked) return checked.error();
+  if (auto checked = check_hidden_children(on, timeout, tree); !checked) return checked.error();
+  if (auto checked = permission.finish(tree, true); !checked) return checked.error();
   return tree;
 }
 
@@ -83,6 +85,7 @@ result<void> tree_removal::remove(const std::string& root) {
   auto removed = remove_in_rounds(root);
   if (removed) return removed;
   const auto& why = removed.error();
+  is_server_silent_ = why.code() == errc::timed_out && why.operation() != "break";  // which is about a holder
   error own(why.code(), "remove_tree", why.path().empty() ? root : why.path(), why.detail());
   if (why.sent()) own.set_sent(why.outcome());
   return own;
@@ -100,7 +103,7 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
   for (int round = 0;; ++round) {
     if (was_interrupted()) return error(errc::cancelled, "remove", root, "interrupted by a signal");
     const auto began = boot_clock::now();
-    const auto tree = scan_tree(on, root, round == 0);
+    const auto tree = scan_tree(on, settings_.timeout, root, round == 0);
     if (!tree) return round > 0 && tree.error().code() == errc::no_node ? result<void>() : tree.error();
     bool has_acted = false;
     if (!tree->ephemerals.empty()) {
@@ -117,6 +120,9 @@ result<void> tree_removal::remove_in_rounds(const std::string& root) {
       const bool is_open = locks && locks->has_open_locks();
       const bool at_once = is_open ? tree->fits_one_transaction(grouping::together)
                                    : deletions < untimed_deletions && tree->fits_one_transaction(grouping::any);
+      if (!at_once && removed_ == 0) {  // A single transaction is its own check.
+        if (auto checked = check_before_deleting(on, settings_.timeout, *tree, round == 0); !checked) return checked;
+      }
       const auto deleted = delete_tree(on, *tree, at_once);
       if (!deleted.has_value()) return deleted.error();
       if (*deleted) return {};
@@ -139,7 +145,7 @@ result<bool> tree_removal::delete_tree(const operations& on, const scanned_tree&
     shown.add(znodes);
     return !was_interrupted();
   };
-  znode_deleter deleter(on, goes_on, {.timeout = duration::max()});
+  znode_deleter deleter(on, settings_.timeout, goes_on);
   auto deleted = delete_scanned(deleter, tree, with_.session().id, at_once);
   removed_ += deleter.removed;
   if (deleter.unknown > 0) is_count_exact_ = false;

@@ -20,6 +20,8 @@ class tree_removal {
   /// It reports on standard error what it asks of holders.
   [[nodiscard]] result<void> remove(const std::string& root);
   [[nodiscard]] bool was_interrupted();
+  /// Whether remove() has failed because the server did not respond in time.
+  [[nodiscard]] bool is_server_silent() const noexcept { return is_server_silent_; }
   /// Says what the last call of remove() has deleted, as in "deleted 3 znodes". It is empty if that is nothing.
   [[nodiscard]] std::string done() const;
 
@@ -35,6 +37,7 @@ class tree_removal {
   std::stop_source stop_;
   std::size_t removed_ = 0;
   bool is_count_exact_ = true;
+  bool is_server_silent_ = false;
 };
 
 }  // namespace zkr::cli

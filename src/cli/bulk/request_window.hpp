@@ -1,11 +1,14 @@
 #pragma once
 
+#include <algorithm>
 #include <condition_variable>
 #include <deque>
 #include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
+#include <string>
 #include <utility>
 
 #include "zkrecipes/operations.hpp"
@@ -25,9 +28,19 @@ class request_window {
  public:
   explicit request_window(std::size_t most_requests = 1000, std::size_t most_bytes = std::size_t{16} << 20U)
       : most_requests_(most_requests), most_bytes_(most_bytes) {}
+  /// For requests that are sent with wait(). A request's own timeout would also count its time in the queue, which is
+  /// long on a slow link. So this window fails with `timed_out`, and cancels all its requests, if the next reply takes
+  /// `timeout`. Without a timeout, it waits as long as the session lasts.
+  explicit request_window(std::optional<duration> timeout, std::size_t most_requests = 1000)
+      : request_window(most_requests) {
+    if (!timeout) return;
+    timeout_ = std::min<duration>(*timeout, std::chrono::years(1));  // A deadline must not overflow.
+    gave_up_ = std::stop_source();
+  }
   request_window(request_window&&) = default;
   request_window& operator=(request_window&&) = default;
 
+  [[nodiscard]] call_options wait() const { return {.timeout = duration::max(), .stop = gave_up_.get_token()}; }
   /// Takes replies until another request fits. @return false after fail(): the caller should send no more.
   [[nodiscard]] bool admit() {
     while (is_full()) take_oldest();
@@ -37,7 +50,8 @@ class request_window {
   template <typename T, typename Take>
   [[nodiscard]] handler<T> then(Take take, std::size_t bytes = 0) {
     auto reply = std::make_shared<reply_slot<T>>();
-    sent_.emplace_back([reply, take = std::move(take)]() mutable { take(reply->wait()); }, bytes);
+    sent_.emplace_back([reply, take = std::move(take)](request_window& window) mutable { take(window.await(*reply)); },
+                       bytes);
     bytes_ += bytes;
     return [reply = std::move(reply)](result<T> given) { reply->set(std::move(given)); };
   }
@@ -45,7 +59,7 @@ class request_window {
     auto [take, bytes] = std::move(sent_.front());
     sent_.pop_front();
     bytes_ -= bytes;
-    take();
+    take(*this);
   }
   /// Takes all replies. @return the first failure.
   result<void> finish() {
@@ -70,6 +84,10 @@ class request_window {
       }
       arrived_.notify_one();
     }
+    bool arrives_within(duration limit) {
+      std::unique_lock lock(mutex_);
+      return reply_.has_value() || arrived_.wait_for(lock, limit, [this] { return reply_.has_value(); });
+    }
     result<T> wait() {
       std::unique_lock lock(mutex_);
       while (!reply_) arrived_.wait(lock);
@@ -82,9 +100,25 @@ class request_window {
     std::optional<result<T>> reply_;
   };
 
+  template <typename T>
+  result<T> await(reply_slot<T>& slot) {
+    if (gave_up_.stop_possible() && !gave_up_.stop_requested() && !slot.arrives_within(timeout_))
+      gave_up_.request_stop();
+    auto reply = slot.wait();
+    if (!gave_up_.stop_requested() || reply.has_value()) return reply;
+    const error& why = reply.error();
+    if (why.code() != errc::cancelled && why.code() != errc::timed_out) return reply;
+    error late(errc::timed_out, std::string(why.operation()), why.path());
+    if (why.sent()) late.set_sent(why.outcome());
+    fail(late);
+    return late;
+  }
+
+  duration timeout_{};
+  std::stop_source gave_up_{std::nostopstate};
   std::size_t most_requests_;
   std::size_t most_bytes_;
-  std::deque<std::pair<unique_function<void()>, std::size_t>> sent_;
+  std::deque<std::pair<unique_function<void(request_window&)>, std::size_t>> sent_;
   std::size_t bytes_ = 0;
   result<void> status_;
 };

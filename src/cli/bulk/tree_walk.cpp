@@ -13,8 +13,9 @@ namespace {
 
 class tree_walker {
  public:
-  tree_walker(operations on, std::vector<std::string> roots, const tree_visitor& visitor)
-      : on_(std::move(on)), visitor_(visitor), to_list_(std::move(roots)) {}
+  tree_walker(operations on, std::optional<duration> timeout, std::vector<std::string> roots,
+              const tree_visitor& visitor)
+      : on_(std::move(on)), visitor_(visitor), to_list_(std::move(roots)), window_(timeout) {}
 
   result<void> run() {
     for (bool are_small = false; window_.ok() && !(todo_.empty() && to_list_.empty());) {
@@ -40,7 +41,7 @@ class tree_walker {
         if (visitor_.descend && !found->names.empty()) visitor_.descend(path, found->names);
         for (const auto& name : found->names) todo_.push_back(join_path(path, name));
       };
-      on_.async_children(std::move(paths.back()), window_.then<child_list>(std::move(take)), {}, visitor_.wait);
+      on_.async_children(std::move(paths.back()), window_.then<child_list>(std::move(take)), {}, window_.wait());
     }
   }
 
@@ -57,7 +58,7 @@ class tree_walker {
         if (!replies) return window_.fail(replies.error());
         for (std::size_t i = 0; i < batch.size(); ++i) take_read(std::move(batch[i]), (*replies)[i]);
       };
-      on_.async_get_all(std::move(batch), window_.then<std::vector<result<node>>>(std::move(take)), visitor_.wait);
+      on_.async_get_all(std::move(batch), window_.then<std::vector<result<node>>>(std::move(take)), window_.wait());
     }
     std::move(deferred.rbegin(), deferred.rend(), std::back_inserter(todo_));
   }
@@ -76,7 +77,8 @@ class tree_walker {
       if (!found && code_of(found) != errc::no_auth) return take_error(path, found.error());
       visit({path, {}, found.value_or(stat_t()), false}, &why);
     };
-    on_.async_exists(path, window_.then<stat_t>(take), {}, visitor_.wait);  // older servers show the stat to any client
+    on_.async_exists(path, window_.then<stat_t>(take), {},
+                     window_.wait());  // older servers show the stat to any client
   }
 
   void visit(tree_node one, const error* unread = nullptr) {
@@ -97,8 +99,9 @@ class tree_walker {
 
 }  // namespace
 
-result<void> walk_trees(operations on, std::vector<std::string> roots, const tree_visitor& visitor) {
-  return tree_walker(std::move(on), std::move(roots), visitor).run();
+result<void> walk_trees(operations on, std::optional<duration> timeout, std::vector<std::string> roots,
+                        const tree_visitor& visitor) {
+  return tree_walker(std::move(on), timeout, std::move(roots), visitor).run();
 }
 
 }  // namespace zkr::cli

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,10 +21,11 @@ struct tree_visitor {
   /// A znode with children takes a second round trip after its read, so the walk lists up to this many znodes instead.
   std::size_t most_listed = 200;
   bool skips_oversized = false;  ///< A reply that is too large counts as unread, as a denied one does.
-  call_options wait = {.timeout = duration::max()};  ///< For each request.
 };
 
 /// Visits the znodes at and below `roots`, on the calling thread. It skips those that do not exist.
-[[nodiscard]] result<void> walk_trees(operations on, std::vector<std::string> roots, const tree_visitor& visitor);
+/// @param timeout  See request_window.
+[[nodiscard]] result<void> walk_trees(operations on, std::optional<duration> timeout, std::vector<std::string> roots,
+                                      const tree_visitor& visitor);
 
 }  // namespace zkr::cli

@@ -24,7 +24,7 @@ void znode_deleter::send(std::span<const std::string_view> paths, grouping how) 
       unknown += is_unknown ? batch.size() : 0;
       window_.fail(reply.error());
     };
-    on_.async_commit(std::move(writes), window_.then<std::vector<transaction_result>>(take), wait_);
+    on_.async_commit(std::move(writes), window_.then<std::vector<transaction_result>>(take), window_.wait());
   }
 }
 
@@ -37,9 +37,13 @@ void znode_deleter::delete_singly(std::span<const std::string_view> paths, bool 
     if (may_be_deleted || gone.error().outcome() == outcome::unknown) ++unknown;
     window_.fail(gone.error());
   };
-  request_window singles;
+  request_window singles(timeout_);
   for (const auto path : paths) {
-    if (singles.admit()) on_.async_remove(std::string(path), any_version, singles.then<void>(take), wait_);
+    if (singles.admit()) {
+      on_.async_remove(std::string(path), any_version, singles.then<void>(take), singles.wait());
+    } else if (may_be_deleted) {
+      ++unknown;
+    }
   }
   (void)singles.finish();
 }

@@ -19,9 +19,10 @@ class znode_deleter {
   /// Returns whether one transaction can delete that many znodes, whose paths have `path_bytes` in total.
   [[nodiscard]] static bool fit_together(std::size_t znodes, std::size_t path_bytes, grouping how);
 
+  /// @param timeout  See request_window.
   /// @param goes_on  Is called before each transaction, with its number of znodes. If it returns false, the work is cancelled.
-  znode_deleter(operations on, std::function<bool(std::size_t)> goes_on, call_options wait = {})
-      : on_(std::move(on)), goes_on_(std::move(goes_on)), wait_(std::move(wait)) {}
+  znode_deleter(operations on, std::optional<duration> timeout, std::function<bool(std::size_t)> goes_on)
+      : on_(std::move(on)), timeout_(timeout), goes_on_(std::move(goes_on)), window_(timeout, 4) {}
 
   /// @param paths  Children come before their parents. They must live until finish() has returned.
   void send(std::span<const std::string_view> paths, grouping how = grouping::any);
@@ -35,9 +36,9 @@ class znode_deleter {
   void delete_singly(std::span<const std::string_view> paths, bool may_be_deleted);
 
   operations on_;
+  std::optional<duration> timeout_;
   std::function<bool(std::size_t)> goes_on_;
-  call_options wait_;
-  request_window window_{4};
+  request_window window_;
 };
 
 }  // namespace zkr::cli

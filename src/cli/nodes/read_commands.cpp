@@ -18,7 +18,7 @@ using json = nlohmann::ordered_json;
 
 enum class form { plain, json_text };
 
-int list(client& with, const std::string& path, form how) {
+int list(client& with, const connection_settings& /*settings*/, const std::string& path, form how) {
   auto children = with.children(path);
   if (!children) return complain(children.error());
   std::sort(children->names.begin(), children->names.end());
@@ -28,7 +28,7 @@ int list(client& with, const std::string& path, form how) {
   return print_raw(lines);
 }
 
-int get(client& with, const std::string& path, form how) {
+int get(client& with, const connection_settings& /*settings*/, const std::string& path, form how) {
   const auto node = with.get(path);
   if (!node) return complain(node.error());
   if (how == form::plain) return print_raw(node->data);
@@ -38,7 +38,7 @@ int get(client& with, const std::string& path, form how) {
   return print_json(object);
 }
 
-int stat(client& with, const std::string& path, form how) {
+int stat(client& with, const connection_settings& /*settings*/, const std::string& path, form how) {
   const auto found = with.exists(path);
   if (!found) return complain(found.error());
   return how == form::json_text ? print_json({{"path", path}, {"stat", stat_json(*found)}})
@@ -47,8 +47,8 @@ int stat(client& with, const std::string& path, form how) {
 
 std::ptrdiff_t depth_of(std::string_view path) { return path == "/" ? 0 : std::count(path.begin(), path.end(), '/'); }
 
-int tree(client& with, const std::string& path, form how) {
-  const auto entries = list_tree(with, path);
+int tree(client& with, const connection_settings& settings, const std::string& path, form how) {
+  const auto entries = list_tree(with, settings.timeout, path);
   if (!entries) return complain(entries.error());
   if (how == form::json_text) {
     json nodes = json::array();
@@ -69,7 +69,7 @@ int tree(client& with, const std::string& path, form how) {
   return complain_of_unreadable(*entries, print_raw(lines));
 }
 
-using action = int (*)(client&, const std::string&, form);
+using action = int (*)(client&, const connection_settings&, const std::string&, form);
 
 /// Returns the argument PATH.
 CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char* meaning, action what) {
@@ -88,7 +88,7 @@ CLI::Option* add(CLI::App& app, command_line& line, const char* name, const char
                        name);
     auto with = connect_or_complain(line.with);
     if (!with) return exit_status::failure;
-    return what(*with, given->path, given->json ? form::json_text : form::plain);
+    return what(*with, line.with, given->path, given->json ? form::json_text : form::plain);
   });
   return path;
 }

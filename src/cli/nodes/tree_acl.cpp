@@ -28,13 +28,13 @@ namespace {
 /// this client out therefore hides no znode that is still to be done, even from a second run after an interruption.
 class tree_acl_setter {
  public:
-  tree_acl_setter(operations client, const acl_list& acl, bool skips_server_znodes)
-      : client_(std::move(client)), acl_(acl), skips_server_znodes_(skips_server_znodes) {}
+  tree_acl_setter(operations client, std::optional<duration> timeout, const acl_list& acl, bool skips_server_znodes)
+      : client_(std::move(client)), timeout_(timeout), acl_(acl), skips_server_znodes_(skips_server_znodes) {}
 
   int run(const client& lister, const std::string& path) {
     shown_.begin("reading the tree");
     if (const auto synced = client_.sync(path); !synced) return shown_.fail(synced.error());
-    auto listed = list_tree(lister, path);
+    auto listed = list_tree(lister, timeout_, path);
     if (!listed) return shown_.fail(listed.error());
     for (auto& one : std::exchange(*listed, {})) remember(one);
 
@@ -131,7 +131,8 @@ class tree_acl_setter {
       add_problem(one.path, "cannot list the children without the READ permission, so they were not changed");
     };
     if (!window_.ok()) return;
-    if (const auto walked = walk_trees(client_, paths, {.visit = visit}); !walked) window_.fail(walked.error());
+    if (const auto walked = walk_trees(client_, timeout_, paths, {.visit = visit}); !walked)
+      window_.fail(walked.error());
   }
 
   /// A denied write is no failure if the znode has the ACL already, for example from an interrupted run.
@@ -181,6 +182,7 @@ class tree_acl_setter {
   }
 
   operations client_;
+  const std::optional<duration> timeout_;
   const acl_list& acl_;
   const bool skips_server_znodes_;
   progress shown_;
@@ -208,7 +210,7 @@ int set_tree_acl(const connection_settings& settings, const std::string& path, c
   // The ACL of /zookeeper/config decides who may reconfigure the ensemble, so it must not change as a side effect.
   const bool skips_server_znodes = path == "/" && !names_a_chroot(settings.servers);
   if (skips_server_znodes) print_message("acl: skipping /zookeeper, which belongs to the servers");
-  return tree_acl_setter(*with, acl, skips_server_znodes).run(*with, path);
+  return tree_acl_setter(*with, settings.timeout, acl, skips_server_znodes).run(*with, path);
 }
 
 }  // namespace zkr::cli

@@ -199,6 +199,10 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
         print_message("{}: {}", printable(path), done);
       }
       if (status != exit_status::ok && trees.was_interrupted()) break;
+      if (const auto left = static_cast<std::size_t>(&given.paths.back() - &path);
+          left > 0 && trees.is_server_silent()) {
+        return exit_with(status, "rm: skipped {}, because the server does not respond", counted(left, "other path"));
+      }
     } else if (window.admit()) {
       with.async_remove(path, given.version, window.then<void>(take));
     }

@@ -13,6 +13,7 @@
 
 #include "cli/bulk/tree_walk.hpp"
 #include "cli/status/member_status.hpp"
+#include "cli/status/znode_reads.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/path.hpp"
@@ -32,9 +33,8 @@ class recipe_search {
                                .descend = [this](const std::string& path, auto& names) { descend(path, names); },
                                .small_bytes = 4096,
                                .most_listed = 0,
-                               .skips_oversized = true,
-                               .wait = {}};
-    if (auto walked = walk_trees(with_, {root}, visitor); !walked) return walked;
+                               .skips_oversized = true};
+    if (auto walked = walk_trees(with_, operation_wait(with_).timeout, {root}, visitor); !walked) return walked;
     if (root != "/") {  // these parts of a recipe are its siblings
       clues[root].job = true;
       clues[root].claim = true;

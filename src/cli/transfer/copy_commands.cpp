@@ -42,6 +42,7 @@ constexpr const char* move_footer =
     R"(The command first copies the whole subtree and then deletes the source znodes. If SOURCE changes during the copy,
 it deletes nothing. If a znode changes after that, it keeps that znode. In both cases it exits with status 1.
 If SOURCE contains an ephemeral znode, or is a scheduled job whose history would stay behind, nothing is moved.
+Nothing is moved either if this client lacks the permissions to delete all of SOURCE.
 An existing target znode that gets no children is recreated, because it might be a container or TTL znode.
 A move is not atomic, but at any moment either SOURCE or TARGET is complete. If the command is interrupted, run it
 again to continue.

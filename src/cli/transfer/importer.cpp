@@ -201,7 +201,7 @@ result<void> importer::require_persistent_leaves(bool may_write) {
 result<void> importer::check_lock_parents() const {
   for (const std::size_t which : bare_parents_) {
     if (is_move() || !is_to_be_written(which) || entry(which).path == "/") continue;
-    if (auto checked = check_lock_parent(with_, entry(which).path); !checked) return checked;
+    if (auto checked = check_lock_parent(to_, entry(which).path); !checked) return checked;
   }
   return {};
 }
@@ -437,8 +437,9 @@ void importer::take_reply(const request& one, const result<void>& answer) {
 }
 
 std::string importer::done() const {
-  std::string text = fmt::format("created {} nodes", created_);
-  if (set_ > 0) text += fmt::format(", set {}", set_);
+  const std::string_view bound = unknown_ > 0 ? "at least " : "";
+  std::string text = fmt::format("created {}{} nodes", bound, created_);
+  if (set_ > 0) text += fmt::format(", set {}{}", bound, set_);
   if (kept_ > 0) text += fmt::format(", kept {}", kept_);
   return text;
 }

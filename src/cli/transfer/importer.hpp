@@ -74,7 +74,7 @@ class importer {
   /// After `write`, returns a warning if the server may delete a znode that was overwritten, and otherwise "".
   [[nodiscard]] std::string type_warning() const;
 
-  /// Returns the progress so far, such as "created 7 nodes, set 2, kept 1".
+  /// Returns the progress so far, such as "created 7 nodes, set 2, kept 1". After unknown outcomes, it says "at least".
   [[nodiscard]] std::string done() const;
   /// Returns the number of writes that may have been applied although `done` does not count them.
   [[nodiscard]] std::size_t unknown_writes() const noexcept { return unknown_; }

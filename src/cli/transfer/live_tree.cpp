@@ -54,7 +54,7 @@ result<std::vector<tree_node>> list_whole_tree(const tree_end& of, progress& sho
   shown.begin("reading the tree");
   // The server may lag behind what its users have been told of.
   if (auto synced = operations(of.session).sync(of.path); !synced) return std::move(synced).error();
-  auto nodes = list_tree(of.session, of.path, if_unreadable::fail);
+  auto nodes = list_tree(of.session, of.settings.timeout, of.path, if_unreadable::fail);
   if (nodes && of.chroot.empty()) std::erase_if(*nodes, [](const tree_node& one) { return is_of_server(one.path); });
   return nodes;
 }

@@ -39,6 +39,9 @@ class live_tree final : public node_source {
   [[nodiscard]] result<exported_node> read(std::size_t which) override;
   [[nodiscard]] result<acl_list> acl(std::size_t which) override { return lists_[known_[which].list]; }
 
+  /// Znodes with the same number have the same ACL.
+  [[nodiscard]] std::uint32_t acl_number(std::size_t which) const { return known_[which].list; }
+
   /// Fails if another client has deleted the top znode since it was listed. The znodes that `read` returned are then an
   /// arbitrary part of the subtree.
   [[nodiscard]] result<void> check_top_remains(std::string_view verb);

@@ -197,7 +197,7 @@ bool follower::has_hidden_znodes() {
   // Ordinary creations and deletions rarely make the count too high both before and after the refresh.
   const auto before = count();
   return exceeds_cache(before) && cache_.refresh() && exceeds_cache(std::min(before, count())) &&
-         code_of(list_tree(from_.session, from_.path, if_unreadable::fail)) == errc::no_auth;
+         code_of(list_tree(from_.session, from_.settings.timeout, from_.path, if_unreadable::fail)) == errc::no_auth;
 }
 
 bool follower::audit() {

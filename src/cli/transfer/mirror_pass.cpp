@@ -112,7 +112,7 @@ result<void> mirror_pass::write() {
   if (auto remains = tree_->check_top_remains("mirror"); !remains) return remains;
   shown_.begin("removed", surplus_.size());
   signal_source signals(activity::changing);
-  znode_deleter deleter(to_.session, [&](std::size_t count) {
+  znode_deleter deleter(to_.session, to_.settings.timeout, [&](std::size_t count) {
     shown_.add(count);
     return !signals.read();
   });
@@ -137,6 +137,7 @@ std::string mirror_pass::to_go_on() const {
 }
 
 std::string mirror_pass::done() const {
+  if (unknown_removals_ > 0) return fmt::format("{}, removed at least {}", work_->done(), removed_);
   return fmt::format("{}{}", work_->done(), removed_ > 0 ? fmt::format(", removed {}", removed_) : "");
 }
 

@@ -11,6 +11,7 @@
 #include "cli/transfer/copy_commands.hpp"
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/live_tree.hpp"
+#include "cli/transfer/move_permissions.hpp"
 #include "cli/transfer/queue_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
 
@@ -96,8 +97,11 @@ int report_partial_removal(const guarded_report& report, const std::vector<seen_
       std::any_of(sources.begin(), sources.end(), [](const seen_node& one) { return has_sequential_name(one.path); });
   std::string text = fmt::format("mv: moved {} znodes", report.done);
   if (report.failure) {
-    text = fmt::format("{}; {}the copy was complete, and {} of {} source znodes were deleted",
-                       printable(report.failure->message()), unknown_outcomes(report.unknown), report.done, total);
+    const auto deleted = report.unknown == 0
+                             ? std::to_string(report.done)
+                             : fmt::format("between {} and {}", report.done, report.done + report.unknown);
+    text = fmt::format("{}; the copy was complete, and {} of {} source znodes were deleted",
+                       printable(report.failure->message()), deleted, total);
   }
   if (report.changed.count > 0) {
     text += fmt::format(
@@ -179,6 +183,11 @@ std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::
   }
   auto tree = live_tree::open(from.session, *std::move(nodes), from.path, to.path, live_tree::kinds::lasting, shown);
   if (!tree) return shown.fail(tree.error());
+  if (const auto allowed = check_move_permissions(from, *tree); !allowed) {
+    shown.end();
+    if (!how.dry_run || allowed.error().code() != errc::no_auth) return complain(allowed.error(), "nothing was done");
+    warn_about_copy(to_move.verb, "the move would fail: " + allowed.error().message());
+  }
   if (const auto ended = write_copies(to, *tree, how, facts, shown)) return ended;
   auto checked = tree->check_top_remains(to_move.verb);
   if (checked) checked = tree->find_changes(shown);

@@ -83,7 +83,9 @@ std::optional<std::string> job_history_beside(const tree_end& from) {
 
 void warn_about_quotas(const tree_end& from, std::string_view verb) {
   const std::string quotas = "/zookeeper/quota";
-  const auto list = [&](const operations& on) { return list_tree(on, quotas + from.whole_path()); };
+  const auto list = [&](const operations& on) {
+    return list_tree(on, from.settings.timeout, quotas + from.whole_path());
+  };
   const auto nodes = [&]() -> result<std::vector<tree_node>> {
     if (from.chroot.empty()) return list(from.session);
     const auto whole = connect_without_chroot(from);

@@ -40,8 +40,8 @@ descendants classify_descendants(const std::vector<tree_node>& nodes, const std:
 
 }  // namespace
 
-result<void> check_lock_parent(const operations& on, const std::string& path) {
-  const auto nodes = list_tree(on, path);
+result<void> check_lock_parent(const tree_end& to, const std::string& path) {
+  const auto nodes = list_tree(to.session, to.settings.timeout, path);
   if (!nodes) return nodes.error();
   if (classify_descendants(*nodes, path) != descendants::ephemeral) return {};
   return error(errc::invalid_state, {}, {},
@@ -65,7 +65,7 @@ result<std::vector<existing_leaf>> select_for_recreation(const tree_end& to, std
   if (std::none_of(leaves.begin(), leaves.end(), [](const auto& one) { return one.stat.num_children > 0; })) {
     return leaves;
   }
-  auto nodes = list_tree(to.session, to.path);
+  auto nodes = list_tree(to.session, to.settings.timeout, to.path);
   if (!nodes) return std::move(nodes).error();
   if (auto removed = may_write ? remove_guards(to.session, *nodes) : result<void>(); !removed) return removed.error();
   std::erase_if(*nodes, is_removal_guard);

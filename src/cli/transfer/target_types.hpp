@@ -20,7 +20,7 @@ namespace zkr::cli {
 }
 
 /// Fails with invalid_state if only ephemeral znodes keep a bare parent alive, as those of `zkr lock PATH/name` do.
-[[nodiscard]] result<void> check_lock_parent(const operations& on, const std::string& path);
+[[nodiscard]] result<void> check_lock_parent(const tree_end& to, const std::string& path);
 
 /// A target znode that exists, and whose source has no children.
 struct existing_leaf {

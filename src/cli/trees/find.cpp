@@ -18,7 +18,7 @@ namespace {
 bool asks_for_ages(const find_request& wanted) noexcept { return wanted.older || wanted.newer; }
 
 bool asks_for_metadata(const find_request& wanted) noexcept {
-  return wanted.ephemeral || wanted.owner != 0 || wanted.empty || wanted.larger || asks_for_ages(wanted);
+  return wanted.ephemeral || wanted.owner || wanted.empty || wanted.larger || asks_for_ages(wanted);
 }
 
 bool matches(const tree_node& one, const find_request& wanted, std::int64_t now_ms) {
@@ -28,8 +28,8 @@ bool matches(const tree_node& one, const find_request& wanted, std::int64_t now_
   }
   const bool is_known = one.is_readable || stat.mzxid != 0;
   if (asks_for_metadata(wanted) && !is_known) return false;
-  if (wanted.ephemeral && stat.ephemeral_owner == 0) return false;
-  if (wanted.owner != 0 && stat.ephemeral_owner != wanted.owner) return false;
+  if ((wanted.ephemeral || wanted.owner) && stat.ephemeral_owner == 0) return false;
+  if (wanted.owner && stat.ephemeral_owner != *wanted.owner) return false;
   if (wanted.empty && (stat.data_length != 0 || stat.num_children != 0)) return false;
   if (wanted.larger && static_cast<std::uint64_t>(stat.data_length) <= *wanted.larger) return false;
   const std::chrono::milliseconds age(now_ms - stat.mtime);
@@ -76,7 +76,7 @@ int find_nodes(const connection_settings& settings, const find_request& wanted) 
   if (!with) return exit_status::failure;
   const std::int64_t now_ms = asks_for_ages(wanted) ? clock_of_servers(settings) : 0;
   match_utf8();
-  auto nodes = list_tree(*with, wanted.path);
+  auto nodes = list_tree(*with, settings.timeout, wanted.path);
   if (!nodes) return complain(nodes.error());
   std::vector<tree_node*> found;
   for (tree_node& one : *nodes) {

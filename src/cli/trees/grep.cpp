@@ -93,7 +93,7 @@ int grep_nodes(const connection_settings& settings, const grep_request& wanted) 
   }
   auto with = connect_or_complain(settings);
   if (!with) return exit_status::failure;
-  const auto nodes = list_tree(*with, wanted.path);
+  const auto nodes = list_tree(*with, settings.timeout, wanted.path);
   if (!nodes) return complain(nodes.error());
 
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;

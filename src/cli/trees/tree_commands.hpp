@@ -14,7 +14,7 @@ struct find_request {
   std::string path;
   std::string name;  ///< A pattern.
   bool ephemeral = false;
-  std::int64_t owner = 0;  ///< A session.
+  std::optional<std::int64_t> owner;  ///< A session. JSON has 0 for an unknown one, which matches no znode.
   bool empty = false;
   bool world_writable = false;
   std::optional<std::uint64_t> larger;  ///< Bytes.

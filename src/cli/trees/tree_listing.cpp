@@ -10,12 +10,13 @@
 
 namespace zkr::cli {
 
-result<std::vector<tree_node>> list_tree(const operations& on, const std::string& path, if_unreadable then) {
+result<std::vector<tree_node>> list_tree(const operations& on, std::optional<duration> timeout, const std::string& path,
+                                         if_unreadable then) {
   std::vector<tree_node> nodes;
   const auto visit = [&nodes](tree_node& one, const error* /*unread*/) {
     nodes.push_back({std::move(one.path), {}, one.stat, one.is_readable});
   };
-  if (auto walked = walk_trees(on, {path}, {.visit = visit}); !walked) return walked.error();
+  if (auto walked = walk_trees(on, timeout, {path}, {.visit = visit}); !walked) return walked.error();
   if (nodes.empty()) return error(errc::no_node, "read_tree", path);
   std::sort(nodes.begin(), nodes.end(), [](const auto& a, const auto& b) { return comes_before(a.path, b.path); });
   for (const auto& one : nodes) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,8 +12,10 @@
 namespace zkr::cli {
 
 enum class if_unreadable { include, fail };
-/// Returns the stats of a znode and its descendants, in the order of comes_before(). It waits as long as the session lasts.
-[[nodiscard]] result<std::vector<tree_node>> list_tree(const operations& on, const std::string& path,
+/// Returns the stats of a znode and its descendants, in the order of comes_before().
+/// @param timeout  The longest wait for the next reply. Without it, the function waits as long as the session lasts.
+[[nodiscard]] result<std::vector<tree_node>> list_tree(const operations& on, std::optional<duration> timeout,
+                                                       const std::string& path,
                                                        if_unreadable then = if_unreadable::include);
 /// A line on standard error for each node that may not be read. @return the exit status: `status`, unless there is one.
 int complain_of_unreadable(const std::vector<tree_node>& nodes, int status);

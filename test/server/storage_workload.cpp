@@ -15,7 +15,7 @@ namespace zkr::testing {
 
 using namespace backend;
 
-void recording::append(const transaction& what) {
+void recording::append(const backend::transaction& what) {
   payloads.emplace_back();
   append_payload(payloads.back(), what);
 }

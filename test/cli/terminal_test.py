@@ -13,7 +13,7 @@ import termios
 import time
 import unittest
 
-from tool import FACTOR, TOOL, stopped, tool_test, wait_until
+from tool import FACTOR, TOOL, alive, stopped, tool_test, wait_until
 
 
 class terminal(tool_test):
@@ -106,6 +106,89 @@ class terminal(tool_test):
         self.shows("ready")
         self.type("secret\n")
         self.assertNotIn("secret", self.shows("<secret>"))
+
+    def script(self, name, text):
+        (self.folder / name).write_text(text)
+        return f"sh {self.folder / name}"
+
+    def asker(self):
+        """Reads from the terminal, prints the answer, and asks again once the file `go` exists."""
+        return self.script("asker", f"""echo first? >&2; read x </dev/tty; echo "$x"; echo $$ >{self.folder}/pid
+                                        until [ -e {self.folder}/go ]; do sleep 0.05; done
+                                        echo second? >&2; read x </dev/tty; echo "$x" """)
+
+    def test_command_and_pager_take_turns_at_the_terminal(self):
+        """A pager configures the terminal, which raises SIGTTOU, and reads from it, which raises SIGTTIN."""
+        for wrapper, setup in itertools.product(("", "timeout --foreground 600", "$Z lock /inner --"), ("", "stty echo </dev/tty")):
+            (self.folder / "go").unlink(missing_ok=True)
+            pager = self.script("pager", f"""read line; {setup}
+                                             echo more?; read key </dev/tty; touch {self.folder}/go
+                                             read next; read last </dev/tty; echo "<$line $key $next $last>" """)
+            self.type(f"$Z lock /j -- {wrapper} {self.asker()} | {pager}; echo =$?\n")
+            for prompt, answer in ("first?", "a\n"), ("more?", "b\n"), ("second?", "c\nd\n"):
+                self.assertNotIn("Stopped", self.shows(prompt))
+                self.type(answer)
+            self.assertNotIn("Stopped", self.shows("<a b c d>") + self.shows("=0"))
+
+    def test_script_that_reads_beside_the_tool_does_not_cost_the_lock(self):
+        """The kernel stops the script, so the user has to type fg. Until then, the tool has to renew its lease."""
+        script = self.script("outer", f"""$Z --session-timeout {2 * FACTOR}s lock /j -- {self.asker()} &
+                                          until [ -e {self.folder}/pid ]; do sleep 0.05; done
+                                          read x; echo "<$x>"; touch {self.folder}/go; wait $!; echo =$?""")
+        self.type(script + "\n")
+        self.shows("first?")
+        self.type("a\n")
+        wait_until((self.folder / "pid").exists, "the answer")
+        self.fails(110, "timed out", "lock", "/j", "--wait", f"{3 * FACTOR}s", "true")
+        self.type("fg\nb\n")
+        self.shows("second?")
+        self.type("c\nd\n")
+        self.shows("=0")
+
+    def test_two_tools_of_one_script_both_read(self):
+        (self.folder / "go").touch()
+        script = self.script("outer", f"""$Z lock /a -- sh -c 'read x </dev/tty; touch {self.folder}/read
+                                                               until [ -e {self.folder}/pid ]; do sleep 0.05; done' &
+                                          until [ -e {self.folder}/read ]; do sleep 0.05; done
+                                          $Z lock /b -- sh -c 'read x; echo "<$x>"; touch {self.folder}/pid'; wait; echo =$?""")
+        self.type(script + "\na\nb\n")
+        self.assertNotIn("Stopped", self.shows("<b>") + self.shows("=0"))
+
+    def test_pager_in_the_background_does_not_stop_the_tool_and_continues_after_fg(self):
+        command = self.script("command", f"trap 'touch {self.folder}/signalled' USR1; echo up; while :; do sleep 0.05; done")
+        for starter, setup in itertools.product(("lock /j", "shard /s --count 1"), ("", "stty echo </dev/tty")):
+            pid = self.folder / "pager.pid"
+            pid.unlink(missing_ok=True)
+            pager = self.script("pager", f"""read line; echo $$ >{pid}.new; mv {pid}.new {pid}; {setup}
+                                             read key </dev/tty; echo "<$key>" """)
+            self.type(f"$Z {starter} -- {command} | {pager} &\n")
+            wait_until(lambda: pid.exists() and stopped(int(pid.read_text())), "the stop of the pager")
+            tool = os.getpgid(int(pid.read_text()))
+            os.kill(tool, signal.SIGUSR1)
+            wait_until((self.folder / "signalled").exists, "that the tool forwards the signal")
+            (self.folder / "signalled").unlink()
+            self.type("fg\nkey\n")
+            self.shows("<key>")
+            self.type("\x03")
+            wait_until(lambda: not alive(tool), "the end of the tool")
+
+    def test_command_has_a_process_group_of_its_own(self):
+        """In the tool's group, it would get signals twice, bypass --stop-signal, and kill its caller with `kill 0`."""
+        counter = self.script("counter", """trap 'echo "<INT>"' INT; trap 'echo "<TERM>"' TERM; trap 'echo "<USR1>"' USR1
+                                             trap 'echo "<end>"; exit' USR2; echo "<$$>"; while :; do sleep 0.05; done""")
+        for option, act, expected in (("", lambda tool: self.type("\x03"), "<INT>"),
+                                      ("--stop-signal USR1", lambda tool: os.killpg(tool, signal.SIGTERM), "<USR1>")):
+            self.type(f"$Z lock /j {option} -- {counter}\n")
+            self.shows("<")
+            command, tool = int(self.shows(">")), os.tcgetpgrp(self.screen)
+            self.assertNotEqual(os.getpgid(command), tool)
+            act(tool)
+            before = self.shows(expected)
+            os.kill(tool, signal.SIGUSR2)
+            self.assertNotIn("<", before + self.shows("<end>"))
+            self.shows("$ ")
+        self.type(self.script("outer", """$Z lock /j -- sh -c 'trap "" TERM; kill 0'; echo "<next step>" """) + "\n")
+        self.shows("<next step>")
 
     def test_interrupt_ends_command_and_script(self):
         for script, waits in [("exec sleep 600", lambda: self.shows("ready")), ("read x", self.has_the_terminal)]:

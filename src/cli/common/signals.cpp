@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cctype>
 #include <cstdio>
@@ -40,6 +41,8 @@ constexpr signal_rule signal_rules[] = {
     {SIGUSR2, signal_role::other, during(activity::supervising), "USR2"},
     {SIGWINCH, signal_role::other, during(activity::displaying), "WINCH"},
     {SIGTSTP, signal_role::other, during(activity::displaying, activity::supervising), ""},
+    {SIGTTIN, signal_role::other, during(activity::supervising), ""},
+    {SIGTTOU, signal_role::other, during(activity::supervising), ""},
     {SIGCONT, signal_role::other, during(activity::supervising), ""},
 };
 
@@ -81,14 +84,17 @@ void keep_exit_statuses() noexcept { ::signal(SIGCHLD, SIG_DFL); }
 
 inherited_signals inherited_signals::take_over() noexcept {
   inherited_signals found;
-  pthread_sigmask(SIG_SETMASK, nullptr, &found.mask_);
+  // With SIGTTOU blocked, messages go out while the command has the terminal. If it were ignored instead, the request
+  // of a pager that starts together with the tool would be lost.
+  sigset_t output;
+  sigemptyset(&output);
+  sigaddset(&output, SIGTTOU);
+  pthread_sigmask(SIG_BLOCK, &output, &found.mask_);
   struct sigaction ours {};
   ours.sa_handler = SIG_IGN;
   sigaction(SIGPIPE, &ours, &found.pipe_);
   ours.sa_handler = SIG_DFL;  // inherited as ignored, waitpid() would find no child
   sigaction(SIGCHLD, &ours, &found.child_);
-  ours.sa_handler = SIG_IGN;  // what we say goes out also while the command has the terminal
-  sigaction(SIGTTOU, &ours, &found.output_);
   if (adopts_orphans()) {
     ours.sa_handler = SIG_DFL;
     ours.sa_flags = SA_NOCLDWAIT;
@@ -101,7 +107,6 @@ inherited_signals inherited_signals::take_over() noexcept {
 void inherited_signals::restore() const noexcept {
   sigaction(SIGPIPE, &pipe_, nullptr);
   sigaction(SIGCHLD, &child_, nullptr);
-  sigaction(SIGTTOU, &output_, nullptr);
   sigset_t mask = mask_;
   if (stop_signal != SIGTERM) {  // A script starts its background jobs with SIGINT and SIGQUIT ignored.
     ::signal(stop_signal, SIG_DFL);
@@ -125,10 +130,12 @@ void let_through(int signal) noexcept {
 
 bool stop_group(int signal) noexcept {
   ::kill(0, signal);
-  let_through(SIGTSTP);
+  let_through(signal);
   sigset_t pending;
   sigpending(&pending);
-  return sigismember(&pending, SIGCONT) == 1;
+  // If another process of the group has asked for the terminal since, the kernel has discarded SIGCONT.
+  return std::ranges::any_of(std::array{SIGCONT, SIGTTIN, SIGTTOU},
+                             [&pending](int number) { return sigismember(&pending, number) == 1; });
 }
 
 bool is_termination_pending() noexcept {

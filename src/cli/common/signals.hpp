@@ -39,7 +39,7 @@ enum class activity : unsigned {
 /// The signal mask and the dispositions that this process was started with; a command that it starts gets them back.
 class inherited_signals {
  public:
-  /// Notes them, then ignores SIGPIPE (a write says EPIPE) and has children collected by us. Called first of all.
+  /// Notes them, then ignores SIGPIPE, blocks SIGTTOU and has children collected by us. Called first of all.
   /// In a process that adopts orphans, such as PID 1, the kernel reaps all children instead.
   static inherited_signals take_over() noexcept;
   /// Puts them back. Async-signal-safe.
@@ -52,10 +52,9 @@ class inherited_signals {
   sigset_t mask_{};
   struct sigaction pipe_ {};
   struct sigaction child_ {};
-  struct sigaction output_ {};
 };
 
-/// Stops the process group that we are in, with SIGTSTP or SIGTTIN, until it goes on. SIGTSTP and SIGCONT are blocked.
+/// Stops the process group that we are in, with SIGTSTP or SIGTTIN, until it goes on. Both, and SIGCONT, are blocked.
 /// @return false where it was not stopped: there is no shell that could let it go on.
 bool stop_group(int signal) noexcept;
 /// Whether a blocked signal that asks the tool to exit is waiting to be read.

@@ -12,6 +12,7 @@
 #include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
 #include "client/core/notice_observer.hpp"
+#include "core/ascii.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -24,6 +25,21 @@ using namespace std::chrono_literals;
       "{}{}", reason,
       resource.empty() ? "" : "; not releasing " + resource + ", which ends with the session timeout at the latest");
   std::_Exit(final_status(exit_status::failure));
+}
+
+/// An operator may expect these variables to time the tool's lease, as they do in a program that calls from_env(). The
+/// tool must not read them, because they may be meant for COMMAND. If it has a value of its own, they evidently are.
+void warn_of_unread_variables(const connection_settings& connection) {
+  for (const std::string option : {"session_timeout", "tick_time", "follower_timeout", "lease_margin"}) {
+    const std::string variable = "ZKR_" + detail::ascii_upper(option);
+    const char* const value = std::getenv(variable.c_str());
+    const bool has_flag = option == "session_timeout";
+    const bool is_given =
+        (has_flag && connection.session_timeout) || connection.uri.find(option + "=") != std::string::npos;
+    if (value == nullptr || *value == '\0' || is_given) continue;
+    print_message("warning: zkr does not read {}; {}put {} into a zk:// URI in --servers or ZKR_SERVERS", variable,
+                  has_flag ? "use --session-timeout, or " : "", option);
+  }
 }
 
 }  // namespace
@@ -85,6 +101,7 @@ int command_loop::run() {
         "warning: this system does not support child subreapers, so zkr cannot follow the command's descendants; they "
         "may keep running after zkr has exited");
   }
+  if (options_.holds) warn_of_unread_variables(connection_);
   new_deadline();
   connect();
 
@@ -95,7 +112,7 @@ int command_loop::run() {
     while (auto work = mail_->take()) (*work)();
     for (auto& command : commands_) take_reports(command);
     for (auto& command : commands_) command.follow_lease();
-    until = std::min(poll_state(), explain_wait());
+    until = std::min({poll_state(), explain_wait(), neighbours_.resume()});
     for (auto* command : running_commands()) {
       if (continued_ && command->holds_resource()) command->forward(SIGCONT);
       if (options_.holds) until = std::min(until, next_lease_poll());
@@ -112,6 +129,7 @@ int command_loop::run() {
   give_up_.request_stop();
   connecting_.reset();
   client_.close();
+  neighbours_.resume_now();
   if (command_ != nullptr) command_->runner().end_like_command();
   if (!is_interrupted_ || !options_.is_script_step) accept_ctrl_c();
   return failure_.value_or(*status_);
@@ -234,6 +252,10 @@ void command_loop::on_signal(int number) {
   const auto running = running_commands();
   if (number == SIGCONT) {
     continued_ = true;
+  } else if (number == SIGTTIN || number == SIGTTOU) {
+    for (const auto* command : running) command->runner().recall_terminal();
+    neighbours_.note_request();
+    continued_ = true;  // a stop signal discards a pending SIGCONT
   } else if (!is_termination_request(number) && !is_stop_request(number)) {
     // After Ctrl-Z the commands stop with us. Their supervisors keep running, and kill them if the lease runs out.
     for (auto* command : running) command->forward(number == SIGTSTP ? SIGSTOP : number);

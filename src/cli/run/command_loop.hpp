@@ -10,6 +10,7 @@
 #include "cli/common/acl_check.hpp"
 #include "cli/common/follow.hpp"
 #include "cli/common/surroundings.hpp"
+#include "cli/run/lent_terminal.hpp"
 #include "cli/run/supervised_command.hpp"
 
 namespace zkr::cli {
@@ -138,6 +139,7 @@ class command_loop {
   [[nodiscard]] std::vector<supervised_command*> running_commands();
 
   signal_source signals_;
+  stopped_neighbours neighbours_;
   const surroundings surroundings_;
   const std::shared_ptr<inbox<unique_function<void()>>> mail_;
   std::stop_source give_up_;

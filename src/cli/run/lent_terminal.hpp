@@ -3,7 +3,10 @@
 #include <sys/types.h>
 #include <termios.h>
 
+#include <optional>
+
 #include "cli/common/descriptor.hpp"
+#include "zkrecipes/clock.hpp"
 
 namespace zkr::cli {
 
@@ -22,8 +25,12 @@ class lent_terminal {
   [[nodiscard]] pid_t front() const noexcept;
   /// Whether the tool's group is the foreground group.
   [[nodiscard]] bool tool_in_front() const noexcept { return front() == tool_; }
-  /// Makes `group` the foreground group. @return false if the tool is in the background.
+  /// Whether the user's job is in the foreground: the tool's group, or the command of any zkr in that group.
+  [[nodiscard]] bool job_in_front() const { return job_front().has_value(); }
+  /// Makes `group` the foreground group, if the tool's group is that now. @return whether it has done so.
   bool lend(pid_t group) noexcept;
+  /// Like lend(), but it also takes the terminal from a command of the user's job.
+  bool claim(pid_t group);
   /// Whether the terminal was lent and has not been taken back.
   [[nodiscard]] bool lent() const noexcept { return lent_; }
   /// Returns the terminal to the tool's group after the command has exited, unless another job has taken it meanwhile.
@@ -31,11 +38,33 @@ class lent_terminal {
   void take_back(bool restore_modes) noexcept;
 
  private:
+  /// Returns the foreground group if job_in_front().
+  [[nodiscard]] std::optional<pid_t> job_front() const;
+  bool hand_over(pid_t from, pid_t to) noexcept;
+
   descriptor terminal_;
   pid_t tool_ = 0;
   pid_t borrower_ = 0;
   termios modes_{};
   bool lent_ = false;
+};
+
+/// The other processes in the tool's group, such as a pager, after the kernel has stopped them for using the terminal.
+///
+/// The tool does not stop with them, because it has to renew its lease. The shell therefore considers the job running,
+/// and its `fg` sends no SIGCONT. So the tool continues them itself, as soon as they can have the terminal.
+class stopped_neighbours {
+ public:
+  /// Call it when SIGTTIN or SIGTTOU has arrived.
+  void note_request();
+  /// Gives them the terminal and continues them, if the user's job is in the foreground. @return when to call it again.
+  time_point resume();
+  /// The same without a delay, for a tool that is about to exit.
+  void resume_now();
+
+ private:
+  std::optional<lent_terminal> terminal_;
+  time_point next_try_ = no_deadline;
 };
 
 }  // namespace zkr::cli

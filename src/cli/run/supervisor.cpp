@@ -82,6 +82,8 @@ void supervisor::forward(int signal, bool typed) {
   send({.what = to_supervisor::kind::forward, .signal = signal});
 }
 
+void supervisor::recall_terminal() const { send({.what = to_supervisor::kind::recall_terminal}); }
+
 std::optional<supervisor::report> supervisor::read() {
   const auto packet = receive_packet(fd());
   if (!packet) return std::nullopt;
@@ -103,16 +105,16 @@ std::optional<supervisor::report> supervisor::read() {
 void supervisor::stop_like(const report& command) {
   if (command.signal != SIGTSTP) {
     // The command needs the terminal, which may have moved since the report.
-    const pid_t front = lent_terminal().front();
-    if (front == getpgrp() || front == command.pid) {
+    const lent_terminal terminal;
+    const pid_t front = terminal.front();
+    if (front == command.pid || terminal.job_in_front()) {
       raise(SIGCONT);  // the loop continues the command, as it does after `fg`
       return;
     }
     if (ask_outer_tool(front)) return;
     if (const auto process = read_process(command.pid); process && !process->stopped) return;
   }
-  // The tool ignores SIGTTOU.
-  if (stop_group(command.signal == SIGTSTP ? SIGTSTP : SIGTTIN)) return;  // SIGCONT is the next signal that we read
+  if (stop_group(command.signal == SIGTSTP ? SIGTSTP : SIGTTIN)) return;  // the next signal continues the command
   // Our process group is orphaned, so no shell could resume it. A command that needs the terminal gets a hangup.
   forward(command.signal == SIGTSTP ? SIGCONT : SIGHUP);
 }

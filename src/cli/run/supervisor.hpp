@@ -63,6 +63,8 @@ class supervisor {
   void terminate();
   /// @param typed  true if the terminal has sent the signal to the tool's whole process group.
   void forward(int signal, bool typed = false);
+  /// Keeps the next SIGCONT from lending the terminal to the command again, because another process needs it.
+  void recall_terminal() const;
   /// Stops the tool's process group as the terminal has stopped the command. Returns when the group is resumed.
   /// The group does not stop if the command can get the terminal without the user's `fg`.
   void stop_like(const report& command);

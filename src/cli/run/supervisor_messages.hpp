@@ -34,7 +34,7 @@ struct command_spec {
 };
 
 struct to_supervisor {
-  enum class kind : std::int32_t { run, renewed, at_risk, lost, forward, terminate };
+  enum class kind : std::int32_t { run, renewed, at_risk, lost, forward, terminate, recall_terminal };
   kind what = kind::lost;
   std::int32_t signal = 0;
   time_point valid_until{};

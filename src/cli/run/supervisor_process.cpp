@@ -108,6 +108,7 @@ class supervisor_loop {
     bool stopped = false;
     bool paused = false;       ///< It is suspended together with the tool, which decides when it continues.
     bool spared = false;       ///< An editor has exited by itself, so the job does not wait for its leftovers.
+    bool recalled = false;     ///< Another process of the user's job has asked for the terminal since the command did.
     bool all_stopped = false;  ///< We have sent SIGSTOP to every process.
     time_point late_stops_until{};
     bool killing = false;
@@ -182,7 +183,7 @@ class supervisor_loop {
   void lend_to_stopped_descendant() {
     const auto is_stopped = [this](const process_info& one) { return one.stopped && one.pid != job_->pid; };
     if (std::ranges::none_of(list_descendants(lookup_), is_stopped) || !terminal_.lend(job_->pid)) return;
-    job_->stopped = false;
+    job_->stopped = job_->recalled = false;
     signal_group(SIGCONT);
   }
 
@@ -216,7 +217,8 @@ class supervisor_loop {
       job_->killing = true;  // check_job() kills the other descendants
       return;
     }
-    if (signal == SIGCONT && terminal_.lent()) terminal_.lend(job_->pid);  // it had the terminal when it was stopped
+    // It had the terminal when it was stopped.
+    if (signal == SIGCONT && terminal_.lent() && !job_->recalled) terminal_.lend(job_->pid);
     // While the command runs, it decides what to pass on to other process groups. Programs such as timeout(1) forward
     // SIGTERM, so their children would otherwise receive it twice.
     const bool is_for_all = signal == SIGSTOP || signal == SIGCONT || (signal == SIGTERM && policy_.sweeping());
@@ -259,7 +261,8 @@ class supervisor_loop {
   /// The command was stopped, either because it tried to use the terminal or by a signal.
   void on_stop(int signal) {
     const bool wants_terminal = signal == SIGTTIN || signal == SIGTTOU;
-    if (wants_terminal && terminal_.lend(job_->pid)) {
+    if (wants_terminal && terminal_.claim(job_->pid)) {
+      job_->recalled = false;
       signal_group(SIGCONT);
       return;
     }
@@ -296,6 +299,9 @@ class supervisor_loop {
       case to_supervisor::kind::lost: feed(kill_policy::lost{}); break;
       case to_supervisor::kind::terminate: feed(kill_policy::terminate{}); break;
       case to_supervisor::kind::forward: feed(kill_policy::forward{head.signal}); break;
+      case to_supervisor::kind::recall_terminal:
+        if (job_) job_->recalled = true;
+        break;
     }
     return true;
   }
@@ -367,7 +373,7 @@ class supervisor_loop {
     if (getppid() != parent) _exit(exit_killed);                // the parent died before the line above
     if (command_.kind == command_kind::editor) raise(SIGSTOP);  // until spawn() has lent it the terminal
     // If the tool is in the background, there is no terminal to lend, and reading from it would stop the command.
-    const bool in_front = terminal_.tool_in_front();
+    const bool in_front = terminal_.job_in_front();
     const bool reads_in_background = command_.kind == command_kind::foreground && isatty(STDIN_FILENO) == 1 &&
                                      !in_front && !outer_tool_of(terminal_.tool_group());
     const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
@@ -427,6 +433,14 @@ std::optional<outer_tool> outer_tool_of(pid_t group) {
   const auto tool = parent_of(parent_of(parent));  // the reaper is between the supervisor and the tool
   if (!tool) return std::nullopt;
   return outer_tool{.group = tool->group, .supervisor_pid = parent->pid};
+}
+
+bool is_supervised_from(pid_t tool_group, pid_t process) {
+  for (auto one = read_process(process); one; one = read_process(one->parent)) {
+    const auto outer = outer_tool_of(one->pid);
+    if (outer && outer->group == tool_group) return true;
+  }
+  return false;
 }
 
 void run_supervisor(descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,

@@ -24,6 +24,9 @@ struct outer_tool {
 /// Returns the zkr whose command has the process group `group`, if there is one.
 [[nodiscard]] std::optional<outer_tool> outer_tool_of(pid_t group);
 
+/// Whether `process` belongs to the command of a zkr in the process group `tool_group`, at any depth.
+[[nodiscard]] bool is_supervised_from(pid_t tool_group, pid_t process);
+
 /// The main function of the supervisor, the command's parent. It follows the tool's instructions from `socket`, and exits
 /// when the tool or the reaper has exited and no process of the command is left. It then reports that to `all_clear`.
 /// All signals must be blocked.

@@ -80,6 +80,16 @@ class register_check(register_test):
             self.assertIn(message, keeper.err())
             self.ready.unlink()
 
+    def test_a_service_that_waits_for_a_rival_is_reported(self):
+        self.ready.touch()
+        for node, words in (("/g/n", ("/g/n",)), ("/s/shop/a", ("/s", "--service", "shop", "--id", "a"))):
+            rival = self.registered(*words)
+            keeper, pid = self.command(LOOP, *words, *self.check)
+            wait_until(lambda: f"the znode {node} is held by session 0x" in keeper.err(), "the warning")
+            rival.send(signal.SIGTERM)
+            wait_until(lambda: f"zkr: registered {node}\n" in keeper.err(), "the registration")
+            self.assertEqual((keeper.err().count("\n"), alive(pid)), (2, True))
+
     def test_the_command_gets_its_stop_signal_only_after_the_znode_is_gone(self):
         service = ("/s", "--service", "shop", "--id", "a")
         for node, number, words in (("/s/shop/a", signal.SIGTERM, service), ("/g/n", signal.SIGINT, ("/g/n", "--check", "true")),

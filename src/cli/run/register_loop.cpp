@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <utility>
 
@@ -22,6 +23,8 @@ using namespace std::chrono_literals;
 constexpr duration grace = 5s;
 /// How long a stop signal waits for the deletion of the znode. It counts towards the time that a service manager gives the command.
 constexpr duration withdrawal_wait = 1s;
+/// A registration that takes this long is probably waiting for another session's znode.
+constexpr duration rival_suspicion = 1s;
 
 std::string name_in(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
@@ -50,6 +53,9 @@ class register_loop final : public command_loop {
 
   void start_registering();
   void on_registered(result<registration> end);
+  /// Warns once per attempt if another session owns the znode. The library reports nothing before the first
+  /// registration.
+  void look_for_rival();
   void start_command();
   /// Cancels a pending registration, and deletes the znode in the background.
   void withdraw();
@@ -67,7 +73,8 @@ class register_loop final : public command_loop {
   std::optional<service_instance> service_;  ///< From begin() on, it has the ID for all of its registrations.
   std::string node_;                         ///< The path of the znode. begin() sets it.
   std::optional<health_check> check_;
-  std::optional<std::stop_source> attempt_;  ///< It is set while a registration is pending.
+  std::optional<std::stop_source> attempt_;   ///< It is set while a registration is pending.
+  time_point rival_search_at_ = no_deadline;  ///< When to call look_for_rival() during that attempt.
   registration registered_;
   subscription watching_;
   bool is_absent_ = false;
@@ -105,8 +112,30 @@ time_point register_loop::poll_state() {
   } else if (!registered_.valid() && !attempt_) {
     new_deadline();
     start_registering();
+    rival_search_at_ = boot_clock::now() + rival_suspicion;
   }
-  return next;
+  if (!attempt_ || attempt_->stop_requested()) return next;
+  if (boot_clock::now() >= rival_search_at_) look_for_rival();
+  return std::min(next, rival_search_at_);
+}
+
+void register_loop::look_for_rival() {
+  rival_search_at_ = no_deadline;
+  const auto report = [this, asked_in = *attempt_](const result<stat_t>& found) {
+    if (attempt_ != asked_in || asked_in.stop_requested()) return;
+    const bool is_taken =
+        found ? found->ephemeral_owner != client_.session().id : found.error().code() == errc::no_auth;
+    if (!is_taken) {
+      rival_search_at_ = boot_clock::now() + rival_suspicion;
+      return;
+    }
+    is_absent_ = true;
+    const auto owner = static_cast<std::uint64_t>(found ? found->ephemeral_owner : 0);
+    print_message("warning: the health check passes, but {}; waiting to register until it is deleted",
+                  owner == 0 ? fmt::format("the znode {} exists already", printable(node_))
+                             : fmt::format("the znode {} is held by session {:#x}", printable(node_), owner));
+  };
+  client_.async_exists(node_, on_loop(report));
 }
 
 void register_loop::start_registering() {

@@ -187,11 +187,12 @@ struct client_options {
   ///
   /// With the default prefix, `ZKR_SERVERS` sets `hosts`. Every other option uses the prefix and its name in upper
   /// case, as in `ZKR_SESSION_TIMEOUT=10s`. Values have the same format as in from_uri(), but without percent-encoding,
-  /// and `ZKR_AUTH` holds a single entry.
+  /// and `ZKR_AUTH` holds a single entry. `ZKR_SERVERS` can also be a URI for from_uri(). The other variables then
+  /// override its options, except that `ZKR_AUTH` adds an entry.
   ///
-  /// With the default prefix, the variables of the `zkr` tool are ignored: `ZKR_PASSWORD` and `ZKR_CONFIG`, and those
-  /// that it passes to its child commands (`ZKR_FENCING_TOKEN`, `ZKR_PATH`, `ZKR_NODE`, `ZKR_ID`, `ZKR_EVENT` and
-  /// `ZKR_VERSION`).
+  /// With the default prefix, the variables of the `zkr` tool are ignored: `ZKR_CONFIG`, `ZKR_SOURCE_*`,
+  /// `ZKR_TARGET_*`, and all that it passes to the commands that it runs, such as `ZKR_FENCING_TOKEN`. As in the tool,
+  /// `ZKR_PASSWORD` is the password of a `login` that has no other.
   ///
   /// @par Errors
   /// `invalid_argument`: a value is invalid, or a variable starts with `prefix` but matches no option.

@@ -13,10 +13,12 @@
 #include <utility>
 
 #include "cli/arguments.hpp"
+#include "cli/common/text.hpp"
 #include "cli/files/defaults_text.hpp"
 #include "cli/files/limits.hpp"
 #include "cli/files/text_lines.hpp"
 #include "cli/suggestions.hpp"
+#include "cli/usage_error.hpp"
 #include "core/ascii.hpp"
 #include "core/saved_text.hpp"
 
@@ -64,6 +66,7 @@ class defaults_reader final : public CLI::ConfigINI {
       }
       const auto values = values_of(option, entry);
       if (!values) return values.error();
+      for (const std::string& value : *values) hide_secrets_of(value);
       if (*command != &app_ && !(*command)->parsed()) continue;
       if (*command == &app_ && option.check_lname("servers") && inherits_servers()) continue;
       if (is_switched_off(option, *values) || is_overridden(option)) continue;  // The parser would report conflicts.
@@ -110,8 +113,7 @@ class defaults_reader final : public CLI::ConfigINI {
 
   /// As a list, `[ ! -e FILE ]` would lose its brackets and become another command.
   static bool is_unquoted_shell_test(const CLI::Option& option, std::string_view value) {
-    return (option.check_lname("check") || option.check_lname("command") || option.check_lname("exec")) &&
-           may_be_shell_test(value);
+    return takes_shell_command(option) && may_be_shell_test(value);
   }
 
   static bool is_repeatable(const CLI::Option& option) {

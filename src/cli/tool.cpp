@@ -1,6 +1,7 @@
 #include "cli/tool.hpp"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <string>
@@ -92,12 +93,31 @@ void note_parsed_options(const CLI::App& scope, command_line& line) {
   for (const CLI::App* chosen : scope.get_subcommands()) note_parsed_options(*chosen, line);
 }
 
+void hide_given_secrets(const std::vector<std::string>& arguments) {
+  for (const std::string_view word : arguments) {
+    if (word.size() < 2 || word.front() != '-') {
+      hide_secrets_of(word);
+      continue;
+    }
+    // A message quotes an option's name or its value, which follows '=' or a single letter.
+    const auto equals = word.find('=');
+    hide_secrets_of(word.substr(0, equals));
+    if (equals != std::string_view::npos) hide_secrets_of(word.substr(equals + 1));
+    if (word[1] != '-') hide_secrets_of(word.substr(2));
+  }
+  for (char** at = environ; at != nullptr && *at != nullptr; ++at) {
+    const std::string_view variable = *at;
+    if (variable.starts_with("ZKR_")) hide_secrets_of(variable.substr(variable.find('=') + 1));
+  }
+}
+
 }  // namespace
 
 int run_tool(int argc, char** argv) {
   command_line line;
   line.signals = inherited_signals::take_over();
   std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
+  hide_given_secrets(arguments);
 
   CLI::App app("Read and write ZooKeeper znodes, run commands under a lock or an election, and inspect or run servers.",
                "zkr");

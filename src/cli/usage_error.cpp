@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "cli/common/exit_status.hpp"
+#include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
 #include "cli/suggestions.hpp"
 
@@ -25,6 +26,31 @@ std::optional<int> reject_command_without_dashes(const CLI::App& app, const std:
       chosen, fmt::format("the argument '{}' was not expected; if it begins COMMAND, put -- before it", left.front()));
 }
 
+bool asks_for_help(const std::string& word) {
+  if (word.starts_with("--")) return word == "--help" || word == "--version";
+  return word.starts_with('-') && word.find('h') != std::string::npos;
+}
+
+/// In `zkr register /r df -h` and `zkr watch /w --exec df -h`, the parser has a use for `df`, although -h belongs to
+/// it.
+std::optional<int> reject_help_after_program(const CLI::App& app, const std::vector<std::string>& typed) {
+  const CLI::App& chosen = chosen_command(app);
+  const auto help = std::ranges::find_if(typed, asks_for_help);
+  if (help == typed.end()) return std::nullopt;
+  for (const CLI::Option* option : chosen.get_options()) {
+    const bool may_begin_command = option->get_positional() && wrapped_command_of(chosen) != wrapped_command::none;
+    if (!may_begin_command && !takes_shell_command(*option)) continue;
+    for (const std::string& word : option->results()) {
+      if (std::find(typed.begin(), help, word) == help || !is_runnable(word)) continue;
+      const auto remedy = may_begin_command ? fmt::format("put -- before '{}'", word)
+                                            : "put quotes around the whole value of " + option->get_name();
+      return usage_error(chosen, fmt::format("{} follows the program '{}'; if it is an option of that program, {}",
+                                             *help, word, remedy));
+    }
+  }
+  return std::nullopt;
+}
+
 /// The parser takes the value of an unknown option for a positional argument.
 bool blames_positional(const CLI::App& command, std::string_view message) {
   return std::ranges::any_of(command.get_options(), [message](const CLI::Option* option) {
@@ -33,6 +59,10 @@ bool blames_positional(const CLI::App& command, std::string_view message) {
 }
 
 }  // namespace
+
+bool takes_shell_command(const CLI::Option& option) {
+  return option.check_lname("check") || option.check_lname("command") || option.check_lname("exec");
+}
 
 int usage_error(const CLI::App& command, std::string_view problem) {
   const std::string path = command_path(command);
@@ -68,6 +98,7 @@ int reject_command_line(const CLI::App& app, const CLI::ParseError& problem, con
 std::optional<int> reject_accidental_help(const CLI::App& app, const std::vector<std::string>& typed) {
   const auto unknown = find_unknown_word(app, typed);
   if (const auto status = reject_command_without_dashes(app, typed, unknown)) return status;
+  if (const auto status = reject_help_after_program(app, typed)) return status;
   if (!unknown || !unknown->is_option || unknown->word.starts_with("--") || unknown->word == "-help")
     return std::nullopt;
   // The parser reads `-shared` as -s -h, and the tool would exit with status 0 without having run its COMMAND.

@@ -11,6 +11,9 @@
 // Explains why the parser rejects a command line. Its own messages often name a consequence of the mistake.
 namespace zkr::cli {
 
+/// Whether the value of this option is a line for /bin/sh.
+[[nodiscard]] bool takes_shell_command(const CLI::Option& option);
+
 /// Prints `problem` and where to find the help of `command`. @return exit_status::usage.
 [[nodiscard]] int usage_error(const CLI::App& command, std::string_view problem);
 

@@ -16,9 +16,10 @@ error bad(std::string what) { return error(errc::invalid_argument, "client_optio
 result<void> client_options::validate() const {
   const auto list = detail::read_hosts(*this);
   if (!list) return list.error();
-  if (list->servers.find('@') != std::string::npos)
-    return bad("hosts: must not contain a user or password; pass credentials in the auth option");
   if (const auto valid = transport::parse_hosts(list->servers); !valid) {
+    // If the password contains a '/', the '@' is in what looks like the chroot.
+    if (hosts.find('@') != std::string::npos)
+      return bad("hosts: must not contain a user or password; pass credentials in the auth option");
     return bad("hosts: " + valid.error().detail());
   }
   if (!list->chroot.empty()) {

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cstdlib>
 #include <utility>
 
+#include "client/session/host_list.hpp"
+#include "client/tool_variables.hpp"
 #include "core/ascii.hpp"
 #include "core/duration_text.hpp"
 #include "zkrecipes/client_options.hpp"
@@ -168,16 +171,28 @@ std::optional<std::string> unescaped(std::string_view text) {
 constexpr std::string_view scheme = "zk://";
 constexpr const char* broken_escape = "a '%' must be followed by two hexadecimal digits other than 00";
 
-// What is not printable in a name that the user gave is left out of the message.
+/// Quotes a name up to its first character that no name has. The rest may be a value that lacks its '='.
 std::string quoted(std::string_view name) {
-  const auto odd = [](char c) { return c < '!' || c > '~'; };
+  const auto odd = [](char c) {
+    return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '_' && c != '-' && c != '.';
+  };
   const auto end = std::find_if(name.begin(), name.end(), odd);
   return "'" + std::string(name.begin(), end) + (end == name.end() ? "'" : "...'");
 }
 
-}  // namespace
+bool is_secret_option(std::string_view name) { return name == "auth" || name.ends_with("_password"); }
 
-result<client_options> client_options::from_uri(std::string_view uri) {
+/// @param seen  the options that come before it.
+error unknown_uri_option(std::string_view name, const std::vector<std::string_view>& seen) {
+  if (seen.empty() || !is_secret_option(seen.back()))
+    return bad_text("uri: " + quoted(name) + " is not a known option");
+  // The name may be the rest of a password.
+  return bad_text("uri: the text after the value of " + quoted(seen.back()) +
+                  " is not a known option; write a '&' in a value as %26");
+}
+
+/// Does not validate the options, because the environment may complete them.
+result<client_options> options_in_uri(std::string_view uri) {
   if (!uri.starts_with(scheme)) return bad_text("uri: must begin with zk://");
   uri.remove_prefix(scheme.size());
   const auto question = std::min(uri.find('?'), uri.size());
@@ -185,6 +200,8 @@ result<client_options> client_options::from_uri(std::string_view uri) {
   auto where = unescaped(uri.substr(0, question));
   if (!where) return bad_text(std::string("uri: hosts: ") + broken_escape);
   made.hosts = *std::move(where);
+  // In zk://USER:PASSWORD@HOST with a '?' in the password, the rest of the password would be taken for an option.
+  if (const auto valid = made.validate(); !valid) return valid.error();
   std::vector<std::string_view> seen;
   for (auto left = uri.substr(std::min(question + 1, uri.size())); !left.empty();) {
     const auto end = std::min(left.find('&'), left.size());
@@ -193,23 +210,44 @@ result<client_options> client_options::from_uri(std::string_view uri) {
     const auto equals = pair.find('=');
     const auto name = pair.substr(0, equals);
     const named_option* known = find(name);
-    if (known == nullptr) return bad_text("uri: " + quoted(name) + " is not a known option");
+    if (known == nullptr) return unknown_uri_option(name, seen);
     if (equals == std::string_view::npos) return bad_text("uri: " + quoted(name) + " has no value");
     if (name != "auth" && std::find(seen.begin(), seen.end(), name) != seen.end())
       return bad_text("uri: " + quoted(name) + " is given more than once");
     seen.push_back(name);
     const auto value = unescaped(pair.substr(equals + 1));
+    if (value && !is_secret_option(name) && detail::has_secret_option(*value))
+      return bad_text("uri: " + std::string(name) + ": the value contains credentials; separate the options with '&'");
     const char* complaint = value ? known->set(made, *value) : broken_escape;
     if (complaint != nullptr) return bad_text("uri: " + std::string(name) + ": " + complaint);
   }
-  return checked(std::move(made));
+  return made;
+}
+
+/// Returns the options that a variable with a list of servers or a URI sets.
+result<client_options> options_in_servers_variable(const std::string& variable) {
+  const char* const servers = std::getenv(variable.c_str());
+  if (servers == nullptr) return client_options();
+  if (!std::string_view(servers).starts_with(scheme)) return client_options{.hosts = servers};
+  auto made = options_in_uri(servers);
+  if (!made) return bad_text("environment: " + variable + ": " + made.error().detail());
+  return made;
+}
+
+}  // namespace
+
+result<client_options> client_options::from_uri(std::string_view uri) {
+  auto made = options_in_uri(uri);
+  if (!made) return made;
+  return checked(*std::move(made));
 }
 
 result<client_options> client_options::from_env(std::string_view prefix) {
-  // What the tool gives the commands that it runs is not about clients, nor is what the tool alone reads.
-  constexpr std::array given{"FENCING_TOKEN", "PATH", "NODE", "ID", "EVENT", "VERSION", "PASSWORD", "CONFIG"};
   if (prefix.empty()) return bad_text("environment: the prefix must not be empty");
-  client_options made;
+  const bool is_shared_with_tool = prefix == "ZKR_";
+  auto base = options_in_servers_variable(std::string(prefix) + "SERVERS");
+  if (!base) return base;
+  client_options made = *std::move(base);
   for (char** at = environ; at != nullptr && *at != nullptr; ++at) {
     const std::string_view variable = *at;
     const auto equals = variable.find('=');
@@ -217,17 +255,15 @@ result<client_options> client_options::from_env(std::string_view prefix) {
     const auto full_name = variable.substr(0, equals);
     const auto name = full_name.substr(std::min(prefix.size(), equals));
     const auto value = variable.substr(equals + 1);
-    if (name == "SERVERS") {
-      made.hosts = value;
-      continue;
-    }
-    if (prefix == "ZKR_" && std::find(given.begin(), given.end(), name) != given.end()) continue;
-    if (prefix == "ZKR_" && (name.starts_with("SOURCE_") || name.starts_with("TARGET_"))) continue;
+    if (name == "SERVERS" || (is_shared_with_tool && detail::is_tool_variable(full_name))) continue;
     const named_option* known = name == detail::ascii_upper(name) ? find(detail::ascii_lower(name)) : nullptr;
     if (known == nullptr) return bad_text("environment: " + quoted(full_name) + " does not match any option");
     if (const char* complaint = known->set(made, value); complaint != nullptr)
       return bad_text("environment: " + std::string(full_name) + ": " + complaint);
   }
+  // The tool takes the password for ZKR_LOGIN_USER from here, and its commands inherit both variables.
+  const char* const password = is_shared_with_tool ? std::getenv("ZKR_PASSWORD") : nullptr;
+  if (password != nullptr && made.login && made.login->password.empty()) made.login->password = password;
   return checked(std::move(made));
 }
 

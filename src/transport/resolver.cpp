@@ -17,17 +17,28 @@
 namespace zkr::transport {
 namespace {
 
+bool is_ipv6(std::string_view text) {
+  in6_addr ignored{};
+  return inet_pton(AF_INET6, std::string(text.substr(0, text.find('%'))).c_str(), &ignored) == 1;
+}
+
+/// Returns the length of the start of an invalid entry that cannot contain a password: a host, and a numeric port.
+std::size_t quotable_length(std::string_view entry) {
+  if (is_ipv6(entry)) return entry.size();
+  const auto address_end = entry.starts_with('[') ? entry.find_first_not_of("0123456789abcdefABCDEF:.", 1) : 0;
+  const auto end = entry.find_first_of(":=?&", address_end);
+  if (end == std::string_view::npos) return entry.size();
+  const bool is_port = entry[end] == ':' && entry.find_first_not_of("0123456789", end + 1) == std::string_view::npos;
+  return is_port ? entry.size() : end + 1;
+}
+
 error bad_entry(std::string_view entry, std::string_view why) {
-  std::string quoted(entry);
+  std::string quoted(entry.substr(0, quotable_length(entry)));
+  if (quoted.size() < entry.size()) quoted += "...";
   std::replace_if(
       quoted.begin(), quoted.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
   return error(errc::invalid_argument, "connect", {},
                std::string("host list: \"").append(quoted).append("\": ").append(why));
-}
-
-bool is_ipv6(std::string_view text) {
-  in6_addr ignored{};
-  return inet_pton(AF_INET6, std::string(text.substr(0, text.find('%'))).c_str(), &ignored) == 1;
 }
 
 bool is_name(std::string_view text) noexcept {
@@ -95,6 +106,8 @@ std::vector<server_address> addresses_of(const std::vector<server_name>& servers
 }
 
 result<std::vector<server_name>> parse_hosts(std::string_view hosts) {
+  if (hosts.find('@') != std::string_view::npos)
+    return error(errc::invalid_argument, "connect", {}, "host list: must not contain a user or password");
   std::vector<server_name> servers;
   for (std::size_t start = 0; start <= hosts.size();) {
     const auto comma = std::min(hosts.find(',', start), hosts.size());

@@ -196,8 +196,8 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
         "break: {} still holds {}: permission denied on {}. The command needs WRITE permission on the holder's znode "
         "(on the "
         "epoch znode of a claim election), ADMIN permission if the holder ignores the mark, and DELETE permission on "
-        "the parent for --lease. Authenticate with --auth",
-        name, path, printable(outcome.error().path()));
+        "the parent for --lease; {}",
+        name, path, printable(outcome.error().path()), permission_advice());
   }
   if (!outcome) return complain(outcome.error());
   if (*outcome == detail::break_result::overwritten) {

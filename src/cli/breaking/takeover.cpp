@@ -85,11 +85,10 @@ std::string_view without_leases(std::string_view lock) {
 }
 
 error cannot_hold_back(const std::string& lock, std::string_view znode) {
-  return error(
-      errc::no_auth, "create", lock,
-      fmt::format("keeping other clients from taking it needs CREATE and DELETE permission on {}; authenticate with "
-                  "--auth, or stop those clients",
-                  znode));
+  return error(errc::no_auth, "create", lock,
+               fmt::format("keeping other clients from taking it needs CREATE and DELETE permission on {}, unless you "
+                           "stop those clients",
+                           znode));
 }
 
 error still_held(const std::string& lock, const std::string& holder, std::string_view reason) {

@@ -1,10 +1,14 @@
 #include "cli/common/connection.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <set>
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "client/core/access.hpp"
+#include "client/session/host_list.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -24,10 +28,30 @@ class verbose_observer final : public observer {
   static void print(std::string_view line) { print_message("{}", printable(line)); }
 };
 
+bool is_valid_server_list(const std::string& servers) {
+  return client_options{.hosts = servers}.validate().has_value();
+}
+
+/// An invalid list stays invalid. It is not rejected at once, because some commands never use it.
+void erase_secrets_of_invalid_list(std::string& servers) {
+  if (is_valid_server_list(servers)) return;
+  const std::string given = servers;
+  for (const auto& [lead, secret] : detail::find_secrets(given))
+    servers.replace(static_cast<std::size_t>(secret.data() - given.data()), secret.size(), "***");
+}
+
+std::set<std::string>& identity_options_in_use() {
+  static std::set<std::string> all;
+  return all;
+}
+
 }  // namespace
 
 int take_uri(connection_settings& with) {
-  if (!with.servers.starts_with("zk://")) return exit_status::ok;
+  if (!with.servers.starts_with("zk://")) {
+    erase_secrets_of_invalid_list(with.servers);
+    return exit_status::ok;
+  }
   auto all = client_options::from_uri(with.servers);
   if (!all) {
     return exit_with(exit_status::usage, "invalid URI in --servers or ZKR_SERVERS: {}",
@@ -90,11 +114,17 @@ std::optional<client> connect_for_trees(const connection_settings& with) {
   return std::nullopt;
 }
 
+void note_identity_option(std::string option) { identity_options_in_use().insert(std::move(option)); }
+
+std::string permission_advice() {
+  const auto& used = identity_options_in_use();
+  const auto options = used.empty() ? "--auth, ZKR_AUTH or --login" : fmt::format("{}", fmt::join(used, " or "));
+  return fmt::format("use {} to authenticate as a user who has the permission", options);
+}
+
 int complain(const error& why, std::string_view advice) {
   auto line = printable(why.message());
-  if (why.code() == errc::no_auth && line.find("--auth") == std::string::npos) {
-    line += "; use --auth or ZKR_AUTH to authenticate as a user who has the permission";
-  }
+  if (why.code() == errc::no_auth) line += "; " + permission_advice();
   return exit_with(exit_status::failure, "{}{}{}", line, advice.empty() ? "" : "; ", advice);
 }
 
@@ -113,9 +143,12 @@ int complain_about_connecting(const error& why, const connection_settings& with,
     }
     case errc::no_chroot:
     case errc::resolve_failed:
-    case errc::invalid_argument:
+    case errc::invalid_argument: {
+      // An invalid list may contain a password that take_uri() has not recognized. `why` quotes only the harmless part.
+      const bool is_quotable = is_valid_server_list(with.servers) || !detail::find_secrets(with.servers).empty();
       return exit_with(exit_status::failure, "cannot use {}: {}; check --servers or ZKR_SERVERS",
-                       printable(with.servers), printable(why.message()));
+                       is_quotable ? printable(with.servers) : "the connection string", printable(why.message()));
+    }
     default: return complain(why);
   }
 }

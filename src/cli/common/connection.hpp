@@ -43,7 +43,8 @@ inline constexpr duration default_timeout = std::chrono::seconds(15);
 /// With this value of `max_request_bytes`, the server decides how large a request may be.
 inline constexpr std::size_t unlimited_request_bytes = 1'000'000'000;
 
-/// Takes `servers` apart where it is a whole zk://. Says on standard error what is wrong. @return an exit status.
+/// Takes `servers` apart where it is a whole zk://. Says on standard error what is wrong. Afterwards `servers` has
+/// no password that was recognizable as one, so that any output may quote it. @return an exit status.
 [[nodiscard]] int take_uri(connection_settings& with);
 
 [[nodiscard]] client_options make_client_options(const connection_settings& with);
@@ -67,7 +68,14 @@ struct connect_outcome {
 /// The same, but prints the reason on standard error if it fails.
 [[nodiscard]] std::optional<client> connect_for_trees(const connection_settings& with);
 
-/// Prints one line about a failure, followed by `advice` on what to do. @return exit_status::failure.
+/// Records that the user authenticates by this option, such as --login. Call it before this process starts threads.
+void note_identity_option(std::string option);
+/// Returns the advice after `no_auth`. It names the recorded options, because ACLs rarely admit several kinds of
+/// identity.
+[[nodiscard]] std::string permission_advice();
+
+/// Prints one line about a failure, followed by `advice` on what to do. After `no_auth`, it adds permission_advice(),
+/// which the error's own detail must therefore leave out. @return exit_status::failure.
 int complain(const error& why, std::string_view advice = {});
 /// The same for a failed connect: says what to look at.
 int complain_about_connecting(const error& why, const connection_settings& with, std::string_view last_attempt = {});

@@ -146,6 +146,10 @@ int prepare_identity(connection_settings& with, const std::string& prefix) {
                        option_for(prefix, "auth"), prefix);
     }
   }
+  if (!with.auth.empty() || !with.other.auth.empty())
+    note_identity_option(option_for(prefix, "auth") + " or " + prefix + "AUTH");
+  if (with.login || with.other.login) note_identity_option(option_for(prefix, "login"));
+  if (with.kerberos) note_identity_option(option_for(prefix, "principal"));
   if (with.login) {
     auto password = read_password(with, prefix);
     if (!password) return exit_status::failure;

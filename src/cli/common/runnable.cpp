@@ -35,11 +35,10 @@ std::string interpreter_of(const std::string& file) {
   return head.substr(start, head.find_first_of(std::string_view(" \t\n\0", 4), start) - start);
 }
 
-}  // namespace
-
-int check_runnable(const std::string& program) {
+/// Returns 0 if execvp would run `program`, and otherwise its error. `culprit` then names the file at fault.
+int search_error(const std::string& program, std::string& culprit) {
   int problem = ENOENT;
-  std::string culprit = program;
+  culprit = program;
   const auto runs = [&](const std::string& file) {
     int found = exec_error(file);
     if (const auto interpreter = found == 0 ? interpreter_of(file) : ""; !interpreter.empty()) {
@@ -50,18 +49,32 @@ int check_runnable(const std::string& program) {
     return found == 0;
   };
   if (program.find('/') != std::string::npos) {
-    if (runs(program)) return exit_status::ok;
+    if (runs(program)) return 0;
   } else {
     const char* path = std::getenv("PATH");
     std::string_view rest = path != nullptr ? path : "/bin:/usr/bin";
     for (;;) {
       const auto colon = rest.find(':');
       const auto folder = rest.substr(0, colon);
-      if (runs(folder.empty() ? program : fmt::format("{}/{}", folder, program))) return exit_status::ok;
+      if (runs(folder.empty() ? program : fmt::format("{}/{}", folder, program))) return 0;
       if (colon == std::string_view::npos) break;
       rest.remove_prefix(colon + 1);
     }
   }
+  return problem;
+}
+
+}  // namespace
+
+bool is_runnable(const std::string& program) {
+  std::string culprit;
+  return search_error(program, culprit) == 0;
+}
+
+int check_runnable(const std::string& program) {
+  std::string culprit;
+  const int problem = search_error(program, culprit);
+  if (problem == 0) return exit_status::ok;
   print_message("cannot run the command: {}: {}", printable(culprit), platform::error_text(problem));
   return problem == ENOENT ? exit_status::no_such_command : exit_status::cannot_run;
 }

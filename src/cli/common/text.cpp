@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <vector>
 
+#include "cli/common/acl_text.hpp"
+#include "client/session/host_list.hpp"
 #include "core/saved_text.hpp"
 
 namespace zkr::cli {
@@ -30,7 +33,45 @@ std::string escape_controls(std::string_view text, Predicate is_kept) {
   return safe;
 }
 
+struct hidden_secret {
+  std::string text;
+  std::string replacement;
+};
+
+std::vector<hidden_secret>& hidden_secrets() {
+  static std::vector<hidden_secret> all;
+  return all;
+}
+
+/// An ACL entry such as digest:ann:HASH:r has no password. digest:ann:PASSWORD may parse as an entry by chance.
+bool is_acl_entry(std::string_view word) {
+  const auto entry = parse_acl(word);
+  if (!entry || entry->perms == 0) return false;
+  return entry->scheme == "digest" ? entry->id.find(':') != std::string::npos
+                                   : entry->scheme == "sasl" || entry->scheme == "x509";
+}
+
 }  // namespace
+
+void hide_secrets_of(std::string_view word) {
+  if (is_acl_entry(word)) return;
+  for (const auto& [lead, secret] : detail::find_secrets(word)) {
+    if (secret.empty()) continue;
+    // With the '@', a short password does not match a port.
+    const bool ends_word = secret.end() == word.end();
+    const std::string after = ends_word ? "" : "@";
+    const std::string replacement = fmt::format("{}***{}", printable(lead), after);
+    hidden_secrets().push_back({printable(fmt::format("{}{}{}", lead, secret, after)), replacement});
+  }
+}
+
+std::string without_secrets(std::string message) {
+  for (const auto& [text, replacement] : hidden_secrets()) {
+    for (auto at = message.find(text); at != std::string::npos; at = message.find(text, at + replacement.size()))
+      message.replace(at, text.size(), replacement);
+  }
+  return message;
+}
 
 std::string printable(std::string_view text) {
   return escape_controls(text, [](std::string_view) { return false; });

@@ -25,10 +25,17 @@ using detail::parse_duration;
 
 using detail::shell_word;
 
+/// If `word` looks like a connection string or credentials with a password, keeps that password out of all messages.
+/// They may quote the word because it was given in the wrong place. Call it before this process starts threads.
+void hide_secrets_of(std::string_view word);
+/// Replaces these passwords with asterisks.
+[[nodiscard]] std::string without_secrets(std::string message);
+
 /// Prints a line on standard error, after the tool's name.
 template <typename... Values>
 void print_message(fmt::format_string<Values...> text, Values&&... values) {
-  fmt::print(platform::error_stream(), "zkr: {}\n", fmt::format(text, std::forward<Values>(values)...));
+  fmt::print(platform::error_stream(), "zkr: {}\n",
+             without_secrets(fmt::format(text, std::forward<Values>(values)...)));
 }
 /// Prints such a line, and returns `status`.
 template <typename... Values>

@@ -174,11 +174,9 @@ class tree_acl_setter {
           fmt::format("stopped after setting the ACL of {} of {} znodes; run the command again", set_, found_));
     }
     if (problems_ == 0) return exit_status::ok;
-    return exit_with(exit_status::failure,
-                     "acl: set the ACL of {} of {} znodes{}; use --auth or ZKR_AUTH to authenticate as a user who has "
-                     "the permissions",
-                     set_, found_,
-                     unlisted_ == 0 ? "" : fmt::format(", and could not list the children of {}", unlisted_));
+    return exit_with(exit_status::failure, "acl: set the ACL of {} of {} znodes{}; {}", set_, found_,
+                     unlisted_ == 0 ? "" : fmt::format(", and could not list the children of {}", unlisted_),
+                     permission_advice());
   }
 
   operations client_;

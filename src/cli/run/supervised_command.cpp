@@ -8,6 +8,8 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/runnable.hpp"
 #include "cli/common/text.hpp"
+#include "client/tool_variables.hpp"
+#include "zkrecipes/expect.hpp"
 
 namespace zkr::cli {
 
@@ -27,6 +29,7 @@ kill_policy::settings supervised_command::kill_settings() const {
 }
 
 void supervised_command::start(run_terms terms) {
+  for (const auto& variable : terms.environment) ZKRECIPES_EXPECT(detail::is_passed_variable(variable.first));
   terms_ = std::move(terms);
   running_ = true;
   warned_ = terminating_ = lost_ = false;

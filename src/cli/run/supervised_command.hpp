@@ -42,8 +42,8 @@ struct command_end {
 
 /// The conditions of one run.
 struct run_terms {
-  supervisor::environment environment = {};
-  std::string resource = {};     ///< Names what the tool holds for the run, as in "the lock on /jobs".
+  supervisor::environment environment = {};  ///< Each name must be in `detail::passed_variables`.
+  std::string resource = {};                 ///< Names what the tool holds for the run, as in "the lock on /jobs".
   lease_watch* lease = nullptr;  ///< The lease that the command must not outlive. It must exist until the run ends.
   duration warn_before{};        ///< How long before its end the lease counts as at risk.
   /// Whether the grant is at risk only because it is being handed over. The command then has `handover_grace` to exit.

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "cli/bulk/tree_walk.hpp"
+#include "cli/common/connection.hpp"
 #include "cli/status/member_status.hpp"
 #include "cli/status/znode_reads.hpp"
 #include "recipes/partition_group/group_records.hpp"
@@ -199,7 +200,7 @@ void name_unread_znodes(std::map<std::string, error> unread, recipe_survey& surv
     const auto more = ++named == most_named ? unread.size() - named : 0;
     survey.findings.push_back(
         {recipe_level::unknown, "not_read", more == 0 ? path : fmt::format("{} and {} more", path, more),
-         why.code() == errc::no_auth ? "no READ permission; authenticate with --auth" : why.message()});
+         why.code() == errc::no_auth ? "no READ permission; " + permission_advice() : why.message()});
     if (named == most_named) break;
   }
 }

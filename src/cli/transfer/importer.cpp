@@ -371,7 +371,7 @@ void importer::keep(std::size_t which) {
     window_.fail(
         error(errc::no_auth, verb_, entry(which).path,
               "an interrupted run left a temporary entry in this ACL; continue as the same user on the same host, or "
-              "remove the entry with zkr acl set and --auth"));
+              "remove the entry with zkr acl set"));
   }
 }
 

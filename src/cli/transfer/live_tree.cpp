@@ -38,8 +38,7 @@ class list_index {
 result<acl_list> whole(result<acl_list> list, const std::string& path) {
   if (list && !detail::can_be_copied(*list)) {
     return error(errc::no_auth, "get_acl", path,
-                 "the server hides the password hashes in this ACL from clients without the ADMIN permission; pass "
-                 "credentials with --auth or ZKR_AUTH");
+                 "the server hides the password hashes in this ACL from clients without the ADMIN permission");
   }
   return list;
 }

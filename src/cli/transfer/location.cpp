@@ -63,6 +63,10 @@ result<location> parse_location(const std::string& text) {
   if (slash == std::string::npos) {
     return wrong(fmt::format("'{}' must be a PATH that starts with '/', or HOSTS/PATH", text));
   }
+  if (slash != 0 && detail::has_secret_option(std::string_view(text).substr(slash))) {
+    return wrong(
+        "HOSTS/PATH must not contain credentials; give them with options such as --source-auth or --target-auth");
+  }
   location found{text.substr(0, slash), text.substr(slash)};
   if (!found.servers.empty()) {
     if (const auto good = client_options{.hosts = found.servers}.validate(); !good) {

@@ -33,8 +33,7 @@ result<void> read_counters(operations& on, std::vector<counter_goal>& goals) {
 error counter_error(const std::string& path, const error& why) {
   error named(why.code(), "raise the sequence counter of", path,
               why.code() == errc::no_auth
-                  ? "this needs the CREATE and DELETE permissions; authenticate with --auth, or "
-                    "pass --counters skip"
+                  ? "this needs the CREATE and DELETE permissions, unless you pass --counters skip"
                   : why.detail());
   if (why.sent()) named.set_sent(why.outcome());
   return named;

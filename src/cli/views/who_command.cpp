@@ -192,9 +192,9 @@ int who(const connection_settings& settings, const std::string& path, bool watch
   for (auto& one : found->contenders) one.host = host_of(one.node.stat.ephemeral_owner);
   std::vector<std::string> missing;
   if (const auto& paths = found->unreadable; !paths.empty()) {
-    missing.push_back(fmt::format("{}{}: no READ permission (no_auth); authenticate with --auth or --login",
-                                  paths.front(),
-                                  paths.size() == 1 ? "" : fmt::format(" and {} more", paths.size() - 1)));
+    missing.push_back(fmt::format("{}{}: no READ permission (no_auth); {}", paths.front(),
+                                  paths.size() == 1 ? "" : fmt::format(" and {} more", paths.size() - 1),
+                                  permission_advice()));
   }
   if (!read && read.error().code() == errc::no_auth) missing.push_back(read.error().message());
   for (const auto& why : details.silent) missing.push_back("the list of watchers is incomplete: " + why);

@@ -188,6 +188,17 @@ TEST(client_options_environment, names_hosts_and_options) {
   EXPECT_EQ(made->auth[0].credentials, "u:p%");
 }
 
+TEST(client_options_environment, variables_override_and_complete_a_uri) {
+  const variable hosts("OPTS_SERVERS", "zk://h/app?session_timeout=5s&tick_time=1s&login_user=ann");
+  const variable timeout("OPTS_SESSION_TIMEOUT", "20s");
+  const variable password("OPTS_LOGIN_PASSWORD", "secret");
+  const auto made = client_options::from_env("OPTS_");
+  ASSERT_TRUE(made) << made.error().message();
+  EXPECT_EQ(made->hosts, "h/app");
+  EXPECT_EQ(made->session_timeout, 20s);
+  EXPECT_EQ(made->tick_time, 1s);
+}
+
 TEST(client_options_environment, what_is_wrong_is_named) {
   EXPECT_EQ(complaint(client_options::from_env("")), "environment: the prefix must not be empty");
   {

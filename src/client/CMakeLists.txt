@@ -96,6 +96,7 @@ zkr_public_headers(
   recipes/kit/actions.hpp
   recipes/kit/completion.hpp
   recipes/kit/conditions.hpp
+  recipes/kit/late_copy.hpp
   recipes/kit/driver.hpp
   recipes/kit/contender_data.hpp
   recipes/kit/events.hpp

@@ -17,6 +17,7 @@ target_sources(
     recipe_driver.cpp
     recipe_kit.cpp
     sequence.cpp
+    settled_late_copies.cpp
     settled_machine.cpp
     settled_requests.cpp
     settled_write.cpp)

@@ -1,7 +1,6 @@
 #include <algorithm>
 
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
 // What a settled machine waits for: requests, which are sent until the server answers, watches and timers.
@@ -101,23 +100,6 @@ void settled_machine::deliver(tag which, const event& what) {
   one.unanswered = false;
   if (!may_watch || !one.otherwise || one.lost != if_lost::repeat) awaited_.erase(found);
   if (then) then(*this, what);
-}
-
-// ---- writes that may come late --------------------------------------------------------------------------------------
-
-// Any answer of the server ends the attempt. If it rejects this write, it would reject the lost one too.
-void settled_machine::raise_version(const std::string& path, std::int32_t version, const std::function<void()>& then,
-                                    const transaction& guard) {
-  ask(read_node{path}, [=, this](settled<node> found) {
-    if (!found || found->stat.version != version) return then();
-    auto writes = guard;
-    set_at(writes, path, found->data, version);
-    write(commit{std::move(writes)}, then, [=, this] { raise_version(path, version, then, guard); });
-  });
-}
-
-void settled_machine::disown(std::string path, std::int64_t creates) {
-  act(emit{.what = emit_disowned, .text = std::move(path), .number = creates});
 }
 
 // ---- watches and timers ---------------------------------------------------------------------------------------------

@@ -153,6 +153,7 @@ PUBLIC_HEADERS = {
     "recipes/machine.hpp": "client",
     "recipes/reaction.hpp": "client",
     "recipes/kit/conditions.hpp": "kit",
+    "recipes/kit/late_copy.hpp": "kit",
     "recipes/run_machine.hpp": "kit",
     "recipes/settled_machine.hpp": "kit",
     "idempotent.hpp": "kit",

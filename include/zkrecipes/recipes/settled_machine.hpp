@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "zkrecipes/recipes/kit/late_copy.hpp"
 #include "zkrecipes/recipes/reaction.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -69,6 +70,9 @@ class settled_machine : public machine {
   virtual void on_suspended() {}
   /// Called when the client has reconnected with the same session.
   virtual void on_reconnected() {}
+  /// Called when a send_write() that the base class will not simply retry has lost its reply, before its rule is carried
+  /// out. The machine may enter another state here, which does not discard the rule or `in_doubt`.
+  virtual void on_reply_lost() {}
   /// Called with a message from driver::tell().
   virtual void on_told(const std::any& /*what*/) {}
   /// Called last. It must not send requests or start timers.
@@ -84,8 +88,14 @@ class settled_machine : public machine {
 
   // ---- Requests ----
 
-  /// Sends a read or an idempotent write, and retries it until the server replies. `then` receives the reply, and
-  /// `changed` is called if the read sets a watch and that watch fires.
+  /// When a timer or a write is discarded automatically.
+  enum class lasting : std::uint8_t {
+    state,   ///< When the machine enters another state.
+    session  ///< When the session ends.
+  };
+
+  /// Sends a read, and retries it until the server replies. `then` receives the reply, and `changed` is called if the read
+  /// sets a watch and that watch fires. The function retries a write too, but only send_write() deals with its late copy.
   template <typename Operation>
   void ask(Operation what, on_answer<Operation> then, reaction<watch_event_type> changed = {}) {
     send(next_flight(), std::move(what), std::move(then.call_), std::move(changed.call_));
@@ -104,8 +114,23 @@ class settled_machine : public machine {
   /// Sends a write barrier (a recipes::fence). The reads that follow it with ask_behind() show whether an earlier
   /// write has been applied so far. If its reply was lost, the servers may still apply it later.
   void fence_off() { send_fence(next_flight(), path_); }
-  /// Sends a write that none of the `_once` functions can recognize. If the reply is lost, `in_doubt` is called instead
-  /// of `then`, and must determine the outcome: first call raise_version(), and then read after fence_off().
+  /// Sends a write that none of the `_once` functions can recognize.
+  ///
+  /// If the reply is lost, the base class carries out the `rule` that stops the write's late copy. It then calls `in_doubt`
+  /// instead of `then`, which must determine the outcome.
+  ///
+  /// Without `in_doubt`, a write whose rule is late_copy::stopped_by_retry() or late_copy::accepted() is retried, so `then`
+  /// may receive a rejection that the lost attempt has caused. With any other rule, the machine fails with `connection_loss`
+  /// and outcome::unknown.
+  ///
+  /// If the machine enters another state first, the reply is ignored and the rule is not carried out, unless `how_long` says
+  /// otherwise.
+  template <typename Operation>
+  void send_write(Operation what, late_copy rule, on_answer<Operation> then, reaction<> in_doubt = {},
+                  lasting how_long = lasting::state) {
+    send_with_rule(std::move(what), std::move(rule), std::move(then.call_), std::move(in_doubt.call_)).lasts = how_long;
+  }
+  /// Like send_write(), but it leaves the late copy to `in_doubt`, and never retries a write whose reply was lost.
   template <typename Operation>
   void write(Operation what, on_answer<Operation> then, reaction<> in_doubt) {
     send(next_flight(), std::move(what), std::move(then.call_), std::move(in_doubt.call_)).lost = if_lost::look;
@@ -125,11 +150,6 @@ class settled_machine : public machine {
   /// Returns the reason why make_directory() failed, or `std::nullopt` if another attempt may succeed.
   [[nodiscard]] std::optional<error> why_missing(std::string_view directory) const;
 
-  /// When a timer is cancelled automatically.
-  enum class lasting : std::uint8_t {
-    state,   ///< When the machine enters another state.
-    session  ///< When the session ends.
-  };
   /// Starts a timer that calls `then` after `time`, and returns its tag for stop().
   tag after(duration time, reaction<> then, lasting how_long = lasting::state);
   /// Cancels a timer.
@@ -272,6 +292,8 @@ class settled_machine : public machine {
   /// Like send(), but a lost reply is also passed to `then`.
   awaited& send_unrepeated(tag flight, operation&& what, callback&& then);
   awaited& send_fence(tag flight, std::string path);
+  awaited& send_with_rule(operation&& what, late_copy&& rule, callback&& then, callback&& in_doubt);
+  void carry_out(const late_copy& rule, const callback& in_doubt);
   void send_anew(tag which);
   [[nodiscard]] std::vector<tag> flight_around(awaited_by_tag::const_iterator one) const;
   [[nodiscard]] std::vector<tag> whole_flight(tag flight) const;

@@ -87,8 +87,13 @@ void claim_election_machine::prepare() {
   enter("preparing");
   make_parents_of(path());
   if (parent_path(options_.epoch_path) != parent_path(path())) make_parents_of(options_.epoch_path);
-  write(create_node{options_.epoch_path, "0", {.acl = options_.parent_acl}}, &claim_election_machine::on_prepared,
-        &claim_election_machine::look);
+  create_epoch(0, &claim_election_machine::on_prepared, &claim_election_machine::look);
+}
+
+void claim_election_machine::create_epoch(std::int64_t value, on_answer<create_node> then, reaction<> in_doubt) {
+  send_write(create_node{options_.epoch_path, std::to_string(value), {.acl = options_.parent_acl}},
+             late_copy::accepted("It can only recreate a deleted epoch znode, as any candidate would."),
+             std::move(then), std::move(in_doubt));
 }
 
 void claim_election_machine::make_parents_of(const std::string& node) {
@@ -125,13 +130,13 @@ void claim_election_machine::make_claim() {
     auto guard = guard_.emplace(options_.epoch_path, uuid()).creation(options_.acl);
     writes.create(std::move(guard.path), "", std::move(guard.options));
   }
-  write(commit{std::move(writes)}, &claim_election_machine::on_claimed, &claim_election_machine::on_claim_lost);
+  // A claim that the servers applied late would have no campaign, and the election no leader.
+  send_write(commit{std::move(writes)}, late_copy::raise_version(options_.epoch_path, attempt_.version),
+             &claim_election_machine::on_claimed, &claim_election_machine::settle);
 }
 
-/// A claim that the servers applied late would have no campaign, and the election no leader.
-void claim_election_machine::on_claim_lost() {
-  enter("settling");
-  raise_version(options_.epoch_path, attempt_.version, [this] { settle(); });
+void claim_election_machine::on_reply_lost() {
+  if (claiming_) enter("settling");
 }
 
 void claim_election_machine::on_claimed(settled<committed> results) {
@@ -234,7 +239,9 @@ void claim_election_machine::resign() {
   remove_at(writes, options_.path, node_version_);
   // Both versions repeat if the znodes are deleted and recreated. The guard's name does not.
   if (guard_) writes.remove(guard_->path());
-  write(commit{std::move(writes)}, &claim_election_machine::on_resigned, [this] {
+  auto rule = guard_ ? late_copy::stopped_by_retry()
+                     : late_copy::accepted("Without a guard, it can delete a claim in a recreated tree.");
+  send_write(commit{std::move(writes)}, std::move(rule), &claim_election_machine::on_resigned, [this] {
     maybe_resigned_ = true;
     examine();
   });
@@ -278,8 +285,7 @@ void claim_election_machine::on_examined(settled<stat_t> found) {
 void claim_election_machine::repair() {
   enter("repairing");
   make_parents_of(options_.epoch_path);
-  write(create_node{options_.epoch_path, std::to_string(attempt_.value), {.acl = options_.parent_acl}},
-        &claim_election_machine::on_repaired, &claim_election_machine::examine);
+  create_epoch(attempt_.value, &claim_election_machine::on_repaired, &claim_election_machine::examine);
 }
 
 void claim_election_machine::on_repaired(settled<created> made) {

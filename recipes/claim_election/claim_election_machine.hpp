@@ -51,6 +51,7 @@ class claim_election_machine final : public settled_machine {
   void begin() override { look(); }
   void on_session_over() override;
   void on_cancel() override;
+  void on_reply_lost() override;
   void on_grant_ended() override { resign(); }
   void on_end() override { drop_claim(); }
 
@@ -58,7 +59,6 @@ class claim_election_machine final : public settled_machine {
   void on_looked(settled<node> found);
   void on_prepared(settled<created> made);
   void on_claimed(settled<committed> results);
-  void on_claim_lost();
   void on_settled(settled<node> found);
   void on_own_node(settled<stat_t> found);
   void on_resigned(settled<committed> results);
@@ -69,6 +69,7 @@ class claim_election_machine final : public settled_machine {
   void look();
   void go_for_it();
   void prepare();
+  void create_epoch(std::int64_t value, on_answer<create_node> then, reaction<> in_doubt);
   void make_claim();
   void settle();
   void follow(const node& other);

@@ -110,13 +110,18 @@ void registration_machine::settle() {
 }
 
 /// Every guarded write expects the generation's version. Kafka does not raise it, so a late copy could hit a Kafka broker.
-void registration_machine::on_write_lost() {
+void registration_machine::write_znode(operation what, on_answer<operation> then) {
+  auto rule = node_.generation()
+                  ? late_copy::raise_version(settings_.generation_path, node_.generation_version())
+                  : late_copy::accepted("Curator's layout has no guard, so it can hit another client's znode.");
+  send_write(std::move(what), std::move(rule), std::move(then),
+             removing_ ? &registration_machine::examine : &registration_machine::settle);
+}
+
+void registration_machine::on_reply_lost() {
   if (sent_) lost_store_at_ = node_.version();
   create_was_lost_ = create_was_lost_ || (!sent_ && !removing_);
-  const auto resolve = [this] { removing_ ? examine() : settle(); };
-  if (!node_.generation()) return resolve();
-  if (!removing_) begin_look();
-  raise_version(settings_.generation_path, node_.generation_version(), resolve);
+  if (!removing_) begin_look();  // Other events wait until the outcome is known.
 }
 
 void registration_machine::read_behind() {
@@ -129,8 +134,7 @@ void registration_machine::make_claim(std::optional<std::int32_t> replaced) {
   if (made_parents_ && !node_.guarded())
     make_directory(parent_path(path()), {settings_.parent_mode, settings_.parent_acl});
   may_have_made_ = true;
-  write(node_.creation(wanted_.data, session_id(), replaced), &registration_machine::on_claimed,
-        &registration_machine::on_write_lost);
+  write_znode(node_.creation(wanted_.data, session_id(), replaced), &registration_machine::on_claimed);
   read_behind();
 }
 
@@ -145,11 +149,13 @@ void registration_machine::make_parents() {
   begin_look();
   make_directory(parent_path(settings_.generation_path), {create_mode::persistent, settings_.parent_acl});
   make_directory(parent_path(path()), {settings_.parent_mode, settings_.parent_acl});
-  ask(create_node{settings_.generation_path, "0", {.acl = settings_.parent_acl}}, [this](settled<created> made) {
+  const auto on_created = [this](settled<created> made) {
     if (made || made.is(errc::node_exists) || made.is(errc::no_node)) return;
     attempt_ = attempt::lacks_generation;
     refusal_ = made.error();
-  });
+  };
+  send_write(create_node{settings_.generation_path, "0", {.acl = settings_.parent_acl}},
+             late_copy::accepted("It can only recreate a deleted generation znode, as any broker would."), on_created);
   ask_behind<operation>(read_node{settings_.generation_path}, &registration_machine::on_generation);
   read_behind();
 }
@@ -286,14 +292,14 @@ void registration_machine::adopt() {
   const auto changed = [this](settled<reply_value> stored) {
     stored || stored.is(errc::no_node) || stored.is(errc::bad_version) ? look() : fail(stored.error());
   };
-  write(node_.change(wanted_.data), changed, &registration_machine::settle);
+  write_znode(node_.change(wanted_.data), changed);
   node_.let_go();
 }
 
 void registration_machine::store() {
   sent_ = wanted_;
   has_stored_ = true;
-  write(node_.change(wanted_.data), &registration_machine::on_stored, &registration_machine::on_write_lost);
+  write_znode(node_.change(wanted_.data), &registration_machine::on_stored);
 }
 
 void registration_machine::on_stored(settled<reply_value> stored) {
@@ -332,7 +338,7 @@ void registration_machine::remove() {
     if (gone || gone.is(errc::not_empty)) return end();
     gone.is(errc::no_node) || gone.is(errc::bad_version) ? examine() : rest(gone.error());
   };
-  write(node_.removal(), removed, &registration_machine::on_write_lost);
+  write_znode(node_.removal(), removed);
 }
 
 void registration_machine::examine() {

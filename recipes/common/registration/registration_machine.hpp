@@ -67,6 +67,7 @@ class registration_machine final : public settled_machine {
   void on_cancel() override;
   void on_suspended() override;
   void on_reconnected() override;
+  void on_reply_lost() override;
   void on_told(const std::any& what) override;
   void on_end() override { node_.let_go(); }
 
@@ -74,7 +75,7 @@ class registration_machine final : public settled_machine {
   void begin_look();
   void look();
   void settle();
-  void on_write_lost();
+  void write_znode(operation what, on_answer<operation> then);
   void read_behind();
   void make_claim(std::optional<std::int32_t> replaced = std::nullopt);
   void make_parents();

@@ -140,8 +140,9 @@ void member_machine::make_guard() {
     retry_later(made.error());
   };
   // A late copy could bring the guard back at its first version, so the next attempt uses another name.
-  write(guard_.emplace(paths() / "owners", uuid()).creation(options_.acl), on_created, [this] {
-    discard(std::exchange(guard_, std::nullopt)->path());
+  const auto& guard = guard_.emplace(paths() / "owners", uuid());
+  send_write(guard.creation(options_.acl), late_copy::use_new_name(guard.path()), on_created, [this] {
+    guard_.reset();
     job_done();
   });
 }
@@ -159,10 +160,11 @@ void member_machine::transact(transaction writes, std::function<void(settled<com
     const bool is_of_guard = guard_ && done.is(errc::bad_version) && done.error().failed_operation() == 0U;
     is_of_guard ? read_guard(in_doubt) : then(done);
   };
-  write(commit{std::move(writes)}, std::move(on_written), [this, in_doubt] {
-    const auto read = [this, in_doubt] { read_guard(in_doubt); };
-    guard_ ? raise_version(guard_->path(), guard_version_, read) : read();
-  });
+  auto rule =
+      guard_ ? late_copy::raise_version(guard_->path(), guard_version_)
+             : late_copy::accepted("Without a guard, it can delete the znodes of a successor, which recreates them.");
+  send_write(commit{std::move(writes)}, std::move(rule), std::move(on_written),
+             [this, in_doubt] { read_guard(in_doubt); });
 }
 
 /// Ends the job after a write barrier. If the guard is gone, the next transaction shows that.
@@ -282,12 +284,17 @@ void member_machine::create_group(bool with_config) {
     if (!with_config) return ask(fence{path()}, [this] { job_done(); });
     state->lacks_parent ? on_group_not_created(why_missing(path())) : create_config();
   };
-  for (const auto* name : group_directories) ask(create_node{paths() / name, {}, {.acl = options_.acl}}, on_directory);
+  for (const auto* name : group_directories) create_in_group(name, {}, on_directory);
+}
+
+void member_machine::create_in_group(std::string_view name, std::string data, on_answer<create_node> then) {
+  send_write(create_node{paths() / name, std::move(data), {.acl = options_.acl}},
+             late_copy::accepted("It can only recreate a part of a deleted group, as a new member would."),
+             std::move(then));
 }
 
 void member_machine::create_config() {
-  const group_config config{first_count(), options_.standbys};
-  ask(create_node{paths() / "config", to_text(config), {.acl = options_.acl}}, [this](settled<created> made) {
+  create_in_group("config", to_text(group_config{first_count(), options_.standbys}), [this](settled<created> made) {
     if (made || made.is(errc::node_exists)) return job_done();
     on_group_not_created(made.is(errc::no_node) ? why_missing(path()) : made.error());
   });

@@ -104,6 +104,7 @@ class member_machine final : public group_machine {
   void refuse_path(const std::string& child);
   void wait_for_group(const error& why);
   void create_group(bool with_config);
+  void create_in_group(std::string_view name, std::string data, on_answer<create_node> then);
   void create_config();
   void on_group_not_created(const std::optional<error>& why);
   void admit(const group_config& config, int members);

@@ -50,7 +50,9 @@ class admin_machine final : public settled_machine {
     auto on_set = [this](settled<reply_value> done) {
       done.is(errc::bad_version) ? begin() : finish_with(done, errc::ok);
     };
-    write(set_at(paths_ / "config", to_text(next), found->stat.version), on_set, &admin_machine::begin);
+    send_write(set_at(paths_ / "config", to_text(next), found->stat.version),
+               late_copy::accepted("An operator has no guard, so it can change a recreated group."), on_set,
+               &admin_machine::begin);
   }
 
   /// A member within its grace period has only a plan.
@@ -65,15 +67,16 @@ class admin_machine final : public settled_machine {
 
   void drain() {
     may_have_written();
-    write(
+    send_write(
         create_node{paths_.of("drained", change_.id), {}, {.acl = change_.acl}},
+        late_copy::accepted("It can undo a later call."),
         [this](settled<created> done) { finish_with(done, errc::node_exists); }, &admin_machine::begin);
   }
 
   void undrain() {
     may_have_written();
-    write(
-        remove_node{paths_.of("drained", change_.id)},
+    send_write(
+        remove_node{paths_.of("drained", change_.id)}, late_copy::accepted("It can undo a later call."),
         [this](settled<no_data> done) { finish_with(done, errc::no_node); }, &admin_machine::begin);
   }
 

@@ -237,7 +237,7 @@ class planner_machine final : public group_machine {
       retry_later(done.error());
     };
     // The servers can apply a lost transaction for as long as the term lasts, so the planner resigns.
-    write(commit{std::move(writes)}, on_written, [this] { end(); });
+    send_write(commit{std::move(writes)}, late_copy::end_machine(), on_written);
   }
 
   const acl_list acl_;

@@ -110,7 +110,8 @@ class claim_holder_machine final : public task_machine {
   }
 
   void send_finish() {
-    write(commit{finishing_->writes}, &claim_holder_machine::on_finished, [this] { resolve(); });
+    send_write(commit{finishing_->writes}, late_copy::stopped_by_retry(), &claim_holder_machine::on_finished,
+               [this] { resolve(); });
   }
 
   /// While the worker's znode exists, only this machine deletes the claim.

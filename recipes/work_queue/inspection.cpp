@@ -160,7 +160,7 @@ class dead_letter_removal final : public task_machine {
     writes.remove(at().later + '/' + delayed.text());
     writes.create(at().later + '/' + delay_name{0, delayed.task}.text(), {}, mode(create_mode::persistent));
     may_have_written();
-    ask(commit{std::move(writes)}, [this](settled<committed> results) {
+    send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), [this](settled<committed> results) {
       results || results.is(errc::no_node) ? succeed() : fail(results.error());
     });
   }
@@ -198,7 +198,8 @@ class dead_letter_removal final : public task_machine {
 
   void send_removal(transaction writes, on_answer<commit> then) {
     may_have_written();
-    write(commit{std::move(writes)}, std::move(then), [this] {
+    const auto rule = late_copy::accepted("An operator has no guard, so it can hit the task's next dead letter.");
+    send_write(commit{std::move(writes)}, rule, std::move(then), [this] {
       in_doubt_ = true;
       begin();
     });

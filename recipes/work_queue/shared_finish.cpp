@@ -18,8 +18,10 @@ class shared_finish_machine final : public task_machine {
     if (session_id() != session_) return on_session_over();
     enter("writing");
     may_have_written();
-    write(
-        commit{std::move(writes_)}, [this](settled<committed> results) { results ? succeed() : fail(results.error()); },
+    // Each holder whose claim still exists then sends a transaction of its own.
+    send_write(
+        commit{std::move(writes_)}, late_copy::stopped_by_retry(),
+        [this](settled<committed> results) { results ? succeed() : fail(results.error()); },
         [this] { fail(interruption(errc::connection_loss)); });
   }
   void on_session_over() override { fail(interruption(errc::session_lost)); }

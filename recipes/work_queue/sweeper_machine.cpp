@@ -93,7 +93,8 @@ class sweeper_machine final : public task_machine {
   [[nodiscard]] std::int64_t leader_ms() const { return memory_->clock.ms_at(now()); }
   [[nodiscard]] bool has_old_clock() const { return now() - clock_lifetime >= memory_->clock.sampled_at; }
   void read_clock(const std::function<void()>& then) {
-    ask(set_data{worker_path_, options().id}, [this, then](settled<stat_t> written) {
+    const auto rule = late_copy::accepted("It rewrites the unchanged data of the worker's own znode.");
+    send_write(set_data{worker_path_, options().id}, rule, [this, then](settled<stat_t> written) {
       if (!written) return restart(written.error());
       memory_->clock = {written->mtime, now()};
       then();
@@ -144,7 +145,7 @@ class sweeper_machine final : public task_machine {
       add_failure(writes, at(), options(), orphans_.back(), why, first.now_ms);
       orphans_.pop_back();
     }
-    ask(commit{std::move(writes)}, [this, first](settled<committed> results) {
+    send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), [this, first](settled<committed> results) {
       if (results) return step_done();
       if (results.is(errc::quota_exceeded)) return release_alone(first);
       if (!results.is(errc::no_node) || results.error().failed_operation().value_or(1) % 2 != 0) {
@@ -291,9 +292,9 @@ class sweeper_machine final : public task_machine {
         writes.remove(at().later + '/' + delayed_[count].name.text());
       }
       set_at(writes, at().taken, next->text(), found->stat.version);
-      write(
-          commit{std::move(writes)}, [this, count](settled<committed> results) { on_promoted(results, count); },
-          &sweeper_machine::step_done);
+      send_write(
+          commit{std::move(writes)}, late_copy::stopped_by_retry(),
+          [this, count](settled<committed> results) { on_promoted(results, count); }, &sweeper_machine::step_done);
     };
     if (!watch) return ask(read_node{at().taken}, on_head);
     ask(read_node{at().taken, true}, on_head, [this] {

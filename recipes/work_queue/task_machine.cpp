@@ -9,7 +9,8 @@ namespace zkr::recipes::tasks {
 void task_machine::create_layout(const std::function<void(std::optional<error>)>& then) {
   make_directory(parent_path(path()), {.acl = options().parent_acl});
   make_directory(path(), {.acl = options().acl});
-  ask(commit{at().creation(options().capacity, options().acl)}, [this, then](settled<committed> made) {
+  const auto rule = late_copy::accepted("It can only recreate a deleted queue, as any producer would.");
+  send_write(commit{at().creation(options().capacity, options().acl)}, rule, [this, then](settled<committed> made) {
     if (made || made.is(errc::node_exists)) return then(std::nullopt);
     if (!made.is(errc::no_node)) return then(made.error());
     if (auto why = why_missing(path())) return then(std::move(why));
@@ -50,12 +51,14 @@ void task_machine::store_failure(const failed_claim& one, const on_failure_store
   transaction writes;
   writes.remove(at().taken + '/' + one.name.text());
   writes.create(next.path, with_data ? next.data : std::string(), next.options);
-  const bool has_data = with_data && !next.data.empty();
-  ask(commit{std::move(writes)}, [this, one, then, has_data](settled<committed> results) {
+  const auto on_written = [this, one, then, has_data = with_data && !next.data.empty()](settled<committed> results) {
     if (results || (results.is(errc::no_node) && results.error().failed_operation() == 0U)) return then({}, true);
     if (!results.is(errc::quota_exceeded)) return then(results.error(), false);
-    has_data ? store_failure(one, then, false) : return_to_head(one, then);  // no limit of bytes rejects an empty znode
-  });
+    if (has_data) return store_failure(one, then, false);  // no limit of bytes rejects an empty znode
+    return_to_head(one, then);
+  };
+  // No claim's name is used twice, so the deletion of the claim stops every earlier attempt.
+  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), on_written);
 }
 
 // A server compares each create with the usage from before the transaction, so the claim has to go in an earlier one.
@@ -75,9 +78,11 @@ void task_machine::return_to_head(const failed_claim& one, const on_failure_stor
       if (results.is(errc::bad_version)) return return_to_head(one, then);
       if (!results && !results.is(errc::no_node)) return then(results.error(), false);
       if (is_put_back) return then({}, true);
-      results&& is_still_on(read_on) ? move_from_head(one, before, then) : then(returned_to_head(one), true);
+      if (results && is_still_on(read_on)) return move_from_head(one, before, then);
+      then(returned_to_head(one), true);
     };
-    write(commit{std::move(writes)}, on_written, [this, one, then] { return_to_head(one, then); });
+    send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), on_written,
+               [this, one, then] { return_to_head(one, then); });
   });
 }
 
@@ -87,8 +92,8 @@ void task_machine::move_from_head(const failed_claim& one, const node& before, c
   writes.check(one.guard);
   set_at(writes, at().taken, before.data, version_after(before.stat.version));
   writes.create(next.path, next.data, next.options);
-  write(
-      commit{std::move(writes)},
+  send_write(
+      commit{std::move(writes)}, late_copy::accepted("It needs an unchanged head, and then does what was meant."),
       [this, one, then](settled<committed> results) { results ? then({}, true) : then(returned_to_head(one), true); },
       [this, one, then] { then(returned_to_head(one).set_sent(outcome::unknown), true); });
 }

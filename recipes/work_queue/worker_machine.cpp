@@ -312,7 +312,11 @@ class worker_machine final : public serving_machine {
     for (const auto& retry : std::exchange(first.retries, {})) {
       const bool may_take =
           !defers || !record.is_for_others(retry) || (claims_.empty() && record.may_probe(retry, now()));
-      may_take&& claims_.size() < most ? add(retry) : first.retries.push_back(retry);
+      if (may_take && claims_.size() < most) {
+        add(retry);
+      } else {
+        first.retries.push_back(retry);
+      }
     }
     while (claims_.size() < most && first.next < end) add({first.next++, 0});
   }
@@ -340,11 +344,10 @@ class worker_machine final : public serving_machine {
       written_at_ = now();
       if (--unread_ == 0) on_claimed();
     };
-    write(commit{std::move(writes)}, on_written, [this, version] {
-      // A claim that the servers applied late would have no machine.
-      raise_version(
-          at().taken, version, [this] { resolve_claim(); }, transaction().check(worker_path_));
-    });
+    // A claim that the servers applied late would have no machine.
+    send_write(commit{std::move(writes)},
+               late_copy::raise_version(at().taken, version, transaction().check(worker_path_)), on_written,
+               &worker_machine::resolve_claim);
     for (std::size_t i = 0; i < reads; ++i) {
       ask_behind(read_node{at().task(claims_[i].name.task.id)}, [this, i](settled<node> found) {
         if (found) read_ahead_[i] = found->data;

@@ -27,13 +27,14 @@ void publish_machine::begin() {
   uploading_ = true;
   unanswered_ = settings_.parts.size() + 1;
   transaction first;
-  first.create(below(publisher_node(entry_.uuid)), {}, {.mode = create_mode::ephemeral, .acl = settings_.acl});
+  first.create(mark(), {}, {.mode = create_mode::ephemeral, .acl = settings_.acl});
   first.create(below(part_node(entry_.uuid, 0)), settings_.parts.front(), {.acl = settings_.acl});
-  write<operation>(commit{std::move(first)}, &publish_machine::on_uploaded, [this] {
-    // A late copy could bring the mark back after clear(), so the next attempt uses other names.
-    discard(below(publisher_node(std::exchange(entry_.uuid, {}))));
-    begin();
-  });
+  // A late copy could bring the mark back after clear(), so the next attempt uses other names.
+  send_write<operation>(commit{std::move(first)}, late_copy::use_new_name(mark()), &publish_machine::on_uploaded,
+                        [this] {
+                          entry_.uuid.clear();
+                          begin();
+                        });
   ask_behind(check_exists{path()}, &publish_machine::on_marked);
 }
 
@@ -47,8 +48,10 @@ void publish_machine::on_marked(settled<stat_t> index) {
     return clear();
   }
   for (std::size_t part = 1; part < settings_.parts.size(); ++part) {
-    ask<operation>(create_node{below(part_node(entry_.uuid, part)), settings_.parts[part], {.acl = settings_.acl}},
-                   &publish_machine::on_uploaded);
+    send_write<operation>(
+        create_node{below(part_node(entry_.uuid, part)), settings_.parts[part], {.acl = settings_.acl}},
+        late_copy::accepted("It can leave an unused part, which the next publication deletes."),
+        &publish_machine::on_uploaded);
   }
   count_upload();
 }
@@ -71,9 +74,11 @@ void publish_machine::switch_over() {
   const auto next = with_next(settings_.seen, settings_.seen_stat.mtime, entry_, settings_.history);
   transaction both;
   set_at(both, settings_.path, to_text(next), settings_.seen_stat.version);
-  both.remove(below(publisher_node(entry_.uuid)));
+  both.remove(mark());
   may_have_written();
-  write(commit{std::move(both)}, &publish_machine::on_switched, &publish_machine::clear);
+  // clear() deletes the mark, without which the transaction fails.
+  send_write(commit{std::move(both)}, late_copy::stopped_by_retry(), &publish_machine::on_switched,
+             &publish_machine::clear);
 }
 
 void publish_machine::on_switched(settled<committed> switched) {
@@ -111,7 +116,7 @@ void publish_machine::clear() {
   const auto note = [this](settled<reply_value> answer) {
     if (!answer && !answer.is(errc::no_node)) refused_ = answer.error();
   };
-  ask<operation>(remove_node{below(publisher_node(entry_.uuid))}, note);
+  send_write<operation>(remove_node{mark()}, late_copy::stopped_by_retry(), note);
   ask_behind(operation(fence{path()}), note);
   // The list first: who switches between the two is in the index.
   ask_behind(list_children{path()}, [this](settled<child_list> children) {
@@ -138,7 +143,7 @@ void publish_machine::on_index(settled<node> index) {
     // The index may name the part again if the servers are restored before this request arrives.
     transaction unless_changed;
     unless_changed.check(path(), index->stat.version).remove(below(name));
-    ask(commit{std::move(unless_changed)}, [this](settled<committed> removed) {
+    send_write(commit{std::move(unless_changed)}, late_copy::stopped_by_retry(), [this](settled<committed> removed) {
       if (removed.is(errc::bad_version)) return clear();
       if (--unanswered_ == 0) end();
     });

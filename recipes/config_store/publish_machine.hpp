@@ -56,6 +56,7 @@ class publish_machine final : public settled_machine {
   void published();
   void failed(error why);
   [[nodiscard]] std::string below(const std::string& name) const;
+  [[nodiscard]] std::string mark() const { return below(publisher_node(entry_.uuid)); }
 
   const publish_settings settings_;
   const std::shared_ptr<publish_progress> progress_;

@@ -87,8 +87,8 @@ void ranked_machine::on_listed_as_leader(settled<child_list> children) {
   if (turns.size() < 2 || !is_own(turns[0].name) || !priority_in(turns[1].name)) return;
   transaction writes;
   writes.check(join_path(path(), turns[1].name), any_version).set(own_->path, settings().id, 0);
-  ask_lasting(commit{std::move(writes)},
-              [this](settled<committed> written) { has_confirmed_ = written || written.is(errc::bad_version); });
+  const auto note = [this](settled<committed> done) { has_confirmed_ = done || done.is(errc::bad_version); };
+  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), note, {}, lasting::session);
 }
 
 // ---- handoff requests -----------------------------------------------------------------------------------------------
@@ -141,13 +141,14 @@ void ranked_machine::advance_request(handoff_stage to) {
   writes.check(handoff_guard_path(path(), next.uuid), any_version)
       .check(join_path(path(), next.successor), any_version)
       .set(handoff_path(path()), next.text(), request_version_);
-  ask_lasting(commit{std::move(writes)}, [this, to, request = next.uuid](settled<committed> written) {
+  const auto on_written = [this, to, request = next.uuid](settled<committed> written) {
     if (written && to == handoff_stage::accepted) yield_for(request);
     if (written.is(errc::no_auth)) {
       report(error(errc::no_auth, "hand_off", handoff_path(path()),
                    "this candidate cannot answer a handoff request, because it has no WRITE permission on it"));
     }
-  });
+  };
+  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), on_written, {}, lasting::session);
 }
 
 // ---- failback -------------------------------------------------------------------------------------------------------

@@ -120,7 +120,8 @@ void enter_machine::open(const std::vector<std::string>& members) {
   } else {
     writes.create(ready_path(), {}, {.mode = create_mode::persistent, .acl = options_.acl});
   }
-  write(commit{std::move(writes)}, &enter_machine::on_opened, [this] {
+  // The members have unique names, and leave before a next round can have this version of ready.
+  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), &enter_machine::on_opened, [this] {
     enter("looking");
     fence_off();
     look_behind();

@@ -99,7 +99,10 @@ void leave_machine::remove(operation which) {
     --removing_;
     go_on_when_answered();
   };
-  write(std::move(which), removed, [this] {
+  auto rule = own || own_is_there_
+                  ? late_copy::stopped_by_retry()
+                  : late_copy::accepted("Once the member's znode is gone, it can delete the next round's `ready`.");
+  send_write(std::move(which), std::move(rule), removed, [this] {
     in_doubt_ = true;
     --removing_;
     go_on_when_answered();

@@ -176,7 +176,9 @@ void change_reader_machine::remove_old() {
       if (const auto still = listed_.find(name); still != listed_.end()) still->second.removing = false;
     };
     const auto removed = [this, name = it->first](settled<no_data> gone) { on_removed(name, gone); };
-    write(remove_node{join_path(path(), it->first)}, removed, with_the_next_list);
+    send_write(remove_node{join_path(path(), it->first)},
+               late_copy::accepted("It can hit a recreated directory, whose readers then report a gap."), removed,
+               with_the_next_list);
   }
 }
 

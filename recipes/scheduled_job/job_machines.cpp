@@ -19,7 +19,8 @@ void job_update_machine::begin() {
   const auto probe = join_path(with_.fence.operations().empty() ? path() : with_.path, "clock-" + uuid());
   auto writes = with_.fence;
   writes.create_with_stat(probe).remove(probe);
-  ask(commit{std::move(writes)}, [this, take = with_.read_clock()](settled<committed> results) {
+  const auto rule = late_copy::accepted("It creates a znode and deletes it again.");
+  send_write(commit{std::move(writes)}, rule, [this, take = with_.read_clock()](settled<committed> results) {
     if (!results) return fail(results.error());
     take(job_time(std::chrono::milliseconds((*results)[with_.fence.operations().size()].stat.mtime)));
     read_history();
@@ -68,7 +69,10 @@ void job_update_machine::write_history(const job_history& stored, std::optional<
     writes.create(path(), written_, {.acl = with_.acl});
   }
   may_have_written();
-  ask(commit{std::move(writes)}, &job_update_machine::on_written);
+  auto rule = with_.fence.operations().empty()
+                  ? late_copy::accepted("An operator has no guard, so it can hit a recreated history.")
+                  : late_copy::stopped_by_retry();
+  send_write(commit{std::move(writes)}, std::move(rule), &job_update_machine::on_written);
 }
 
 /// The write is sent again after a lost reply. If the first one was applied, the second fails, and the data shows why.

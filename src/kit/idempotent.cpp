@@ -27,10 +27,11 @@ class single_write final : public recipes::settled_machine {
     if (auto* set = std::get_if<recipes::set_data>(&what_)) set_once(set->path, std::move(set->data), seen_, keep);
     if (auto* removed = std::get_if<recipes::remove_node>(&what_)) remove_once(removed->path, seen_, keep);
     if (auto* all = std::get_if<recipes::commit>(&what_)) {
-      const auto on_committed = [this, keep, marker_at = all->writes.operations().size()](
-                                    recipes::settled<recipes::committed> done) {
-        !done&& done.error().failed_operation() && may_commit_late() ? make_final(done.error(), marker_at) : keep(done);
-      };
+      const auto on_committed =
+          [this, keep, marker_at = all->writes.operations().size()](recipes::settled<recipes::committed> done) {
+            if (done || !done.error().failed_operation() || !may_commit_late()) return keep(done);
+            make_final(done.error(), marker_at);
+          };
       uuid_ = uuid();
       recipes::leave_to_application(all->writes);
       commit_once(std::move(all->writes.set(marker_, uuid_, seen_.version)), on_committed, seen_);

@@ -163,8 +163,7 @@ void claim_election_machine::on_claimed(settled<committed> results) {
 
 /// Kafka's layout has no place for a receipt: a claim is recognised by its node and the epoch together.
 void claim_election_machine::settle() {
-  fence_off();
-  ask_behind<operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
+  ask<operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
   ask_behind(read_node{path(), patience_ == claim_patience::wait}, &claim_election_machine::on_settled,
              &claim_election_machine::look);
 }

@@ -121,11 +121,7 @@ void enter_machine::open(const std::vector<std::string>& members) {
     writes.create(ready_path(), {}, {.mode = create_mode::persistent, .acl = options_.acl});
   }
   // The members have unique names, and leave before a next round can have this version of ready.
-  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), &enter_machine::on_opened, [this] {
-    enter("looking");
-    fence_off();
-    look_behind();
-  });
+  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), &enter_machine::on_opened, &enter_machine::look);
 }
 
 void enter_machine::on_opened(settled<committed> opened) {

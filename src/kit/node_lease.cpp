@@ -144,8 +144,7 @@ class node_lease_machine final : public recipes::settled_machine {
     const auto rule = recipes::late_copy::accepted("It can hit the same name in a recreated directory.");
     send_write(recipes::remove_node{path()}, rule, removed, [this] {
       may_have_removed_ = true;
-      fence_off();
-      ask_behind(recipes::check_exists{path()}, &node_lease_machine::remove_if_ours);
+      ask(recipes::check_exists{path()}, &node_lease_machine::remove_if_ours);
     });
   }
 

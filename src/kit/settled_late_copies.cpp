@@ -20,15 +20,17 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
 
 void settled_machine::carry_out(const late_copy& rule, const callback& in_doubt) {
   const auto resolve = [this, in_doubt] {
-    if (in_doubt) return in_doubt(*this, start{});  // It ignores the event.
-    fail(own_error(errc::connection_loss).set_sent(outcome::unknown));
+    if (!in_doubt) return fail(own_error(errc::connection_loss).set_sent(outcome::unknown));
+    owes_barrier_ = true;
+    in_doubt(*this, start{});  // It ignores the event.
+    owes_barrier_ = false;
   };
   if (rule.rule_ == late_copy::rule::raise_version) {
     return raise_version(rule.path_, rule.version_, resolve, rule.guard_);
   }
   if (rule.rule_ == late_copy::rule::use_new_name) discard(rule.path_);
   resolve();
-  if (rule.rule_ == late_copy::rule::end_machine && in_doubt) end();
+  if (rule.rule_ == late_copy::rule::end_machine) end();
 }
 
 // Any answer of the server ends the attempt. If it rejects this write, it would reject the lost one too.

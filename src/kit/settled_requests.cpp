@@ -15,6 +15,9 @@ settled_machine::awaited& settled_machine::send_unrepeated(tag flight, operation
 }
 
 settled_machine::awaited& settled_machine::send(tag flight, operation&& what, callback&& then, callback&& otherwise) {
+  const bool is_read = std::holds_alternative<read_node>(what) || std::holds_alternative<check_exists>(what) ||
+                       std::holds_alternative<list_children>(what);
+  if (std::exchange(owes_barrier_, false) && is_read) send_fence(flight, path_);
   auto& one = send_unrepeated(flight, operation(what), std::move(then));
   one.what = std::make_unique<operation>(std::move(what));
   one.otherwise = std::move(otherwise);

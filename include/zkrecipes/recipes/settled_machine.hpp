@@ -117,7 +117,8 @@ class settled_machine : public machine {
   /// Sends a write that none of the `_once` functions can recognize.
   ///
   /// If the reply is lost, the base class carries out the `rule` that stops the write's late copy. It then calls `in_doubt`
-  /// instead of `then`, which must determine the outcome.
+  /// instead of `then`, which must determine the outcome. If the first request of `in_doubt` is a read, the base class sends
+  /// a write barrier in front of it. Send further reads with ask_behind().
   ///
   /// Without `in_doubt`, a write whose rule is late_copy::stopped_by_retry() or late_copy::accepted() is retried, so `then`
   /// may receive a rejection that the lost attempt has caused. With any other rule, the machine fails with `connection_loss`
@@ -320,6 +321,7 @@ class settled_machine : public machine {
   late_commit late_commit_ = late_commit::none;
   bool has_session_ = false;
   bool session_ends_ = false;  // A reply showed that the session is over, so later replies are ignored.
+  bool owes_barrier_ = false;  // An `in_doubt` is running, and has not sent a request yet.
   bool has_containers_ = true;
   bool has_grant_ = false;  // A grant has been requested or given.
   bool was_granted_ = false;

@@ -230,7 +230,7 @@ TEST_F(ClaimElectionMachine, preparing_made_by_another_looks_again) {
 
 TEST_F(ClaimElectionMachine, preparing_in_doubt_looks_again) {
   preparing();
-  EXPECT_EQ(m.lose("create"), look);
+  EXPECT_EQ(m.lose("create"), (lines{"fence /c", look[0], look[1]}));
 }
 
 TEST_F(ClaimElectionMachine, preparing_fails_where_the_chroot_is_missing) {

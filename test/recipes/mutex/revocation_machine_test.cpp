@@ -59,13 +59,14 @@ TEST_F(RevocationMachine, reading_interrupted_reads_again) {
 }
 
 TEST_F(RevocationMachine, writing_in_doubt_or_too_late_reads_again) {
+  const lines reads_behind_a_barrier = {"fence /m/_c_a-lock-0000000001", read};
   writing();
-  EXPECT_EQ(m.lose("set"), lines{read});
+  EXPECT_EQ(m.lose("set"), reads_behind_a_barrier);
   EXPECT_EQ(m.answer("read", with("host-1", 3)), lines{set(3)});
   EXPECT_EQ(m.answer("set", errc::bad_version), lines{read});
   EXPECT_EQ(m.answer("read", with("else", 4)), lines{set(4)});
   EXPECT_EQ(m.answer("set", errc::session_moved), lines{set(4)});
-  EXPECT_EQ(m.lose("set"), lines{read});
+  EXPECT_EQ(m.lose("set"), reads_behind_a_barrier);
   EXPECT_EQ(m.answer("read", with("__REVOKE__", 5)), asked);
 }
 

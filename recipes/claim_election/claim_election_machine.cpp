@@ -173,11 +173,7 @@ void claim_election_machine::on_settled(settled<node> found) {
   // A node of our session that no campaign has: only a claim that lost its reply can have made it, ours or that of another
   // campaign of this client.
   if (!found || found->stat.ephemeral_owner != session_id() || !claims_->take(session_id(), found->stat.czxid)) {
-    if (found || found.is(errc::no_node)) {
-      disown(path(), 1);
-      if (guard_) disown(guard_->path());
-      discard_guard();
-    }
+    if (found || found.is(errc::no_node)) discard_guard();
     return on_looked(found);
   }
   claim_ = claim{session_id(), found->stat.czxid, version_after(attempt_.version)};

@@ -123,10 +123,6 @@ void handoff_machine::remove_both() {
   writes.remove(guard_path()).remove(handoff_path(path()));
   send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), [this](settled<committed> gone) {
     if (lacks_request(gone)) discard_guard();
-    if (gone.is(errc::no_node)) {
-      disown(guard_path());
-      disown(handoff_path(path()));
-    }
     if (gone || gone.is(errc::no_node)) return end();
     if (!std::exchange(reported_, true)) report(gone.error());
     after(removal_pause, &handoff_machine::remove_both);

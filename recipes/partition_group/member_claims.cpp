@@ -98,7 +98,6 @@ void member_machine::take_probe(int number, const std::optional<node>& owner, co
     if (one.releasing || one.unsaved) to_write_.insert(number);
     return;
   }
-  if (known != slots_.end() && !known->second.epoch) disown(paths().of("owners", number), 1);
   if (known != slots_.end()) drop_slot(number, known->second.release_in_doubt);
   if (!is_wanted(number) || waiting_.contains(number)) return;
   if (owner) return await_release(number);

@@ -1,25 +1,76 @@
+#include <algorithm>
+
+#include "client/commit_call.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
 // How a settled machine deals with a write that the servers may apply late. docs/design/settled.md explains the rules.
 namespace zkr::recipes {
+namespace {
+
+/// The ephemeral znodes with fixed names that a write creates for the recipe.
+std::vector<std::string> ephemerals_of(const operation& what) {
+  std::vector<std::string> paths;
+  const auto add = [&](const auto* create) {
+    if (create != nullptr && create->options.mode == create_mode::ephemeral) paths.push_back(create->path);
+  };
+  add(std::get_if<create_node>(&what));
+  if (const auto* all = std::get_if<commit>(&what)) {
+    const auto& operations = all->writes.operations();
+    for (auto i = zkr::detail::transaction_access::of_application(all->writes); i < operations.size(); ++i) {
+      add(std::get_if<transaction::create_op>(&operations[i]));
+    }
+  }
+  return paths;
+}
+
+std::vector<std::string> deletions_of(const operation& what) {
+  if (const auto* one = std::get_if<remove_node>(&what)) return {one->path};
+  std::vector<std::string> paths;
+  if (const auto* all = std::get_if<commit>(&what)) {
+    for (const auto& each : all->writes.operations()) {
+      if (const auto* one = std::get_if<transaction::remove_op>(&each)) paths.push_back(one->path);
+    }
+  }
+  return paths;
+}
+
+/// The path of a read that shows a znode's owner, or null.
+const std::string* path_read_by(const operation& what) {
+  if (const auto* read = std::get_if<read_node>(&what)) return &read->path;
+  const auto* check = std::get_if<check_exists>(&what);
+  return check != nullptr && !check->whole_tree ? &check->path : nullptr;
+}
+
+bool includes_path(const std::vector<std::string>& paths, const std::string& path) {
+  return std::find(paths.begin(), paths.end(), path) != paths.end();
+}
+
+}  // namespace
 
 // ---- rules ----------------------------------------------------------------------------------------------------------
 
 settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late_copy&& rule, callback&& then,
                                                           callback&& in_doubt) {
-  auto& sent = send(next_flight(), std::move(what), std::move(then));
+  const auto flight = next_flight();
+  note_creates(flight, what);
+  auto& sent = send(flight, std::move(what), std::move(then));
   if (!in_doubt && rule.rule_ == late_copy::rule::none) return sent;
   sent.lost = if_lost::look;
-  sent.otherwise = [this, rule = std::move(rule), in_doubt = std::move(in_doubt)](machine&, const event&) {
+  sent.otherwise = [this, flight, rule = std::move(rule), in_doubt = std::move(in_doubt)](machine&, const event&) {
     on_reply_lost();
-    carry_out(rule, in_doubt);
+    carry_out(flight, rule, in_doubt);
   };
   return sent;
 }
 
-void settled_machine::carry_out(const late_copy& rule, const callback& in_doubt) {
-  const auto resolve = [this, in_doubt] {
+void settled_machine::carry_out(tag flight, const late_copy& rule, const callback& in_doubt) {
+  const auto resolve = [this, flight, in_doubt, is_stopped = rule.rule_ == late_copy::rule::raise_version] {
+    for (auto& one : open_creates_) {
+      if (one.flight != flight) continue;
+      one.shown_after = last_tag_;
+      one.is_stopped = is_stopped;
+    }
     if (!in_doubt) return fail(own_error(errc::connection_loss).set_sent(outcome::unknown));
     owes_barrier_ = true;
     in_doubt(*this, start{});  // It ignores the event.
@@ -42,6 +93,74 @@ void settled_machine::raise_version(const std::string& path, std::int32_t versio
     set_at(writes, path, found->data, version);
     write(commit{std::move(writes)}, then, [=, this] { raise_version(path, version, then, guard); });
   });
+}
+
+// ---- ephemeral znodes that a late copy may create --------------------------------------------------------------------
+//
+// The client counts the znode of a lost create as in use until it has seen that znode, a retry or a deletion, or until the
+// create is disowned. The machine follows the same replies, so that it never disowns a create that the client has closed:
+// another machine may have lost a create of the same path since.
+
+settled_machine::open_create* settled_machine::note_creates(tag flight, const operation& what) {
+  auto paths = ephemerals_of(what);
+  return paths.empty() ? nullptr
+                       : &open_creates_.emplace_back(open_create{.paths = std::move(paths), .flight = flight});
+}
+
+/// The base class is about to retry this request.
+void settled_machine::note_lost_attempt(const awaited& one) {
+  if (ephemerals_of(*one.what).empty()) return;
+  for (auto& open : open_creates_) {
+    if (open.flight != one.flight) continue;
+    ++open.attempts;
+    open.shown_after = last_tag_;
+  }
+}
+
+void settled_machine::resolve_creates(tag which, const awaited& one, const result<reply_value>& value) {
+  const bool is_missing = !value && value.error().code() == errc::no_node;
+  if (const auto* path = path_read_by(*one.what)) {
+    const auto is_shown = [&](const open_create& open) {
+      return which > open.shown_after && includes_path(open.paths, *path);
+    };
+    if (is_missing) return disown_creates([&](const open_create& open) { return open.is_stopped && is_shown(open); });
+    if (!value) return;
+    const auto* read = std::get_if<node>(&*value);
+    // A transaction is atomic, so one of its znodes stands for all.
+    if ((read != nullptr ? read->stat : std::get<stat_t>(*value)).ephemeral_owner != session_id())
+      return disown_creates(is_shown);
+    std::erase_if(open_creates_, is_shown);
+    return;
+  }
+  const auto created = ephemerals_of(*one.what);
+  if (!created.empty()) {
+    for (auto& open : open_creates_) open.attempts -= open.flight == one.flight ? 1 : 0;
+    std::erase_if(open_creates_, [](const open_create& open) { return open.attempts == 0; });
+  }
+  if (value) {
+    for (const auto& path : created) forget_create(path);
+  }
+  for (const auto& path : deletions_of(*one.what)) {
+    if (value || (is_missing && std::holds_alternative<remove_node>(*one.what))) {
+      forget_create(path);
+    } else if (
+        is_missing) {  // The machine no longer wants these znodes, but a failed transaction tells the client nothing.
+      disown_creates([&](const open_create& open) { return includes_path(open.paths, path); });
+    }
+  }
+}
+
+void settled_machine::forget_create(const std::string& path) {
+  for (auto& open : open_creates_) std::erase(open.paths, path);
+  std::erase_if(open_creates_, [](const open_create& open) { return open.paths.empty(); });
+}
+
+void settled_machine::disown_creates(const std::function<bool(const open_create&)>& is_unused) {
+  for (const auto& open : open_creates_) {
+    if (!is_unused(open)) continue;
+    for (const auto& path : open.paths) disown(path, open.attempts);
+  }
+  std::erase_if(open_creates_, is_unused);
 }
 
 void settled_machine::disown(std::string path, std::int64_t creates) {

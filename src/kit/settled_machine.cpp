@@ -79,6 +79,7 @@ void settled_machine::finish_event() {
   writes_.remove_if([](const settled_write& one) { return one.is_done(); });
   if (life_ == life::ending && writes_.empty() && discarding_ == 0) {
     forget(lasting::session);
+    disown_creates([](const open_create& open) { return !open.may_be_in_use; });
     conclude(emit{.what = was_granted_ ? emit_released : emit_failed, .problem = blamed()});
     act(finish{});
     life_ = life::ended;
@@ -120,6 +121,7 @@ void settled_machine::end_session() {
   }
   for (auto& one : writes_) one.end_with_session();
   late_commit_ = late_commit::none;
+  open_creates_.clear();
 }
 
 void settled_machine::on_session_over() {

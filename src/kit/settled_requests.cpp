@@ -86,6 +86,7 @@ void settled_machine::take_reply(const event& what) {
     if (in_doubt) in_doubt(*this, what);
     return;
   }
+  if (kind == trouble::in_doubt) note_lost_attempt(found->second);
   for (const auto each : flight_around(found)) {
     if (each == which || awaited_.at(each).lost == if_lost::repeat) send_anew(each);
   }
@@ -98,6 +99,7 @@ void settled_machine::deliver(tag which, const event& what) {
   const auto& value = std::get<reply>(what).value;
   const bool may_watch =
       value || (std::get_if<check_exists>(one.what.get()) != nullptr && value.error().code() == errc::no_node);
+  if (!open_creates_.empty() && one.what) resolve_creates(which, one, value);
   const auto then = std::exchange(one.then, nullptr);
   one.what = nullptr;
   one.unanswered = false;
@@ -215,6 +217,7 @@ void settled_machine::give_back(std::string path, set_data note) {
 }
 
 void settled_machine::remove_until_gone(const std::shared_ptr<discarded>& one) {
+  forget_create(one->path);
   auto& sent = send_unrepeated(next_flight(), one->attempt(), [this, one](machine&, const event& what) {
     const settled<reply_value> gone(std::get<reply>(what).value);
     const bool had_note = std::exchange(one->note, std::nullopt).has_value();

@@ -300,11 +300,20 @@ void settled_machine::settled_write::account_for_lost_attempts(const result<repl
   const bool was_found = value && !was_confirmed_;
   if (is<commit>() && lost_attempts_ > (was_found ? 1 : 0))
     of_.late_commit_ = is_open && value.error().code() == errc::no_node ? late_commit::undecided : late_commit::decided;
+  if (is<commit>() && is_open) leave_open(lost_attempts_);
   if (!creation() || !is_ephemeral()) return;
   const bool is_numbered = is_sequential(*creation());
   if (was_found && is_numbered) of_.act(emit{.what = emit_adopted, .text = std::get<created>(*value).path});
   // The machine keeps at most one znode with its prefix, so any other that a lost attempt makes is a stray.
   if (is_numbered || (!value && !is_open)) of_.disown(witness(), lost_attempts_);
+}
+
+/// The caller may use the transaction's znodes after an unknown outcome. They are disowned only if the machine tries to delete them.
+void settled_machine::settled_write::leave_open(int attempts) {
+  if (auto* const open = of_.note_creates(0, what_)) {
+    open->attempts = attempts;
+    open->may_be_in_use = true;
+  }
 }
 
 void settled_machine::settled_write::again() {
@@ -344,7 +353,7 @@ void settled_machine::settled_write::abandon() {
   send_no_more();
   if (is<create_node>() || is<remove_node>()) return;  // there is something to undo, or to finish
   hold_back_followers();
-  done_ = true;
+  if (!std::exchange(done_, true)) leave_open(lost_attempts_ + 1);
 }
 
 void settled_machine::settled_write::pause() {

@@ -70,6 +70,7 @@ class settled_machine::settled_write {
   void on_missing();
   [[nodiscard]] outcome outcome_if_missing() const;
   void account_for_lost_attempts(const result<reply_value>& value);
+  void leave_open(int attempts);
   void refuse(errc code, outcome how, std::string detail = {});
   void cannot_tell(const error& why) { refuse(why.code(), outcome::unknown, why.detail()); }
   void answer(result<reply_value> value);

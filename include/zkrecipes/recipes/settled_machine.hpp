@@ -124,6 +124,10 @@ class settled_machine : public machine {
   /// may receive a rejection that the lost attempt has caused. With any other rule, the machine fails with `connection_loss`
   /// and outcome::unknown.
   ///
+  /// The base class disowns the ephemeral znodes with fixed names that a lost attempt may create, unless a read or a retry
+  /// shows that the session has one of them. It does so when the machine ends, when a read finds another owner, and when a
+  /// read misses a znode that the rule has stopped. For sequential znodes, use create_once().
+  ///
   /// If the machine enters another state first, the reply is ignored and the rule is not carried out, unless `how_long` says
   /// otherwise.
   template <typename Operation>
@@ -143,7 +147,7 @@ class settled_machine : public machine {
   /// Says that the machine will not use the ephemeral znode that its lost creates of `path` may still make. The client then
   /// deletes that znode within about one session timeout. Pass the number of `creates` if other machines use the path too.
   /// For a sequential znode, `path` is its prefix, which must be unique.
-  /// create_once() calls this function itself, and deleting the znode has the same effect.
+  /// create_once() and send_write() call this function themselves, and deleting the znode has the same effect.
   void disown(std::string path, std::int64_t creates = std::numeric_limits<std::int64_t>::max());
   /// Creates a parent znode and its ancestors for the next request. If that request still fails with `no_node`, call
   /// why_missing().
@@ -275,6 +279,16 @@ class settled_machine : public machine {
     bool held_back = false;  ///< Not sent yet, because the preceding write is being resolved.
     std::shared_ptr<const void> watch_owner = nullptr;
   };
+  /// The ephemeral znodes of a write whose outcome is open.
+  struct open_create {
+    std::vector<std::string> paths;
+    tag flight = 0;
+    std::int64_t attempts = 1;  ///< Those that are lost or in flight.
+    /// Only the requests after this one show the outcome.
+    tag shown_after = std::numeric_limits<tag>::max();
+    bool is_stopped = false;     ///< No attempt can be applied any more.
+    bool may_be_in_use = false;  ///< The znodes may outlive the machine.
+  };
   using awaited_by_tag = std::map<tag, awaited>;
 
   [[nodiscard]] std::optional<std::weak_ptr<const void>> owner_of_watch(tag which) override;
@@ -294,7 +308,13 @@ class settled_machine : public machine {
   awaited& send_unrepeated(tag flight, operation&& what, callback&& then);
   awaited& send_fence(tag flight, std::string path);
   awaited& send_with_rule(operation&& what, late_copy&& rule, callback&& then, callback&& in_doubt);
-  void carry_out(const late_copy& rule, const callback& in_doubt);
+  void carry_out(tag flight, const late_copy& rule, const callback& in_doubt);
+  open_create* note_creates(tag flight, const operation& what);
+  void note_lost_attempt(const awaited& one);
+  void resolve_creates(tag which, const awaited& one, const result<reply_value>& value);
+  void forget_create(const std::string& path);
+  /// Disowns and forgets the creates that `is_unused` selects.
+  void disown_creates(const std::function<bool(const open_create&)>& is_unused);
   void send_anew(tag which);
   [[nodiscard]] std::vector<tag> flight_around(awaited_by_tag::const_iterator one) const;
   [[nodiscard]] std::vector<tag> whole_flight(tag flight) const;
@@ -311,6 +331,7 @@ class settled_machine : public machine {
   actions* out_ = nullptr;
   awaited_by_tag awaited_;
   std::list<settled_write> writes_;
+  std::vector<open_create> open_creates_;
   std::vector<error> refused_directories_;
   std::unique_ptr<error> problem_;
   tag last_tag_ = 0;

@@ -120,7 +120,6 @@ void registration_machine::write_znode(operation what, on_answer<operation> then
 
 void registration_machine::on_reply_lost() {
   if (sent_) lost_store_at_ = node_.version();
-  create_was_lost_ = create_was_lost_ || (!sent_ && !removing_);
   if (!removing_) begin_look();  // Other events wait until the outcome is known.
 }
 
@@ -188,7 +187,6 @@ void registration_machine::on_looked(settled<node> found) {
   const bool would_adopt = node_.persistent() && !was_present_ && !is_over() && found->stat.ephemeral_owner == 0;
   if (would_adopt && !wait_.is_over && node_.is_being_removed(found->stat)) return await(found->stat, pause);
   if (node_.claim(found->stat, session_id())) return take(*found);
-  disown_lost_create();
   if (is_over()) return end();
   lose_claim();
   meet(*found);
@@ -203,12 +201,7 @@ void registration_machine::on_change(watch_event_type change) {
   ask(read_node{path(), true}, &registration_machine::on_looked, &registration_machine::on_change);
 }
 
-void registration_machine::disown_lost_create() {
-  if (std::exchange(create_was_lost_, false)) disown(path());
-}
-
 void registration_machine::nobody_there() {
-  if (is_over() || attempt_ == attempt::refused) disown_lost_create();
   if (is_over()) return end();
   lose_claim();
   stop_waiting();

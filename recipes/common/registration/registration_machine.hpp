@@ -84,7 +84,6 @@ class registration_machine final : public settled_machine {
   void on_looked(settled<node> found);
   void on_change(watch_event_type change);
   void nobody_there();
-  void disown_lost_create();
 
   void meet(const node& rival);
   void await(const stat_t& rival, duration at_most = {});
@@ -117,7 +116,6 @@ class registration_machine final : public settled_machine {
   std::optional<std::int32_t> lost_store_at_;  // the version at which a lost change of the data can still be applied
   bool made_parents_ = false;                  // in the flight that is out
   bool may_have_made_ = false;                 // the last create was not refused
-  bool create_was_lost_ = false;
   bool was_present_ = false;
   bool has_stored_ = false;   // we have changed the data of a node
   bool unconfirmed_ = false;  // the node has not been read since a connection was lost

@@ -5,6 +5,7 @@
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/leader_reports.hpp"
+#include "recipes/common/per_client.hpp"
 #include "recipes/common/terms.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/ownership.hpp"
@@ -32,7 +33,8 @@ std::optional<error> refuse(const operations& client, const claim_election_optio
 
 std::unique_ptr<claim_election_machine> make_machine(const operations& client, const claim_election_options& options,
                                                      claim_patience patience) {
-  return std::make_unique<claim_election_machine>(options, patience, recipes::claims_of(client));
+  return std::make_unique<claim_election_machine>(options, patience,
+                                                  recipes::per_client<recipes::claim_register>(client));
 }
 
 /// `done` on the client's inner strand.

@@ -2,7 +2,6 @@ target_sources(
   zkrecipes_locks
   PRIVATE
     campaign.cpp
-    claim_register.cpp
     leadership.cpp
     name_reports.cpp
     terms.cpp

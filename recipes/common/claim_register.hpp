@@ -2,11 +2,8 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <mutex>
 #include <utility>
-
-#include "zkrecipes/operations.hpp"
 
 namespace zkr::recipes {
 
@@ -43,8 +40,5 @@ class claim_register {
   std::mutex mutex_;
   std::map<std::pair<std::int64_t, std::int64_t>, bool> taken_;  // true if the znode is being removed
 };
-
-/// The register that all machines of one client share, whichever objects they belong to.
-[[nodiscard]] std::shared_ptr<claim_register> claims_of(const operations& client);
 
 }  // namespace zkr::recipes

@@ -27,6 +27,11 @@ bool has_fallen_silent(const operations& client) {
   return core && core->has_fallen_silent();
 }
 
+std::shared_ptr<void> client_object(const operations& client, const void* key, std::shared_ptr<void> (*make)()) {
+  const auto& core = recipe_access::core(client);
+  return core && !core->forked() ? core->object_of_recipes(key, make) : make();
+}
+
 bool is_ahead_of_servers(const operations& client, std::int64_t zxid) {
   const auto& core = recipe_access::core(client);
   const auto reached =

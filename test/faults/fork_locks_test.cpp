@@ -75,7 +75,9 @@ TEST_F(process_wide_locks, of_per_client_state) {
     locked.set_value();
     forked.get_future().wait();
   };
-  const auto use = [] { (void)recipes::per_client<made_under_lock>(operations()); };
+  const auto zookeeper = server::start({}).value();
+  const auto zk = client::connect({.hosts = zookeeper.connect_string()}).value();
+  const auto use = [&] { (void)recipes::per_client<made_under_lock>(zk); };
   const std::jthread holder(use);
   locked.get_future().wait();
   EXPECT_TRUE(returns_in_child(use));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "recipes/common/per_client.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -48,7 +49,7 @@ void registration_keeper::begin(handler<void> ready) {
     const std::scoped_lock lock(mutex_);
     ready_ = std::move(ready);
   }
-  driver::run(client_, std::make_unique<registration_machine>(settings_, claims_of(client_), rival_),
+  driver::run(client_, std::make_unique<registration_machine>(settings_, per_client<claim_register>(client_), rival_),
               shared_from_this());
 }
 

@@ -252,6 +252,13 @@ void client_core::forget_watches_later() {
   watches_.clean_up_later();
 }
 
+std::shared_ptr<void> client_core::object_of_recipes(const void* key, std::shared_ptr<void> (*make)()) {
+  const std::scoped_lock lock(finding_object_);
+  auto& object = objects_of_recipes_[key];
+  if (!object) object = make();
+  return object;
+}
+
 std::string client_core::make_recipe_uuid() {
   auto made = make_uuid(runtime());
   const std::scoped_lock lock(mutex_);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -88,6 +89,9 @@ class client_core final : private session_effects, public std::enable_shared_fro
   [[nodiscard]] std::string make_recipe_uuid();
   /// Passes recipes::emit_adopted or recipes::emit_disowned to the ephemeral_ledger, unless that session is over.
   void resolve_create(std::int64_t session_id, const recipes::emit& said);
+
+  /// See detail::client_object().
+  [[nodiscard]] std::shared_ptr<void> object_of_recipes(const void* key, std::shared_ptr<void> (*make)());
 
   // The lease_keeper.
   void take_grant(std::shared_ptr<grant_state> grant, std::shared_ptr<grant_watcher> watcher);
@@ -203,6 +207,8 @@ class client_core final : private session_effects, public std::enable_shared_fro
   std::mutex changing_servers_;          ///< Threads take it before mutex_.
   std::mutex reporting_load_;            ///< Threads take it before mutex_. It guards reported_load_.
   std::pair<std::size_t, std::size_t> reported_load_;
+  std::mutex finding_object_;  ///< It guards objects_of_recipes_.
+  std::map<const void*, std::shared_ptr<void>> objects_of_recipes_;
 
   mutable spinning_mutex mutex_;  ///< It guards the members below, apart from watched_.
   pending_effects pending_;

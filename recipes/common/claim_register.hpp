@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <set>
+#include <string>
 #include <utility>
 
 namespace zkr::recipes {
@@ -11,6 +13,8 @@ namespace zkr::recipes {
 ///
 /// Whoever made a node of a fixed name and lost the reply recognises its work by the session. Two of one client would both
 /// recognise it, and both have it: whoever takes the claim here first has it.
+///
+/// It also remembers the versions that the lost writes of registrations expect, beyond the end of those registrations.
 ///
 /// @par Threads  safe from several threads.
 class claim_register {
@@ -36,9 +40,23 @@ class claim_register {
     taken_.erase({session_id, czxid});
   }
 
+  /// A write that expects this version may still reach any znode with this path. The register keeps the writes of the last two
+  /// sessions that have lost one.
+  void note_lost_write(std::int64_t session_id, const std::string& path, std::int32_t version) {
+    const std::lock_guard guard(mutex_);
+    if (std::exchange(session_id_, session_id) != session_id) lost_before_ = std::exchange(lost_, {});
+    lost_.emplace(path, version);
+  }
+  [[nodiscard]] bool has_lost_write(const std::string& path, std::int32_t version) {
+    const std::lock_guard guard(mutex_);
+    return !lost_.empty() && (lost_.contains({path, version}) || lost_before_.contains({path, version}));
+  }
+
  private:
   std::mutex mutex_;
   std::map<std::pair<std::int64_t, std::int64_t>, bool> taken_;  // true if the znode is being removed
+  std::int64_t session_id_ = 0;                                  // of lost_
+  std::set<std::pair<std::string, std::int32_t>> lost_, lost_before_;
 };
 
 }  // namespace zkr::recipes

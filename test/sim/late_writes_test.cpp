@@ -233,6 +233,107 @@ TEST_F(late_copy, of_a_registrations_data_fails_after_a_change_back) {
   EXPECT_EQ(data_of("/member"), "up");
 }
 
+struct late_copy_of_a_member : late_copy {
+  registration join(std::string data, acl_list acl = {}) {
+    persistent_node member(zk, {.path = "/member", .data = std::move(data), .acl = std::move(acl)});
+    return await<registration>([&](auto done) { member.async_start(std::move(done)); }).value();
+  }
+  void store(registration& own, const std::string& data) {
+    ASSERT_TRUE(await<void>([&](auto done) { own.async_set_data(data, std::move(done)); }));
+  }
+  void leave(registration own) {
+    ASSERT_TRUE(await<void>([&](auto done) { own.async_remove(std::move(done)); }));
+    own = {};
+    world.run_for(1s);
+  }
+  /// Leaves a held write of "old" that expects this version, and no registration.
+  void lose_store_at(int version) {
+    auto own = join("first");
+    for (int i = 0; i < version; ++i) store(own, "first " + std::to_string(i));
+    hold({.containing = "old"});
+    store(own, "old");
+    leave(std::move(own));
+  }
+};
+
+TEST_F(late_copy_of_a_member, spares_the_data_with_which_it_joins_again) {
+  lose_store_at(0);
+  const auto own = join("new");
+  late->deliver();
+  EXPECT_EQ(data_of("/member"), "new");
+  EXPECT_EQ(own.status().czxid, world.find("/member")->stat.czxid);
+}
+
+TEST_F(late_copy_of_a_member, spares_the_data_that_it_stores_after_joining_again) {
+  lose_store_at(2);
+  auto own = join("new");
+  for (const auto* data : {"newer", "newest"}) store(own, data);
+  late->deliver();
+  EXPECT_EQ(data_of("/member"), "newest");
+  store(own, "last");
+  EXPECT_EQ(data_of("/member"), "last");
+}
+
+TEST_F(late_copy_of_a_member, spares_the_znode_that_it_recreates_after_a_deletion) {
+  auto own = join("first");
+  hold({.containing = "old"});
+  for (const auto* data : {"old", "new"}) store(own, data);
+  others_commit(transaction().remove("/member"));
+  deliver();
+  EXPECT_EQ(data_of("/member"), "new");
+}
+
+TEST_F(late_copy_of_a_member, spares_an_operators_edit_which_stays) {
+  lose_store_at(1);
+  const auto own = join("new");
+  others_commit(transaction().set("/member", "edited"));
+  deliver();
+  EXPECT_EQ(data_of("/member"), "edited");
+}
+
+// An operator may well put back the data that the member had before.
+TEST_F(late_copy_of_a_member, is_not_confused_with_an_edit_that_has_the_same_data) {
+  lose_store_at(1);
+  const auto own = join("new");
+  for (const auto* data : {"edited", "old"}) others_commit(transaction().set("/member", data));
+  deliver();
+  EXPECT_EQ(data_of("/member"), "old");
+}
+
+TEST_F(late_copy_of_a_member, does_not_delete_the_znode_with_which_it_joins_again) {
+  auto first = join("first");
+  hold();
+  leave(std::move(first));
+  const auto own = join("new");
+  const auto czxid = world.find("/member")->stat.czxid;
+  deliver();
+  EXPECT_EQ(own.status().czxid, czxid);
+}
+
+TEST_F(late_copy_of_a_member, does_not_keep_it_from_joining_again_with_a_znode_that_nobody_may_write) {
+  auto first = join("first", read_acl());
+  hold();
+  leave(std::move(first));
+  const auto own = join("new", read_acl());
+  EXPECT_EQ(data_of("/member"), "new");
+}
+
+TEST_F(late_copy_of_a_member, does_not_keep_it_from_joining_again_with_large_data) {
+  lose_store_at(0);
+  const auto own = join(std::string(900'000, 'x'));
+  late->deliver();
+  EXPECT_EQ(data_of("/member").size(), 900'000U);
+}
+
+TEST_F(late_copy_of_a_member, costs_no_write_if_no_reply_was_lost) {
+  auto first = join("first");
+  first.async_set_data("old", {});
+  leave(std::move(first));
+  auto own = join("new");
+  store(own, "newer");
+  EXPECT_EQ(world.find("/member")->stat.version, 1);
+}
+
 TEST_F(late_copy, of_a_rejected_idempotent_commit_fails_even_if_its_condition_becomes_true) {
   hold({.containing = "/order"});
   const auto rejected = commit_once(transaction().check("/open").create("/order"));

@@ -67,8 +67,9 @@ operation kept_node::creation(const std::string& data, std::int64_t session, std
   if (!was_ours(session)) sessions_.push_back(session);
   if (sessions_.size() > most_sessions) sessions_.erase(sessions_.begin());
   const create_options options{.mode = settings_.mode, .acl = settings_.acl};
-  if (!guarded()) return create_node{settings_.path, data, options};
   transaction writes;
+  if (is_exposed_at(0)) return with_data(writes.create(settings_.path, {}, options), data, 0);
+  if (!guarded()) return create_node{settings_.path, data, options};
   written_at_ = set_at(writes, settings_.generation_path, std::to_string(*generation_ + 1), generation_version_);
   if (replaced) remove_at(writes, settings_.path, *replaced);
   writes.create(settings_.path, data, options);
@@ -76,8 +77,9 @@ operation kept_node::creation(const std::string& data, std::int64_t session, std
 }
 
 void kept_node::on_created(const reply_value& answer, std::int64_t session) {
-  if (const auto* plain = std::get_if<created>(&answer)) {
-    claim(plain->stat, session);
+  if (!guarded()) {
+    const auto* plain = std::get_if<created>(&answer);
+    claim(plain != nullptr ? plain->stat : std::get<committed>(answer).at(written_at_).stat, session);
     return;
   }
   const auto& counted = std::get<committed>(answer).at(written_at_).stat;
@@ -90,15 +92,24 @@ void kept_node::on_created(const reply_value& answer, std::int64_t session) {
 }
 
 operation kept_node::change(const std::string& data) {
-  if (!generation_) return set_at(settings_.path, data, version_);
+  written_at_ = 0;
+  if (!generation_ && !is_exposed_at(version_after(version_))) return set_at(settings_.path, data, version_);
   transaction writes;
-  writes.check(settings_.generation_path, generation_version_);
-  written_at_ = set_at(writes, settings_.path, data, version_);
+  if (generation_) writes.check(settings_.generation_path, generation_version_);
+  return with_data(std::move(writes), data, version_);
+}
+
+/// Only the last operation carries the data, so that the request is hardly larger than a plain write.
+commit kept_node::with_data(transaction writes, const std::string& data, std::int32_t version) {
+  for (; is_exposed_at(version_after(version)); version = version_after(version))
+    set_at(writes, settings_.path, {}, version);
+  written_at_ = set_at(writes, settings_.path, data, version);
   return commit{std::move(writes)};
 }
 
 void kept_node::on_changed(const reply_value& answer) {
-  version_ = (generation_ ? std::get<committed>(answer).at(written_at_).stat : stat_after_set(answer)).version;
+  const auto* all = std::get_if<committed>(&answer);
+  version_ = (all != nullptr ? all->at(written_at_).stat : std::get<stat_t>(answer)).version;
 }
 
 operation kept_node::removal() const {

@@ -57,7 +57,6 @@ class kept_node {
   [[nodiscard]] bool is_being_removed(const stat_t& found) const;
   /// Of the node that is ours; unset where there is none.
   [[nodiscard]] std::optional<std::int64_t> czxid() const { return czxid_; }
-  [[nodiscard]] std::int32_t version() const { return version_; }
   /// Whether a node of this owner may be one that we made.
   [[nodiscard]] bool was_ours(std::int64_t session) const;
 
@@ -67,6 +66,16 @@ class kept_node {
   [[nodiscard]] std::optional<std::int64_t> generation() const { return generation_; }
   [[nodiscard]] std::int32_t generation_version() const { return generation_version_; }
 
+  /// A change or a deletion at the current version may arrive late. A later znode with this path would repeat the version, so
+  /// the writes of this client step over it, within their transaction.
+  void note_lost_write(std::int64_t session) { claims_->note_lost_write(session, settings_.path, version_); }
+  /// Whether a late copy would be applied at this version.
+  [[nodiscard]] bool is_exposed_at(std::int32_t version) const {
+    return !generation_ && may_step_ && claims_->has_lost_write(settings_.path, version);
+  }
+  /// The server has rejected a creation. Returns true if a plain create, which needs no WRITE permission, is left to try.
+  [[nodiscard]] bool fall_back_to_plain_create() { return is_exposed_at(0) && std::exchange(may_step_, false); }
+
   /// @param replaced  the version of a node that has to go first; needs a generation.
   [[nodiscard]] operation creation(const std::string& data, std::int64_t session, std::optional<std::int32_t> replaced);
   void on_created(const reply_value& answer, std::int64_t session);
@@ -75,11 +84,14 @@ class kept_node {
   [[nodiscard]] operation removal() const;
 
  private:
+  [[nodiscard]] commit with_data(transaction writes, const std::string& data, std::int32_t version);
+
   const registration_settings& settings_;
   const std::shared_ptr<claim_register> claims_;
   std::optional<std::int64_t> czxid_;
   std::int64_t session_ = 0;  // the znode's owner
   bool has_claim_ = false;    // A persistent znode is shared, so it is in the register only while it is being deleted.
+  bool may_step_ = true;
   std::int32_t version_ = 0;
   std::optional<std::int64_t> generation_;
   std::int32_t generation_version_ = 0;

@@ -45,6 +45,7 @@ void registration_machine::on_cancel() {
 /// A write that waited for the next connection could hit another owner's node, which has the same name and version.
 void registration_machine::on_suspended() {
   unconfirmed_ = true;
+  if (sent_) node_.note_lost_write(session_id());  // The machine may leave its state before that reply is due.
   if (node_.czxid() && was_present_ && !is_over()) act(emit{.what = emit_suspended});
 }
 
@@ -119,7 +120,8 @@ void registration_machine::write_znode(operation what, on_answer<operation> then
 }
 
 void registration_machine::on_reply_lost() {
-  if (sent_) lost_store_at_ = node_.version();
+  // A change of the data may precede this write, although the machine has stopped waiting for its reply.
+  if (has_stored_ || removing_) node_.note_lost_write(session_id());
   if (!removing_) begin_look();  // Other events wait until the outcome is known.
 }
 
@@ -170,7 +172,8 @@ void registration_machine::on_claimed(settled<reply_value> made) {
   if (made) {
     attempt_ = attempt::made;
     node_.on_created(*made, session_id());
-  } else if (made.is(errc::node_exists) || made.is(errc::bad_version)) {
+  } else if (made.is(errc::node_exists) || made.is(errc::bad_version) ||
+             (!made.is(errc::no_node) && node_.fall_back_to_plain_create())) {
     attempt_ = attempt::beaten;
   } else {
     attempt_ = made.is(errc::no_node) ? attempt::lacks_parent : attempt::refused;
@@ -182,7 +185,10 @@ void registration_machine::on_looked(settled<node> found) {
   const auto of_generation = std::exchange(generation_error_, std::nullopt);
   if (!found && !found.is(errc::no_node)) return refused(found.error());
   if (of_generation) return refused(*of_generation);
-  if (!found) return stage_ == stage::present ? on_change(watch_event_type::removed) : nobody_there();
+  // A late copy of a create can replace our znode with one that has older data.
+  const bool is_gone = !found || (found->stat.ephemeral_owner == session_id() && found->stat.czxid != node_.czxid());
+  if (is_gone && stage_ == stage::present) return on_change(watch_event_type::removed);
+  if (!found) return nobody_there();
   // The wait is limited, because the server may reject that deletion.
   const bool would_adopt = node_.persistent() && !was_present_ && !is_over() && found->stat.ephemeral_owner == 0;
   if (would_adopt && !wait_.is_over && node_.is_being_removed(found->stat)) return await(found->stat, pause);
@@ -264,7 +270,7 @@ void registration_machine::take(const node& found) {
   if (is_over()) {
     // A persistent node has no owner: only what we have made, or may have made, is ours to remove.
     const bool ours = !node_.persistent() || was_present_ || attempt_ == attempt::made ||
-                      (may_have_made_ && found.stat.version == 0 && found.data == wanted_.data);
+                      (may_have_made_ && found.stat.mzxid == found.stat.czxid && found.data == wanted_.data);
     return ours ? remove() : end();
   }
   if (node_.persistent() && !was_present_ && attempt_ != attempt::made && found.data != wanted_.data) return adopt();
@@ -272,9 +278,13 @@ void registration_machine::take(const node& found) {
   was_present_ = true;
   reported_ = false;
   say_present();
-  if (std::exchange(stage_, stage::present) == stage::present) return;  // data that somebody has changed stay
+  const bool is_exposed = node_.is_exposed_at(found.stat.version);
+  if (std::exchange(stage_, stage::present) == stage::present) {  // Data that another client has written stays.
+    if (is_exposed && !sent_) raise_version(path(), found.stat.version, [] {});
+    return;
+  }
   stored_ = found.data;
-  if (std::exchange(lost_store_at_, std::nullopt) == found.stat.version || stored_ != wanted_.data) return store();
+  if (is_exposed || stored_ != wanted_.data) return store();
   act(emit{.what = emit_stored, .number = wanted_.serial});
 }
 

@@ -113,9 +113,8 @@ class registration_machine final : public settled_machine {
   new_data wanted_;
   std::optional<new_data> sent_;  // of the store that is out
   std::string stored_;
-  std::optional<std::int32_t> lost_store_at_;  // the version at which a lost change of the data can still be applied
-  bool made_parents_ = false;                  // in the flight that is out
-  bool may_have_made_ = false;                 // the last create was not refused
+  bool made_parents_ = false;   // in the flight that is out
+  bool may_have_made_ = false;  // the last create was not refused
   bool was_present_ = false;
   bool has_stored_ = false;   // we have changed the data of a node
   bool unconfirmed_ = false;  // the node has not been read since a connection was lost

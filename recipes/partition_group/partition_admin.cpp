@@ -37,7 +37,8 @@ class admin_machine final : public settled_machine {
     if (!found) return fail(found.is(errc::no_node) ? no_group(path()) : found.error());
     const auto config = parse_config(found->data, path());
     if (!config) return fail(config.error());
-    if (change_.drained) return *change_.drained ? find_member("members") : undrain();
+    version_ = found->stat.version;
+    if (change_.drained) return *change_.drained ? find_member("members") : set_drained();
     const group_config next{change_.count.value_or(config->count), config->standbys,
                             change_.paused.value_or(config->paused)};
     if (next.count < config->count) {
@@ -48,9 +49,10 @@ class admin_machine final : public settled_machine {
     if (next == *config) return succeed();
     may_have_written();
     auto on_set = [this](settled<reply_value> done) {
-      done.is(errc::bad_version) ? begin() : finish_with(done, errc::ok);
+      if (done.is(errc::bad_version)) return begin();
+      return done ? succeed() : fail(done.error());
     };
-    send_write(set_at(paths_ / "config", to_text(next), found->stat.version),
+    send_write(set_at(paths_ / "config", to_text(next), version_),
                late_copy::accepted("An operator has no guard, so it can change a recreated group."), on_set,
                &admin_machine::begin);
   }
@@ -58,35 +60,34 @@ class admin_machine final : public settled_machine {
   /// A member within its grace period has only a plan.
   void find_member(std::string_view directory) {
     ask(check_exists{paths_.of(directory, change_.id)}, [this, directory](settled<stat_t> found) {
-      if (found) return drain();
+      if (found) return set_drained();
       if (!found.is(errc::no_node)) return fail(found.error());
       if (directory != "drained") return find_member(directory == "members" ? "plan" : "drained");
       fail(own_error(errc::no_node, "the group has no member \"" + change_.id + "\"; check the ID in its status"));
     });
   }
 
-  void drain() {
+  /// The write checks `config`, because nothing else would keep a late copy from undoing a later call.
+  void set_drained() {
+    transaction writes;
+    writes.check(paths_ / "config", version_);
+    if (*change_.drained) writes.create(paths_.of("drained", change_.id), {}, {.acl = change_.acl});
+    if (!*change_.drained) writes.remove(paths_.of("drained", change_.id));
+    const auto on_written = [this](settled<committed> done) {
+      if (done) return succeed();
+      if (done.is(errc::bad_version) || (done.is(errc::no_node) && done.error().failed_operation() == 0U))
+        return begin();
+      if (done.is(*change_.drained ? errc::node_exists : errc::no_node)) return succeed();
+      fail(done.error());
+    };
     may_have_written();
-    send_write(
-        create_node{paths_.of("drained", change_.id), {}, {.acl = change_.acl}},
-        late_copy::accepted("It can undo a later call."),
-        [this](settled<created> done) { finish_with(done, errc::node_exists); }, &admin_machine::begin);
-  }
-
-  void undrain() {
-    may_have_written();
-    send_write(
-        remove_node{paths_.of("drained", change_.id)}, late_copy::accepted("It can undo a later call."),
-        [this](settled<no_data> done) { finish_with(done, errc::no_node); }, &admin_machine::begin);
-  }
-
-  template <typename T>
-  void finish_with(settled<T> done, errc as_good) {
-    done || done.is(as_good) ? succeed() : fail(done.error());
+    send_write(commit{std::move(writes)}, late_copy::raise_version(paths_ / "config", version_), on_written,
+               &admin_machine::begin);
   }
 
   const group_paths paths_;
   const admin_change change_;
+  std::int32_t version_ = 0;  // Of `config`.
 };
 
 void start_change(const operations& client, const std::string& path, admin_change change, handler<void> done,

@@ -10,6 +10,7 @@
 #include "zkrecipes/recipes/counter.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
+#include "zkrecipes/recipes/partition_map.hpp"
 #include "zkrecipes/recipes/persistent_node.hpp"
 #include "zkrecipes/recipes/work_queue.hpp"
 
@@ -126,6 +127,50 @@ TEST_F(late_copy, of_a_checkpoint_does_not_replace_a_newer_one) {
   deliver();
   EXPECT_EQ(data_of("/g/checkpoints/0"), "third");
   EXPECT_TRUE(own.held());
+}
+
+struct late_copy_of_an_operator : late_copy {
+  late_copy_of_an_operator() {
+    group.async_join({.on_assigned = [this](partition given) { own = std::move(given); }}, {});
+    EXPECT_TRUE(world.run_until([this] { return own.held(); }));
+  }
+  result<void> drain() {
+    return await<void>([&](auto done) { admin.async_drain("a", std::move(done)); });
+  }
+  result<void> undrain() {
+    return await<void>([&](auto done) { admin.async_undrain("a", std::move(done)); });
+  }
+
+  partition own;
+  partition_group group{other, {.path = "/g", .id = "a", .count = 1}};
+  partition_admin admin{zk, "/g"};
+};
+
+TEST_F(late_copy_of_an_operator, does_not_drain_a_member_again) {
+  hold({.containing = "/g/drained/a"});
+  ASSERT_TRUE(drain());
+  ASSERT_TRUE(undrain());
+  deliver();
+  EXPECT_FALSE(world.find("/g/drained/a"));
+}
+
+TEST_F(late_copy_of_an_operator, does_not_undo_a_later_drain) {
+  ASSERT_TRUE(drain());
+  hold({.containing = "/g/drained/a"});
+  ASSERT_TRUE(undrain());
+  ASSERT_TRUE(drain());
+  deliver();
+  EXPECT_TRUE(world.find("/g/drained/a"));
+}
+
+TEST_F(late_copy_of_an_operator, does_not_fail_a_call_that_may_not_write_the_configuration) {
+  const acl_list read_only = read_acl();
+  ASSERT_TRUE(
+      await<void>([&](auto done) { other.async_set_acl("/g/config", read_only, any_version, std::move(done)); }));
+  hold({.containing = "/g/drained/a"});
+  EXPECT_TRUE(drain());
+  EXPECT_TRUE(drain());
+  EXPECT_TRUE(world.find("/g/drained/a"));
 }
 
 TEST_F(late_copy, of_an_addition_counts_once_if_it_beats_the_retry) {

@@ -364,7 +364,11 @@ void cache_machine::on_watch(const watch_fired& fired) {
   switch (fired.type) {
     case watch_event_type::children_changed: return want(kind::list, fired.path, reach::children);
     case watch_event_type::removed:
-      of_tree&& may_be_misnamed(fired.path) ? want(kind::read, fired.path) : on_gone(fired.path);
+      if (of_tree && may_be_misnamed(fired.path)) {
+        want(kind::read, fired.path);
+      } else {
+        on_gone(fired.path);
+      }
       break;
     default: want(kind::read, fired.path);
   }

@@ -30,8 +30,10 @@ void contender_write_machine::on_read(settled<node> seen) {
   } else {
     request = set_at(path(), std::move(data), seen->stat.version);
   }
-  send_write(std::move(request), late_copy::stopped_by_retry(), &contender_write_machine::on_written,
-             &contender_write_machine::begin);
+  send_write(
+      std::move(request),
+      late_copy::accepted("The retry stops it, unless a claim election's tree is recreated with the same versions."),
+      &contender_write_machine::on_written, &contender_write_machine::begin);
 }
 
 void contender_write_machine::on_written(settled<reply_value> written) {

@@ -51,6 +51,7 @@ zkr_add_test(
   load_balancer_test.cpp
   lost_commit_test.cpp
   narrow_link_test.cpp
+  own_write_test.cpp
   profiles_test.cpp
   rare_faults_test.cpp
   restores_test.cpp

@@ -30,6 +30,7 @@ ELSEWHERE = {
     "examples/epoll_primary_test.cpp": "it starts its own server",
     "examples/my_recipe/once.cpp": "competing clients run it in the simulation",
     "test/recipes/common/application_sim_test.cpp": "it runs in the simulation",
+    "test/sim/own_write_test.cpp": "it runs in the simulation",
     "test/sim/exploration_test.cpp": "competing clients run it in the simulation",
     "test/recipes/partition_group/partition_samples_test.cpp": "a client that rewrites the epochs takes all partitions away",
     "test/security/kerberos_test.cpp": "it only sets options, and needs a KDC and Apache ZooKeeper",

@@ -112,9 +112,11 @@ void registration_machine::settle() {
 
 /// Every guarded write expects the generation's version. Kafka does not raise it, so a late copy could hit a Kafka broker.
 void registration_machine::write_znode(operation what, on_answer<operation> then) {
-  auto rule = node_.generation()
-                  ? late_copy::raise_version(settings_.generation_path, node_.generation_version())
-                  : late_copy::accepted("Curator's layout has no guard, so it can hit another client's znode.");
+  auto rule =
+      node_.generation()
+          ? late_copy::raise_version(settings_.generation_path, node_.generation_version())
+          : late_copy::accepted(
+                "Curator's layout has no guard, so it can hit another client's znode, or recreate a persistent one.");
   send_write(std::move(what), std::move(rule), std::move(then),
              removing_ ? &registration_machine::examine : &registration_machine::settle);
 }

@@ -14,6 +14,7 @@ class puppet final : public settled_machine {
   using settled_machine::ask, settled_machine::ask_behind, settled_machine::fence_off, settled_machine::end;
   using settled_machine::commit_once, settled_machine::uuid;
   using settled_machine::create_once, settled_machine::set_once, settled_machine::remove_once;
+  using settled_machine::send_write, settled_machine::enter;
 
   auto decides() {
     return [this](auto answer) { answer ? succeed() : fail(answer.error()); };
@@ -168,6 +169,127 @@ TEST_F(settled_writes, a_read_behind_a_fence_of_a_dead_session_is_not_told) {
 TEST_F(settled_writes, wrong_use_ends_the_program_with_what_was_expected) {
   EXPECT_DEATH(begin([](puppet& it) { it.ask_behind(read_node{"/n"}, {}); }), "expected follows_a_request");
   EXPECT_DEATH(begin([](puppet& it) { it.commit_once(transaction().remove("/n"), {}); }), "ends_with_a_receipt");
+}
+
+// ---- send_write ----
+
+struct ruled_writes : settled_writes {
+  const lines claims = {"commit [check /v 3, create /n ephemeral '', create /guard ephemeral '']"};
+  const lines both = {"/n 1", "/guard 1"};
+
+  static commit claim() {
+    const create_options ephemeral{.mode = create_mode::ephemeral};
+    return {transaction().check("/v", 3).create("/n", "", ephemeral).create("/guard", "", ephemeral)};
+  }
+  static auto reads_again(puppet& it) {
+    return [&it] { it.ask(read_node{"/n"}, {}); };
+  }
+  void lose_claim_and_raise() {
+    EXPECT_EQ(begin([](puppet& it) {
+                it.send_write(claim(), late_copy::raise_version("/v", 3), it.decides(), reads_again(it));
+              }),
+              claims);
+    EXPECT_EQ(m.lose("commit"), lines{"read /v"});
+    EXPECT_EQ(m.answer("read /v", node{"data", stat_of(0, 5, 3)}), lines{"commit [set /v 'data' 3]"});
+    EXPECT_EQ(m.answer("commit [set", committed{}), reads);
+  }
+  void lose_claim_that_nothing_stops() {
+    begin([](puppet& it) { it.send_write(claim(), late_copy::accepted("a test"), it.decides(), reads_again(it)); });
+    EXPECT_EQ(m.lose("commit"), reads);
+  }
+};
+
+TEST_F(ruled_writes, a_raised_version_and_a_barrier_come_before_the_read) { lose_claim_and_raise(); }
+
+TEST_F(ruled_writes, a_new_name_deletes_the_old_one) {
+  begin([](puppet& it) {
+    it.send_write(create_node{"/n", "", {.mode = create_mode::ephemeral}}, late_copy::use_new_name("/n"), {}, [] {});
+  });
+  EXPECT_EQ(m.lose("create"), lines{"remove /n -1"});
+  EXPECT_EQ(m.tell(cancel{}), lines{});
+  EXPECT_EQ(m.answer("remove", errc::no_node), cancelled);
+  EXPECT_EQ(m.disowned, lines{}) << "the deletion has told the client";
+}
+
+TEST_F(ruled_writes, a_rule_that_allows_no_retry_ends_a_machine_that_does_not_resolve_the_write) {
+  begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::end_machine(), it.decides()); });
+  EXPECT_EQ(m.lose("remove"), failed("connection_loss?"));
+  begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::raise_version("/n", 0), it.decides()); });
+  m.lose("remove");
+  EXPECT_EQ(m.answer("read", errc::no_node), failed("connection_loss?"));
+}
+
+TEST_F(ruled_writes, a_write_that_its_retry_stops_is_sent_again) {
+  begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::stopped_by_retry(), it.decides()); });
+  EXPECT_EQ(m.lose("remove"), lines{"remove /n -1"});
+  EXPECT_EQ(m.answer("remove", reply_value{}), done);
+}
+
+TEST_F(ruled_writes, a_stopped_create_is_disowned_once_if_it_is_missing) {
+  lose_claim_and_raise();
+  m.answer("read /n", errc::no_node);
+  EXPECT_EQ(m.disowned, both);
+  m.tell(cancel{});
+  EXPECT_EQ(m.disowned, both);
+}
+
+TEST_F(ruled_writes, a_create_that_can_still_arrive_is_disowned_only_at_the_end) {
+  lose_claim_that_nothing_stops();
+  m.answer("read /n", errc::no_node);
+  EXPECT_EQ(m.disowned, lines{});
+  m.tell(cancel{});
+  EXPECT_EQ(m.disowned, both);
+}
+
+TEST_F(ruled_writes, a_create_is_disowned_if_the_znode_has_another_owner) {
+  lose_claim_that_nothing_stops();
+  shows("", stat_of(others, 9));
+  EXPECT_EQ(m.disowned, both);
+}
+
+TEST_F(ruled_writes, znodes_that_the_machine_has_found_or_created_outlive_it) {
+  lose_claim_that_nothing_stops();
+  shows("", stat_of(ours, 9));
+  m.tell(cancel{});
+  EXPECT_EQ(m.disowned, lines{});
+  begin([](puppet& it) { it.send_write(claim(), late_copy::accepted("a test"), it.decides()); });
+  EXPECT_EQ(m.lose("commit"), claims);
+  EXPECT_EQ(m.answer("commit", committed{}), done);
+  EXPECT_EQ(m.disowned, lines{});
+}
+
+TEST_F(ruled_writes, each_lost_attempt_is_disowned_and_a_rejected_one_is_not) {
+  begin([](puppet& it) { it.send_write(claim(), late_copy::accepted("a test"), it.decides()); });
+  m.lose("commit");
+  m.lose("commit");
+  m.answer("commit", errc::no_auth);
+  EXPECT_EQ(m.disowned, (lines{"/n 2", "/guard 2"}));
+}
+
+TEST_F(ruled_writes, a_read_from_before_the_rule_shows_nothing) {
+  begin([](puppet& it) {
+    it.send_write(claim(), late_copy::raise_version("/v", 3), it.decides(), reads_again(it));
+    it.ask(check_exists{"/n"}, {});
+  });
+  m.lose("commit");
+  m.answer("read /v", errc::no_node);
+  m.answer("exists", errc::no_node);
+  EXPECT_EQ(m.disowned, lines{});
+}
+
+// A recipe that was written before send_write() may carry the application's znodes without saying so.
+TEST_F(ruled_writes, the_znodes_of_an_abandoned_commit_once_are_disowned_only_by_an_attempt_to_delete_them) {
+  begin([](puppet& it) { it.commit_once(claim().writes, it.decides()); });
+  m.lose("commit");
+  m.tell(cancel{});
+  EXPECT_EQ(m.disowned, lines{});
+  begin([](puppet& it) {
+    it.commit_once(claim().writes, it.decides());
+    it.enter("removing");
+    it.send_write(commit{transaction().remove("/guard").remove("/n")}, late_copy::stopped_by_retry(), {});
+  });
+  m.answer("commit [remove", errc::no_node);
+  EXPECT_EQ(m.disowned, both);
 }
 
 }  // namespace

@@ -31,6 +31,7 @@ class machine_script {
     uuids_ = 0;
     with_ = {.session_id = session, .make_uuid = &make_uuid_};
     asked_.clear();
+    disowned.clear();
   }
 
   /// Tells an event; requests are remembered under their text.
@@ -73,12 +74,17 @@ class machine_script {
     return tell(session_begun{});
   }
 
+  /// The path and the number of creates of each emit_disowned.
+  lines disowned;
+
  private:
   lines noted(const actions& out) {
     lines said;
     for (const auto& it : out) {
-      // These concern only the client's search for strays, which test/sim/late_writes_test.cpp covers.
+      // These concern only the client's search for strays.
       const auto* const note = std::get_if<emit>(&it);
+      if (note != nullptr && note->what == emit_disowned)
+        disowned.push_back(note->text + ' ' + std::to_string(note->number));
       if (note != nullptr && (note->what == emit_adopted || note->what == emit_disowned)) continue;
       said.push_back(to_text(it));
       if (const auto* asked = std::get_if<request>(&it)) asked_.emplace_back(said.back(), asked->tag);

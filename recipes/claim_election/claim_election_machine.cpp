@@ -1,24 +1,12 @@
 #include "recipes/claim_election/claim_election_machine.hpp"
 
-#include <charconv>
-#include <limits>
-
+#include "recipes/common/integer_in.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
 namespace {
 
 constexpr std::string_view who = "claim_election";
-
-/// Kafka's decimal text; one more must fit.
-std::optional<std::int64_t> parse_epoch(std::string_view text) {
-  std::int64_t value = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, problem] = std::from_chars(text.data(), end, value);
-  const bool whole = problem == std::errc() && stop == end;
-  if (!whole || value < 0 || value == std::numeric_limits<std::int64_t>::max()) return std::nullopt;
-  return value;
-}
 
 }  // namespace
 
@@ -47,7 +35,7 @@ void claim_election_machine::on_epoch(settled<reply_value> found) {
   if (!found) {
     if (!found.is(errc::no_node)) epoch_error_ = found.error();
   } else if (const auto* read = std::get_if<node>(&*found)) {
-    epoch_ = epoch{read->stat, parse_epoch(read->data)};
+    epoch_ = epoch{read->stat, integer_in<std::int64_t>(read->data, 0, INT64_MAX - 1)};  // The next one must fit.
   } else {
     epoch_ = epoch{std::get<stat_t>(*found), std::nullopt};
   }

@@ -1,7 +1,8 @@
 #include "recipes/counter/counter_text.hpp"
 
-#include <charconv>
 #include <limits>
+
+#include "recipes/common/integer_in.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -25,14 +26,6 @@ std::optional<std::int64_t> from_big_endian(std::string_view bytes) {
   return static_cast<T>(number);
 }
 
-std::optional<std::int64_t> from_text(std::string_view text) {
-  std::int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, problem] = std::from_chars(text.data(), end, number);
-  if (problem != std::errc() || stop != end) return std::nullopt;
-  return number;
-}
-
 }  // namespace
 
 std::optional<std::string> to_node_data(std::int64_t number, counter_format format) {
@@ -53,7 +46,7 @@ std::optional<std::int64_t> from_node_data(std::string_view data, counter_format
   switch (format) {
     case counter_format::int64: return from_big_endian<std::int64_t>(data);
     case counter_format::int32: return from_big_endian<std::int32_t>(data);
-    case counter_format::text: return from_text(data);
+    case counter_format::text: return integer_in<std::int64_t>(data);
   }
   return std::nullopt;
 }

@@ -1,9 +1,9 @@
 #include "recipes/partition_group/group_records.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 
+#include "recipes/common/integer_in.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 
 namespace zkr::recipes::partitions {
@@ -15,14 +15,6 @@ std::string_view take_until(std::string_view& rest, char separator) {
   const auto taken = rest.substr(0, end);
   rest.remove_prefix(std::min(end + 1, rest.size()));
   return taken;
-}
-
-template <typename Integer>
-std::optional<Integer> integer_in(std::string_view text, Integer least, Integer most) {
-  Integer value = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (problem != std::errc() || end != text.data() + text.size() || value < least || value > most) return std::nullopt;
-  return value;
 }
 
 std::string list_text(const number_list& numbers) {

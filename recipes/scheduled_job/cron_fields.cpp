@@ -4,10 +4,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <cstdlib>
 #include <vector>
+
+#include "recipes/common/integer_in.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -46,12 +47,6 @@ std::vector<std::string_view> cron_parts(std::string_view text, std::string_view
   return parts;
 }
 
-std::optional<int> cron_number(std::string_view text) {
-  int number = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return problem == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
-}
-
 std::optional<int> cron_value(std::string_view text, const cron_field_kind& kind) {
   const auto same_letter = [](char given, char lower) { return (given | 0x20) == lower; };
   for (std::size_t at = 0; at < kind.names.size(); at += 3) {
@@ -60,7 +55,7 @@ std::optional<int> cron_value(std::string_view text, const cron_field_kind& kind
       return kind.least + static_cast<int>(at / 3);
     }
   }
-  const auto number = cron_number(text);
+  const auto number = integer_in<int>(text);
   return number && *number >= kind.least && *number <= kind.most ? number : std::nullopt;
 }
 
@@ -81,7 +76,7 @@ result<std::uint64_t> cron_range(std::string_view text, const cron_field_kind& k
   if (*first > *last && *last == 0 && kind.most == 7)
     return invalid("a range must not run backwards; write Sunday as 7");
   if (*first > *last) return invalid("a range must not run backwards, so split it in two");
-  const int step = stepped.size() == 1 ? 1 : cron_number(stepped.back()).value_or(0);
+  const int step = stepped.size() == 1 ? 1 : integer_in<int>(stepped.back()).value_or(0);
   if (step < 1 || stepped.size() > 2) return invalid("the step must be a positive number");
   if (stepped.size() == 2 && !all && ends.size() == 1) return invalid("a step must follow * or a range");
   std::uint64_t values = 0;

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
+
+#include "recipes/common/integer_in.hpp"
 
 namespace zkr::recipes::tasks {
 namespace {
@@ -43,11 +44,7 @@ layout::layout(const std::string& root)
       producers(root + "/producers") {}
 
 std::optional<std::int64_t> parse_number(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool leaves_room = number >= 0 && number < std::numeric_limits<std::int64_t>::max() / 2;  // for additions
-  if (problem != std::errc() || end != text.data() + text.size() || !leaves_room) return std::nullopt;
-  return number;
+  return integer_in<std::int64_t>(text, 0, INT64_MAX / 2 - 1);  // The limit leaves room for additions.
 }
 
 std::string tail::text() const { return "next=" + std::to_string(next) + " capacity=" + std::to_string(capacity); }

@@ -1,9 +1,8 @@
 #include "recipes/common/registration/kept_node.hpp"
 
 #include <algorithm>
-#include <charconv>
-#include <limits>
 
+#include "recipes/common/integer_in.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
@@ -11,13 +10,6 @@ namespace {
 
 /// Sessions of which a node of ours may be left: those before the latest have long run out.
 constexpr std::size_t most_sessions = 8;
-
-std::int64_t parse_generation(std::string_view text) {
-  std::int64_t value = 0;
-  const auto [stop, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
-  const bool whole = problem == std::errc() && stop == text.data() + text.size();
-  return whole && value >= 0 && value < std::numeric_limits<std::int64_t>::max() ? value : 0;
-}
 
 }  // namespace
 
@@ -58,7 +50,7 @@ void kept_node::see_generation(settled<reply_value> found) {
   generation_.reset();
   if (!found) return;
   const auto* read = std::get_if<node>(&*found);
-  generation_ = read != nullptr ? parse_generation(read->data) : 0;
+  generation_ = read != nullptr ? integer_in<std::int64_t>(read->data, 0, INT64_MAX - 1).value_or(0) : 0;
   generation_version_ = (read != nullptr ? read->stat : std::get<stat_t>(*found)).version;
 }
 

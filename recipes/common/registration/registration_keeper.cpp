@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "recipes/common/integer_in.hpp"
 #include "recipes/common/per_client.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -126,10 +127,8 @@ void registration_keeper::on_emit(const emit& what) {
   auto now = status();
   switch (what.what) {
     case registration_machine::emit_present: {
-      std::int64_t generation = 0;
-      for (const char digit : what.text) generation = generation * 10 + (digit - '0');
       if (on_present_ && what.number != now.czxid) on_present_();
-      change({presence::present, what.number, generation, std::nullopt});
+      change({presence::present, what.number, integer_in<std::int64_t>(what.text).value_or(0), std::nullopt});
       handler<void> ready;
       {
         const std::scoped_lock lock(mutex_);

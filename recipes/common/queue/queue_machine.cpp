@@ -196,7 +196,7 @@ bool queue_machine::is_blocked_by(const contender& other) const {
 // ---- taking the turn ------------------------------------------------------------------------------------------------
 
 /// The fencing token is the czxid, because sequence numbers restart when the parent is recreated. The driver passes the
-/// grant to the caller when the lease keeper gives it. From then on, each lease renewal checks our znode.
+/// grant to the caller when the lease keeper gives it. From then on, each of its heartbeats checks our znode.
 void queue_machine::on_turn() {
   ZKRECIPES_EXPECT(own_.has_value());
   ask_for_grant({.path = own_->path, .fencing_token = own_->czxid, .check_path = own_->path});
@@ -247,14 +247,15 @@ void queue_machine::on_cancel() {
   leave();
 }
 
-/// The lease has run out, or our znode has failed its check. The session may well be alive, so we must delete the
-/// znode, or it would block the queue. is_over() is true if the caller has had the grant, or an error is recorded.
+/// The lease of a given grant has run out, our znode has failed its check, or an earlier contender is back. A grant that
+/// still waits for its lease does not run out. The session may well be alive, so we must delete the znode, or it would
+/// block the queue. is_over() is true if the caller has had the grant, or an error is recorded.
 void queue_machine::on_grant_ended() {
   if (is_over()) return leave();
   rejoin();
 }
 
-/// The servers delete the znode with its session, so withdraw() only forgets it. A holder's machine ends here, and a
+/// The servers delete the znode with its session, so withdraw() sends nothing. A holder's machine ends here, and a
 /// waiter's machine joins the queue again in the next session.
 void queue_machine::on_session_over() {
   if (local_ != nullptr) local_->interrupt();

@@ -72,9 +72,9 @@ void queue_machine::on_watch_fired(watch_event_type change) {
   set_watch();  // A watch fires only once, and a change of the data has used it up.
 }
 
-/// The next in line does not list the queue again, so only this watch tells it that its own znode has been deleted.
+/// The next in line lists the queue only after a reconnect, so only this watch tells it that its own znode has been deleted.
 /// Events arrive in order, so it hears of that before any later release. If both happen before the watch is set, it
-/// gets the grant without a znode, and loses it at the first lease renewal.
+/// gets the grant without a znode, and loses it at the first heartbeat.
 void queue_machine::watch_own_znode() {
   watches_own_znode_ = own_ && is_waiting() && is_next_in_line();
   if (!watches_own_znode_) return;
@@ -145,8 +145,9 @@ void queue_machine::read_mark() {
 void queue_machine::on_mark(settled<node> parent) {
   const bool is_mark = parent && parent->data.starts_with(release_mark);
   const auto distance = is_mark ? ahead_.distance_to(std::string_view(parent->data).substr(release_mark.size())) : 0;
-  // We read the parent's version before our predecessor releases, so only every second holder can write at the version
-  // that it has read. We never overwrite the application's own data.
+  // `distance` says how many places ahead of us the marked contender was. We read the parent's version before our
+  // predecessor releases, so only every second holder can write at the version that it has read. It is our turn if the
+  // second has written the mark, or if we must start the series. We never overwrite the application's own data.
   const bool is_due = distance == 0 || distance == 2;
   mark_version_ = is_due && (is_mark || (parent && parent->data.empty())) ? parent->stat.version : any_version;
   if (distance == 0) return list();     // There is no mark, or it names no contender that we know.

@@ -6,6 +6,8 @@ target_link_libraries(
   PUBLIC Threads::Threads
   PRIVATE Nettle::Nettle)
 zkr_use_headers(zkrecipes_core fmt::fmt-header-only asio::asio)
+# Otherwise the linker would mix the inline functions of this Asio with those of a program's other version.
+target_compile_definitions(zkrecipes_core PRIVATE asio=zkr_asio)
 
 # The library zkrecipes has the client and all recipes. Two parts of it are also static libraries, so that a project which builds
 # zkrecipes compiles only what it uses. If the library is shared, or if such a project installs it, their names mean the whole library.

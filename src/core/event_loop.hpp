@@ -6,7 +6,8 @@
 
 #include "zkrecipes/scheduler.hpp"
 
-namespace asio {
+// The build renames the namespace of the library's Asio, so that a program can link another version of Asio.
+namespace zkr_asio {
 class io_context;
 }
 
@@ -33,7 +34,7 @@ class event_loop : public scheduler {
   bool cancel(timer which) noexcept override;
   void post(unique_function<void()> work) override;
   /// For sockets whose work runs on this thread.
-  [[nodiscard]] asio::io_context& context() noexcept;
+  [[nodiscard]] zkr_asio::io_context& context() noexcept;
 
  protected:
   /// Runs the posted work on this thread, and drops the timers and all later work. Call it after `run` has returned.

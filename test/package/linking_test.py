@@ -277,6 +277,12 @@ class static_beside_shared(user_project):
         self.assertEqual(self.output_of(login, env=fixtures.tls), "locked\n")
         self.assertNotIn("libzkrecipes", self.libraries_of(login))
 
+    def test_no_library_defines_a_function_of_asio(self):
+        """The linker would use it for a program that has another version of Asio."""
+        symbols = self.output_of("nm", "--demangle", "--defined-only", "--extern-only", *PREFIX.glob("lib/libzkrecipes*.a"))
+        self.assertIn("zkr_asio::", symbols)
+        self.assertEqual(re.findall(r".*\basio::.*", symbols)[:3], [])
+
 
 class patch_releases(user_project):
     def test_the_next_one_keeps_the_symbol_versions_that_programs_need(self):

@@ -168,9 +168,9 @@ class full_disk(data_test):
         self.write(session)
         self.stop(server)
 
-    def serve_on_full_disk(self, *settings):
+    def serve_on_full_disk(self, *settings, disk=None):
         fill = 'cd "$0" && mount -t tmpfs -o size=8m disk "$0" && cp -r version-2 "$0" && ! cat /dev/zero 2>&- >"$0/filler" && cd "$OLDPWD"'
-        return self.serve(*settings, prefix=[*UNSHARE, "sh", "-c", fill + ' && exec "$@"', self.data])
+        return self.serve(*settings, prefix=[*UNSHARE, "sh", "-c", fill + ' && exec "$@"', disk or self.data])
 
     def snapshots_of(self, server):
         return len(files_in(Path(f"/proc/{server.pid}/root{self.data}"), "snapshot"))
@@ -190,11 +190,26 @@ class full_disk(data_test):
         self.assertEqual((self.snapshots_of(server), self.warned(server)), (3, ["repaired"]))
 
     def test_the_files_that_are_to_be_kept_fill_the_disk(self):
+        self.stop(self.serve(PURGE))
         tear(files_in(self.data, "log")[-1])
-        server = self.serve_on_full_disk(PURGE, "autopurge.snapRetainCount=10")
+        server = self.serve_on_full_disk(PURGE)
         self.assert_serves_everything(server)
-        self.assertEqual(self.snapshots_of(server), 6, "two logs free enough space")
+        self.assertLess(self.snapshots_of(server), 3)
         self.assertIn("the disk was full", server.err())
+
+    def test_a_history_that_the_operator_has_asked_for_stays(self):
+        server = self.serve_on_full_disk(PURGE, "autopurge.snapRetainCount=10")
+        self.assertEqual(self.snapshots_of(server), 8)
+
+    def test_a_full_disk_of_logs_costs_no_snapshot(self):
+        self.stop(self.serve(PURGE))
+        logs = self.folder / "logs/version-2"
+        logs.mkdir(parents=True)
+        for log in files_in(self.data, "log"):
+            log.rename(logs / log.name)
+        server = self.serve_on_full_disk(PURGE, f"dataLogDir={logs.parent}", disk=logs.parent)
+        self.assert_serves_everything(server)
+        self.assertEqual(self.snapshots_of(server), 3)
 
     def test_the_newest_snapshots_are_damaged(self):
         tear(files_in(self.data, "log")[-1])

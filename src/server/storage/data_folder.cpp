@@ -137,10 +137,8 @@ result<void> data_folder::remove_leftovers() const {
   return {};
 }
 
-bool data_folder::lacks_space(std::uint64_t snapshot_bytes) const {
-  constexpr std::uint64_t request_bytes = std::uint64_t{1} << 20U;
-  return files_->lacks_space(temporary(snapshots_ + "/probe"), snapshot_bytes + request_bytes) ||
-         (logs_ != snapshots_ && files_->lacks_space(temporary(logs_ + "/probe"), request_bytes));
+bool data_folder::lacks_space(const std::string& directory, std::uint64_t bytes) const {
+  return files_->lacks_space(temporary(directory + "/probe"), bytes);
 }
 
 result<std::unique_ptr<file>> data_folder::begin(const std::string& path) const {

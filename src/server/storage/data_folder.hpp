@@ -46,8 +46,8 @@ class data_folder {
   result<std::string> name_aside(const std::string& path, std::string_view prefix = "zkrecipes-torn.") const;
   /// Removes what a server that ended in the middle of a snapshot or a new log left.
   result<void> remove_leftovers() const;
-  /// Whether a disk is too full for a snapshot of this size, or for the log of one large request.
-  [[nodiscard]] bool lacks_space(std::uint64_t snapshot_bytes) const;
+  /// Whether the disk of snapshots() or logs() is too full for a file of this size.
+  [[nodiscard]] bool lacks_space(const std::string& directory, std::uint64_t bytes) const;
 
   /// Makes a file that is there completely or not at all: `fill` writes into another name, which is renamed once it is on
   /// the disk. What had the name is gone.

@@ -126,14 +126,18 @@ result<void> remove_old_files(const data_folder& in, std::size_t keep, std::int6
 
 result<std::size_t> make_space(const data_folder& in, const database& state, std::int64_t loaded) {
   constexpr std::uint64_t bytes_per_node = 100;  // Beside its path and data, and rounded up.
+  constexpr std::uint64_t request_bytes = std::uint64_t{1} << 20U;
   const std::uint64_t snapshot_bytes =
       static_cast<std::uint64_t>(state.nodes().approximate_bytes()) + bytes_per_node * state.nodes().size();
   const auto snapshots = in.list_snapshots();
   if (!snapshots) return snapshots.error();
   std::size_t total = 0;
   for (const data_file& oldest : *snapshots) {
-    if (oldest.zxid > loaded || !in.lacks_space(snapshot_bytes)) break;
-    const auto removed = remove_files_before(in, oldest.zxid, oldest.zxid + 1);
+    if (oldest.zxid > loaded) break;
+    const bool for_snapshot = in.lacks_space(in.snapshots(), snapshot_bytes + request_bytes);
+    if (!for_snapshot && !in.lacks_space(in.logs(), request_bytes)) break;
+    // If only the disk of the logs is full, deleting a snapshot would free nothing there.
+    const auto removed = remove_files_before(in, for_snapshot ? oldest.zxid : 0, oldest.zxid + 1);
     if (!removed) return removed.error();
     total += *removed;
   }

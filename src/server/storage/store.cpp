@@ -92,7 +92,10 @@ result<recovered> store::recover(database& into) const {
 std::string store::purge_before(const recovered& loaded, const database& state) const {
   if (!logs_reach_snapshot(loaded) || !loaded.warning().empty()) return {};
   const auto purged = remove_old_files(folder_, options_.snapshots_kept, loaded.snapshot_zxid);
-  const auto more = purged ? make_space(folder_, state, loaded.snapshot_zxid) : result<std::size_t>(purged.error());
+  if (!purged) return "old files could not be deleted: " + purged.error().message();
+  // An operator who has asked for a longer history can lower that number, and must be the one to decide.
+  if (options_.snapshots_kept > store_options().snapshots_kept) return {};
+  const auto more = make_space(folder_, state, loaded.snapshot_zxid);
   if (!more) return "old files could not be deleted: " + more.error().message();
   if (*more == 0) return {};
   return "the disk was full, so the server has deleted the oldest " + std::to_string(*more) +

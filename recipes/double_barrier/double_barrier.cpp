@@ -2,7 +2,6 @@
 
 #include "recipes/double_barrier/enter_machine.hpp"
 #include "recipes/double_barrier/leave_machine.hpp"
-#include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -32,11 +31,23 @@ void begin_enter(const operations& client, const double_barrier_options& options
                        [own](const recipes::verdict&) { return *own; });
 }
 
+/// Deletes a member's znode by its unique name. A comparison of the czxid would spare a late copy of its create.
+class abandon_machine final : public recipes::settled_machine {
+ public:
+  explicit abandon_machine(std::string own) : settled_machine("double_barrier", std::move(own)) {}
+
+ private:
+  void begin() override {
+    discard(path());
+    succeed();
+  }
+};
+
 /// Removes a member's node in the background: nobody has to wait for it.
 void abandon(const operations& client, const member_node& own) {
   const auto now = client.session();
   if (now.state == session_state::closed || own.stat.ephemeral_owner != now.id) return;  // it goes with its session
-  guaranteed_remove(client, own.path, own.stat);
+  recipes::run_machine(client, std::make_unique<abandon_machine>(own.path), [](const result<void>&) {}, {});
 }
 
 void begin_leave(const operations& client, const member_node& own, handler<void> done, call_options wait) {

@@ -8,6 +8,7 @@
 #include "zkrecipes/recipes/change_notifications.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/counter.hpp"
+#include "zkrecipes/recipes/double_barrier.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/partition_map.hpp"
@@ -264,6 +265,23 @@ TEST_F(late_copy, of_a_registration_is_deleted_if_it_follows_a_deletion_whose_re
   world.drop_connections(process);
   world.run_for(2 * timeout);
   EXPECT_FALSE(world.find("/member"));
+}
+
+TEST_F(late_copy, of_a_barriers_member_is_deleted_if_it_follows_a_deletion_whose_reply_was_lost) {
+  others_commit(transaction().create("/barrier"));
+  hold();
+  double_barrier round(zk, {.path = "/barrier", .member_count = 1});
+  auto member = await<barrier_member>([&](auto done) { round.async_enter(std::move(done)); }).value();
+  const auto own = member.path();
+  world.drop_replies(process, true);
+  member = {};
+  ASSERT_TRUE(world.run_until([&] { return !world.find(own); }));
+  late->deliver();
+  ASSERT_TRUE(world.find(own));
+  world.drop_replies(process, false);
+  world.drop_connections(process);
+  world.run_for(2 * timeout);
+  EXPECT_FALSE(world.find(own));
 }
 
 TEST_F(late_copy, of_a_registrations_data_fails_after_a_change_back) {

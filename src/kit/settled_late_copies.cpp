@@ -65,26 +65,27 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
 }
 
 void settled_machine::carry_out(tag flight, const late_copy& rule, const callback& in_doubt) {
-  const auto resolve = [this, flight, in_doubt, is_stopped = rule.rule_ == late_copy::rule::raise_version] {
+  const auto kind = rule.rule_;
+  const auto resolve = [this, flight, in_doubt, kind] {
     for (auto& one : open_creates_) {
       if (one.flight != flight) continue;
       one.shown_after = last_tag_;
-      one.is_stopped = is_stopped;
+      one.is_stopped = kind == late_copy::rule::raise_version;
     }
-    if (!in_doubt) return fail(own_error(errc::connection_loss).set_sent(outcome::unknown));
+    if (!in_doubt || kind == late_copy::rule::end_machine) {
+      return fail(own_error(errc::connection_loss).set_sent(outcome::unknown));
+    }
     owes_barrier_ = true;
     in_doubt(*this, start{});  // It ignores the event.
     owes_barrier_ = false;
   };
-  if (rule.rule_ == late_copy::rule::raise_version) {
-    return raise_version(rule.path_, rule.version_, resolve, rule.guard_);
-  }
-  if (rule.rule_ == late_copy::rule::use_new_name) discard(rule.path_);
+  if (kind == late_copy::rule::raise_version) return raise_version(rule.path_, rule.version_, resolve, rule.guard_);
+  if (kind == late_copy::rule::use_new_name) discard(rule.path_);
   resolve();
-  if (rule.rule_ == late_copy::rule::end_machine) end();
 }
 
-// Any answer of the server ends the attempt. If it rejects this write, it would reject the lost one too.
+// Any answer of the server ends the attempt. If it rejects this write, it would reject a lost write of the same znode too.
+// A lost write that only checks the version stays possible if this client may not write the znode.
 void settled_machine::raise_version(const std::string& path, std::int32_t version, const std::function<void()>& then,
                                     const transaction& guard) {
   ask(read_node{path}, [=, this](settled<node> found) {
@@ -123,7 +124,10 @@ void settled_machine::resolve_creates(tag which, const awaited& one, const resul
     const auto is_shown = [&](const open_create& open) {
       return which > open.shown_after && includes_path(open.paths, *path);
     };
-    if (is_missing) return disown_creates([&](const open_create& open) { return open.is_stopped && is_shown(open); });
+    if (is_missing) {
+      for (auto& open : open_creates_) open.may_be_in_use = open.may_be_in_use && !is_shown(open);
+      return disown_creates([&](const open_create& open) { return open.is_stopped && is_shown(open); });
+    }
     if (!value) return;
     const auto* read = std::get_if<node>(&*value);
     // A transaction is atomic, so one of its znodes stands for all.
@@ -137,8 +141,11 @@ void settled_machine::resolve_creates(tag which, const awaited& one, const resul
     for (auto& open : open_creates_) open.attempts -= open.flight == one.flight ? 1 : 0;
     std::erase_if(open_creates_, [](const open_create& open) { return open.attempts == 0; });
   }
-  if (value) {
-    for (const auto& path : created) forget_create(path);
+  for (const auto& path : created) {
+    if (value) forget_create(path);
+    if (value || value.error().code() != errc::node_exists) continue;
+    // The machine may take this rejection for proof that a lost attempt has created the znode.
+    for (auto& open : open_creates_) open.may_be_in_use = open.may_be_in_use || includes_path(open.paths, path);
   }
   for (const auto& path : deletions_of(*one.what)) {
     if (value || (is_missing && std::holds_alternative<remove_node>(*one.what))) {

@@ -212,7 +212,7 @@ TEST_F(ruled_writes, a_new_name_deletes_the_old_one) {
 }
 
 TEST_F(ruled_writes, a_rule_that_allows_no_retry_ends_a_machine_that_does_not_resolve_the_write) {
-  begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::end_machine(), it.decides()); });
+  begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::end_machine(), it.decides(), reads_again(it)); });
   EXPECT_EQ(m.lose("remove"), failed("connection_loss?"));
   begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::raise_version("/n", 0), it.decides()); });
   m.lose("remove");
@@ -256,6 +256,21 @@ TEST_F(ruled_writes, znodes_that_the_machine_has_found_or_created_outlive_it) {
   EXPECT_EQ(m.lose("commit"), claims);
   EXPECT_EQ(m.answer("commit", committed{}), done);
   EXPECT_EQ(m.disowned, lines{});
+}
+
+TEST_F(ruled_writes, a_znode_that_the_retry_has_met_outlives_the_machine_unless_a_read_has_missed_it_since) {
+  const auto retries = [](puppet& it) {
+    it.send_write(claim(), late_copy::accepted("a test"), {});
+    it.ask_behind(read_node{"/n"}, {});
+  };
+  for (const bool is_missed : {false, true}) {
+    begin(retries);
+    m.lose("commit");
+    m.answer("commit", errc::node_exists);
+    if (is_missed) m.answer("read", errc::no_node);
+    m.tell(cancel{});
+    EXPECT_EQ(m.disowned, is_missed ? both : lines{});
+  }
 }
 
 TEST_F(ruled_writes, each_lost_attempt_is_disowned_and_a_rejected_one_is_not) {

@@ -60,7 +60,7 @@ operation kept_node::creation(const std::string& data, std::int64_t session, std
   if (sessions_.size() > most_sessions) sessions_.erase(sessions_.begin());
   const create_options options{.mode = settings_.mode, .acl = settings_.acl};
   transaction writes;
-  if (is_exposed_at(0)) return with_data(writes.create(settings_.path, {}, options), data, 0);
+  if (steps_over(0)) return with_data(writes.create(settings_.path, {}, options), data, 0);
   if (!guarded()) return create_node{settings_.path, data, options};
   written_at_ = set_at(writes, settings_.generation_path, std::to_string(*generation_ + 1), generation_version_);
   if (replaced) remove_at(writes, settings_.path, *replaced);
@@ -85,7 +85,7 @@ void kept_node::on_created(const reply_value& answer, std::int64_t session) {
 
 operation kept_node::change(const std::string& data) {
   written_at_ = 0;
-  if (!generation_ && !is_exposed_at(version_after(version_))) return set_at(settings_.path, data, version_);
+  if (!steps_over(version_after(version_)) && !generation_) return set_at(settings_.path, data, version_);
   transaction writes;
   if (generation_) writes.check(settings_.generation_path, generation_version_);
   return with_data(std::move(writes), data, version_);

@@ -71,10 +71,11 @@ class kept_node {
   void note_lost_write(std::int64_t session) { claims_->note_lost_write(session, settings_.path, version_); }
   /// Whether a late copy would be applied at this version.
   [[nodiscard]] bool is_exposed_at(std::int32_t version) const {
-    return !generation_ && may_step_ && claims_->has_lost_write(settings_.path, version);
+    return !generation_ && claims_->has_lost_write(settings_.path, version);
   }
-  /// The server has rejected a creation. Returns true if a plain create, which needs no WRITE permission, is left to try.
-  [[nodiscard]] bool fall_back_to_plain_create() { return is_exposed_at(0) && std::exchange(may_step_, false); }
+  /// The server has rejected the latest write. If that write had stepped over a version, the function returns true, and the
+  /// next write is a plain one. A step needs the WRITE permission, and more room in a quota.
+  [[nodiscard]] bool falls_back() { return stays_plain_ = steps_; }
 
   /// @param replaced  the version of a node that has to go first; needs a generation.
   [[nodiscard]] operation creation(const std::string& data, std::int64_t session, std::optional<std::int32_t> replaced);
@@ -84,6 +85,7 @@ class kept_node {
   [[nodiscard]] operation removal() const;
 
  private:
+  bool steps_over(std::int32_t at) { return steps_ = !std::exchange(stays_plain_, false) && is_exposed_at(at); }
   [[nodiscard]] commit with_data(transaction writes, const std::string& data, std::int32_t version);
 
   const registration_settings& settings_;
@@ -91,7 +93,7 @@ class kept_node {
   std::optional<std::int64_t> czxid_;
   std::int64_t session_ = 0;  // the znode's owner
   bool has_claim_ = false;    // A persistent znode is shared, so it is in the register only while it is being deleted.
-  bool may_step_ = true;
+  bool steps_ = false, stays_plain_ = false;  // of the latest write, and of the next one
   std::int32_t version_ = 0;
   std::optional<std::int64_t> generation_;
   std::int32_t generation_version_ = 0;

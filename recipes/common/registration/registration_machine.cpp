@@ -175,7 +175,7 @@ void registration_machine::on_claimed(settled<reply_value> made) {
     attempt_ = attempt::made;
     node_.on_created(*made, session_id());
   } else if (made.is(errc::node_exists) || made.is(errc::bad_version) ||
-             (!made.is(errc::no_node) && node_.fall_back_to_plain_create())) {
+             (!made.is(errc::no_node) && node_.falls_back())) {
     attempt_ = attempt::beaten;
   } else {
     attempt_ = made.is(errc::no_node) ? attempt::lacks_parent : attempt::refused;
@@ -281,13 +281,12 @@ void registration_machine::take(const node& found) {
   reported_ = false;
   say_present();
   const bool is_exposed = node_.is_exposed_at(found.stat.version);
-  if (std::exchange(stage_, stage::present) == stage::present) {  // Data that another client has written stays.
-    if (is_exposed && !sent_) raise_version(path(), found.stat.version, [] {});
-    return;
-  }
-  stored_ = found.data;
-  if (is_exposed || stored_ != wanted_.data) return store();
-  act(emit{.what = emit_stored, .number = wanted_.serial});
+  // While the registration is present, the data that another client has written stays.
+  const bool is_new = std::exchange(stage_, stage::present) != stage::present;
+  if (is_new) stored_ = found.data;
+  if (is_new && (stored_ != wanted_.data || (is_exposed && has_stored_))) return store();
+  if (is_exposed && !sent_) raise_version(path(), found.stat.version, [] {});
+  if (is_new) act(emit{.what = emit_stored, .number = wanted_.serial});
 }
 
 /// A persistent znode that exists already becomes ours only when it has our data.
@@ -295,7 +294,8 @@ void registration_machine::adopt() {
   begin_look();
   has_stored_ = true;
   const auto changed = [this](settled<reply_value> stored) {
-    stored || stored.is(errc::no_node) || stored.is(errc::bad_version) ? look() : fail(stored.error());
+    if (stored || stored.is(errc::no_node) || stored.is(errc::bad_version) || node_.falls_back()) return look();
+    fail(stored.error());
   };
   write_znode(node_.change(wanted_.data), changed);
   node_.let_go();
@@ -310,6 +310,7 @@ void registration_machine::store() {
 void registration_machine::on_stored(settled<reply_value> stored) {
   if (stage_ != stage::present) return;  // another's node has taken its place
   if (stored.is(errc::no_node) || stored.is(errc::bad_version)) return look();
+  if (!stored && node_.falls_back()) return store();
   auto sent = *std::exchange(sent_, std::nullopt);
   if (stored) {
     node_.on_changed(*stored);

@@ -523,5 +523,27 @@ TEST_F(RegistrationMachine, guarded_changes_and_removes_under_the_generation) {
   EXPECT_EQ(m.answer("exists /d", stat_of(others, 700)), ended) << "another has taken over";
 }
 
+// Apache counts the second write of the transaction against a quota in full.
+TEST_F(RegistrationMachine, present_a_rejected_step_over_a_version_falls_back_to_two_writes) {
+  claims->note_lost_write(ours, "/d/n", 1);
+  reach_present();
+  EXPECT_EQ(m.message(registration_machine::new_data{"new", 1}), lines{"commit [set /d/n '' 0, set /d/n 'new' 1]"});
+  EXPECT_EQ(m.answer("commit", refused(errc::quota_exceeded, 1)), lines{"set /d/n 'new' 0"});
+  EXPECT_EQ(m.answer("set", stat_of(ours, zxid, 1)), lines{"emit 5 1 ''"});
+  EXPECT_EQ(m.fire(read, watch_event_type::data_changed), lines{read});
+  EXPECT_EQ(m.answer(read, node_of(ours, zxid, "new", 1)), (lines{present, "read /d/n"}));
+  EXPECT_EQ(m.answer("read /d/n", node_of(ours, zxid, "new", 1)), lines{"commit [set /d/n 'new' 1]"});
+}
+
+TEST_F(RegistrationMachine, present_reports_a_rejection_of_the_plain_write_too) {
+  claims->note_lost_write(ours, "/d/n", 1);
+  reach_present();
+  m.message(registration_machine::new_data{"new", 1});
+  EXPECT_EQ(m.answer("commit", refused(errc::no_auth)), lines{"set /d/n 'new' 0"});
+  const auto said = m.answer("set", refused(errc::no_auth));
+  ASSERT_EQ(said.size(), 1U);
+  EXPECT_NE(said[0].find("no_auth"), std::string::npos);
+}
+
 }  // namespace registration_machine_test
 }  // namespace zkr::recipes::testing

@@ -79,6 +79,7 @@ target_sources(
     breaking/removal_check.cpp
     breaking/takeover.cpp
     breaking/tree_removal.cpp
+    bulk/request_window.cpp
     bulk/tree_walk.cpp
     bulk/write_trials.cpp
     bulk/znode_deleter.cpp

@@ -17,8 +17,8 @@ TIMEOUT = FACTOR  # in seconds
 class slow_link:
     """Relays connections to a server. It holds all replies back from the first request that `stalls` until `resume`."""
 
-    def __init__(self, server, stalls=lambda frame: False, pause=0):
-        self.port, self.stalls, self.pause = int(server.split(":")[1]), stalls, pause
+    def __init__(self, server, stalls=lambda frame: False, pause=0, piece_bytes=1 << 30):
+        self.port, self.stalls, self.pause, self.piece_bytes = int(server.split(":")[1]), stalls, pause, piece_bytes
         self.has_stalled = False
         self.is_open = threading.Event()
         self.is_open.set()
@@ -41,20 +41,21 @@ class slow_link:
 
     def serve(self, client):
         with client, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.port)) as server:
-            replies = threading.Thread(target=self.forward, args=(server, client, self.on_reply), daemon=True)
+            replies = threading.Thread(target=self.forward, args=(server, client, self.on_reply, self.piece_bytes), daemon=True)
             replies.start()
             self.forward(client, server, self.on_request)
             replies.join()
 
     @staticmethod
-    def forward(source, sink, on_frame):
+    def forward(source, sink, on_frame, piece_bytes=1 << 30):
         buffer = bytearray()
         with contextlib.suppress(OSError):
             while received := source.recv(1 << 16):
                 buffer += received
                 for frame in split_frames(buffer):
-                    on_frame(frame)
-                    sink.sendall(frame)
+                    for at in range(0, len(frame), piece_bytes):
+                        on_frame(frame)
+                        sink.sendall(frame[at:at + piece_bytes])
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_WR)
 
@@ -135,6 +136,11 @@ class timeouts(trees_test):
                 for words in (["find"], ["rm", "-r"])]
         self.assertEqual([(run.wait(), run.err()) for run in runs], [(0, ""), (0, "")])
         self.assertEqual(len(runs[0].out().splitlines()), 102)
+
+    def test_one_reply_may_take_longer_than_the_timeout_while_it_arrives(self):
+        self.make("/wide", *(f"/wide/{number}{'x' * 1000}" for number in range(15)))
+        run = self.through(self.link(pause=TIMEOUT / 10, piece_bytes=500), "--timeout", f"{2 * TIMEOUT}s", "find", "/wide")
+        self.assertEqual((run.wait(), run.err(), len(run.out().splitlines())), (0, "", 16))
 
     def test_without_the_option_a_command_outlasts_an_outage(self):
         cases = [(reads, ["find", self.tree("/a")]), (reads, ["rm", "-r", self.tree("/b")]), (deletes, ["rm", "-r", self.tree("/c")])]

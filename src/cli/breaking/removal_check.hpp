@@ -25,7 +25,7 @@ namespace zkr::cli {
 class delete_permission_check {
  public:
   delete_permission_check(operations on, std::optional<duration> timeout)
-      : on_(std::move(on)), timeout_(timeout), window_(timeout) {}
+      : on_(std::move(on)), timeout_(timeout), window_(on_, timeout) {}
   delete_permission_check(const delete_permission_check&) = delete;
   delete_permission_check& operator=(const delete_permission_check&) = delete;
 

@@ -29,11 +29,12 @@ class request_window {
   explicit request_window(std::size_t most_requests = 1000, std::size_t most_bytes = std::size_t{16} << 20U)
       : most_requests_(most_requests), most_bytes_(most_bytes) {}
   /// For requests that are sent with wait(). A request's own timeout would also count its time in the queue, which is
-  /// long on a slow link. So this window fails with `timed_out`, and cancels all its requests, if the next reply takes
-  /// `timeout`. Without a timeout, it waits as long as the session lasts.
-  explicit request_window(std::optional<duration> timeout, std::size_t most_requests = 1000)
+  /// long on a slow link. So this window fails with `timed_out`, and cancels all its requests, if no part of the next
+  /// reply arrives within `timeout`. Without a timeout, it waits as long as the session lasts.
+  request_window(const operations& on, std::optional<duration> timeout, std::size_t most_requests = 1000)
       : request_window(most_requests) {
     if (!timeout) return;
+    on_ = on;
     timeout_ = std::min<duration>(*timeout, std::chrono::years(1));  // A deadline must not overflow.
     gave_up_ = std::stop_source();
   }
@@ -102,8 +103,11 @@ class request_window {
 
   template <typename T>
   result<T> await(reply_slot<T>& slot) {
-    if (gave_up_.stop_possible() && !gave_up_.stop_requested() && !slot.arrives_within(timeout_))
-      gave_up_.request_stop();
+    while (gave_up_.stop_possible() && !gave_up_.stop_requested()) {
+      const auto before = reply_pieces();
+      if (slot.arrives_within(timeout_)) break;
+      if (reply_pieces() == before) gave_up_.request_stop();
+    }
     auto reply = slot.wait();
     if (!gave_up_.stop_requested() || reply.has_value()) return reply;
     const error& why = reply.error();
@@ -114,6 +118,9 @@ class request_window {
     return late;
   }
 
+  [[nodiscard]] std::uint64_t reply_pieces() const;
+
+  operations on_;
   duration timeout_{};
   std::stop_source gave_up_{std::nostopstate};
   std::size_t most_requests_;

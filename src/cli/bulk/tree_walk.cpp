@@ -15,7 +15,7 @@ class tree_walker {
  public:
   tree_walker(operations on, std::optional<duration> timeout, std::vector<std::string> roots,
               const tree_visitor& visitor)
-      : on_(std::move(on)), visitor_(visitor), to_list_(std::move(roots)), window_(timeout) {}
+      : on_(std::move(on)), visitor_(visitor), to_list_(std::move(roots)), window_(on_, timeout) {}
 
   result<void> run() {
     for (bool are_small = false; window_.ok() && !(todo_.empty() && to_list_.empty());) {

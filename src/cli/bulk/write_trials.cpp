@@ -16,7 +16,7 @@ result<std::vector<error>> run_trials(operations on, std::optional<duration> tim
                                       const std::function<transaction(std::size_t)>& trial) {
   constexpr int most_attempts = 3;
   std::vector<error> outcomes(count, error(errc::connection_loss));
-  request_window window(timeout);
+  request_window window(on, timeout);
   for (int attempt = 0; attempt < most_attempts; ++attempt) {
     for (std::size_t i = 0; i < count; ++i) {
       const errc last = outcomes[i].code();

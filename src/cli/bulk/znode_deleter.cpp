@@ -37,7 +37,7 @@ void znode_deleter::delete_singly(std::span<const std::string_view> paths, bool 
     if (may_be_deleted || gone.error().outcome() == outcome::unknown) ++unknown;
     window_.fail(gone.error());
   };
-  request_window singles(timeout_);
+  request_window singles(on_, timeout_);
   for (const auto path : paths) {
     if (singles.admit()) {
       on_.async_remove(std::string(path), any_version, singles.then<void>(take), singles.wait());

@@ -22,7 +22,7 @@ class znode_deleter {
   /// @param timeout  See request_window.
   /// @param goes_on  Is called before each transaction, with its number of znodes. If it returns false, the work is cancelled.
   znode_deleter(operations on, std::optional<duration> timeout, std::function<bool(std::size_t)> goes_on)
-      : on_(std::move(on)), timeout_(timeout), goes_on_(std::move(goes_on)), window_(timeout, 4) {}
+      : on_(std::move(on)), timeout_(timeout), goes_on_(std::move(goes_on)), window_(on_, timeout, 4) {}
 
   /// @param paths  Children come before their parents. They must live until finish() has returned.
   void send(std::span<const std::string_view> paths, grouping how = grouping::any);

@@ -165,6 +165,7 @@ bool client_core::admit(std::shared_ptr<call>& one) {
 }
 
 void client_core::on_partial_reply(const session_link& from, const transport::reply_info& info) {
+  ++reply_pieces;
   const std::scoped_lock lock(mutex_);
   if (&from == link_.get()) keeper_.on_receiving(info);
 }

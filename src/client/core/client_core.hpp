@@ -50,6 +50,8 @@ class client_core final : private session_effects, public std::enable_shared_fro
   void retire() noexcept;
   /// client::~client() sets this, so that an assignment learns whether a handler has destroyed the object meanwhile.
   std::atomic<bool> client_is_destroyed = false;
+  /// Counts the pieces of replies that have arrived without completing them, which shows that a slow link is working.
+  std::atomic<std::uint64_t> reply_pieces = 0;
   /// Frees what a client of an ending simulation keeps alive in a cycle. Returns false if there was nothing.
   bool end_with_simulation() noexcept;
   /// See recipes::keep_open().

@@ -162,6 +162,10 @@ class defaults_reader final : public CLI::ConfigINI {
       return option;
     }
     const std::string advice = suggest_key(command, entry.key);
+    // The file may be one with a password, given in the wrong place.
+    if (&command == &app_ && !entry.value && advice.empty()) {
+      return error_in_line(entry.line, "unknown key; write KEY = VALUE, where KEY is the name of a global option");
+    }
     if (&command == &app_) {
       return error_in_line(
           entry.line,

@@ -94,7 +94,13 @@ void note_parsed_options(const CLI::App& scope, command_line& line) {
 }
 
 void hide_given_secrets(const std::vector<std::string>& arguments) {
+  const auto is_login = [](std::string_view word) { return word.starts_with("--") && word.ends_with("login"); };
+  std::string_view previous;
   for (const std::string_view word : arguments) {
+    // zkCli.sh's addauth takes the scheme and USER:PASSWORD as two words.
+    if (previous == "digest" || previous.ends_with("=digest") || is_login(previous)) hide_password_after_user(word);
+    if (is_login(word.substr(0, word.find('=')))) hide_password_after_user(word.substr(word.find('=') + 1));
+    previous = word;
     if (word.size() < 2 || word.front() != '-') {
       hide_secrets_of(word);
       continue;

@@ -121,6 +121,23 @@ class secrets_test(tool_test):
             self.assertEqual(self.succeeds("--servers", self.servers + chroot, "get", "/x"), chroot)
             self.fails(1, f"cannot use {self.servers}{chroot}/y: ", "--servers", f"{self.servers}{chroot}/y", "get", "/x")
 
+    def test_a_chroot_may_have_words_that_only_resemble_credentials(self):
+        for chroot in "/ldap/cn=a,login=b", "/ldap/env=prod;auth=none", "/r?password_policy=1", "/a&auth=true":
+            self.succeeds("create", "-p", chroot + "/x", chroot)
+            self.assertEqual(self.succeeds("--servers", self.servers + chroot, "get", "/x"), chroot)
+
+    def test_no_message_quotes_a_password_that_follows_its_user_or_fills_a_file(self):
+        (self.folder / "password").write_text(SECRET + "\n")
+        pair = f"ann:{SECRET}"
+        for words in (["--auth", "digest", pair], ["--auth=digest", pair], ["--config", "password"],
+                      *(["--servers", f"{self.servers}/app?{query}"] for query in (f"user=ann&pass={SECRET}", f"digest={pair}"))):
+            self.assertRegex(self.all_output(TOOL, *words, "ls", "/"), "^zkr: ")
+        for words in ["--login", pair], [f"--login={pair}"]:
+            self.assertRegex(self.all_output(TOOL, *words, "ls", "/", env={"ZKR_PASSWORD": ""}), "^zkr: .*ann:")
+
+    def test_a_mistyped_acl_of_a_principal_is_shown(self):
+        self.fails(2, "sasl:ann@EXAMPLE.COM:cdrwz", "create", "/a", "--acl", "sasl:ann@EXAMPLE.COM:cdrwz")
+
     def test_a_command_that_needs_no_servers_ignores_a_mistyped_list(self):
         env = {"ZKR_SERVERS": self.wrong[0]}
         self.succeeds("status", self.servers, env=env)

@@ -20,7 +20,10 @@ class words_test(tool_test):
                            *words, "/bin/sh", option)
             self.fails(2, "put -- before 'cat'", "register", "/p", "cat", option)
             for words in ("watch", "/p", "--exec"), ("lock", "/p", "--command"), ("elect", "/p", "--check"), ("register", "/p", "--check"):
-                self.fails(2, f"put quotes around the whole value of {words[-1]}", *words, "cat", option)
+                if option == "--help":
+                    self.assertIn("Usage", self.succeeds(*words, "cat", option))
+                else:
+                    self.fails(2, f"put quotes around the whole value of {words[-1]}", *words, "cat", option)
 
     def test_help_after_other_arguments_is_printed(self):
         for words in (("register", "/p"), ("register", "/p", "10.0.0.7:80"), ("register", "/p", "--service", "cat"),

@@ -45,10 +45,9 @@ std::vector<hidden_secret>& hidden_secrets() {
 
 /// An ACL entry such as digest:ann:HASH:r has no password. digest:ann:PASSWORD may parse as an entry by chance.
 bool is_acl_entry(std::string_view word) {
+  if (word.starts_with("sasl:") || word.starts_with("x509:")) return true;
   const auto entry = parse_acl(word);
-  if (!entry || entry->perms == 0) return false;
-  return entry->scheme == "digest" ? entry->id.find(':') != std::string::npos
-                                   : entry->scheme == "sasl" || entry->scheme == "x509";
+  return entry && entry->perms != 0 && entry->scheme == "digest" && entry->id.find(':') != std::string::npos;
 }
 
 }  // namespace
@@ -63,6 +62,12 @@ void hide_secrets_of(std::string_view word) {
     const std::string replacement = fmt::format("{}***{}", printable(lead), after);
     hidden_secrets().push_back({printable(fmt::format("{}{}{}", lead, secret, after)), replacement});
   }
+}
+
+void hide_password_after_user(std::string_view word) {
+  const auto colon = word.find(':');
+  if (colon == std::string_view::npos || colon + 1 == word.size()) return;
+  hidden_secrets().push_back({printable(word), printable(word.substr(0, colon)) + ":***"});
 }
 
 std::string without_secrets(std::string message) {

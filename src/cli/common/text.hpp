@@ -28,6 +28,8 @@ using detail::shell_word;
 /// If `word` looks like a connection string or credentials with a password, keeps that password out of all messages.
 /// They may quote the word because it was given in the wrong place. Call it before this process starts threads.
 void hide_secrets_of(std::string_view word);
+/// The same for a word that is known to be USER or USER:PASSWORD.
+void hide_password_after_user(std::string_view word);
 /// Replaces these passwords with asterisks.
 [[nodiscard]] std::string without_secrets(std::string message);
 

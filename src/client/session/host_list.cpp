@@ -51,15 +51,19 @@ std::string with_plain_delimiters(std::string_view text) {
 
 /// Finds the first `auth=`, `login_password=`, `digest:USER:` or the like. The secret may contain any character, so it
 /// ends only with the text. A name that follows a '/' belongs to a path.
-std::optional<secret_text> find_secret_option(std::string_view text) {
+/// @param is_certain  Leaves out what a harmless path may contain too, such as `auth=none` or `password_policy=1`.
+std::optional<secret_text> find_secret_option(std::string_view text, bool is_certain) {
   constexpr std::string_view delimiters = "?&;#,=: \"'";
   const std::string plain = with_plain_delimiters(text);
   for (std::size_t start = 0, end = 0; (end = plain.find_first_of(delimiters, start)) != std::string::npos;
        start = end + 1) {
     const auto name = trim(std::string_view(plain).substr(start, end - start), "~");
     if (name.find('/') != std::string_view::npos) continue;
-    const bool is_secret_name = name.ends_with("auth") || name.starts_with("login") || name == "pwd" ||
-                                name.find("passw") != std::string_view::npos;
+    const bool names_password = name.ends_with("password") || name == "passwd" || name == "pass" || name == "pwd";
+    const bool names_identity = name.ends_with("auth") || name.starts_with("login") || name == "digest";
+    const bool has_pair = plain.find(':', end) < plain.find('&', end);
+    const bool is_secret_name = names_password || (names_identity && (has_pair || !is_certain)) ||
+                                (!is_certain && name.find("passw") != std::string_view::npos);
     auto last = std::string::npos;
     if (plain[end] == '=' && is_secret_name) last = end;
     if (plain[end] == ':' && name == "digest") last = plain.find(':', end + 1);
@@ -85,11 +89,11 @@ std::optional<secret_text> find_password_before_host(std::string_view text) {
 
 }  // namespace
 
-bool has_secret_option(std::string_view text) { return find_secret_option(text).has_value(); }
+bool has_secret_option(std::string_view text) { return find_secret_option(text, true).has_value(); }
 
 std::vector<secret_text> find_secrets(std::string_view text) {
   std::vector<secret_text> found;
-  if (const auto option = find_secret_option(text)) {
+  if (const auto option = find_secret_option(text, false)) {
     found.push_back(*option);
     text.remove_suffix(option->secret.size());
   }

@@ -134,8 +134,8 @@ struct server_options {
   /// The server also takes a snapshot once it has logged this many bytes since the last one (`snapSizeLimitInKb`).
   /// With 0, only `snap_count` applies.
   std::uint64_t snap_log_bytes = std::uint64_t{4} << 30U;
-  /// Whether the server also deletes old files at startup, once it has loaded its data. If the disk is still full, it
-  /// then keeps fewer snapshots than `snapshots_kept`. If it is false, only a new snapshot deletes files.
+  /// Whether the server also deletes old files at startup, once it has loaded its data. If the disk is still full, and
+  /// `snapshots_kept` is at most 3, it then keeps fewer snapshots. If it is false, only a new snapshot deletes files.
   bool purge_at_start = false;
 };
 

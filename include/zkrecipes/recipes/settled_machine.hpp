@@ -124,8 +124,8 @@ class settled_machine : public machine {
   /// may receive a rejection that the lost attempt has caused. With any other rule, the machine fails with `connection_loss`
   /// and outcome::unknown.
   ///
-  /// The base class disowns the ephemeral znodes with fixed names that a lost attempt may create, unless a read or a retry
-  /// shows that the session has one of them. It does so when the machine ends, when a read finds another owner, and when a
+  /// The base class disowns the ephemeral znodes with fixed names that a lost attempt may create, unless a read shows that
+  /// the session has one of them, or a retry succeeds or fails with `node_exists`. It does so when the machine ends, when a read finds another owner, and when a
   /// read misses a znode that the rule has stopped. For sequential znodes, use create_once().
   ///
   /// If the machine enters another state first, the reply is ignored and the rule is not carried out, unless `how_long` says

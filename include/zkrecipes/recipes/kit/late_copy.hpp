@@ -23,7 +23,8 @@ namespace zkr::recipes {
 class late_copy {
  public:
   /// The write expects this `version` of the znode `path`. After a lost reply, the machine raises the version, as
-  /// settled_machine::raise_version() does with these arguments.
+  /// settled_machine::raise_version() does with these arguments. The client needs the READ and WRITE permissions on that
+  /// znode; without them, nothing stops the copy of a write that only checks the version.
   [[nodiscard]] static late_copy raise_version(std::string path, std::int32_t version, transaction guard = {}) {
     return late_copy(rule::raise_version, std::move(path), version, std::move(guard));
   }
@@ -32,7 +33,8 @@ class late_copy {
   [[nodiscard]] static late_copy use_new_name(std::string path) {
     return late_copy(rule::use_new_name, std::move(path));
   }
-  /// The write checks a znode that is deleted when the machine ends. After a lost reply, the machine ends.
+  /// The write checks a znode that is deleted when the machine ends. After a lost reply, the machine fails with
+  /// `connection_loss` and outcome::unknown, and `in_doubt` is not called.
   [[nodiscard]] static late_copy end_machine() { return late_copy(rule::end_machine); }
   /// The retry makes a condition of the write false for ever, for example because it deletes a znode with a unique name.
   [[nodiscard]] static late_copy stopped_by_retry() { return late_copy(rule::none); }

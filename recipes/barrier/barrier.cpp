@@ -39,6 +39,7 @@ barrier::barrier(operations client, barrier_options options)
 
 result<void> barrier::set(call_options wait) {
   if (options_.path == "/") return no_barrier();
+  // Late copy: It can undo a later lift. Reading a guard first would reorder pipelined calls.
   return unless(errc::node_exists,
                 create_with_parents(client_, options_.path, {}, {.acl = options_.acl},
                                     {.mode = create_mode::container, .acl = options_.parent_acl}, std::move(wait)));
@@ -46,6 +47,7 @@ result<void> barrier::set(call_options wait) {
 
 void barrier::async_set(handler<void> done, call_options wait) {
   if (options_.path == "/") return recipes::on_handlers(client_, std::move(done))(no_barrier());
+  // Late copy: It can undo a later lift. Reading a guard first would reorder pipelined calls.
   async_create_with_parents(
       client_, options_.path, {}, {.acl = options_.acl}, {.mode = create_mode::container, .acl = options_.parent_acl},
       [done = std::move(done)](const result<created>& made) mutable { done(unless(errc::node_exists, made)); },
@@ -53,10 +55,12 @@ void barrier::async_set(handler<void> done, call_options wait) {
 }
 
 result<void> barrier::lift(call_options wait) {
+  // Late copy: It can undo a later set. Reading a guard first would reorder pipelined calls.
   return unless(errc::no_node, client_.remove(options_.path, any_version, std::move(wait)));
 }
 
 void barrier::async_lift(handler<void> done, call_options wait) {
+  // Late copy: It can undo a later set. Reading a guard first would reorder pipelined calls.
   client_.async_remove(
       options_.path, any_version,
       [done = detail::sharing(client_, std::move(done))](const result<void>& gone) mutable {

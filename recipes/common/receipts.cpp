@@ -8,6 +8,7 @@ receipts::~receipts() {
   const auto now = client_.session();
   if (now.state == session_state::lost || now.state == session_state::closed) return;  // they went with the session
   for (const auto& one : idle_) {
+    // Late copy: It finds nothing to delete, because the name is unique.
     if (one.stat.ephemeral_owner == now.id && !one.stays) guaranteed_remove(client_, one.path, one.stat);
   }
 }

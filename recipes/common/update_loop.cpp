@@ -63,6 +63,7 @@ void update_loop::create() {
     if (may_be_there(made.error())) return self->read();
     self->end(made.error());
   };
+  // Late copy: It can only recreate a deleted value, as any writer would.
   async_create_with_parents(on_->client(), at.path, at.initial, {.acl = at.acl},
                             {.mode = create_mode::container, .acl = at.parent_acl}, std::move(react), step_options());
 }

@@ -161,6 +161,7 @@ void config_publication::create() {
     self->read_index();
   };
   const auto& options = of_->options();
+  // Late copy: It can only recreate a deleted store, as any publisher would.
   async_create_with_parents(of_->client(), path(), {}, {.acl = options.acl},
                             {.mode = create_mode::container, .acl = options.parent_acl}, std::move(made),
                             step_options());

@@ -4,7 +4,8 @@
 Usage: check_writes.py PROJECT_ROOT [--update]
 
 A machine sends a write with send_write() or with a function that has a rule of its own, such as create_once() or discard(). It does
-not call write() or disown(), and passes only reads to ask(). The table in docs/design/settled.md has a row for each rule that the
+not call write() or disown(), and passes only reads to ask(). A recipe that writes through the client's own functions has no machine
+to carry out a rule, so a comment `// Late copy: REASON` must stand before that statement. The table in docs/design/settled.md has a row for each rule that the
 code names; --update writes that table. Prints each problem, and exits with status 1 if there is one.
 """
 
@@ -21,21 +22,29 @@ UNQUALIFIED = r"(?<![\w.>:])(?:this->|settled_machine::)?"
 BARE_CALL = re.compile(UNQUALIFIED + r"(write|disown)(?:<\w+>)?\(")
 REQUEST = re.compile(UNQUALIFIED + r"(?:ask(?:_behind|_lasting)?(?:<[\w:]+>)?\(|request\{[^,]*,)\s*"
                      r"(?:operation\(|std::move\()?(?:recipes::)?(\w+)")
+CLIENT_WRITE = re.compile(r"\b(?:(?:async_)?(?:create_with_parents|idempotent_\w+)|guaranteed_remove)\(|"
+                          r"\bclient(?:_|\(\))?\.(?:async_)?(?:create|set|set_acl|remove|commit)\(")
+REASON = re.compile(r"// Late copy: (.*)")
 RULE = re.compile(r'late_copy::(\w+)\(\s*((?:"[^"]*"\s*)*)')
-FUNCTION = re.compile(r"^(?:  )?(?:\[\[nodiscard\]\] )?(?!return|if|for|send_write|const auto|auto)[\w:<>]+ (?:\w+::)?(\w+)\([^;]*?\{$", re.MULTILINE)
+FUNCTION = re.compile(r"^(?:  )?(?:\[\[nodiscard\]\] )?(?!return|if|for|send_write|const auto|auto)"
+                      r"(?:[\w:<>]+ (?:\w+::)?|\w+::(?=~))(~?\w+)\([^;]*?\{$", re.MULTILINE)
 RULE_NAMES = {"raise_version": "Raise a version", "use_new_name": "Use a new name", "end_machine": "End the machine",
               "stopped_by_retry": "The retry stops it", "accepted": "Accepted"}
 
 
 def sources(root: Path) -> Iterator[tuple[str, str]]:
-    """The code of the machines without its comments. The base class itself is left out."""
+    """The code without its comments, in which a REASON has become the rule that it stands for. The base class is left out."""
     for path in sorted([*(root / "recipes").rglob("*.?pp"), *(root / "src/kit").glob("*.?pp")]):
         if not path.name.startswith(("settled_", "recipe_driver")):
-            code = re.sub(r'("(?:[^"\\\n]|\\.)*")| *//.*', lambda found: found[1] or "", path.read_text("utf-8"))
+            text = REASON.sub(r'late_copy::accepted("\1"),', path.read_text("utf-8"))
+            code = re.sub(r'("(?:[^"\\\n]|\\.)*")| *//.*', lambda found: found[1] or "", text)
             yield path.relative_to(root).as_posix(), code
 
 
-def bare_writes(code: str) -> Iterator[tuple[int, str]]:
+def bare_writes(name: str, code: str) -> Iterator[tuple[int, str]]:
+    for call in CLIENT_WRITE.finditer(code) if name.startswith("recipes/") else ():
+        if "late_copy::" not in code[code.rfind(";", 0, call.start()) + 1:call.start()]:
+            yield call.start(), "this write has no rule; use send_write(), or put `// Late copy: REASON` before it"
     for call in BARE_CALL.finditer(code):
         is_declaration = re.search(r"(?<!return)(?<!else)(?<=[\w>&]) $", code[:call.start()])
         if not is_declaration:
@@ -58,7 +67,7 @@ def rows(name: str, code: str) -> Iterator[tuple[int, str]]:
 def problems_of(root: Path, update: bool) -> Iterator[str]:
     table = []
     for name, code in sources(root):
-        for at, problem in bare_writes(code):
+        for at, problem in bare_writes(name, code):
             yield f"{name}:{code.count(chr(10), 0, at) + 1}: {problem}"
         for rule in RULE.finditer(code):
             if rule[1] == "accepted" and len(rule[2].split()) < 4:

@@ -24,6 +24,7 @@ class writes(unittest.TestCase):
                      "disown(path());", "ask(commit{w}, then);", "ask<operation>(\n remove_node{p}, then);",
                      "ask_lasting(set_at(p, d, 1), then);", "ask_behind(operation(create_node{p}), then);",
                      "set_data what{p};\n  ask(std::move(what), then);", "ask(guard.creation(acl), then);",
+                     "client_.async_remove(p, 0, done);", "auto made = create_with_parents(client, p);",
                      "act(request{1, commit{w}});", 'send_write(commit{w}, late_copy::accepted(""), then);'):
             with self.subTest(body):
                 self.assertEqual(len(self.problems(body)), 1)
@@ -33,6 +34,8 @@ class writes(unittest.TestCase):
                                           ask(std::move(what), then);
                                           ask_behind(operation(fence{p}), then);
                                           file->write(text);
+                                          // Late copy: It does no harm here.
+                                          return client_.remove(p);
                                           send_write(commit{w}, late_copy::stopped_by_retry(), then);"""), [])
 
     def test_rejects_a_table_with_another_rule_or_reason(self):

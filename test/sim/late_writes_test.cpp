@@ -165,9 +165,8 @@ TEST_F(late_copy_of_an_operator, does_not_undo_a_later_drain) {
 }
 
 TEST_F(late_copy_of_an_operator, does_not_fail_a_call_that_may_not_write_the_configuration) {
-  const acl_list read_only = read_acl();
   ASSERT_TRUE(
-      await<void>([&](auto done) { other.async_set_acl("/g/config", read_only, any_version, std::move(done)); }));
+      await<void>([&](auto done) { other.async_set_acl("/g/config", read_acl(), any_version, std::move(done)); }));
   hold({.containing = "/g/drained/a"});
   EXPECT_TRUE(drain());
   EXPECT_TRUE(drain());

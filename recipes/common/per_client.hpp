@@ -6,8 +6,8 @@
 
 namespace zkr::recipes {
 
-/// The T that all machines of one client share, whichever objects they belong to. It lives as long as the client, so it must
-/// not own a handle of that client.
+/// The T that all machines of one client share, whichever objects they belong to. It lives as long as the client, so it
+/// must not own a handle of that client.
 template <typename T>
 [[nodiscard]] std::shared_ptr<T> per_client(const operations& client) {
   static char key = 0;

@@ -84,8 +84,8 @@ void settled_machine::carry_out(tag flight, const late_copy& rule, const callbac
   resolve();
 }
 
-// Any answer of the server ends the attempt. If it rejects this write, it would reject a lost write of the same znode too.
-// A lost write that only checks the version stays possible if this client may not write the znode.
+// Any answer of the server ends the attempt. If it rejects this write, it would reject a lost write of the same znode
+// too. A lost write that only checks the version stays possible if this client may not write the znode.
 void settled_machine::raise_version(const std::string& path, std::int32_t version, const std::function<void()>& then,
                                     const transaction& guard) {
   ask(read_node{path}, [=, this](settled<node> found) {
@@ -96,11 +96,11 @@ void settled_machine::raise_version(const std::string& path, std::int32_t versio
   });
 }
 
-// ---- ephemeral znodes that a late copy may create --------------------------------------------------------------------
+// ---- ephemeral znodes that a late copy may create -------------------------------------------------------------------
 //
-// The client counts the znode of a lost create as in use until it has seen that znode, a retry or a deletion, or until the
-// create is disowned. The machine follows the same replies, so that it never disowns a create that the client has closed:
-// another machine may have lost a create of the same path since.
+// The client counts the znode of a lost create as in use until it has seen that znode, a retry or a deletion, or until
+// the create is disowned. The machine follows the same replies, so that it never disowns a create that the client has
+// closed: another machine may have lost a create of the same path since.
 
 settled_machine::open_create* settled_machine::note_creates(tag flight, const operation& what) {
   auto paths = ephemerals_of(what);

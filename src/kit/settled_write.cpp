@@ -308,7 +308,8 @@ void settled_machine::settled_write::account_for_lost_attempts(const result<repl
   if (is_numbered || (!value && !is_open)) of_.disown(witness(), lost_attempts_);
 }
 
-/// The caller may use the transaction's znodes after an unknown outcome. They are disowned only if the machine tries to delete them.
+/// The caller may use the transaction's znodes after an unknown outcome. They are disowned only if the machine tries to
+/// delete them.
 void settled_machine::settled_write::leave_open(int attempts) {
   if (auto* const open = of_.note_creates(0, what_)) {
     open->attempts = attempts;

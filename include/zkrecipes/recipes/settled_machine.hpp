@@ -70,8 +70,8 @@ class settled_machine : public machine {
   virtual void on_suspended() {}
   /// Called when the client has reconnected with the same session.
   virtual void on_reconnected() {}
-  /// Called when a send_write() that the base class will not simply retry has lost its reply, before its rule is carried
-  /// out. The machine may enter another state here, which does not discard the rule or `in_doubt`.
+  /// Called when a send_write() that the base class will not simply retry has lost its reply, before its rule is
+  /// carried out. The machine may enter another state here, which does not discard the rule or `in_doubt`.
   virtual void on_reply_lost() {}
   /// Called with a message from driver::tell().
   virtual void on_told(const std::any& /*what*/) {}
@@ -94,8 +94,9 @@ class settled_machine : public machine {
     session  ///< When the session ends.
   };
 
-  /// Sends a read, and retries it until the server replies. `then` receives the reply, and `changed` is called if the read
-  /// sets a watch and that watch fires. The function retries a write too, but only send_write() deals with its late copy.
+  /// Sends a read, and retries it until the server replies. `then` receives the reply, and `changed` is called if the
+  /// read sets a watch and that watch fires. The function retries a write too, but only send_write() deals with its
+  /// late copy.
   template <typename Operation>
   void ask(Operation what, on_answer<Operation> then, reaction<watch_event_type> changed = {}) {
     send(next_flight(), std::move(what), std::move(then.call_), std::move(changed.call_));
@@ -116,20 +117,21 @@ class settled_machine : public machine {
   void fence_off() { send_fence(next_flight(), path_); }
   /// Sends a write that none of the `_once` functions can recognize.
   ///
-  /// If the reply is lost, the base class carries out the `rule` that stops the write's late copy. It then calls `in_doubt`
-  /// instead of `then`, which must determine the outcome. If the first request of `in_doubt` is a read, the base class sends
-  /// a write barrier in front of it. Send further reads with ask_behind().
+  /// If the reply is lost, the base class carries out the `rule` that stops the write's late copy. It then calls
+  /// `in_doubt` instead of `then`, which must determine the outcome. If the first request of `in_doubt` is a read, the
+  /// base class sends a write barrier in front of it. Send further reads with ask_behind().
   ///
-  /// Without `in_doubt`, a write whose rule is late_copy::stopped_by_retry() or late_copy::accepted() is retried, so `then`
-  /// may receive a rejection that the lost attempt has caused. With any other rule, the machine fails with `connection_loss`
-  /// and outcome::unknown.
+  /// Without `in_doubt`, a write whose rule is late_copy::stopped_by_retry() or late_copy::accepted() is retried, so
+  /// `then` may receive a rejection that the lost attempt has caused. With any other rule, the machine fails with
+  /// `connection_loss` and outcome::unknown.
   ///
-  /// The base class disowns the ephemeral znodes with fixed names that a lost attempt may create, unless a read shows that
-  /// the session has one of them, or a retry succeeds or fails with `node_exists`. It does so when the machine ends, when a read finds another owner, and when a
-  /// read misses a znode that the rule has stopped. For sequential znodes, use create_once().
+  /// The base class disowns the ephemeral znodes with fixed names that a lost attempt may create, unless a read shows
+  /// that the session has one of them, or a retry succeeds or fails with `node_exists`. It does so when the machine
+  /// ends, when a read finds another owner, and when a read misses a znode that the rule has stopped. For sequential
+  /// znodes, use create_once().
   ///
-  /// If the machine enters another state first, the reply is ignored and the rule is not carried out, unless `how_long` says
-  /// otherwise.
+  /// If the machine enters another state first, the reply is ignored and the rule is not carried out, unless `how_long`
+  /// says otherwise.
   template <typename Operation>
   void send_write(Operation what, late_copy rule, on_answer<Operation> then, reaction<> in_doubt = {},
                   lasting how_long = lasting::state) {

@@ -247,9 +247,9 @@ void queue_machine::on_cancel() {
   leave();
 }
 
-/// The lease of a given grant has run out, our znode has failed its check, or an earlier contender is back. A grant that
-/// still waits for its lease does not run out. The session may well be alive, so we must delete the znode, or it would
-/// block the queue. is_over() is true if the caller has had the grant, or an error is recorded.
+/// The lease of a given grant has run out, our znode has failed its check, or an earlier contender is back. A grant
+/// that still waits for its lease does not run out. The session may well be alive, so we must delete the znode, or it
+/// would block the queue. is_over() is true if the caller has had the grant, or an error is recorded.
 void queue_machine::on_grant_ended() {
   if (is_over()) return leave();
   rejoin();

@@ -22,8 +22,9 @@
 //     when that is no longer certain or the znode is gone.
 //  4. It deletes its znode when the caller stops waiting, or when the grant is released or lost.
 //
-// A contender that notices the loss of its znode or its session before step 3 is complete starts again at the back of the
-// queue, and its caller keeps waiting. A machine gives at most one grant, so a holder that loses it does not rejoin.
+// A contender that notices the loss of its znode or its session before step 3 is complete starts again at the back of
+// the queue, and its caller keeps waiting. A machine gives at most one grant, so a holder that loses it does not
+// rejoin.
 //
 // The machine does no I/O. A driver feeds it one event at a time, and sends its requests. The machine relies on the
 // following from that driver, from the client, and from its base class settled_machine:

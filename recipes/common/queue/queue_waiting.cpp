@@ -72,9 +72,9 @@ void queue_machine::on_watch_fired(watch_event_type change) {
   set_watch();  // A watch fires only once, and a change of the data has used it up.
 }
 
-/// The next in line lists the queue only after a reconnect, so only this watch tells it that its own znode has been deleted.
-/// Events arrive in order, so it hears of that before any later release. If both happen before the watch is set, it
-/// gets the grant without a znode, and loses it at the first heartbeat.
+/// The next in line lists the queue only after a reconnect, so only this watch tells it that its own znode has been
+/// deleted. Events arrive in order, so it hears of that before any later release. If both happen before the watch is
+/// set, it gets the grant without a znode, and loses it at the first heartbeat.
 void queue_machine::watch_own_znode() {
   watches_own_znode_ = own_ && is_waiting() && is_next_in_line();
   if (!watches_own_znode_) return;

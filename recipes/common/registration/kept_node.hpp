@@ -66,15 +66,15 @@ class kept_node {
   [[nodiscard]] std::optional<std::int64_t> generation() const { return generation_; }
   [[nodiscard]] std::int32_t generation_version() const { return generation_version_; }
 
-  /// A change or a deletion at the current version may arrive late. A later znode with this path would repeat the version, so
-  /// the writes of this client step over it, within their transaction.
+  /// A change or a deletion at the current version may arrive late. A later znode with this path would repeat the
+  /// version, so the writes of this client step over it, within their transaction.
   void note_lost_write(std::int64_t session) { claims_->note_lost_write(session, settings_.path, version_); }
   /// Whether a late copy would be applied at this version.
   [[nodiscard]] bool is_exposed_at(std::int32_t version) const {
     return !generation_ && claims_->has_lost_write(settings_.path, version);
   }
-  /// The server has rejected the latest write. If that write had stepped over a version, the function returns true, and the
-  /// next write is a plain one. A step needs the WRITE permission, and more room in a quota.
+  /// The server has rejected the latest write. If that write had stepped over a version, the function returns true, and
+  /// the next write is a plain one. A step needs the WRITE permission, and more room in a quota.
   [[nodiscard]] bool falls_back() { return stays_plain_ = steps_; }
 
   /// @param replaced  the version of a node that has to go first; needs a generation.

@@ -39,8 +39,8 @@ void report_loudly(const operations& client, const error& problem);
 [[nodiscard]] bool has_fallen_silent(const operations& client);
 /// Returns true if the servers are known not to have reached this zxid.
 [[nodiscard]] bool is_ahead_of_servers(const operations& client, std::int64_t zxid);
-/// Returns the object that the client keeps under `key`. The first call creates it with `make`. A handle without a client, or
-/// that of a forked child, gets a new object each time.
+/// Returns the object that the client keeps under `key`. The first call creates it with `make`. A handle without a
+/// client, or that of a forked child, gets a new object each time.
 [[nodiscard]] std::shared_ptr<void> client_object(const operations& client, const void* key,
                                                   std::shared_ptr<void> (*make)());
 /// Like grant::async_release(), but `done` does not wait for the client's executor.

@@ -105,7 +105,7 @@ void settled_machine::raise_version(const std::string& path, std::int32_t versio
 settled_machine::open_create* settled_machine::note_creates(tag flight, const operation& what) {
   auto paths = ephemerals_of(what);
   return paths.empty() ? nullptr
-                       : &open_creates_.emplace_back(open_create{.paths = std::move(paths), .flight = flight});
+                       : &open_creates_.emplace_front(open_create{.paths = std::move(paths), .flight = flight});
 }
 
 /// The base class is about to retry this request.
@@ -150,8 +150,8 @@ void settled_machine::resolve_creates(tag which, const awaited& one, const resul
   for (const auto& path : deletions_of(*one.what)) {
     if (value || (is_missing && std::holds_alternative<remove_node>(*one.what))) {
       forget_create(path);
-    } else if (
-        is_missing) {  // The machine no longer wants these znodes, but a failed transaction tells the client nothing.
+    } else if (is_missing) {
+      // The machine no longer wants these znodes, but a failed transaction tells the client nothing.
       disown_creates([&](const open_create& open) { return includes_path(open.paths, path); });
     }
   }

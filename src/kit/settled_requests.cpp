@@ -156,7 +156,7 @@ void settled_machine::make_directory(std::string_view directory, const directory
     if (mode == create_mode::container && (made.is(errc::unimplemented) || made.is(errc::unsupported))) {
       has_containers_ = false;
     } else {
-      refused_directories_.emplace_back(made.error().code(), "create", path, made.error().detail());
+      refused_directories_.emplace_front(made.error().code(), "create", path, made.error().detail());
     }
   };
   create_node what{std::string(directory), {}, {.mode = mode, .acl = how.acl}};

@@ -7,6 +7,7 @@
 /// docs/recipes/own_recipe.md).
 
 #include <array>
+#include <forward_list>
 #include <limits>
 #include <list>
 #include <map>
@@ -333,8 +334,9 @@ class settled_machine : public machine {
   actions* out_ = nullptr;
   awaited_by_tag awaited_;
   std::list<settled_write> writes_;
-  std::vector<open_create> open_creates_;
-  std::vector<error> refused_directories_;
+  // These two lists are almost always empty. Each then takes only one pointer, which keeps a waiting contender small.
+  std::forward_list<open_create> open_creates_;
+  std::forward_list<error> refused_directories_;
   std::unique_ptr<error> problem_;
   tag last_tag_ = 0;
   std::uint32_t discarding_ = 0;

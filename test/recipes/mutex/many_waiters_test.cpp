@@ -111,15 +111,16 @@ TEST(ManyWaiters, ten_thousand_on_a_hundred_locks_take_two_kibibytes_each_and_no
   ASSERT_TRUE(all.all_wait());
   const auto threads_before = threads();
   const auto before = allocated();
+  // In one burst, the client's queues and buffers would grow by an amount that depends on the scheduler.
   for (int n = 1; n < each; ++n) {
     for (int i = 0; i < locks; ++i) all.join(i);
+    ASSERT_TRUE(all.all_wait());
   }
-  ASSERT_TRUE(all.all_wait());
   const auto bytes = (allocated() - before) / (locks * (each - 1));
   RecordProperty("bytes_a_waiter", std::to_string(bytes));
   EXPECT_EQ(threads(), threads_before);
   if (counts_memory) {
-    EXPECT_LT(bytes, 2100);  // about 2,040 on Debian 12, and 2,060 with GCC 16
+    EXPECT_LT(bytes, 2070);  // about 2,015 on Debian 12, and 20 more with GCC 16
   }
 
   all.cancel();

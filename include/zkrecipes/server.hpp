@@ -133,7 +133,7 @@ struct server_options {
   std::string thread_name = "zkr-server";  ///< The name of the server's thread, at most 15 characters long.
   /// The server also takes a snapshot once it has logged this many bytes since the last one (`snapSizeLimitInKb`).
   /// With 0, only `snap_count` applies.
-  std::uint64_t snap_log_bytes = std::uint64_t{4} << 30U;
+  std::uint64_t snap_log_bytes = 4ULL * 1024 * 1024 * 1024;
   /// Whether the server also deletes old files at startup, once it has loaded its data. If the disk is still full, and
   /// `snapshots_kept` is at most 3, it then keeps fewer snapshots. If it is false, only a new snapshot deletes files.
   bool purge_at_start = false;

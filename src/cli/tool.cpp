@@ -26,8 +26,9 @@ constexpr const char* footer =
     R"(Run `zkr SUBCOMMAND --help` for the options and examples of a command, or read its man page, such
 as zkr-lock(1). The manual is in the Debian package zkrecipes-doc.
 A DURATION is an integer with a unit, such as 500ms, 10s, 2m, 24h or 7d.
-The exit status is 0 on success, 1 on failure and 2 for a usage error. `check` and the commands
-that run a COMMAND have further exit statuses, which their --help describes.
+The exit status is 0 on success, 1 on failure and 2 for a usage error. `check`, `doctor`,
+`overview`, `queue put` and the commands that run a COMMAND have further exit statuses, which their
+--help describes.
 
 Examples:
   zkr server --port 2181                            Run an in-memory server for local clients
@@ -48,7 +49,7 @@ void add_common_options(CLI::App& app, connection_settings& with) {
                "Maximum time to wait for a connection and for each response (default: 15s).\n"
                "By default, the listing or deletion of a subtree waits as long as the session lasts.\n"
                "For elect, lock and register: maximum time to wait for the leadership, the lock\n"
-               "or the znode (default: no limit)");
+               "or the znode (default: no limit). cron and queue work have no default limit either");
   app.add_flag("-v,--verbose", with.verbose, "Log client activity to standard error");
   add_identity_options(app, with);
 }

@@ -182,7 +182,8 @@ CLI::App* add(CLI::App& to, command_line& line, const char* name, const char* me
                    "Directory of the transaction logs (dataLogDir; default: the data directory)")
       ->type_name("DIR");
   command->add_flag("--allow-incomplete", asked->allow_incomplete,
-                    "Succeed even if a digest is wrong or transactions are missing");
+                    "Accept a wrong digest or missing transactions. Only `log` accepts a gap\n"
+                    "in the logs after the snapshot");
   line.on(command, [asked, what] { return what(*asked); });
   return command;
 }

@@ -26,7 +26,7 @@ constexpr const char* check_footer =
     R"(With several servers, the command checks the ensemble as a whole. It compares the server list with the ensemble's own
 configuration, and the largest value of each metric with its thresholds. It also sends a write that changes nothing.
 With one server, or with --each, it checks whether that server is serving clients, which is what a load balancer needs
-to know. Give thresholds as WARN:CRIT, WARN or :CRIT.
+to know. The status is CRITICAL if that server is down. Give thresholds as WARN:CRIT, WARN or :CRIT.
 
 The exit status follows the conventions of monitoring plugins:
   0  OK

@@ -25,6 +25,7 @@ using json = nlohmann::ordered_json;
 
 constexpr const char* config_footer =
     R"(A configuration is a set of keys and values. Each update publishes a new numbered version, called a generation.
+An update that would change neither the content nor the length of the history publishes nothing, and succeeds.
 Updates are atomic: a reader sees either the whole old generation or the whole new one.
 Changes are printed as "+ KEY=VALUE" (added), "~ KEY=VALUE" (changed) and "- KEY" (removed).
 `get` prints one KEY=VALUE per line. In a value, it writes a backslash as \\, a line feed as \n and a carriage

@@ -37,8 +37,9 @@ struct queue_arguments {
 };
 
 constexpr const char* queue_footer =
-    R"(A work queue holds a bounded number of small tasks, and runs each until one attempt succeeds. It is
-not a message broker: every server keeps all tasks in memory.
+    R"(A work queue holds a bounded number of small tasks, and runs each until one attempt succeeds or the
+task becomes a dead letter. It is not a message broker: every server keeps all tasks in memory.
+Without --acl, new znodes in an existing queue get the ACL of PATH/tasks, if zkr may copy it.
 
 Examples:
   zkr queue put /jobs/thumbnails photo-17.jpg
@@ -48,7 +49,8 @@ Examples:
 
 constexpr const char* queue_put_footer =
     R"(Prints the ID of each task. The tasks of one call are added together or not at all, so a call
-takes at most 1000. The exit status is 75 if the queue has no room for them.
+takes at most 1000, which must fit into one request (1 MiB by default). The exit status is 75 if the
+queue has no room for them.
 
 Examples:
   zkr queue put /jobs/thumbnails photo-17.jpg photo-18.jpg
@@ -56,10 +58,11 @@ Examples:
 
 constexpr const char* queue_work_footer =
     R"(zkr runs COMMAND for one task at a time, with the task's data on standard input. Status 0 finishes
-the task; any other status is a failed attempt. COMMAND's environment contains ZKR_TASK_ID,
-ZKR_TASK_ATTEMPT, ZKR_FENCING_TOKEN, ZKR_PATH, ZKR_NODE and ZKR_ID. zkr terminates COMMAND and its
-descendants before its lease runs out. If a worker dies after COMMAND has done its work, the task
-runs again, so COMMAND must be safe to repeat.
+the task, unless COMMAND leaves processes that zkr has to terminate. That, or any other status, is a
+failed attempt. COMMAND's environment contains ZKR_TASK_ID, ZKR_TASK_ATTEMPT, ZKR_FENCING_TOKEN,
+ZKR_PATH, ZKR_NODE and ZKR_ID. zkr terminates COMMAND and its descendants before its lease runs out.
+If a worker dies after COMMAND has done its work, the task runs again, so COMMAND must be safe to
+repeat.
 
 SIGTERM and SIGINT are forwarded to COMMAND. Its task then returns to the queue, and zkr exits.
 

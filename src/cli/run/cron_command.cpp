@@ -11,8 +11,8 @@ namespace {
 
 constexpr const char* cron_footer =
     R"(Start the same command line on several hosts. At each firing of SCHEDULE, one of them runs COMMAND
-under the lock PATH. A run that fails, or whose host fails, is repeated. `zkr history PATH` lists
-the runs, and `zkr check --job PATH` alerts if the job is overdue or failing.
+under the lock PATH. A run that fails, or whose host fails, is repeated if --attempts allows it.
+`zkr history PATH` lists the runs, and `zkr check --job PATH` alerts if the job is overdue or failing.
 
 SCHEDULE is one argument: the five time fields of a crontab line, a shorthand such as @daily, or
 "@every DURATION". COMMAND's environment contains the variables of zkr lock, ZKR_ATTEMPT, and the

@@ -53,7 +53,7 @@ The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if i
 started), or one of these:
   0    Without COMMAND: zkr was the leader, and resigned when it received a signal.
   110  zkr was not elected before --timeout passed or a signal arrived. With COMMAND, Ctrl-C ends
-       zkr by SIGINT instead.
+       zkr by SIGINT instead. If zkr could not connect to a server in time, the status is 1.
   111  The leadership was lost, was about to be lost or was given up, so COMMAND was terminated.
 
 Examples:

@@ -39,6 +39,7 @@ started), or one of these:
   1    The job is not done, but --attempts, --retry-delay or --missed skip allows no run now.
   110  The lock was not acquired, because --timeout passed, a signal arrived, or --try found the
        lock taken. -E selects another status. After Ctrl-C, zkr ends by SIGINT instead.
+       If zkr could not connect to a server in time, the status is 1.
   111  The lock was lost or was about to be lost, so COMMAND was terminated.
   124  The run exceeded --time-limit.
 

@@ -31,6 +31,7 @@ started), or one of these:
   110  zkr was not registered, because --timeout passed, a signal arrived, or --no-wait found
        that another session owns the znode. With COMMAND, Ctrl-C ends zkr by SIGINT instead.
        With --check, --timeout counts from the first successful check.
+       If zkr could not connect to a server in time, the status is 1.
   111  With --no-wait: another session created the znode after zkr had lost it, so COMMAND was
        terminated.
 

@@ -18,6 +18,7 @@ descendants before it releases the partition, and before its lease runs out.
 COMMAND's environment contains ZKR_PARTITION, ZKR_FENCING_TOKEN, ZKR_PATH, ZKR_ID and
 ZKR_CHECKPOINT_FILE. That file contains the partition's checkpoint. COMMAND may replace it with up
 to 4096 bytes. zkr stores them after COMMAND has exited, and the next owner receives them.
+If COMMAND crashes or gets SIGKILL, the partition keeps its previous checkpoint.
 
 When a partition moves, its command gets SIGTERM, and SIGKILL after --drain-timeout. On SIGTERM or
 SIGINT, zkr hands all its partitions over in this way, and exits with status 0. The status is 1 if

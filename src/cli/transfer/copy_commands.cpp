@@ -29,8 +29,8 @@ persistent znodes, because a server does not report these types to clients.
 )";
 
 constexpr const char* copy_footer =
-    R"(Ephemeral znodes are skipped. If SOURCE changes during the copy, the command prints a warning. It fails if the change
-is in a work queue, a configuration store or a partition group.
+    R"(Ephemeral znodes are skipped. If a znode changes after the command has listed it and before it has read it, the
+command prints a warning. It fails if that change is in a work queue, a configuration store or a partition group.
 
 Examples:
   zkr cp /app /backup/app                       Copy, but change nothing if one of the znodes already exists
@@ -53,7 +53,8 @@ Examples:
 
 constexpr const char* mirror_footer =
     R"(The command creates the znodes that TARGET lacks, overwrites those whose data or ACL differs, and deletes those
-that SOURCE does not have. It ignores the server's /zookeeper and the ephemeral znodes on both sides.
+that SOURCE does not have. It ignores the server's /zookeeper, and neither copies nor deletes ephemeral znodes.
+It keeps the ancestors of an ephemeral znode in TARGET, and fails if it would have to overwrite such a znode.
 
 With --follow, the command keeps all data of SOURCE in memory and applies each change to TARGET as it sees it.
 After an outage it compares both subtrees again, which also undoes changes that other clients made to TARGET.
@@ -147,7 +148,7 @@ void add_mirror(CLI::App& app, command_line& line) {
   auto* follow =
       command.add_flag("--follow", given->follow, "Keep applying the changes of SOURCE to TARGET, until interrupted");
   command.add_flag("--allow-empty", given->allow_empty,
-                   "Allow deleting all descendants of TARGET if SOURCE has no children");
+                   "Allow deleting all descendants of TARGET if SOURCE has no children at the start");
   command
       .add_flag("-n,--dry-run", given->dry_run,
                 "Print the changes without making them (+ create, ~ overwrite, - delete)")

@@ -20,8 +20,9 @@ this format. Ephemeral znodes are included and marked as ephemeral. The first li
 the last line has export_end, so that `zkr import` can detect a truncated file.
 Container and TTL znodes are exported as persistent znodes, because a server does not report these types to
 clients. To preserve them, run `zkr data export` on the data directory of a server.
-If the subtree changes during the export, the command prints a warning. It fails if the change is in a work queue, a
-configuration store or a partition group. `zkr data export` always gives a snapshot of one moment.
+If a znode changes after the command has listed it and before it has read it, the command prints a warning. It fails
+if that change is in a work queue, a configuration store or a partition group. `zkr data export` always gives a
+snapshot of one moment.
 
 Examples:
   zkr export > all.jsonl

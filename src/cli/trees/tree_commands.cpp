@@ -22,6 +22,7 @@ Examples:
 
 constexpr const char* grep_footer =
     R"(PATTERN is an extended regular expression, as for `grep -E`. Each matching line is printed as PATH:LINE.
+For a znode with binary data, the command prints only "PATH: binary data matches".
 The exit status is 0 if a line matched. It is 1 if no line matched, or if a znode could not be read; standard error
 names such znodes.
 

@@ -19,8 +19,8 @@ struct double_barrier_options {
   /// How many members must enter before any of them proceeds. It must be at least 1, and the same for all members.
   int member_count = 1;
   std::string id = {};  ///< The data of this member's znode. Any client with the read permission can see it.
-  /// ACL for the members' znodes and the `ready` znode. It must give all members the read permission. If it is empty,
-  /// the open ACL is used.
+  /// ACL for the members' znodes and the `ready` znode. It must give all members the read and write permissions. If
+  /// it is empty, the open ACL is used.
   acl_list acl = {};
   /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
   acl_list parent_acl = {};

@@ -45,7 +45,8 @@ struct leader_election_options {
   /// of them; 0 is enough. Without one, a candidate keeps its place in the queue, as Curator's candidates do.
   std::optional<std::int32_t> priority = std::nullopt;
   /// If it is set, the candidate requests a handoff to itself after it has waited this long, without interruption, behind
-  /// one leader with a lower priority. It requires `priority`, and must be at least min_failback_after.
+  /// one leader with a lower priority. All candidates ahead of it in the queue must have a lower priority too. The
+  /// option requires `priority`, and must be at least min_failback_after.
   time_limit failback_after = std::nullopt;
   /// How long this candidate may continue as the leader after it has accepted a handoff and grant::at_risk() has fired.
   /// After that time, the leadership is lost. With `std::nullopt`, the term continues until the application ends it.

@@ -34,8 +34,9 @@ struct mutex_options {
   /// Additional name patterns that identify contenders' znodes, besides the `lock-` of Curator and go-zookeeper. A
   /// pattern is the text just before the sequence number.
   ///
-  /// This mutex waits for such znodes. To make their clients wait for it too, use `own_lock_pattern`. With either option,
-  /// each handoff takes one more request, because the other clients' queueing rules are unknown.
+  /// This mutex waits for such znodes. To make their clients wait for it too, use `own_lock_pattern`. A handoff from a
+  /// znode with either kind of pattern can take one more request, because the other clients' queueing rules are
+  /// unknown.
   std::vector<std::string> extra_lock_patterns = {};
   /// How many consecutive acquisitions through this mutex object and its copies may reuse one znode, from 1 to 1000.
   ///

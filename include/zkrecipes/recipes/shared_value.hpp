@@ -22,8 +22,8 @@ struct shared_value_options {
   /// The znode that holds the value. It is created if it is missing. Missing parents are created as container znodes.
   std::string path;
   std::string initial = {};  ///< The value of a newly created znode.
-  /// ACL for the value's znode and the marker znodes under it. It must give this client the write permission. If it is
-  /// empty, the open ACL is used.
+  /// ACL for the value's znode and the marker znodes under it. It must give this client the read, write, create and
+  /// delete permissions. If it is empty, the open ACL is used.
   acl_list acl = {};
   /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
   acl_list parent_acl = {};

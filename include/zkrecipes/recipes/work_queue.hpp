@@ -26,7 +26,8 @@ class queue_service;
 
 /// Options for a work_queue. Give all producers the same `capacity`, and all workers the same retry options.
 struct work_queue_options {
-  std::string path;     ///< The path of the queue. It is created on first use, together with missing parents.
+  /// The path of the queue. The first put or take creates it, together with missing parents.
+  std::string path;
   std::string id = {};  ///< The name of this worker, which `zkr who` shows. It may have up to 1,024 bytes.
   /// The number of tasks at which put() fails, from 1 to 20,000. Running and delayed tasks and dead letters count too.
   std::size_t capacity = 10'000;

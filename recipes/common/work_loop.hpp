@@ -12,10 +12,10 @@
 #include "zkrecipes/turn.hpp"
 
 struct zkr::detail::work_access {
-  /// Like work_function::call(), for a function that is not empty. `why` receives the error that it returns.
+  /// Like work_function::call(), for a function that is not empty.
   template <typename Grant>
-  static std::optional<work_outcome> call(work_function<Grant>& work, Grant& given, std::optional<error>& why) {
-    return work.work_(given, why);
+  static std::optional<work_outcome> call(work_function<Grant>& work, Grant& given, work_return& rest) {
+    return work.work_(given, rest);
   }
 };
 
@@ -113,9 +113,10 @@ template <typename Grant>
   std::string message = "an exception of an unknown type";
   bool was_cancelled = false;
   try {
-    std::optional<error> why;
-    auto said = zkr::detail::work_access::call(work, given, why);
-    if (!said) said = of_stored.get(why);
+    zkr::detail::work_return rest;
+    auto said = zkr::detail::work_access::call(work, given, rest);
+    auto& why = rest.why;
+    if (!said && !rest.is_result) said = of_stored.get(why);
     if (!why) return {said, std::nullopt};
     report_problem(client, *why);
     return {said, why->message(), why->code() == errc::cancelled};

@@ -188,9 +188,9 @@ scheduled_job& scheduled_job::operator=(scheduled_job&& other) noexcept {
 void unique_function<void(job_run&)>::operator()(job_run& given) {
   if (!work_) return;
   const auto run = given.run_;  // The function may move the run away.
-  std::optional<error> why;
-  const auto said = work_(given, why);
-  if (run) run->of_stored_work->note(said, std::move(why));
+  detail::work_return rest;
+  const auto said = work_(given, rest);
+  if (run) run->of_stored_work->note(said, std::move(rest.why));
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public

@@ -237,9 +237,9 @@ void work_queue::async_put_many(std::vector<std::string> data, handler<std::int6
 void unique_function<void(claimed_task&)>::operator()(claimed_task& given) {
   if (!work_) return;
   const auto link = given.link_;  // The function may move the task away.
-  std::optional<error> why;
-  const auto said = work_(given, why);
-  if (link) link->of_stored_work.note(said, std::move(why));
+  detail::work_return rest;
+  const auto said = work_(given, rest);
+  if (link) link->of_stored_work.note(said, std::move(rest.why));
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public

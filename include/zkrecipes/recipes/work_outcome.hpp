@@ -38,6 +38,12 @@ namespace detail {
 
 struct work_access;
 
+/// What the function of a `run` loop has returned, apart from its outcome.
+struct work_return {
+  bool is_result = false;    ///< It has returned a result, so it has said whether it has failed.
+  std::optional<error> why;  ///< The error of that result.
+};
+
 /// Matches the types with which the function of a `run` loop can say how its work has ended.
 template <typename T>
 inline constexpr bool tells_outcome = std::is_void_v<T> || std::is_same_v<T, work_outcome> ||
@@ -70,19 +76,20 @@ inline constexpr bool refers_to_work = false;
 template <typename T, typename Grant>
 inline constexpr bool refers_to_work<std::reference_wrapper<T>, Grant> = std::is_base_of_v<work_function<Grant>, T>;
 
-/// Translates what such a function has returned. `why` receives the error of a failed result.
+/// Translates what such a function has returned.
 template <typename T>
-std::optional<work_outcome> to_work_outcome(const T& returned, std::optional<error>& why) {
+std::optional<work_outcome> to_work_outcome(const T& returned, work_return& rest) {
   if constexpr (!tells_outcome<T>) {
     return std::nullopt;
   } else if constexpr (std::is_same_v<T, job_outcome>) {
     return returned == T::succeeded ? work_outcome::done : work_outcome::failed;
   } else if constexpr (requires { returned.error(); }) {
+    rest.is_result = true;
     if (!returned.has_value()) {
-      why = returned.error();
+      rest.why = returned.error();
       return work_outcome::failed;
     }
-    if constexpr (!std::is_void_v<typename T::value_type>) return detail::to_work_outcome(returned.value(), why);
+    if constexpr (!std::is_void_v<typename T::value_type>) return detail::to_work_outcome(returned.value(), rest);
     return std::nullopt;
   } else {
     return returned;
@@ -100,11 +107,11 @@ std::optional<work_outcome> to_work_outcome(const T& returned, std::optional<err
 /// - A job_outcome. Every value except job_outcome::succeeded is a failure.
 ///
 /// `unique_function<void(claimed_task&)>` and `unique_function<void(job_run&)>` derive from this class, so they keep the
-/// outcome too. Their call operators return nothing. If the function of a loop calls one with its task or run, and returns no
-/// outcome itself, the first failure or stop of such a call is the outcome.
+/// outcome too. Their call operators return nothing. If the function of a loop calls one with its task or run, and returns
+/// neither an outcome nor a result, the first failure or stop of such a call is the outcome.
 template <typename Grant>
 class work_function {
-  using wrapper = unique_function<std::optional<work_outcome>(Grant&, std::optional<error>&)>;
+  using wrapper = unique_function<std::optional<work_outcome>(Grant&, detail::work_return&)>;
 
  public:
   /// A callable of up to this size is stored in the wrapper itself if moving it cannot throw.
@@ -128,8 +135,8 @@ class work_function {
 
   /// Calls the callable, if there is one, and returns its outcome, if it has one.
   [[nodiscard]] std::optional<work_outcome> call(Grant& given) {
-    std::optional<error> why;
-    return work_ ? work_(given, why) : std::nullopt;
+    detail::work_return rest;
+    return work_ ? work_(given, rest) : std::nullopt;
   }
   /// The same as call(), so that the outcome passes through `std::ref` and through another wrapper.
   [[nodiscard]] std::optional<work_outcome> operator()(Grant& given) { return call(given); }
@@ -153,15 +160,15 @@ class work_function {
   template <typename F>
   static wrapper adapt(F&& work) {
     return [work = std::forward<F>(work)](
-               Grant& given, [[maybe_unused]] std::optional<error>& why) mutable -> std::optional<work_outcome> {
+               Grant& given, [[maybe_unused]] detail::work_return& rest) mutable -> std::optional<work_outcome> {
       if constexpr (detail::refers_to_work<std::decay_t<F>, Grant>) {
         work_function& stored = work.get();
-        return stored.work_ ? stored.work_(given, why) : std::nullopt;
+        return stored.work_ ? stored.work_(given, rest) : std::nullopt;
       } else if constexpr (std::is_void_v<detail::returned_by_work<F, Grant>>) {
         std::invoke(work, given);
         return std::nullopt;
       } else {
-        return detail::to_work_outcome(std::invoke(work, given), why);
+        return detail::to_work_outcome(std::invoke(work, given), rest);
       }
     };
   }

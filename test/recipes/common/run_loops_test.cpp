@@ -208,6 +208,16 @@ TEST_F(run_loops, let_a_function_overrule_a_stored_one_or_stop_after_its_success
   };
   EXPECT_EQ(code_of(queue.run(overrules, {.stop = (stop = {}).get_token()})), errc::cancelled);
   EXPECT_EQ(queue.status().value().stored, 0U);
+
+  ASSERT_TRUE(queue.put("task"));
+  const auto recovers = [&](claimed_task& task) {
+    step(task);
+    stop.request_stop();
+    return zk.create("/recovered");
+  };
+  EXPECT_EQ(code_of(queue.run(recovers, {.stop = (stop = {}).get_token()})), errc::cancelled);
+  EXPECT_EQ(queue.status().value().stored, 0U);
+  EXPECT_EQ(queue.status().value().dead, 0U);
 }
 
 TEST_F(run_loops, spend_no_attempt_on_a_call_that_the_shutdown_has_cancelled) {

@@ -314,10 +314,10 @@ class logs_elsewhere(data_test):
         self.data = self.folder / "restored"
         return self.data / "version-2/snapshot.2"
 
-    def assert_everyone_warns(self):
+    def assert_everyone_warns(self, expected_status=1):
         for verb, *words in (["check"], ["dump"], ["export"], ["log"], ["restore", "--to", "2099-01-01T00:00:00Z", "-o", self.folder / "new"]):
             status, _, said = self.says("data", verb, self.data, *words)
-            self.assertEqual(status, 1, verb)
+            self.assertEqual(status, 1 if verb == "restore" else expected_status, said)  # It always needs a log.
             self.assertIn("pass it with --data-log", said)
         before = files_in(self.data)
         server = self.serve(PURGE)
@@ -343,12 +343,12 @@ class logs_elsewhere(data_test):
         self.write_history(5, f"dataLogDir={self.folder}/logs")
         self.assert_everyone_warns()
 
-    def test_a_snapshot_that_records_no_zxid_is_from_the_start_of_a_server(self):
+    def test_a_snapshot_that_records_no_zxid_may_be_a_complete_download(self):
         snapshot = self.restore()
         digest_and_seal = 8 + 4 + 8 + 8 + 5
         snapshot.write_bytes(snapshot.read_bytes()[:-digest_and_seal])
-        self.assertIn('"/0"', self.says("data", "export", self.data, "--allow-incomplete")[1])
-        self.assert_everyone_warns()
+        self.assertIn('"/0"', self.says("data", "export", self.data)[1])
+        self.assert_everyone_warns(expected_status=0)
 
     @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "only with scripts/test --apache")
     def test_apache_has_run_on_a_restored_directory(self):
@@ -359,7 +359,7 @@ class logs_elsewhere(data_test):
         self.write(self.enterContext(contextlib.closing(connection(f"127.0.0.1:{server.port}"))))
         server.kill()
         self.assertIn(f'"{self.written[-1]}"', self.succeeds("data", "export", self.data, "--data-log", self.folder / "logs"))
-        self.assert_everyone_warns()
+        self.assert_everyone_warns(expected_status=0)
 
 
 if __name__ == "__main__":

@@ -300,13 +300,19 @@ bool lacks_logs(const data_folder& in) {
   const auto count_files = [&in](const std::string& directory) {
     return in.files().list(directory).value_or(std::vector<std::string>()).size();
   };
-  const data_file& first = snapshots->front();
-  if (first.zxid == 0 || count_files(in.snapshots()) > 1) return true;
-  if (in.logs() != in.snapshots() && count_files(in.logs()) > 0) return true;
-  // A standalone Apache server adds no file to such a directory. When it starts, it replaces the snapshot with one that
-  // has the same name, but does not record its zxid.
+  if (snapshots->front().zxid == 0 || count_files(in.snapshots()) > 1) return true;
+  return in.logs() != in.snapshots() && count_files(in.logs()) > 0;
+}
+
+// A standalone Apache server adds no file to a restored directory. When it starts, it replaces the snapshot with one that
+// has the same name, but does not record its zxid. A download from a server that is idle since its start looks the same.
+bool may_lack_logs(const data_folder& in) {
+  if (lacks_logs(in)) return true;
+  const auto snapshots = in.list_snapshots();
+  const auto logs = in.list_logs();
+  if (!snapshots || !logs || snapshots->empty() || !logs->empty()) return false;
   database state;
-  const auto age = load_snapshot_file(in, first, state);
+  const auto age = load_snapshot_file(in, snapshots->front(), state);
   return age && age->recorded.value_or(0) == 0;
 }
 

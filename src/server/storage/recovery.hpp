@@ -70,6 +70,8 @@ result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file
 /// Whether a server has used the directory, but it has no log. Either that server has had no write, or its logs are
 /// in another directory. The lock file counts as a sign of use, so a server must ask before it takes the lock.
 [[nodiscard]] bool lacks_logs(const data_folder& in);
+/// Like lacks_logs(), but also true if the files cannot show whether a server has used them. That justifies only a warning.
+[[nodiscard]] bool may_lack_logs(const data_folder& in);
 
 /// A node whose access list stood in none of what was read; "": there is none.
 [[nodiscard]] std::string node_without_acl(const database& in);

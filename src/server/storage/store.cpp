@@ -35,7 +35,7 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   auto folder = data_folder::open(*files, options.data_dir, options.log_dir);
   if (!folder) return std::move(folder).error();
   std::unique_ptr<store> opened(new store(std::move(files), std::move(options), *std::move(folder)));
-  opened->may_lack_logs_ = lacks_logs(opened->folder_);
+  opened->may_lack_logs_ = backend::may_lack_logs(opened->folder_);
   auto locks = opened->folder_.lock();
   if (!locks) return std::move(locks).error();
   opened->locks_ = *std::move(locks);

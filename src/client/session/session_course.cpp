@@ -201,6 +201,10 @@ void session_course::on_chroot_created(const result<void>& outcome) {
   ZKRECIPES_EXPECT(awaits_chroot());
   if (!outcome) problems_.chroot = outcome.error();
   use_connection(*std::exchange(unused_session_, std::nullopt));
+  if (!outcome) return;
+  // The other session may have used another server, so this one may not have the chroot yet.
+  auto request = [](const call& self) -> wire::request { return wire::sync_request{.path = self.path}; };
+  out_.send(std::make_shared<own_call>("sync", "/", std::move(request)));
 }
 
 void session_course::use_connection(transport::session_event event) {

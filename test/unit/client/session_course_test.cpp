@@ -73,6 +73,9 @@ TEST(session_course, uses_a_session_only_once_its_chroot_exists) {
   EXPECT_FALSE(at.course.has_session());
   at.course.on_chroot_created({});
   EXPECT_EQ(at.out.steps, "create_chroot connected announce ");
+  ASSERT_EQ(at.out.sent.size(), 1U);
+  EXPECT_EQ(at.out.sent[0]->type, wire::opcode::sync) << "a server that lags would report the chroot as missing";
+  EXPECT_TRUE(at.out.sent[0]->urgent);
 }
 
 TEST(session_listeners, an_owner_lives_until_its_listener_has_received_closed) {

@@ -102,7 +102,7 @@ class service_discovery {
   ///
   /// @param wait Timeout (default: client_options::operation_timeout) and stop token.
   /// @par Errors
-  /// `timed_out`, `cancelled`, `closed`, `no_auth`, `connection_loss`, `invalid_path`, `would_deadlock`.
+  /// `timed_out`, `cancelled`, `closed`, `no_auth`, `session_lost`, `invalid_path`, `would_deadlock`.
   /// @par Blocking
   /// The call blocks for at most `wait.timeout` plus 100 ms.
   [[nodiscard]] result<std::vector<std::string>> services(call_options wait = {});

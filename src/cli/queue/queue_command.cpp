@@ -39,7 +39,6 @@ struct queue_arguments {
 constexpr const char* queue_footer =
     R"(A work queue holds a bounded number of small tasks, and runs each until one attempt succeeds or the
 task becomes a dead letter. It is not a message broker: every server keeps all tasks in memory.
-Without --acl, new znodes in an existing queue get the ACL of PATH/tasks, if zkr may copy it.
 
 Examples:
   zkr queue put /jobs/thumbnails photo-17.jpg
@@ -265,16 +264,23 @@ void add_queue_command(CLI::App& app, command_line& line) {
     });
     return command;
   };
+  const auto add_queue_acl = [&](CLI::App& command) {
+    add_acl(command, options.acl)
+        ->description(
+            "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
+            "Repeat the option for more entries (default: the ACL of PATH/tasks if zkr\n"
+            "may copy it, and otherwise world:anyone:cdrwa)");
+  };
 
   auto* put = add("put", "Add tasks to a queue", [&line, given] { return put_tasks(line.with, *given); });
   add_queue_put_options(*put, *given);
-  add_acl(*put, options.acl);
+  add_queue_acl(*put);
 
   auto* work = add("work", "Run a command for each task",
                    [&line, given] { return work_on_queue(line, given->work, given->has_max_retry_delay); });
   add_queue_work_options(*work, given->work);
   work->get_option("--max-retry-delay")->each([given](const std::string&) { given->has_max_retry_delay = true; });
-  add_acl(*work, options.acl);
+  add_queue_acl(*work);
   add_stop_signal(*work, line.signals);
   add_crash_options(*work, line.with);
 
@@ -291,7 +297,7 @@ void add_queue_command(CLI::App& app, command_line& line) {
                 retries ? "ID of a dead letter, or of a delayed task that is to run now" : "ID of a dead letter")
         ->type_name("INT");
     command->add_flag("--all", given->all, retries ? "Retry all dead letters" : "Delete all dead letters");
-    if (retries) add_acl(*command, options.acl);
+    if (retries) add_queue_acl(*command);
   }
   queue->footer(queue_footer);
 }

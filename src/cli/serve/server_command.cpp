@@ -258,7 +258,7 @@ void add_server_command(CLI::App& app, command_line& line) {
   add.span("--container-check-interval", "znode.container.checkIntervalMs",
            "How often to delete empty container znodes and expired TTL znodes (default: 1m)");
   add.number("--tls-port", "secureClientPort",
-             "Also accept TLS connections, on port N (default: no TLS; use 0 for any free port)", 65535);
+             "Accept TLS connections on port N (default: no TLS; use 0 for any free port)", 65535);
   add.text("--tls-certificate", "ssl.keyStore.location", "PEM file with the certificate and private key of the server",
            "FILE");
   add.text("--tls-clients", "ssl.trustStore.location",

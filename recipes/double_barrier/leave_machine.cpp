@@ -12,9 +12,7 @@ leave_machine::leave_machine(std::string own_path, std::int64_t owner)
     : settled_machine("double_barrier", std::move(own_path)),
       own_name_(node_name(path())),
       directory_(parent_path(path())),
-      owner_(owner) {
-  may_have_written();  // The member leaves even if the caller stops waiting.
-}
+      owner_(owner) {}
 
 void leave_machine::begin() {
   if (session_id() == owner_) return look();

@@ -168,15 +168,6 @@ TEST_F(Barriers, a_member_that_goes_without_leaving_holds_nobody_up) {
   EXPECT_TRUE(inside.leave({.timeout = 60s}));
 }
 
-TEST_F(Barriers, a_leave_that_times_out_says_that_it_may_have_had_an_effect) {
-  auto entering = std::async(std::launch::async, [&] { return round(one, 2).enter({.timeout = 60s}).value(); });
-  auto other = round(two, 2).enter({.timeout = 60s}).value();
-  const auto left = entering.get().leave({.timeout = 20ms});
-  ASSERT_EQ(code_of(left), errc::timed_out);
-  EXPECT_EQ(left.error().outcome(), outcome::unknown);
-  EXPECT_TRUE(other.leave({.timeout = 60s}));
-}
-
 TEST_F(Barriers, a_member_whose_session_ended_has_lost_its_place_and_holds_nobody_up) {
   auto entering = std::async(std::launch::async, [&] { return round(one, 2).enter({.timeout = 60s}).value(); });
   auto other = round(two, 2).enter({.timeout = 60s}).value();

@@ -388,10 +388,10 @@ TEST_F(LeaveMachine, waiting_any_session_over_cancel_and_shut_down_end) {
   EXPECT_EQ(m.tell(session_over{}), (lines{"emit failed session_lost", "finish"}));
   m.restart(make());
   waiting();
-  EXPECT_EQ(m.tell(cancel{errc::timed_out}), (lines{"emit failed timed_out?", "finish"}));
+  EXPECT_EQ(m.tell(cancel{errc::timed_out}), (lines{"emit failed timed_out", "finish"}));
   m.restart(make());
   waiting();
-  EXPECT_EQ(m.tell(shut_down{}), (lines{"emit failed closed?", "finish"}));
+  EXPECT_EQ(m.tell(shut_down{}), (lines{"emit failed closed", "finish"}));
 }
 
 }  // namespace

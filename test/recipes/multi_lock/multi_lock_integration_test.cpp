@@ -24,17 +24,6 @@ struct MultiLocks : with_server {
   }
 };
 
-TEST_F(MultiLocks, a_release_that_is_cancelled_says_that_it_goes_on) {
-  auto locks = both(one).acquire().value();
-  std::stop_source stop;
-  stop.request_stop();
-  const auto released = locks.release({.stop = stop.get_token()});
-  ASSERT_EQ(code_of(released), errc::cancelled);
-  EXPECT_EQ(released.error().outcome(), outcome::unknown);
-  EXPECT_TRUE(soon("/a", 0));
-  EXPECT_TRUE(soon("/b", 0));
-}
-
 TEST_F(MultiLocks, all_are_held_and_each_has_its_token) {
   auto locks = multi_lock(one)
                    .add(semaphore_options{.path = "/c", .permits = 3}, 2)

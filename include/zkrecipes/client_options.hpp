@@ -75,9 +75,10 @@ struct client_options {
   /// Default timeout of an operation, from the call to its result. It must be greater than 0.
   duration operation_timeout = std::chrono::seconds(15);
   /// How long the client waits for the handshake of its first connection before it tries a new connection. If it is
-  /// unset, the client uses a third of `session_timeout`, but at least 200 ms and at most 3.3 s.
+  /// unset, the client uses a third of `session_timeout`, but at least 200 ms and at most 3.3 s. The native transport
+  /// also waits at most this long at each reconnect.
   time_limit handshake_timeout = std::nullopt;
-  /// How long the client may go without a reply before it treats the session as expired. If it is unset, the client
+  /// How long after the last reply a disconnected client treats the session as expired. If it is unset, the client
   /// uses 4/3 of the negotiated session timeout.
   time_limit loss_timeout = std::nullopt;
   start_mode start = start_mode::wait;  ///< Whether client::connect() waits for the first session.
@@ -121,10 +122,12 @@ struct client_options {
   time_limit follower_timeout = std::nullopt;
   /// Safety margin that is subtracted from every lease to allow for clocks that run at different rates. It must be less
   /// than `session_timeout`. The default, which is also the minimum, is a tenth of the session timeout. From about half
-  /// of that timeout on, no lease could be renewed, and acquisitions fail with errc::invalid_argument.
+  /// of that timeout on (0.7 if `tick_time` is at most a quarter of it), no lease could be renewed, and acquisitions
+  /// fail with errc::invalid_argument.
   time_limit lease_margin = std::nullopt;
   /// How long before the lease ends grant::at_risk() fires. The default is a tenth of the session timeout. The client
-  /// limits it to about 0.35 of that timeout (0.58 if `tick_time` is at most a quarter of it), so that a healthy holder is never at risk.
+  /// limits it to about 0.35 of that timeout (0.58 if `tick_time` is at most a quarter of it, and less with a larger
+  /// `lease_margin`), so that a healthy holder is never at risk.
   /// If the lease would fall below this time before it can be renewed, the client waits for that renewal before it
   /// returns a newly acquired lock or leadership.
   time_limit warn_before = std::nullopt;
@@ -161,9 +164,9 @@ struct client_options {
   /// It cannot be combined with `resume`.
   std::string session_file = {};
 
-  /// The ACL that missing_chroot::create gives to the chroot, and to its missing parents only below a protected znode. Empty
-  /// means the open ACL. If it denies this client the CREATE permission, the client creates nothing, and
-  /// client::connect() fails with errc::invalid_acl.
+  /// The ACL that missing_chroot::create gives to the chroot, and to its missing parents only below a protected znode.
+  /// Empty means the open ACL. If it denies this client the CREATE permission, the client creates nothing. With
+  /// start_mode::wait, client::connect() then fails with errc::invalid_acl if the chroot is missing.
   acl_list chroot_acl = {};
 
   /// Parses options from a URI such as `zk://host1,host2:2182/app?session_timeout=10s&auth=digest:user:password`.

@@ -35,7 +35,9 @@ using handler = unique_function<void(result<T>)>;
 
 /// Options for a read.
 struct read_options {
-  watch_handler watch = {};  ///< If it is not empty, a successful read sets a one-shot watch with this handler.
+  /// If it is not empty, a successful read sets a one-shot watch with this handler. `exists` also sets the watch if it
+  /// fails with `no_node`.
+  watch_handler watch = {};
   /// Optionally ties the watch to the lifetime of an object. Once that object is gone, the client may skip the handler,
   /// and destroys it after many more watches have been set or when the session ends.
   std::optional<std::weak_ptr<const void>> watch_owner = {};

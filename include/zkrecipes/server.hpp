@@ -60,8 +60,8 @@ struct server_options {
   std::size_t max_frame_bytes = 1'048'575;
   /// The server closes a connection that has not sent its handshake within this time.
   std::chrono::milliseconds handshake_timeout{10'000};
-  /// The four-letter commands that the server answers. An asterisk enables all of them. Apache's default is only
-  /// `srvr`.
+  /// The four-letter commands that the server answers in addition to `srvr`, which is always enabled. An asterisk
+  /// enables all of them. Apache's default is only `srvr`.
   std::vector<std::string> four_letter_words = {"*"};
 
   /// Whether clients may create TTL znodes. If it is false, which is Apache's default, the server responds with
@@ -117,7 +117,8 @@ struct server_options {
   /// How many snapshots to keep, together with the logs that they need. It must be greater than 0. Older files are
   /// deleted.
   std::size_t snapshots_kept = 3;
-  /// The server logs and counts each `fsync` that takes longer than this (`fsync.warningthresholdms`).
+  /// The server counts each `fsync` that takes longer than this (`fsync.warningthresholdms`), and logs at most one per
+  /// second.
   std::chrono::milliseconds slow_fsync{1000};
   /// Called on the server's thread if data could not be written, or could not be read for a snapshot. By then the
   /// server has closed its port and all connections, and has acknowledged no write that might be lost. The function

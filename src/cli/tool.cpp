@@ -47,6 +47,7 @@ void add_common_options(CLI::App& app, connection_settings& with) {
                "Session timeout to request from the server (default: 20s)");
   add_duration(app, "--timeout", &with.timeout,
                "Maximum time to wait for a connection and for each response (default: 15s).\n"
+               "The default is 2s for the queries of status, check, doctor, top and sessions.\n"
                "By default, the listing or deletion of a subtree waits as long as the session lasts.\n"
                "For elect, lock and register: maximum time to wait for the leadership, the lock\n"
                "or the znode (default: no limit). cron and queue work have no default limit either");

@@ -37,7 +37,8 @@ The exit status follows the conventions of monitoring plugins:
 With --prometheus, this status is the metric zkr_check_status, and the exit status is 0 if the metrics were printed.
 
 With --job, the command checks a scheduled job instead of the servers. The status is WARNING if the last run failed or
-is dated in the future, CRITICAL if the job is overdue or its last firing was missed, and UNKNOWN if it has no history.
+is dated more than 10 minutes in the future, CRITICAL if the job is overdue or its last firing was missed, and UNKNOWN
+if it has no history.
 
 Examples:
   zkr --servers zk1,zk2,zk3 check --job /jobs/nightly

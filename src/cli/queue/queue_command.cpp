@@ -237,7 +237,7 @@ void add_queue_work_options(CLI::App& work, work_settings& given) {
                "Delay after a task's first failed attempt; it doubles with each\nfurther one (default: 1s)",
                zero::allowed);
   add_duration(work, "--max-retry-delay", &given.queue.max_retry_delay,
-               "Longest delay after a failed attempt (default: 10m)");
+               "Longest delay after a failed attempt (default: 10m, or\n--retry-delay if that is longer)");
   add_duration(work, "--time-limit", &given.queue.task_time_limit,
                "Terminate COMMAND after this time, and count the attempt as failed\n(default: no limit)");
   add_integer(work, "--dead-letter-status", given.reject_status, 1, 255,

@@ -34,8 +34,9 @@ its descendants before it resigns, and before its lease runs out. COMMAND's envi
 ZKR_FENCING_TOKEN, ZKR_PATH, ZKR_NODE and ZKR_ID. Pass the token to every resource that COMMAND
 writes to, and have the resource reject tokens smaller than the largest one it has seen.
 
-When the leadership is handed off (zkr handoff, --failback) or --check fails, COMMAND gets
-SIGTERM, and zkr resigns when it has exited. Add --restart to stay in the election afterwards.
+When the leadership is handed off (zkr handoff, --failback) or --check-failures checks in a row
+have failed, COMMAND gets SIGTERM, and zkr resigns when it has exited. Add --restart to stay in the
+election afterwards.
 
 Curator's LeaderLatch waits for zkr. Its LeaderSelector does so only with --own-pattern lock-, and
 kazoo's Election only with --own-pattern __lock__. Without that option, two processes can lead.
@@ -46,8 +47,8 @@ contains ZKR_PATH and ZKR_ID, and ZKR_FENCING_TOKEN only while zkr leads. A wait
 the election at its first failed check, so that it does not become the leader.
 
 With --http, /leader returns 200 while zkr holds the leadership. /ready returns 200 while zkr leads
-or is a connected candidate, unless it is stopping or --check fails. Otherwise they return 503.
-Both accept GET, HEAD and OPTIONS, without authentication, from 8 callers at a time.
+or is a connected candidate, unless it is stopping or --check has made it give up. Otherwise they
+return 503. Both accept GET, HEAD and OPTIONS, without authentication, from 8 callers at a time.
 
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:
@@ -96,7 +97,8 @@ void drop_unfit_defaults(elect_arguments& given, const command_line& line) {
 void add_ranking_options(CLI::App& command, candidate_options& candidate) {
   const std::array options = {
       add_integer(command, "--priority", candidate.priority, 0, leader_election_options::max_priority,
-                  "When the leadership is free, the highest priority gets it (0 to 1000000; default: 0)"),
+                  "When the leadership is free, the highest priority gets it (0 to 1000000; default: 0).\n"
+                  "zkr never overtakes a candidate without a priority, such as Curator's"),
       add_duration(command, "--failback", &candidate.failback_after,
                    "Take over from a leader with a lower priority after waiting this long behind it"),
       add_duration(command, "--handoff-grace", &candidate.handoff_grace,

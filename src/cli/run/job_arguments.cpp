@@ -19,16 +19,16 @@ void add_job_options(CLI::App& command, job_arguments& into) {
                            "Time zone of the cron expression, such as Europe/Berlin (default: this host's)"))
       ->type_name("ZONE");
   using enum missed_firings;
-  noted(
-      add_choice<missed_firings>(
-          command, "--missed", options.missed, {{"skip", skip}, {"latest", run_latest}, {"all", run_all}},
-          "Which of the firings that no host ran on time are run late:\nskip (none), latest or all (default: latest)"))
+  noted(add_choice<missed_firings>(command, "--missed", options.missed,
+                                   {{"skip", skip}, {"latest", run_latest}, {"all", run_all}},
+                                   "Which of the firings that no host ran on time are run late:\n"
+                                   "skip (none), latest, or all, up to the latest 100 (default: latest)"))
       ->type_name("POLICY");
   noted(add_duration(command, "--start-within", &options.start_within,
                      "A firing is on time if it starts within DURATION (default: 1m)"));
   noted(add_integer(command, "--attempts", options.max_attempts, 0, 50,
-                    fmt::format("Start at most N runs of a firing on all hosts together; 0 means no limit\n"
-                                "(default: {})",
+                    fmt::format("Allow N attempts at a firing on all hosts together; 0 means no limit\n"
+                                "(default: {}). A run that you end by stopping zkr does not count",
                                 options.max_attempts)));
   noted(add_duration(command, "--retry-delay", &options.retry_delay,
                      fmt::format("Do not repeat a failed run until DURATION has passed (default: {})",

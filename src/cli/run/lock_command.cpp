@@ -32,6 +32,7 @@ COMMAND writes to, and have the resource reject tokens smaller than the largest 
 
 COMMAND can use the terminal. The options -n, -w, -s, -x and -E work as in flock(1). So does -c,
 but with /bin/sh instead of $SHELL. You can omit the `--`, unless COMMAND has one of its own.
+--time-limit and the other options for a job's runs need --schedule or --once-per.
 
 The exit status is that of COMMAND (128+N if signal N killed it, 126 or 127 if it could not be
 started), or one of these:

@@ -31,9 +31,9 @@ using testing::ensemble_member;
 using testing::member_status;
 
 constexpr const char* ensemble_footer =
-    R"(The command needs java on the PATH. Each server has its own directory, such as member-1. It contains the configuration
-(zoo.cfg, which you can edit), the data (data/) and the log (log). A server keeps its installation of Apache ZooKeeper
-until you give --zookeeper again.
+    R"(The servers need java on the PATH. Each server has its own directory, such as member-1. It contains the
+configuration (zoo.cfg, which you can edit), the data (data/) and the log (log). A server keeps its installation of
+Apache ZooKeeper until you give --zookeeper again.
 
 Examples:
   zkr ensemble init 3               create the files for three servers in the current directory

@@ -30,7 +30,8 @@ its data in memory only. With --data, it stores the data on disk, in the file fo
 CONFIG is a zoo.cfg file in the format of Apache ZooKeeper. Command-line options override its settings.
 With CONFIG, two defaults follow Apache ZooKeeper: a tick is 3s, and old snapshots are not deleted.
 On SIGHUP the server reloads CONFIG. Changes to limits, quota enforcement and users take effect immediately, and
-the log lists the changes that need a restart. Without CONFIG, SIGHUP reloads only the --sasl-users file.
+the log lists the changes that need a restart. Without CONFIG, or if CONFIG is standard input or a pipe, SIGHUP reloads
+only the --sasl-users file.
 
 Examples:
   zkr server --port 0                     Listen on any free port

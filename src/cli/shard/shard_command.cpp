@@ -26,8 +26,9 @@ it could not store a checkpoint during this last handover. Earlier failures prin
 After Ctrl-C, zkr ends by SIGINT instead (status 130), which stops a calling script.
 
 If a command exits by itself, zkr hands the partitions over and exits with the command's status,
-unless you give --restart. If the group is deleted, and does not exist again one session timeout
-later, zkr exits with status 1. `zkr partitions PATH` shows the owners.
+unless you give --restart. Even with --restart, zkr exits if COMMAND cannot be started, or fails
+while this host has a fault, such as a closed standard output. If the group is deleted, and does not
+exist again one session timeout later, zkr exits with status 1. `zkr partitions PATH` shows the owners.
 
 Examples:
   zkr shard /app/crawlers --count 16 --restart -- sh -c 'exec crawl --shard "$ZKR_PARTITION"'

@@ -12,7 +12,7 @@ namespace {
 constexpr const char* find_footer =
     R"(A znode is printed if it meets all the given conditions. Parents are printed before their children.
 --older and --newer compare the modification time (mtime) of a znode with the clock of the servers. To read that
-clock, the command creates and deletes a znode in one transaction.
+clock, the command creates and deletes a znode in one transaction. If that fails, it warns and uses the local clock.
 
 Examples:
   zkr find /app --name '*.json' --larger 100k

@@ -69,7 +69,7 @@ class claim_election {
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @par Errors
   /// The errors of campaign(). Both functions fail with `data_inconsistency` if there is no leader and the epoch znode
-  /// does not contain a number.
+  /// does not contain a non-negative integer.
   /// @par Blocking
   /// The call blocks for at most `wait.timeout` plus 100 ms.
   [[nodiscard]] result<claim> get_or_become_leader(call_options wait = {});

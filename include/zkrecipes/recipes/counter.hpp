@@ -27,7 +27,8 @@ enum class counter_format {
 
 /// Options for a counter.
 struct counter_options {
-  /// The znode that holds the number. It is created if it is missing. Missing parents are created as container znodes.
+  /// The znode that holds the number. Every function except `watch()` creates it if it is missing. Missing parents are
+  /// created as container znodes.
   std::string path;
   std::int64_t initial = 0;                       ///< The value of a newly created counter. It must fit the format.
   counter_format format = counter_format::int64;  ///< The encoding. All clients of a counter must use the same one.

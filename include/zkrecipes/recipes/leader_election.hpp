@@ -130,7 +130,7 @@ class leader_election {
   /// @par Errors
   /// - `no_node`: there is no leader or no such candidate, or the successor left the election meanwhile.
   /// - `invalid_state`: the successor or the leader did not respond within 5 s. The leader stays.
-  /// - `unsupported`: a candidate that the message names has no priority. The leader stays.
+  /// - `unsupported`: a candidate that the message names has no priority, or a lock holds the path. The leader stays.
   /// - `node_exists`: another handoff is in progress.
   /// - `timed_out`, `cancelled`, `session_lost`: with outcome::unknown, the leader may already have started to resign.
   /// - `closed`, `invalid_path`, `would_deadlock`, or an error from the server such as `no_auth`.

@@ -104,7 +104,7 @@ class shared_mutex {
   /// - `ownership_lost`, `closed`: the lock is no longer held.
   /// - `timed_out`, `cancelled`: the downgrade continues in the background. Call the function again to learn the
   ///   result.
-  /// - `invalid_argument`: the lock belongs to another path.
+  /// - `invalid_argument`: the lock belongs to another path, or to a mutex.
   /// - `no_auth` or another error from the server: the lock is still exclusive.
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking

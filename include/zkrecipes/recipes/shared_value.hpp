@@ -19,7 +19,8 @@ class versioned_node;
 
 /// Options for a shared_value.
 struct shared_value_options {
-  /// The znode that holds the value. It is created if it is missing. Missing parents are created as container znodes.
+  /// The znode that holds the value. `get()`, `set()` and `update()` create it if it is missing. Missing parents are
+  /// created as container znodes.
   std::string path;
   std::string initial = {};  ///< The value of a newly created znode.
   /// ACL for the value's znode and the marker znodes under it. It must give this client the read, write, create and
@@ -69,7 +70,7 @@ class shared_value {
   /// @par Errors
   /// - The errors of get(). The outcome is unknown if the wait or the session ended after the write was sent, or if
   ///   another client deleted the marker znode.
-  /// - `no_node`: the value's znode was deleted.
+  /// - `no_node`: the value's znode was deleted, or has not been created yet.
   /// - `too_large`: the value does not fit in a request.
   /// @par Cancellation
   /// You can cancel at any time, but the outcome may then be unknown.

@@ -112,8 +112,10 @@ struct config_store_options {
   std::size_t history = 10;
   /// An optional function that checks a configuration.
   ///
-  /// This store neither publishes nor exposes a configuration that the function rejects: it keeps the last valid one
-  /// and notifies the client's observer. The error's detail is logged, so it should not quote values. The function runs
+  /// This store does not publish a configuration that the function rejects. If another client publishes one,
+  /// config_store::snapshot() and config_store::observe() keep the last valid one, and the client's observer is
+  /// notified. config_store::content() and config_store::diff() do not call the function, so they also return rejected
+  /// generations. The error's detail is logged, so it should not quote values. The function runs
   /// on the client's executor or inside a blocking call of this store, never twice at once. It may be called
   /// until the store is destroyed and its calls have completed.
   unique_function<result<void>(const config_content&)> validate = {};

@@ -60,7 +60,8 @@ class persistent_node {
   /// @return The registration. Destroying it deletes the znode. It may outlive this object.
   /// @par Errors
   /// - `timed_out`, `cancelled`: the znode, if it was created, is deleted in the background.
-  /// - `node_exists`: another session owns the znode, and the option is rival_node::fail.
+  /// - `node_exists`: the option is rival_node::fail, and another session owns the znode. In ephemeral mode, a
+  ///   persistent znode at the path or another registration of this client counts too.
   /// - `no_auth` or another error from the server: the server rejected a request. No znode is left behind.
   /// - `closed`, `invalid_path`, or `invalid_argument` for an unsupported mode.
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()).

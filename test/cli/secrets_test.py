@@ -106,6 +106,7 @@ class secrets_test(tool_test):
 
     def test_a_password_does_not_become_the_name_of_a_znode(self):
         text = f"{self.servers}/app?auth=digest:ann:{SECRET}"
+        self.fails(1, "must not contain credentials", "--servers", text, "ls", "/")
         self.fails(2, "must not contain credentials", "cp", "/app", text)
         self.fails(2, "must not contain credentials", "--servers", f"zk://{text.replace('?', '&')}?chroot=create", "ls", "/")
         self.assertEqual(self.succeeds("ls", "/").split(), ["app", "zookeeper"])

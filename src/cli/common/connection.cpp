@@ -38,6 +38,7 @@ void erase_secrets_of_invalid_list(std::string& servers) {
   const std::string given = servers;
   for (const auto& [lead, secret] : detail::find_secrets(given))
     servers.replace(static_cast<std::size_t>(secret.data() - given.data()), secret.size(), "***");
+  if (is_valid_server_list(servers)) servers += ":***";  // Without a colon, "?auth=***" is a harmless part of a chroot.
 }
 
 std::set<std::string>& identity_options_in_use() {

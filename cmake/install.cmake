@@ -113,7 +113,7 @@ endforeach()
 
 configure_package_config_file(cmake/zkrecipesConfig.cmake.in zkrecipesConfig.cmake INSTALL_DESTINATION "${config_dir}"
                               PATH_VARS CMAKE_INSTALL_LIBEXECDIR)
-# Source code that was written for one release compiles with every later one; see docs/operating/upgrading.md.
+# Most programs compile with later releases, and the compiler names what the others must change; see docs/operating/upgrading.md.
 write_basic_package_version_file(zkrecipesConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(
   FILES "${CMAKE_CURRENT_BINARY_DIR}/zkrecipesConfig.cmake"

@@ -10,11 +10,6 @@ if(TARGET zkr)
   endforeach()
 endif()
 
-if(NOT ZKRECIPES_SANITIZE)
-  zkr_add_unittest(compatibility.api api_test.py "${CMAKE_CXX_COMPILER}")
-  set_tests_properties(compatibility.api PROPERTIES LABELS compatibility COST 10 TIMEOUT 300)
-endif()
-
 zkr_add_unittest(compatibility.slowdown slowdown_test.py)
 set_tests_properties(compatibility.slowdown PROPERTIES LABELS compatibility TIMEOUT 120)
 

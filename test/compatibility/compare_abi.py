@@ -8,17 +8,24 @@ including those of zkr::detail, and only the types that they define. Additions a
 It needs debug information in both builds, abigail-tools and universal-ctags.
 """
 
+import json
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
-
-from list_api import tags
 
 ABIDIFF = ["abidiff", "--leaf-changes-only", "--no-added-syms", "--no-default-suppression", "--fail-no-debug-info"]
 ABIDIFF_ERROR_BIT = 1
 # A removed or changed function, or a changed type, with the lines that are indented below it.
 CHANGE = re.compile(r"^( *)(?:\[[DC]\] |(?<! ))'(?P<subject>[^']*)'.*\n(?:\1 .*\n)*", re.MULTILINE)
+
+
+def tags(include: Path) -> Iterator[dict[str, str]]:
+    command = ["ctags", "--output-format=json", "-R", "--languages=C++", "--langmap=C++:.hpp", "--kinds-C++=cdefgmnpstuv",
+               "--fields=+aKSstn", "--fields-C++=+{template}{properties}", "--sort=no", "-f", "-", "zkrecipes"]
+    for line in subprocess.run(command, cwd=include, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines():
+        yield {"scope": ""} | json.loads(line)
 
 
 def public_subjects(include: Path) -> re.Pattern[str]:

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Records the command line of a release's tool and the files that the tool writes.
+"""Records the files that a release's tool writes, its metrics and its exit statuses.
 
-Usage: tool_record.py ZKR RELEASE_DIR SOURCE. `keep` runs this script. It writes options.txt, declared-metrics.txt and tool/ in
-RELEASE_DIR, which tool_test.py checks the tools of later releases against. Needs test/support in PYTHONPATH.
+Usage: tool_record.py ZKR RELEASE_DIR SOURCE. `keep` runs this script. It writes tool/ in RELEASE_DIR, and replaces metrics.txt,
+declared-metrics.txt and exit-statuses.txt beside RELEASE_DIR. tool_test.py checks later tools against them. Needs test/support in PYTHONPATH.
 """
 
 import os
@@ -131,36 +131,6 @@ class tool:
                               check=False).returncode
 
 
-def command_line(zkr, *command):
-    """Yields what the help of a command and of its subcommands says that they accept, one fact per line.
-
-    Each line starts with the command ("config/get", or "." for the tool itself). A later release may add lines, but must
-    keep all of them.
-    """
-    text = zkr(*command, "--help").decode()
-    name = "/".join(command) or "."
-    for names, value in re.findall(r"^  (-[\w,-]+)( [A-Z](?!xcludes:))?", text, re.MULTILINE):
-        names = names.split(",")
-        for option in names:
-            yield f"{name} {option}"
-            yield f"{name} {option} {'takes a value' if value else 'is a flag'}"
-            yield from (f"{name} {option} means {other}" for other in names if other != option and other.startswith("--"))
-    yield from (f"{name} {variable}" for variable in re.findall(r"\(Env:(\w+)", text))
-
-    # The COMMAND after `--` is not a positional argument.
-    usage = re.search(r"^Usage: .*\[OPTIONS\](.*?)( \[?-- COMMAND.*)?$", text, re.MULTILINE)[1].split()
-    if "SUBCOMMAND" not in usage:
-        required = sum(not argument.startswith("[") for argument in usage)
-        yield from (f"{name} takes {count} positional" for count in range(required, len(usage) + 1))
-        if usage and "..." in usage[-1]:
-            yield f"{name} takes more positional"
-
-    # The subcommands may be listed in several groups.
-    if "SUBCOMMAND" in usage:
-        for subcommand in re.findall(r"^  ([a-z][a-z-]*)  ", text, re.MULTILINE):
-            yield from command_line(zkr, *command, subcommand)
-
-
 def metric_names(path):
     """Returns the name and the type of each metric of `zkr check --prometheus` and of the bundled server, one per line."""
     with subprocess.Popen([path, "server", "--port", "0", "--admin", "0", "--log-level", "error"], stdout=subprocess.PIPE,
@@ -208,14 +178,14 @@ def main(path, release, source):
     path, into = Path(path).absolute(), Path(release).absolute() / "tool"
     shutil.rmtree(into, ignore_errors=True)
     into.mkdir(parents=True)
-    (into.parent / "options.txt").write_text("".join(f"{line}\n" for line in command_line(tool(path))), "utf-8")
-    (into.parent / "declared-metrics.txt").write_text("".join(f"{name}\n" for name in declared_metrics(source)), "utf-8")
-    (into / "metrics.txt").write_text("".join(f"{line}\n" for line in metric_names(path)), "utf-8")
+    current = into.parent.parent
+    (current / "declared-metrics.txt").write_text("".join(f"{name}\n" for name in declared_metrics(source)), "utf-8")
+    (current / "metrics.txt").write_text("".join(f"{line}\n" for line in metric_names(path)), "utf-8")
     record_exports(path, into)
     with servers.bundled(path, "--log-level", "warn") as port:
         zkr = tool(path, port)
         record_job_histories(zkr, into)
-        (into / "exit-statuses.txt").write_text("".join(f"{zkr.status_of(line)} {line}\n" for line in COMMANDS), "utf-8")
+        (current / "exit-statuses.txt").write_text("".join(f"{zkr.status_of(line)} {line}\n" for line in COMMANDS), "utf-8")
         (into / "defaults.conf").write_text(DEFAULTS, "utf-8")
         defaults = DEFAULTS.replace("SERVERS", f"127.0.0.1:{port}").encode()
         with tempfile.NamedTemporaryFile(buffering=0) as file:

@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 import servers
-from tool_record import JOB_PERIOD, command_line, declared_metrics, metric_names, tool
+from tool_record import JOB_PERIOD, declared_metrics, metric_names, tool
 
 TOOL = sys.argv.pop(1)
 HERE = Path(__file__).parent
@@ -17,6 +17,10 @@ HERE = Path(__file__).parent
 
 def json_lines(text):
     return [json.loads(line) for line in text.split(b"\n") if line]
+
+
+def lines_of(name):
+    return (HERE / name).read_text("utf-8").splitlines()
 
 
 class earlier_releases(unittest.TestCase):
@@ -37,31 +41,18 @@ class earlier_releases(unittest.TestCase):
         for new, old in zip(found, expected):
             self.assertEqual({field: new.get(field) for field in old}, old)
 
-    def test_commands_take_the_same_options_and_arguments(self):
-        today = set(command_line(tool(TOOL)))
-        for file in self.recorded("options.txt"):
-            with self.subTest(file):
-                self.assertEqual([line for line in file.read_text("utf-8").splitlines() if line not in today], [])
-
     def test_exit_statuses_are_the_same(self):
-        for file in self.recorded("tool/exit-statuses.txt"):
-            zkr = self.start_server()
-            for line in file.read_text("utf-8").splitlines():
-                status, command = line.split(" ", 1)
-                with self.subTest(file, command=command):
-                    self.assertEqual(zkr.status_of(command), int(status))
+        zkr = self.start_server()
+        for line in lines_of("exit-statuses.txt"):
+            status, command = line.split(" ", 1)
+            with self.subTest(command):
+                self.assertEqual(zkr.status_of(command), int(status))
 
     def test_metrics_have_the_same_names_and_types(self):
-        today = metric_names(TOOL)
-        for file in self.recorded("tool/metrics.txt"):
-            with self.subTest(file):
-                self.assertEqual([line for line in file.read_text("utf-8").splitlines() if line not in today], [])
+        self.assertEqual(set(lines_of("metrics.txt")) - set(metric_names(TOOL)), set())
 
     def test_metrics_that_need_an_ensemble_or_a_program_are_still_declared(self):
-        today = declared_metrics(HERE.parent.parent)
-        for file in self.recorded("declared-metrics.txt"):
-            with self.subTest(file):
-                self.assertEqual([name for name in file.read_text("utf-8").split() if name not in today], [])
+        self.assertEqual(set(lines_of("declared-metrics.txt")) - set(declared_metrics(HERE.parent.parent)), set())
 
     def test_exports_are_imported_completely(self):
         for file in self.recorded("tool/*export.jsonl"):

@@ -31,7 +31,7 @@ def is_found(request):
 
 class version(unittest.TestCase):
     def test_a_request_for_this_or_an_earlier_release_is_accepted(self):
-        earlier = {record.parent.name.partition("-")[0] for record in HERE.glob("*/options.txt")}
+        earlier = {record.name.partition("-")[0] for record in HERE.glob("[0-9]*")}
         self.assertIn("0.1", earlier)
         for request in (*earlier, "", f"{MAJOR}.{MINOR}", f"{VERSION} EXACT", f"0.1...<{MAJOR + 1}"):
             self.assertTrue(is_found(request), request)

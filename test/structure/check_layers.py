@@ -192,8 +192,6 @@ SOURCE_FOLDERS = ["include", "src", "recipes", "test", "examples", "bench"]
 SOURCE_SUFFIXES = {".hpp", ".cpp", ".h", ".cc", ".ipp"}
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
 RECIPE_FILE = re.compile(r"recipes/(\w+)/")
-# Programs as users had them at an earlier release.
-USERS = re.compile(r"test/compatibility/\d")
 
 
 class tree:
@@ -207,8 +205,6 @@ class tree:
         for path in files:
             if path.suffix in SOURCE_SUFFIXES and path.is_file():
                 file = path.relative_to(self.root).as_posix()
-                if USERS.match(file):
-                    continue
                 text = path.read_text(encoding="utf-8")
                 self.check_includes(file, text)
                 if file.startswith(("include/", "src/", "recipes/")):

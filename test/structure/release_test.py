@@ -19,7 +19,7 @@ choose_zookeeper() { :; }
 KEEP = '''#!/bin/sh
 echo keep >>build/ran
 mkdir -p test/compatibility/$1
-touch test/compatibility/$1/options.txt
+touch test/compatibility/$1/files
 eval "$ON_keep"
 '''
 
@@ -38,7 +38,7 @@ class releasing(unittest.TestCase):
         self.append("bin/id", '#!/bin/sh\necho "${USER_ID-0}"\n')
         self.append("scripts/compare-release", '#!/bin/sh\necho "$@" >>build/ran\neval "$ON_abi"\n')
         self.append("test/compatibility/keep", KEEP)
-        for file in "docs/getting_started/install.md", "test/package/installed", "test/compatibility/api.cpp", "build/packages/empty":
+        for file in "docs/getting_started/install.md", "test/package/installed", "test/compatibility/metrics.txt", "build/packages/empty":
             self.append(file, "")
         self.append("include/zkrecipes/version.hpp", "".join(f"#define ZKRECIPES_VERSION_{part} 1\n" for part in ("MAJOR", "MINOR", "PATCH")))
         self.output("git", "init", "--quiet")
@@ -72,12 +72,12 @@ class releasing(unittest.TestCase):
         self.assertEqual((self.root / "build/tested").read_text(), tagged)
         self.assertTrue(self.output("git", "show", "HEAD:test/compatibility/releases.txt").endswith("\n1.2.0 " + tagged))
         self.assertIn("VERSION_MINOR 2", self.output("git", "show", "v1.2.0:include/zkrecipes/version.hpp"))
-        self.assertIn("compatibility/1.2.0/options.txt", self.output("tar", "-tf", "build/packages/zkrecipes-1.2.0.tar.gz"))
+        self.assertIn("compatibility/1.2.0/files", self.output("tar", "-tf", "build/packages/zkrecipes-1.2.0.tar.gz"))
         self.assertEqual(self.stages(passes=False), [])
 
     def test_a_failed_release_has_no_tag_and_starts_again(self):
         self.assertEqual(self.stages(passes=False, ON_artifacts="false"), ["artifacts"])
-        self.assertEqual(self.stages(passes=False, ON_keep="echo half >test/compatibility/api.cpp; false"), ["artifacts", "keep"])
+        self.assertEqual(self.stages(passes=False, ON_keep="echo half >test/compatibility/metrics.txt; false"), ["artifacts", "keep"])
         self.assertEqual(self.stages(passes=False, ON_demo="kill $$"), FEATURE_RELEASE[:6])
         self.assertEqual(self.stages(passes=False, ON_keep="false"), ["artifacts", "keep"])
         self.assertEqual(self.stages(passes=False, ON_demo="false"), FEATURE_RELEASE)
@@ -86,16 +86,11 @@ class releasing(unittest.TestCase):
         self.assertRegex(self.output("git", "show", "v1.2.0:CHANGELOG.md"), r"^## \[Unreleased]\n\n## \[1.2.0] - [\d-]+\n$")
 
     def test_the_record_has_nothing_from_a_failed_attempt(self):
-        def declare(name):
-            return f"echo {name} >>test/compatibility/api.cpp; touch test/compatibility/1.2.0/{name}"
-
-        self.commit("test/compatibility/api.cpp", "earlier\n")
         for name in "first", "second":
-            self.stages(passes=False, ON_keep=declare(name), ON_tests="false")
+            self.stages(passes=False, ON_keep=f"touch test/compatibility/1.2.0/{name}", ON_tests="false")
             self.commit("src/repair")
-        self.stages(ON_keep=declare("last"))
-        self.assertEqual(self.output("git", "show", "v1.2.0:test/compatibility/api.cpp"), "earlier\nlast\n")
-        self.assertEqual(self.output("git", "ls-tree", "--name-only", "v1.2.0:test/compatibility/1.2.0"), "last\noptions.txt\n")
+        self.stages(ON_keep="touch test/compatibility/1.2.0/last")
+        self.assertEqual(self.output("git", "ls-tree", "--name-only", "v1.2.0:test/compatibility/1.2.0"), "files\nlast\n")
 
     def test_a_patch_release_compares_the_abi(self):
         self.assertEqual(self.stages("scripts/release 1.1.2", passes=False, ON_abi="false"), ["artifacts", "keep", "abi"])

@@ -295,13 +295,12 @@ void pipelined(const settings& asked) {
              static_cast<double>(asked.count) / took);
 }
 
-/// Measures the time from one task to the next. `Queue` is a parameter because commit 5afbb5e has no work_queue::run().
-template <typename Queue>
+/// Measures the time from one task to the next.
 void tasks(const settings& asked) {
   constexpr std::size_t warm_tasks = 5;
   constexpr std::size_t batch = 100;
   auto client = connect(asked);
-  Queue queue(client, {.path = fmt::format("/bench/zkr-tasks-{}", getpid())});
+  zkr::work_queue queue(client, {.path = fmt::format("/bench/zkr-tasks-{}", getpid())});
   // One more batch, so that the last task has a backlog too.
   for (std::size_t put = 0; put < warm_tasks + asked.count + batch; put += batch) {
     (void)queue.put_many(std::vector(batch, std::string(100, 'x'))).value();
@@ -320,6 +319,7 @@ void tasks(const settings& asked) {
     }
     last = steady::now();
     if (took.size() == asked.count) enough.request_stop();
+    return zkr::work_outcome::done;
   };
   if (asked.phase == "task") {
     while (!enough.stop_requested()) {
@@ -327,7 +327,7 @@ void tasks(const settings& asked) {
       work(task);
       task.finish().value();
     }
-  } else if constexpr (requires { queue.run(work); }) {
+  } else {
     const auto ended = queue.run(work, {.stop = enough.get_token()});
     if (!enough.stop_requested()) ended.value();
   }
@@ -354,7 +354,7 @@ int main(int count, char** words) {
   } else if (asked.phase == "write-handoff") {
     lock_handoff<zkr::shared_mutex>(asked);
   } else if (asked.phase == "task" || asked.phase == "task-run") {
-    tasks<zkr::work_queue>(asked);
+    tasks(asked);
   } else if (asked.phase == "lock-queue") {
     lock_queue(asked);
   } else if (asked.phase == "leader-handoff") {

@@ -146,7 +146,7 @@ void expect_discarding(T& value) noexcept {
   if constexpr (requires { may_be_discarded(value); }) may_be_discarded(value);
 }
 template <typename T>
-void expect_discarding(std::optional<T>& value) noexcept {
+void expect_discarding(maybe<T>& value) noexcept {
   if (value) expect_discarding(*value);
 }
 template <typename T>

@@ -11,6 +11,7 @@
 #include <variant>
 
 #include "zkrecipes/error.hpp"
+#include "zkrecipes/maybe.hpp"
 #include "zkrecipes/printing.hpp"
 
 namespace zkr {
@@ -27,6 +28,8 @@ template <typename T>
 inline constexpr bool is_optional = false;
 template <typename T>
 inline constexpr bool is_optional<std::optional<T>> = true;
+template <typename T>
+inline constexpr bool is_optional<maybe<T>> = true;
 /// Matches the values that are a yes or a no themselves, so that a test of their result is ambiguous.
 template <typename T>
 concept yes_or_no = std::is_same_v<T, bool> || is_optional<T>;
@@ -66,8 +69,7 @@ Next invoke_as(F&& f, Arguments&&... arguments) {
 /// `for (auto& m : group.members().value())` is safe. The pointer from `operator->` on a temporary is valid until the
 /// end of the expression, as in `client.exists(path)->version`.
 ///
-/// The compiler warns (`-Wdeprecated-declarations`) about uses that look right but often are not. docs/client/errors.md lists
-/// them with their safe forms.
+/// The compiler rejects uses that look right but often are not. docs/client/errors.md lists them with their safe forms.
 template <typename T>
 class [[nodiscard]] result {
  public:
@@ -86,26 +88,22 @@ class [[nodiscard]] result {
            !std::is_same_v<std::remove_cvref_t<U>, T> && !std::is_same_v<std::remove_cvref_t<U>, zkr::error>)
       result(U&& value)
       : state_(std::in_place_index<0>, std::forward<U>(value)) {}
+  /// Takes over the result of a call that returns a zkr::maybe, for code that keeps it in a `std::optional`.
+  template <typename U>
+  requires std::is_same_v<T, std::optional<U>> result(result<maybe<U>>&& from)
+      : result(from.has_value() ? result(T(*std::move(from))) : result(std::move(from).error())) {}
 
   /// Returns true if the result holds a value.
   [[nodiscard]] bool has_value() const noexcept { return state_.index() == 0; }
   /// Returns true if the result holds a value.
   explicit operator bool() const& noexcept { return has_value(); }
-  /// Returns has_value(), with a warning, because the result is true even if its value is false or empty.
-  [[deprecated(
-      "this tests only that there was no error, and is true even if the lock was not acquired or nothing was "
-      "set; test the value, as in `if (auto lock = mutex.try_acquire().value())` and "
-      "`if (counter.compare_and_set(a, b).value())`, or call has_value() to test for an error")]] explicit
-  operator bool() const& noexcept requires detail::yes_or_no<T> {
-    return has_value();
-  }
-  /// Returns has_value(), with a warning, because a temporary releases its lock before the statement's body runs.
-  [[deprecated(
-      "this temporary releases its lock or registration at the end of the condition; keep it in a variable, "
-      "as in `if (auto lock = mutex.acquire())`")]] explicit
-  operator bool() const&& noexcept requires detail::scoped_resource<T> {
-    return has_value();
-  }
+  // clang-format off
+  // A compiler shows the line of a deleted function, so each has its advice on that line.
+  /// The test would be true even if the lock was not acquired, or nothing was set.
+  explicit operator bool() const& requires detail::yes_or_no<T> = delete;  // Test value() or has_value().
+  /// A temporary would release its lock or registration before the statement's body runs.
+  explicit operator bool() const&& requires detail::scoped_resource<T> = delete;  // Keep it in a variable.
+  // clang-format on
   /// Lets GoogleTest's `EXPECT_TRUE(result)` print the error message.
   template <detail::assertion_result Verdict>
   operator Verdict() const {
@@ -139,20 +137,12 @@ class [[nodiscard]] result {
   [[nodiscard]] const T* operator->() const& noexcept { return value_in(state_); }
   /// Accesses a member of a temporary's value, or aborts if there is none.
   [[nodiscard]] T* operator->() && noexcept { return value_in(state_); }
-  /// Accesses a member of a temporary's value, with a warning, because a loop over the member would read freed memory.
-  [[deprecated(
-      "a loop or a reference outlives this temporary; use value(), as in "
-      "`for (const auto& name : client.children(path).value().names)`")]] T*
-  operator->() && noexcept requires(detail::has_list_member<T> && !detail::scoped_resource<T>) {
-    return value_in(state_);
-  }
-  /// Accesses a member of a temporary lock or registration, with a warning, because it is released immediately.
-  [[deprecated(
-      "this temporary releases its lock or registration at the end of the expression; keep it in a variable, "
-      "as in `auto lock = mutex.acquire();`")]] T*
-  operator->() && noexcept requires detail::scoped_resource<T> {
-    return value_in(state_);
-  }
+  // clang-format off
+  /// A loop over a list in a temporary's value would read freed memory.
+  T* operator->() && requires detail::has_list_member<T> = delete;  // Use value(), as in children(path).value().names.
+  /// A temporary would release its lock or registration at the end of the expression.
+  T* operator->() && requires detail::scoped_resource<T> = delete;  // Keep it in a variable.
+  // clang-format on
 
   /// Returns the error. If the result holds a value, the program aborts.
   [[nodiscard]] const zkr::error& error() const& noexcept { return *error_in(state_); }

@@ -5,26 +5,17 @@
 #include <string>
 #include <system_error>
 
-#include "recipes/common/unreturned_outcome.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/work_outcome.hpp"
 #include "zkrecipes/timer.hpp"
 #include "zkrecipes/turn.hpp"
-
-struct zkr::detail::work_access {
-  /// Like work_function::call(), for a function that is not empty.
-  template <typename Grant>
-  static std::optional<work_outcome> call(work_function<Grant>& work, Grant& given, work_return& rest) {
-    return work.work_(given, rest);
-  }
-};
 
 // What the functions `run` of the work queue, the scheduled job and the partition group share.
 namespace zkr::recipes {
 
 /// How a call of the application's function has ended.
 struct work_end {
-  std::optional<work_outcome> said;   ///< It is unset for a function that returns nothing.
+  work_outcome said;                  ///< An exception or a returned error counts as work_outcome::failed.
   std::optional<std::string> thrown;  ///< The message of an exception or of a returned error.
   bool was_cancelled = false;         ///< That exception or error says that a call was cancelled.
 };
@@ -66,15 +57,9 @@ class loop_limit {
   /// Returns what the end of the function means. An exception after a stop may be its way to stop. A function that has not
   /// asked for at_risk() may have passed the loop's stop token to a call, but its other errors are failures.
   [[nodiscard]] work_outcome outcome_of(const work_end& end, const grant& held) const {
-    if (end.said && !end.thrown) return *end.said;
+    if (!end.thrown) return end.said;
     if (has_stopped(held) || (end.was_cancelled && stop_.stop_requested())) return work_outcome::stopped;
-    if (end.thrown) return work_outcome::failed;
-    if (ended()) {
-      report_problem(client_, error(errc::cancelled, "run", held.path(),
-                                    "the work counts as done, although a stop may have cut it short; let the function "
-                                    "return a zkr::work_outcome"));
-    }
-    return work_outcome::done;
+    return work_outcome::failed;
   }
 
  private:
@@ -108,18 +93,14 @@ inline void report_unstored(const operations& client, const std::string& path, c
 
 /// Calls the application's function, and reports an exception or a returned error to the observer.
 template <typename Grant>
-[[nodiscard]] work_end call_work(const operations& client, work_function<Grant>& work, Grant& given,
-                                 const unreturned_outcome& of_stored = {}) {
+[[nodiscard]] work_end call_work(const operations& client, work_function<Grant>& work, Grant& given) {
   std::string message = "an exception of an unknown type";
   bool was_cancelled = false;
   try {
-    zkr::detail::work_return rest;
-    auto said = zkr::detail::work_access::call(work, given, rest);
-    auto& why = rest.why;
-    if (!said && !rest.is_result) said = of_stored.get(why);
-    if (!why) return {said, std::nullopt};
-    report_problem(client, *why);
-    return {said, why->message(), why->code() == errc::cancelled};
+    const auto said = work(given);
+    if (said) return {*said, std::nullopt};
+    report_problem(client, said.error());
+    return {work_outcome::failed, said.error().message(), said.error().code() == errc::cancelled};
   } catch (const zkr::exception& thrown) {
     message = thrown.what();
     was_cancelled = thrown.error().code() == errc::cancelled;

@@ -14,14 +14,14 @@ namespace {
 
 using recipes::queue_patience;
 using maybe_grant = std::optional<grant>;
-using maybe_locks = std::optional<held_locks>;
+using maybe_locks = maybe<held_locks>;
 
 constexpr std::string_view multi_lock_name = "multi_lock";
 
 /// A handler of any lock's grants as one of grants.
 template <typename Held>
-handler<std::optional<Held>> as_grant(handler<maybe_grant> done) {
-  return [done = std::move(done)](result<std::optional<Held>> outcome) mutable {
+handler<maybe<Held>> as_grant(handler<maybe_grant> done) {
+  return [done = std::move(done)](result<maybe<Held>> outcome) mutable {
     if (!outcome.has_value()) return done(std::move(outcome).error());
     if (!*outcome) return done(maybe_grant());
     grant& held = **outcome;

@@ -53,7 +53,7 @@ class lockable_mutex::state {
     void operator()() const noexcept { of->report_loss(); }
   };
 
-  result<std::optional<held_lock>> acquire(std::optional<duration> timeout, duration waited) {
+  result<maybe<held_lock>> acquire(std::optional<duration> timeout, duration waited) {
     if (timeout && *timeout <= waited) return mutex_.try_acquire();
     // A timeout that may be shorter than the round trips to the server must not do worse than no timeout.
     if (timeout && *timeout < std::chrono::milliseconds(100)) {
@@ -62,8 +62,8 @@ class lockable_mutex::state {
     call_options wait;
     if (timeout) wait.timeout = *timeout - waited;
     auto acquired = mutex_.acquire(std::move(wait));
-    if (acquired) return std::optional(*std::move(acquired));
-    if (acquired.error().code() == errc::timed_out) return std::optional<held_lock>();
+    if (acquired) return maybe<held_lock>(*std::move(acquired));
+    if (acquired.error().code() == errc::timed_out) return maybe<held_lock>();
     return acquired.error();
   }
 

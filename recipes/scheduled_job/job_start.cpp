@@ -61,7 +61,7 @@ job_history without_run(job_history history, std::int64_t token) {
 /// and its handler keeps this object alive.
 class job_starter : public std::enable_shared_from_this<job_starter> {
  public:
-  job_starter(operations client, scheduled_job_options options, job_wait how, handler<std::optional<job_run>> done,
+  job_starter(operations client, scheduled_job_options options, job_wait how, handler<maybe<job_run>> done,
               const call_options& wait, mutex_options lock)
       : client_(std::move(client)),
         options_(std::move(options)),
@@ -170,7 +170,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
     (void)held.release();
     if (!stored && stored.error().code() != errc::ownership_lost) return done_(stored.error());
     if (!stored || plan_.attempt > 0) return lock();
-    if (how_ != job_wait::for_firing) return done_(std::optional<job_run>());
+    if (how_ != job_wait::for_firing) return done_(maybe<job_run>());
     await_action();
     sleep();
   }
@@ -266,7 +266,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
   const scheduled_job_options options_;
   const mutex_options lock_options_;
   const job_wait how_;
-  handler<std::optional<job_run>> done_;
+  handler<maybe<job_run>> done_;
   const std::stop_token stop_;
   const time_point called_;
   const time_point deadline_;
@@ -288,8 +288,8 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
 
 }  // namespace
 
-void start_job(const operations& client, scheduled_job_options options, job_wait how,
-               handler<std::optional<job_run>> done, const call_options& wait, mutex_options lock) {
+void start_job(const operations& client, scheduled_job_options options, job_wait how, handler<maybe<job_run>> done,
+               const call_options& wait, mutex_options lock) {
   if (auto why = why_no_job(options, how)) return done(*std::move(why));
   lock.path = options.path;
   lock.id = options.id;

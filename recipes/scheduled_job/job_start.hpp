@@ -3,7 +3,6 @@
 #include <optional>
 #include <string>
 
-#include "recipes/common/unreturned_outcome.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/scheduled_job.hpp"
 
@@ -21,7 +20,6 @@ struct started_run {
   time_point limit = no_deadline;
   bool finished = false;
   bool has_failed = false;  ///< finish() was called with a status other than 0, even if that call was rejected.
-  std::shared_ptr<unreturned_outcome> of_stored_work = std::make_shared<unreturned_outcome>();
 };
 
 enum class job_wait {
@@ -33,7 +31,7 @@ enum class job_wait {
 /// Starts a run. `done` is called on a thread of the library or inside this call, and must not block.
 ///
 /// @param lock  Further options of the job's lock. Its path, ID and ACLs come from `options`.
-void start_job(const operations& client, scheduled_job_options options, job_wait how,
-               handler<std::optional<job_run>> done, const call_options& wait, mutex_options lock = {});
+void start_job(const operations& client, scheduled_job_options options, job_wait how, handler<maybe<job_run>> done,
+               const call_options& wait, mutex_options lock = {});
 
 }  // namespace zkr::recipes

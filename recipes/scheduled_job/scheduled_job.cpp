@@ -87,18 +87,17 @@ class queued_run {
 };
 
 /// Like recipes::on_handlers(), but the run counts as received only when `done` is about to run.
-handler<std::optional<job_run>> received_on_executor(const operations& client, const std::string& path,
-                                                     handler<std::optional<job_run>> done) {
-  return
-      [client, path, done = detail::sharing(client, std::move(done))](result<std::optional<job_run>> started) mutable {
-        if (!started.has_value() || !*started) return recipes::on_handlers(client, std::move(done))(std::move(started));
-        const auto queued = std::make_shared<queued_run>(**std::move(started));
-        queued_run::guard(client, queued);
-        recipes::run_handler(client, [queued, path, done = std::move(done)]() mutable {
-          auto run = queued->take().first;
-          run ? done(std::move(run)) : done(error(errc::closed, job_recipe_name, path));
-        });
-      };
+handler<maybe<job_run>> received_on_executor(const operations& client, const std::string& path,
+                                             handler<maybe<job_run>> done) {
+  return [client, path, done = detail::sharing(client, std::move(done))](result<maybe<job_run>> started) mutable {
+    if (!started.has_value() || !*started) return recipes::on_handlers(client, std::move(done))(std::move(started));
+    const auto queued = std::make_shared<queued_run>(**std::move(started));
+    queued_run::guard(client, queued);
+    recipes::run_handler(client, [queued, path, done = std::move(done)]() mutable {
+      auto run = queued->take().first;
+      run ? done(std::move(run)) : done(error(errc::closed, job_recipe_name, path));
+    });
+  };
 }
 
 }  // namespace
@@ -185,16 +184,8 @@ scheduled_job& scheduled_job::operator=(scheduled_job&& other) noexcept {
   return *this;
 }
 
-void unique_function<void(job_run&)>::operator()(job_run& given) {
-  if (!work_) return;
-  const auto run = given.run_;  // The function may move the run away.
-  detail::work_return rest;
-  const auto said = work_(given, rest);
-  if (run) run->of_stored_work->note(said, std::move(rest.why));
-}
-
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public
-result<void> scheduled_job::run(unique_function<void(job_run&)> work, call_options wait) {
+result<void> scheduled_job::run(work_function<job_run> work, call_options wait) {
   if (!work) return recipes::empty_work();
   scheduled_job self = *this;  // The caller may destroy this object meanwhile.
   const recipes::loop_limit loop(self.client_, wait);
@@ -204,8 +195,7 @@ result<void> scheduled_job::run(unique_function<void(job_run&)> work, call_optio
     if (!started) return std::move(started).error();
     grant& lock = *started;
     lock = recipes::make_term(std::move(lock), loop.left(), std::nullopt, {});
-    const auto of_stored = started->run_->of_stored_work;  // The function may move the run away.
-    const auto end = recipes::call_work(self.client_, work, *started, *of_stored);
+    const auto end = recipes::call_work(self.client_, work, *started);
     if (!lock.valid()) continue;  // It has finished or released the run itself.
     const auto how = loop.outcome_of(end, lock);
     if (how == work_outcome::stopped && loop.ended()) started->give_back_attempt();
@@ -227,13 +217,13 @@ void scheduled_job::async_start_next(handler<job_run> done, call_options wait) {
                      received_on_executor(client_, options_.path, recipes::certainly(std::move(done))), wait);
 }
 
-result<std::optional<job_run>> scheduled_job::start_due(call_options wait) {
-  return recipes::block_on<std::optional<job_run>>(client_, job_recipe_name, [&](handler<std::optional<job_run>> done) {
+result<maybe<job_run>> scheduled_job::start_due(call_options wait) {
+  return recipes::block_on<maybe<job_run>>(client_, job_recipe_name, [&](handler<maybe<job_run>> done) {
     recipes::start_job(client_, options_, recipes::job_wait::for_lock, std::move(done), wait);
   });
 }
 
-void scheduled_job::async_start_due(handler<std::optional<job_run>> done, call_options wait) {
+void scheduled_job::async_start_due(handler<maybe<job_run>> done, call_options wait) {
   recipes::start_job(client_, options_, recipes::job_wait::for_lock,
                      received_on_executor(client_, options_.path, std::move(done)), wait);
 }

@@ -81,20 +81,20 @@ void shared_mutex::async_acquire_shared(handler<held_lock> done, call_options wa
   recipes::async_acquire(client_, shared_mutex_queue(options_, lock_mode::shared), std::move(done), std::move(wait));
 }
 
-result<std::optional<held_lock>> shared_mutex::try_acquire(call_options wait) {
+result<maybe<held_lock>> shared_mutex::try_acquire(call_options wait) {
   return recipes::try_acquire(client_, shared_mutex_queue(options_, lock_mode::exclusive), std::move(wait));
 }
 
-void shared_mutex::async_try_acquire(handler<std::optional<held_lock>> done, call_options wait) {
+void shared_mutex::async_try_acquire(handler<maybe<held_lock>> done, call_options wait) {
   recipes::async_try_acquire(client_, shared_mutex_queue(options_, lock_mode::exclusive), std::move(done),
                              std::move(wait));
 }
 
-result<std::optional<held_lock>> shared_mutex::try_acquire_shared(call_options wait) {
+result<maybe<held_lock>> shared_mutex::try_acquire_shared(call_options wait) {
   return recipes::try_acquire(client_, shared_mutex_queue(options_, lock_mode::shared), std::move(wait));
 }
 
-void shared_mutex::async_try_acquire_shared(handler<std::optional<held_lock>> done, call_options wait) {
+void shared_mutex::async_try_acquire_shared(handler<maybe<held_lock>> done, call_options wait) {
   recipes::async_try_acquire(client_, shared_mutex_queue(options_, lock_mode::shared), std::move(done),
                              std::move(wait));
 }

@@ -4,7 +4,6 @@
 #include <mutex>
 #include <set>
 
-#include "recipes/common/unreturned_outcome.hpp"
 #include "recipes/work_queue/failure_record.hpp"
 #include "recipes/work_queue/queue_service.hpp"
 
@@ -45,7 +44,6 @@ struct claim_link {
   std::atomic<bool> was_finish_called = false;
   std::atomic<bool> is_unseen = false;  // the application may never have received the task; see may_be_discarded()
   std::atomic<handover> stage = handover::pending;
-  unreturned_outcome of_stored_work;
 
   /// Returns true if the stage was `pending`.
   bool end_handover(handover how) {

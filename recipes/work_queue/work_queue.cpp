@@ -162,9 +162,7 @@ void begin_removal(const service_ptr& service, std::int64_t id, dead_letter_fate
 result<void> end_attempt(claimed_task& task, work_outcome how, const work_end& end, const loop_limit& loop) {
   const bool stopped = how == work_outcome::stopped;
   if (stopped && loop.ended()) return task.fail({}, after_failure::put_back, loop.for_results());
-  const char* const reason = !stopped   ? "the work failed"
-                             : end.said ? "the work stopped early"
-                                        : "the work stopped because its claim was at risk";
+  const char* const reason = stopped ? "the work stopped early" : "the work failed";
   return task.fail(end.thrown.value_or(reason), after_failure::retry, loop.for_results());
 }
 
@@ -234,16 +232,8 @@ void work_queue::async_put_many(std::vector<std::string> data, handler<std::int6
                    std::move(wait));
 }
 
-void unique_function<void(claimed_task&)>::operator()(claimed_task& given) {
-  if (!work_) return;
-  const auto link = given.link_;  // The function may move the task away.
-  detail::work_return rest;
-  const auto said = work_(given, rest);
-  if (link) link->of_stored_work.note(said, std::move(rest.why));
-}
-
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public
-result<void> work_queue::run(unique_function<void(claimed_task&)> work, call_options wait) {
+result<void> work_queue::run(work_function<claimed_task> work, call_options wait) {
   if (!work) return recipes::empty_work();
   const auto client = tasks::service_of(service_)->setup()->client;
   const recipes::loop_limit loop(client, wait);
@@ -257,8 +247,7 @@ result<void> work_queue::run(unique_function<void(claimed_task&)> work, call_opt
     grant& claim = *task;
     claim = recipes::make_term(std::move(claim), loop.left(), std::nullopt, {});
     if (!task->held()) continue;
-    const auto given = task->link_;  // The function may move the task away.
-    const auto end = recipes::call_work(client, work, *task, given->of_stored_work);
+    const auto end = recipes::call_work(client, work, *task);
     if (!task->held()) continue;
     // The task must not be finished without the function's writes. If that call is still pending, it takes precedence.
     if (task->link_->was_finish_called) {
@@ -301,14 +290,14 @@ void work_queue::async_take_many(std::size_t most, handler<std::vector<claimed_t
                     std::move(done), std::move(wait));
 }
 
-result<std::optional<claimed_task>> work_queue::try_take(call_options wait) {
-  return tasks::blocking<std::optional<claimed_task>>(tasks::service_of(service_), [&](auto done) {
+result<maybe<claimed_task>> work_queue::try_take(call_options wait) {
+  return tasks::blocking<maybe<claimed_task>>(tasks::service_of(service_), [&](auto done) {
     tasks::begin_take(tasks::service_of(service_), 1, tasks::take_mode::tries, tasks::answer_on::any_thread,
                       tasks::first_task(std::move(done)), std::move(wait));
   });
 }
 
-void work_queue::async_try_take(handler<std::optional<claimed_task>> done, call_options wait) {
+void work_queue::async_try_take(handler<maybe<claimed_task>> done, call_options wait) {
   tasks::begin_take(tasks::service_of(service_), 1, tasks::take_mode::tries, tasks::answer_on::executor,
                     tasks::first_task(std::move(done)), std::move(wait));
 }

@@ -13,6 +13,7 @@ target_sources(
     expect.cpp
     files/session_file.cpp
     fork.cpp
+    language_check.cpp
     log_line.cpp
     path.cpp
     pollable_executor.cpp
@@ -35,6 +36,7 @@ zkr_public_headers(
   lent.hpp
   lifetime.hpp
   log_level.hpp
+  maybe.hpp
   path.hpp
   pollable_executor.hpp
   printing.hpp

@@ -66,6 +66,7 @@ TEST(host_process, has_one_call_at_a_time_for_a_partition_that_comes_back) {
   const auto work = [&calls, done = batch.get_future().share()](partition&) {
     ++calls;
     done.wait();
+    return work_outcome::done;
   };
   const std::jthread member([&](const std::stop_token& stop) { (void)group.run(work, {.stop = stop}); });
   EXPECT_TRUE(eventually([&] { return calls == 1; }));

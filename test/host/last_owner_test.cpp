@@ -126,7 +126,9 @@ TEST_F(last_owner, may_be_a_function_of_a_wrapper_or_a_recipe) {
   expect_safe_assignment("heap", [](const owner& kept) {
     return unique_function<void()>([kept, large = std::array<char, 100>()] { (void)large; });
   });
-  expect_safe_assignment("work", [](const owner& kept) { return work_function<partition>(keeping(kept)); });
+  expect_safe_assignment("work", [](const owner& kept) {
+    return work_function<partition>([kept](partition&) { return work_outcome::done; });
+  });
   const auto threaded = connect();
   expect_safe_assignment("config_value", [&](const owner& kept) {
     return config_value<int>(threaded, {.path = "/", .parse = [kept](const std::string&) { return result<int>(1); }});

@@ -266,7 +266,7 @@ TEST_F(moved_client, ends_with_a_term_whose_warning_is_still_running) {
 TEST_F(moved_client, ends_with_a_job_that_has_run) {
   std::stop_source stop;
   (void)scheduled_job(connect(), {.path = "/j", .schedule = job_schedule::every(1s).value()})
-      .run([&](job_run&) { stop.request_stop(); }, {.stop = stop.get_token()});
+      .run([&](job_run&) { return stop.request_stop(), work_outcome::done; }, {.stop = stop.get_token()});
   EXPECT_TRUE(stop.stop_requested());
   EXPECT_FALSE(is_open());
 }

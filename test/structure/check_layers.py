@@ -104,6 +104,7 @@ PUBLIC_HEADERS = {
     "lent.hpp": "core",
     "lifetime.hpp": "core",
     "log_level.hpp": "core",
+    "maybe.hpp": "core",
     "path.hpp": "core",
     "pollable_executor.hpp": "core",
     "printing.hpp": "core",

@@ -1,4 +1,4 @@
-# Code that looks right must be right, or produce a warning.
+# Code that looks right must be right, or the compiler must object to it.
 
 zkr_add_test(usage lockable_mutex_test.cpp usage_test.cpp LIBS zkrecipes zkrecipes_server)
 

@@ -1,7 +1,8 @@
 // Code that looks right and is not, next to its safe forms. warnings_test.py compiles this file; nothing runs it.
 //
-// A line that ends in `// warns: TEXT` must produce a warning that contains TEXT. With `// clang warns: TEXT`, only
-// Clang must. No other line may produce a warning.
+// A line that ends in `// fails: TEXT` must produce an error, and the compiler must print TEXT with it. A line that ends in
+// `// warns: TEXT` must produce a warning that contains TEXT. With `// clang warns: TEXT`, only Clang must. No other line may
+// produce either.
 #include <memory>
 #include <string>
 #include <vector>
@@ -31,16 +32,16 @@ struct backends {
 // NOLINTBEGIN: these mistakes are deliberate.
 void yes_or_no(zkr::mutex& mutex, zkr::shared_mutex& shared, zkr::semaphore& permits, zkr::multi_lock& all,
                zkr::counter& counter, zkr::shared_value& value) {
-  if (auto lock = mutex.try_acquire()) work();  // warns: try_acquire().value()
-  if (mutex.try_acquire()) work();  // warns: try_acquire().value()
-  if (const auto lock = shared.try_acquire(); !lock) return;  // warns: has_value()
-  if (auto lock = shared.try_acquire_shared()) work();  // warns: try_acquire().value()
-  if (auto permit = permits.try_acquire()) work();  // warns: try_acquire().value()
-  if (auto locks = all.try_acquire()) work();  // warns: try_acquire().value()
-  if (counter.compare_and_set(7, 8)) work();  // warns: compare_and_set(a, b).value()
-  while (!counter.compare_and_set(7, 8)) work();  // warns: compare_and_set(a, b).value()
-  if (value.try_set("x", {})) work();  // warns: test the value
-  counter.async_compare_and_set(7, 8, [](zkr::result<bool> set) { if (set) work(); });  // warns: test the value
+  if (auto lock = mutex.try_acquire()) work();  // fails: Test value() or has_value()
+  if (mutex.try_acquire()) work();  // fails: Test value() or has_value()
+  if (const auto lock = shared.try_acquire(); !lock) return;  // fails: Test value() or has_value()
+  if (auto lock = shared.try_acquire_shared()) work();  // fails: Test value() or has_value()
+  if (auto permit = permits.try_acquire()) work();  // fails: Test value() or has_value()
+  if (auto locks = all.try_acquire()) work();  // fails: Test value() or has_value()
+  if (counter.compare_and_set(7, 8)) work();  // fails: Test value() or has_value()
+  while (!counter.compare_and_set(7, 8)) work();  // fails: Test value() or has_value()
+  if (value.try_set("x", {})) work();  // fails: Test value() or has_value()
+  counter.async_compare_and_set(7, 8, [](zkr::result<bool> set) { if (set) work(); });  // fails: Test value() or has_value()
 
   if (auto lock = mutex.try_acquire().value()) work();
   if (auto lock = mutex.try_acquire(); lock.has_value() && *lock) work();
@@ -49,21 +50,38 @@ void yes_or_no(zkr::mutex& mutex, zkr::shared_mutex& shared, zkr::semaphore& per
   if (counter.add(1)) work();
 }
 
+void tested_temporaries(zkr::mutex& mutex, zkr::shared_mutex& shared, zkr::semaphore& permits, zkr::multi_lock& all,
+                        zkr::work_queue& queue, zkr::scheduled_job& job) {
+  if (mutex.try_acquire().value()) work();  // fails: Keep it in a variable
+  if (!*mutex.try_acquire()) return;  // fails: Keep it in a variable
+  if (shared.try_acquire().value()) work();  // fails: Keep it in a variable
+  if (shared.try_acquire_shared().value()) work();  // fails: Keep it in a variable
+  if (permits.try_acquire().value()) work();  // fails: Keep it in a variable
+  if (all.try_acquire().value()) work();  // fails: Keep it in a variable
+  if (queue.try_take().value()) work();  // fails: Keep it in a variable
+  if (job.start_due().value()) work();  // fails: Keep it in a variable
+  mutex.try_acquire().value();  // warns: nodiscard
+
+  const std::optional<zkr::held_lock> kept = mutex.try_acquire().value();
+  if (const auto lock = mutex.try_acquire().value_or(std::nullopt)) use(lock->path());
+  mutex.async_try_acquire([](zkr::result<std::optional<zkr::held_lock>> lock) { use(lock); });
+}
+
 void discarded_resources(zkr::mutex& mutex, zkr::shared_mutex& shared, zkr::semaphore& permits, zkr::multi_lock& all,
                          zkr::leader_election& election, zkr::claim_election& claims, zkr::membership& group,
                          zkr::service_discovery& services, zkr::double_barrier& round) {
-  if (mutex.acquire()) work();  // warns: if (auto lock
-  if (!mutex.acquire()) return;  // warns: if (auto lock
-  if (shared.acquire_shared()) work();  // warns: if (auto lock
-  if (permits.acquire()) work();  // warns: if (auto lock
-  if (all.acquire()) work();  // warns: if (auto lock
-  while (election.campaign()) work();  // warns: if (auto lock
-  if (claims.get_or_become_leader()) work();  // warns: if (auto lock
-  if (group.join("a")) work();  // warns: if (auto lock
-  if (services.register_service({})) work();  // warns: if (auto lock
-  if (round.enter()) work();  // warns: if (auto lock
-  if (mutex.acquire()->held()) work();  // warns: auto lock =
-  if (claims.get_or_become_leader()->ours) work();  // warns: auto lock =
+  if (mutex.acquire()) work();  // fails: Keep it in a variable
+  if (!mutex.acquire()) return;  // fails: Keep it in a variable
+  if (shared.acquire_shared()) work();  // fails: Keep it in a variable
+  if (permits.acquire()) work();  // fails: Keep it in a variable
+  if (all.acquire()) work();  // fails: Keep it in a variable
+  while (election.campaign()) work();  // fails: Keep it in a variable
+  if (claims.get_or_become_leader()) work();  // fails: Keep it in a variable
+  if (group.join("a")) work();  // fails: Keep it in a variable
+  if (services.register_service({})) work();  // fails: Keep it in a variable
+  if (round.enter()) work();  // fails: Keep it in a variable
+  if (mutex.acquire()->held()) work();  // fails: Keep it in a variable
+  if (claims.get_or_become_leader()->ours) work();  // fails: Keep it in a variable
   mutex.acquire().value();  // warns: nodiscard
   round.enter().value();  // warns: nodiscard
 
@@ -73,14 +91,14 @@ void discarded_resources(zkr::mutex& mutex, zkr::shared_mutex& shared, zkr::sema
 
 void snapshots(zkr::config_store& store, zkr::config_value<backends>& list, zkr::config_value<std::string>& text,
                zkr::config_value<int>& limit, zkr::tree_cache& tree, zkr::node_cache& node) {
-  for (const auto& one : *store.snapshot()->content) use(one);  // warns: auto now = x.snapshot()
-  for (const auto& one : *(*store.snapshot()).content) use(one);  // warns: auto now = x.snapshot()
-  for (const auto& one : list.value()->hosts) use(one);  // warns: auto now = x.value()
-  for (const auto& one : list.snapshot()->value->hosts) use(one);  // warns: auto now = x.snapshot()
-  for (const auto one : *text.value()) use(one);  // warns: auto now = x.value()
-  for (const auto& one : tree.snapshot()->root->children) use(one);  // warns: auto now = x.snapshot()
-  if (const auto* one = tree.snapshot()->find("/a")) use(one->name);  // warns: auto now = x.snapshot()
-  for (const auto one : node.snapshot().node->data) use(one);  // warns: auto now = x.snapshot()
+  for (const auto& one : *store.snapshot()->content) use(one);  // fails: in a variable
+  for (const auto& one : *(*store.snapshot()).content) use(one);  // fails: in a variable
+  for (const auto& one : list.value()->hosts) use(one);  // fails: in a variable
+  for (const auto& one : list.snapshot()->value->hosts) use(one);  // fails: in a variable
+  for (const auto one : *text.value()) use(one);  // fails: in a variable
+  for (const auto& one : tree.snapshot()->root->children) use(one);  // fails: in a variable
+  if (const auto* one = tree.snapshot()->find("/a")) use(one->name);  // fails: in a variable
+  for (const auto one : node.snapshot().node->data) use(one);  // fails: in a variable
 
   const auto now = store.snapshot();
   for (const auto& one : *now->content) use(one);
@@ -91,7 +109,6 @@ void snapshots(zkr::config_store& store, zkr::config_value<backends>& list, zkr:
   use(*limit.value());
 }
 
-// The accessors used to return a plain std::shared_ptr.
 void snapshots_as_shared_pointers(zkr::config_store& store, std::shared_ptr<const zkr::config_view> plain, bool either) {
   auto now = store.snapshot();
   now = plain;
@@ -106,10 +123,10 @@ void snapshots_as_shared_pointers(zkr::config_store& store, std::shared_ptr<cons
 }
 
 void temporaries(zkr::operations& client, zkr::config_store& store, zkr::multi_lock& all) {
-  for (const auto& name : client.children("/")->names) use(name);  // warns: value().names
-  for (const auto& one : store.publish({})->changes) use(one);  // warns: use value()
-  for (const auto& one : zkr::parse_broker("")->endpoints) use(one);  // warns: use value()
-  for (const auto& one : all.acquire().value().grants()) use(one);  // warns: auto locks =
+  for (const auto& name : client.children("/")->names) use(name);  // fails: Use value()
+  for (const auto& one : store.publish({})->changes) use(one);  // fails: Use value()
+  for (const auto& one : zkr::parse_broker("")->endpoints) use(one);  // fails: Use value()
+  for (const auto& one : all.acquire().value().grants()) use(one);  // fails: Keep the locks in a variable
   const auto& detail = client.get("/").error().detail();  // clang warns: temporary
   const auto& writes = zkr::transaction().check("/");  // clang warns: temporary
   use(detail), use(writes);
@@ -122,22 +139,12 @@ void temporaries(zkr::operations& client, zkr::config_store& store, zkr::multi_l
   client = {};
 }
 
-void outcomes(zkr::operations& client, zkr::work_queue& queue, zkr::scheduled_job& job, zkr::partition_group& group,
-              zkr::counter& counter, zkr::work_function<zkr::partition>& stored) {
-  use(queue.run([](zkr::claimed_task&) { return false; }));  // warns: zkr::work_outcome
-  use(queue.run([&](zkr::claimed_task&) { return counter.compare_and_set(7, 8); }));  // warns: result<void>
-  use(job.run([](auto&) { return zkr::result<int>(1); }));  // warns: result<void>
-  use(group.run([](auto&) { return zkr::result<bool>(false); }));  // warns: result<void>
-  use(group.run([&](zkr::partition& mine) { stored(mine); }));  // warns: nodiscard
-  use(job.run([](auto&) { return 1; }));  // warns: zkr::work_outcome
-  use(group.run([](zkr::partition&) { return zkr::errc::no_node; }));  // warns: zkr::work_outcome
+void outcomes(zkr::partition_group& group, zkr::work_function<zkr::partition>& stored) {
+  use(group.run([&](zkr::partition& mine) { stored(mine); return zkr::work_outcome::done; }));  // warns: nodiscard
 
-  use(queue.run([](zkr::claimed_task&) {}));
-  use(queue.run([&](auto&) { return client.set("/a", ""); }));
-  use(queue.run([&](auto&) { return counter.add(1); }));
   use(group.run(std::ref(stored)));
-  use(job.run([](zkr::job_run&) { return zkr::job_outcome::failed; }));
-  use(group.run([](zkr::partition&) { return zkr::work_outcome::stopped; }));
+  use(group.run([&](zkr::partition& mine) { return stored(mine); }));
+  use(group.run([](auto&) { return zkr::work_outcome::stopped; }));
 }
 // NOLINTEND
 // clang-format on

@@ -48,39 +48,24 @@ struct tree_snapshot {
 namespace detail {
 
 template <>
-struct temporary_view<node> {
-  ZKRECIPES_KEEP_THE_SNAPSHOT const std::string& data;
+struct keep_the_pointer_in_a_variable<node> {
   const stat_t& stat;
 
-  static temporary_view of(const node& whole) noexcept {
-    const auto& [its_data, its_stat] = whole;
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"  // Clang counts the initialization as a use.
-    return {its_data, its_stat};
-#pragma GCC diagnostic pop
-  }
-  const temporary_view* operator->() const noexcept { return this; }
+  static keep_the_pointer_in_a_variable of(const node& whole) noexcept { return {whole.stat}; }
+  const keep_the_pointer_in_a_variable* operator->() const noexcept { return this; }
 };
 
 template <>
-struct temporary_view<tree_snapshot> {
+struct keep_the_pointer_in_a_variable<tree_snapshot> {
   const std::string& path;
-  ZKRECIPES_KEEP_THE_SNAPSHOT const std::shared_ptr<const cached_node>& root;
   const freshness& state;
   const std::int64_t& as_of;
   const std::optional<error>& problem;
-  const tree_snapshot& tree;
 
-  ZKRECIPES_KEEP_THE_SNAPSHOT const cached_node* find(std::string_view at) const noexcept { return tree.find(at); }
-
-  static temporary_view of(const tree_snapshot& whole) noexcept {
-    const auto& [its_path, its_root, its_state, its_as_of, its_problem] = whole;
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"  // Clang counts the initialization as a use.
-    return {its_path, its_root, its_state, its_as_of, its_problem, whole};
-#pragma GCC diagnostic pop
+  static keep_the_pointer_in_a_variable of(const tree_snapshot& whole) noexcept {
+    return {whole.path, whole.state, whole.as_of, whole.problem};
   }
-  const temporary_view* operator->() const noexcept { return this; }
+  const keep_the_pointer_in_a_variable* operator->() const noexcept { return this; }
 };
 
 /// Returns the problem that snapshot() reports until start() is called.

@@ -85,21 +85,16 @@ struct config_view {
 
 namespace detail {
 template <>
-struct temporary_view<config_view> {
+struct keep_the_pointer_in_a_variable<config_view> {
   const std::uint64_t& generation;
-  ZKRECIPES_KEEP_THE_SNAPSHOT const std::shared_ptr<const config_content>& content;
   const config_view::source& from;
   const freshness& state;
   const std::optional<error>& problem;
 
-  static temporary_view of(const config_view& whole) noexcept {
-    const auto& [its_generation, its_content, its_from, its_state, its_problem] = whole;
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"  // Clang counts the initialization as a use.
-    return {its_generation, its_content, its_from, its_state, its_problem};
-#pragma GCC diagnostic pop
+  static keep_the_pointer_in_a_variable of(const config_view& whole) noexcept {
+    return {whole.generation, whole.from, whole.state, whole.problem};
   }
-  const temporary_view* operator->() const noexcept { return this; }
+  const keep_the_pointer_in_a_variable* operator->() const noexcept { return this; }
 };
 }  // namespace detail
 

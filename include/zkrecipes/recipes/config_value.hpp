@@ -47,20 +47,15 @@ struct config_snapshot {
 namespace detail {
 
 template <typename T>
-struct temporary_view<config_snapshot<T>> {
-  ZKRECIPES_KEEP_THE_SNAPSHOT const std::shared_ptr<const T>& value;
+struct keep_the_pointer_in_a_variable<config_snapshot<T>> {
   const stat_t& stat;
   const freshness& state;
   const std::optional<error>& problem;
 
-  static temporary_view of(const config_snapshot<T>& whole) noexcept {
-    const auto& [its_value, its_stat, its_state, its_problem] = whole;
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"  // Clang counts the initialization as a use.
-    return {its_value, its_stat, its_state, its_problem};
-#pragma GCC diagnostic pop
+  static keep_the_pointer_in_a_variable of(const config_snapshot<T>& whole) noexcept {
+    return {whole.stat, whole.state, whole.problem};
   }
-  const temporary_view* operator->() const noexcept { return this; }
+  const keep_the_pointer_in_a_variable* operator->() const noexcept { return this; }
 };
 
 /// The state that a config_value shares with its subscriptions.

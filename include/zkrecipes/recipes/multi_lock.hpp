@@ -53,13 +53,8 @@ class [[nodiscard]] held_locks {
   [[nodiscard]] std::int64_t fencing_token(std::string_view path) const noexcept;
   /// Returns one grant for each lock, sorted by path, for use with transaction::only_while().
   [[nodiscard]] const std::vector<grant>& grants() const& noexcept;
-  /// Returns the grants of a temporary, with a warning, because they are destroyed before a loop over them runs.
-  [[deprecated(
-      "this temporary is destroyed before its grants are used; keep it in a variable, as in "
-      "`const auto locks = all.acquire().value();`")]] const std::vector<grant>&
-  grants() const&& noexcept {
-    return grants();
-  }
+  /// The grants of a temporary would be destroyed before a loop over them runs.
+  void grants() const&& = delete;  // Keep the locks in a variable.
 
   /// Releases all locks without waiting. held() becomes false immediately, and the znodes are deleted in the
   /// background.
@@ -129,9 +124,9 @@ class multi_lock {
   ///
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @return The held locks, or `std::nullopt` if another contender holds or waits for one of them.
-  [[nodiscard]] result<std::optional<held_locks>> try_acquire(call_options wait = {}) const;
+  [[nodiscard]] result<maybe<held_locks>> try_acquire(call_options wait = {}) const;
   /// Asynchronous form of try_acquire(). `done` runs on the client's executor.
-  void async_try_acquire(handler<std::optional<held_locks>> done, call_options wait = {}) const;
+  void async_try_acquire(handler<maybe<held_locks>> done, call_options wait = {}) const;
 
  private:
   struct part;

@@ -100,9 +100,9 @@ class mutex {
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @return The held lock, or `std::nullopt` if another contender holds it or waits for it. In that case, the znode
   ///   created for the attempt is deleted in the background.
-  [[nodiscard]] result<std::optional<held_lock>> try_acquire(call_options wait = {});
+  [[nodiscard]] result<maybe<held_lock>> try_acquire(call_options wait = {});
   /// Asynchronous form of try_acquire(). `done` runs on the client's executor.
-  void async_try_acquire(handler<std::optional<held_lock>> done, call_options wait = {});
+  void async_try_acquire(handler<maybe<held_lock>> done, call_options wait = {});
 
   /// Lists the holder and the waiting contenders in queue order. The result comes from the connected server and may be
   /// stale.

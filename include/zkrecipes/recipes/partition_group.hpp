@@ -172,8 +172,7 @@ class partition_group {
   /// `drain_timeout`, the partition is lost and moves on, and only the end of this function waits for the thread.
   ///
   /// @param work What to do with a partition. Several threads call it at the same time, but never for the same
-  ///   partition: if the member loses a partition and gets it back, the new call waits for the earlier one. It returns a
-  ///   work_outcome, or nothing, which counts as work_outcome::done.
+  ///   partition: if the member loses a partition and gets it back, the new call waits for the earlier one.
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return `cancelled` or `timed_out` after the member has left in order. Otherwise an error of join() or drain(),
   ///   `connection_loss` if the servers did not respond during the drain, or `invalid_argument` if `work` is empty.

@@ -160,7 +160,6 @@ class [[nodiscard]] job_run : public grant {
 
  private:
   friend class scheduled_job;
-  friend class unique_function<void(job_run&)>;
 
   void start_finish(int status, handler<job_outcome> done, call_options wait);
 
@@ -206,15 +205,11 @@ class scheduled_job {
   /// returns work_outcome::stopped, the run does not count as an attempt, unless it has exceeded `run_limit`. After a
   /// stop through `wait`, returning or throwing the error `cancelled` means the same.
   ///
-  /// `work` may also return nothing. That counts as work_outcome::stopped if `work` has asked for grant::at_risk(), and that
-  /// token has fired or `wait` has ended. Otherwise it counts as work_outcome::done. If a stop may have cut such work short,
-  /// the client's observer receives `cancelled`.
-  ///
   /// @param work The job.
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return The reason why the loop ended, such as `cancelled`, `timed_out` or `closed`. It is `invalid_argument` if
   ///   `work` is empty, or if the schedule is job_schedule::once_per().
-  result<void> run(unique_function<void(job_run&)> work, call_options wait = {});
+  result<void> run(work_function<job_run> work, call_options wait = {});
 
   /// Waits until a firing is due and this host is the one to run it. It continues across reconnects and expired sessions.
   ///
@@ -230,9 +225,9 @@ class scheduled_job {
   ///
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return The run, or `std::nullopt` if no firing is due.
-  [[nodiscard]] result<std::optional<job_run>> start_due(call_options wait = {});
+  [[nodiscard]] result<maybe<job_run>> start_due(call_options wait = {});
   /// Asynchronous form of start_due(). `done` runs on the client's executor.
-  void async_start_due(handler<std::optional<job_run>> done, call_options wait = {});
+  void async_start_due(handler<maybe<job_run>> done, call_options wait = {});
 
   /// Reads the last 100 entries of the history, the newest first. The result comes from the connected server and may be
   /// stale. This function needs no option except `path`.

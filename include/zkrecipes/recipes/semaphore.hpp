@@ -110,9 +110,9 @@ class semaphore {
   /// @return The permits, or `std::nullopt` if too few are free, or too few would be left if each queued contender
   ///   took one. If several clients try at once and there are permits for all, they all succeed. The znodes of a failed attempt are
   ///   deleted in the background.
-  [[nodiscard]] result<std::optional<permit>> try_acquire(call_options wait = {}, std::int32_t count = 1);
+  [[nodiscard]] result<maybe<permit>> try_acquire(call_options wait = {}, std::int32_t count = 1);
   /// Asynchronous form of try_acquire(). `done` runs on the client's executor.
-  void async_try_acquire(handler<std::optional<permit>> done, call_options wait = {}, std::int32_t count = 1);
+  void async_try_acquire(handler<maybe<permit>> done, call_options wait = {}, std::int32_t count = 1);
 
   /// Lists one entry for each held permit, followed by the first contender that is waiting for permits. The result
   /// comes from the connected server and may be stale.

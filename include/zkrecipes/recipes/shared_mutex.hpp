@@ -80,13 +80,13 @@ class shared_mutex {
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @return The held lock, or `std::nullopt` if another contender holds it or waits for it. In that case, the znode
   ///   created for the attempt is deleted in the background.
-  [[nodiscard]] result<std::optional<held_lock>> try_acquire(call_options wait = {});
+  [[nodiscard]] result<maybe<held_lock>> try_acquire(call_options wait = {});
   /// Asynchronous form of try_acquire(). `done` runs on the client's executor.
-  void async_try_acquire(handler<std::optional<held_lock>> done, call_options wait = {});
+  void async_try_acquire(handler<maybe<held_lock>> done, call_options wait = {});
   /// Acquires a shared lock if no writer holds the lock or waits for it. Otherwise it works like try_acquire().
-  [[nodiscard]] result<std::optional<held_lock>> try_acquire_shared(call_options wait = {});
+  [[nodiscard]] result<maybe<held_lock>> try_acquire_shared(call_options wait = {});
   /// Asynchronous form of try_acquire_shared(). `done` runs on the client's executor.
-  void async_try_acquire_shared(handler<std::optional<held_lock>> done, call_options wait = {});
+  void async_try_acquire_shared(handler<maybe<held_lock>> done, call_options wait = {});
 
   /// Converts a held write lock into a read lock, without letting another writer in between.
   ///

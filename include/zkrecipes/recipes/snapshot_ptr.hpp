@@ -12,18 +12,18 @@
 namespace zkr {
 
 namespace detail {
-/// The members of a `T` as `->` on a temporary snapshot_ptr shows them. A specialization has a reference to each
-/// member, and deprecates those through which a loop can reach a container.
+/// The members of a `T` that `->` on a temporary snapshot_ptr can show safely. A specialization leaves out those through which
+/// a loop can reach a container. The compiler's error for such a member quotes this name, which is therefore the advice.
 template <typename T>
-struct temporary_view {};
+struct keep_the_pointer_in_a_variable {};
 
 template <typename T>
 concept has_temporary_view = requires(const T& whole) {
-  temporary_view<T>::of(whole);
+  keep_the_pointer_in_a_variable<T>::of(whole);
 };
 }  // namespace detail
 
-/// A `std::shared_ptr` to an immutable snapshot, which warns about code that would read the snapshot after it is freed.
+/// A `std::shared_ptr` to an immutable snapshot, which rejects code that would read the snapshot after it is freed.
 ///
 /// The pointer may be the snapshot's last owner as soon as a newer snapshot arrives. A range-based `for` loop does not
 /// keep a temporary pointer alive, so store the pointer in a variable first:
@@ -45,33 +45,17 @@ class snapshot_ptr : public std::shared_ptr<const T> {
   const T& operator*() const& noexcept { return *this->get(); }
   /// Returns a copy of a number or another scalar, so that a reference to it cannot dangle.
   T operator*() const&& noexcept requires std::is_scalar_v<T> { return *this->get(); }
-  /// Returns the snapshot of a temporary pointer, with a warning.
-  [[deprecated(
-      "the snapshot can be freed while it is in use; keep the pointer in a variable first: "
-      "`const auto now = x.snapshot();` or `const auto now = x.value();`")]] const T&
-  operator*() const&& noexcept requires(!std::is_scalar_v<T>) {
-    return *this->get();
-  }
+  /// The snapshot of a temporary pointer can be freed while it is in use.
+  void operator*() const&& requires(!std::is_scalar_v<T>) = delete;  // Keep the pointer in a variable.
 
   /// Accesses a member of the snapshot.
   const T* operator->() const& noexcept { return this->get(); }
-  /// Accesses a member through a temporary pointer. The compiler warns if the member is the snapshot's content.
+  /// Accesses a member through a temporary pointer. The snapshot's content is not available in this way.
   auto operator->() const&& noexcept requires detail::has_temporary_view<T> {
-    return detail::temporary_view<T>::of(*this->get());
+    return detail::keep_the_pointer_in_a_variable<T>::of(*this->get());
   }
-  /// Accesses a member of an application's type through a temporary pointer, with a warning.
-  [[deprecated(
-      "the value can be freed while it is in use; keep the pointer in a variable first: "
-      "`const auto now = x.value();`")]] const T*
-  operator->() const&& noexcept requires(!detail::has_temporary_view<T>) {
-    return this->get();
-  }
+  /// The members of an application's type can be freed while they are in use.
+  const T* operator->() const&& requires(!detail::has_temporary_view<T>) = delete;  // Keep the pointer in a variable.
 };
 
 }  // namespace zkr
-
-/// Marks the members of a detail::temporary_view that are unsafe to use.
-#define ZKRECIPES_KEEP_THE_SNAPSHOT                                                        \
-  [[deprecated(                                                                            \
-      "the snapshot can be freed while it is in use; keep it in a variable first: `const " \
-      "auto now = x.snapshot();`")]]

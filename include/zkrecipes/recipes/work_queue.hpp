@@ -126,7 +126,6 @@ class [[nodiscard]] claimed_task : public grant {
 
  private:
   friend class work_queue;
-  friend class unique_function<void(claimed_task&)>;
   /// Marks a task that the application may never receive. zkr::async_start() calls this function.
   friend void may_be_discarded(claimed_task& task) noexcept;
 
@@ -219,14 +218,10 @@ class work_queue {
   /// To shut down, end `wait` and let this function return before you close the client. Closing it earlier costs the current
   /// task an attempt, as a crash does.
   ///
-  /// `work` may also return nothing. That counts as work_outcome::stopped if `work` has asked for grant::at_risk(), and that
-  /// token has fired or `wait` has ended. Otherwise it counts as work_outcome::done. If a stop may have cut such work short,
-  /// the client's observer receives `cancelled`.
-  ///
   /// @param work What to do with a task.
   /// @param wait Timeout (default: no limit) and stop token.
   /// @return The reason why the loop ended: an error of take(), or `invalid_argument` if `work` is empty.
-  result<void> run(unique_function<void(claimed_task&)> work, call_options wait = {});
+  result<void> run(work_function<claimed_task> work, call_options wait = {});
 
   /// Waits for a task and claims it. The wait continues across reconnects and session expiry, and while a hard quota
   /// has no room for the claim.
@@ -259,9 +254,9 @@ class work_queue {
   /// The errors of take(), and `quota_exceeded` if a hard quota has had no room for the claim for several seconds.
   /// @par Blocking
   /// The call blocks for at most `wait.timeout` (default: 15 s) plus 100 ms.
-  [[nodiscard]] result<std::optional<claimed_task>> try_take(call_options wait = {});
+  [[nodiscard]] result<maybe<claimed_task>> try_take(call_options wait = {});
   /// Asynchronous form of try_take(). `done` runs on the client's executor.
-  void async_try_take(handler<std::optional<claimed_task>> done, call_options wait = {});
+  void async_try_take(handler<maybe<claimed_task>> done, call_options wait = {});
 
   /// Counts the tasks and workers, without listing them. The result comes from the connected server and may be stale.
   ///

@@ -11,8 +11,8 @@
 // within the call; unset where patience is `once` and the lock is not to be had now. Defined by each lock's own recipe.
 namespace zkr::recipes {
 
-using maybe_lock = std::optional<held_lock>;
-using maybe_permit = std::optional<permit>;
+using maybe_lock = maybe<held_lock>;
+using maybe_permit = maybe<permit>;
 
 void start_mutex(const operations& client, const mutex_options& at, queue_patience patience, handler<maybe_lock> done,
                  call_options wait);

@@ -11,7 +11,7 @@
 namespace zkr::recipes {
 namespace {
 
-using maybe_lock = std::optional<held_lock>;
+using maybe_lock = maybe<held_lock>;
 
 std::optional<error> why_refused(const operations& client, const queue_settings& at) {
   if (auto valid = check_path(at.path); !valid) return std::move(valid).error();

@@ -11,8 +11,8 @@ namespace zkr::recipes {
 
 /// `done` for whoever waits until there is something to hold.
 template <typename Held>
-[[nodiscard]] handler<std::optional<Held>> certainly(handler<Held> done) {
-  return [done = std::move(done)](result<std::optional<Held>> outcome) mutable {
+[[nodiscard]] handler<maybe<Held>> certainly(handler<Held> done) {
+  return [done = std::move(done)](result<maybe<Held>> outcome) mutable {
     if (!outcome.has_value()) return done(std::move(outcome).error());
     done(**std::move(outcome));
   };
@@ -20,16 +20,15 @@ template <typename Held>
 
 /// `done` on the client's inner strand, or within this call.
 void start_acquisition(const operations& client, queue_settings at, queue_patience patience,
-                       handler<std::optional<held_lock>> done, call_options wait);
+                       handler<maybe<held_lock>> done, call_options wait);
 
 /// Waits as long as `wait` allows, also where `at` says otherwise.
 result<held_lock> acquire(const operations& client, queue_settings at, call_options wait);
 void async_acquire(const operations& client, queue_settings at, handler<held_lock> done, call_options wait);
 
 /// Waits for the server only. Unset: another one has it or is before us.
-result<std::optional<held_lock>> try_acquire(const operations& client, queue_settings at, call_options wait);
-void async_try_acquire(const operations& client, queue_settings at, handler<std::optional<held_lock>> done,
-                       call_options wait);
+result<maybe<held_lock>> try_acquire(const operations& client, queue_settings at, call_options wait);
+void async_try_acquire(const operations& client, queue_settings at, handler<maybe<held_lock>> done, call_options wait);
 
 /// Reads all contenders in queue order. `done` runs on the client's inner strand, or inside this call.
 void start_contenders(const operations& client, const queue_settings& at, handler<std::vector<lock_contender>> done,

@@ -64,7 +64,7 @@ class work_loop final : public command_loop {
     }
   }
 
-  void on_tried(result<std::optional<claimed_task>> taken) {
+  void on_tried(result<maybe<claimed_task>> taken) {
     if (!taken.has_value()) return on_taken(std::move(taken).error());
     if (*taken) return on_taken(std::move(**taken));
     queue_->async_status(on_loop([this](const auto& now) { exit_if_empty(now); }), remaining_wait());

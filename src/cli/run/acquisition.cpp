@@ -21,8 +21,8 @@ handler<Held> as_grant(handler<grant> done) {
 
 /// The same for a try-lock. If the lock is taken, the handler gets `cancelled`.
 template <typename Held>
-handler<std::optional<Held>> as_grant_if_free(handler<grant> done) {
-  return [done = as_grant<Held>(std::move(done))](result<std::optional<Held>> outcome) mutable {
+handler<maybe<Held>> as_grant_if_free(handler<grant> done) {
+  return [done = as_grant<Held>(std::move(done))](result<maybe<Held>> outcome) mutable {
     if (!outcome.has_value()) return done(std::move(outcome).error());
     if (!*outcome) return done(error(errc::cancelled, "try"));
     done(std::move(**outcome));
@@ -127,7 +127,7 @@ acquisition job_acquisition(const scheduled_job_options& options, const contende
   auto job = lock_acquisition(lock_kind::exclusive, {.path = options.path}, wait_mode::wait);
   job.start = [=](const operations& on, const watchdog& /*health*/, handler<grant> done, call_options wait) {
     if (how == recipes::job_wait::for_firing) wait.timeout.reset();  // --timeout limits only the first connection
-    auto started = [run, done = std::move(done)](result<std::optional<job_run>> outcome) mutable {
+    auto started = [run, done = std::move(done)](result<maybe<job_run>> outcome) mutable {
       if (!outcome.has_value()) return done(std::move(outcome).error());
       *run = (*std::move(outcome)).value_or(job_run());
       grant& lock = *run;

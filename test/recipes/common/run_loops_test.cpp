@@ -35,10 +35,11 @@ struct exceptions final : observer {
   void on_callback_exception(std::string_view /*what*/) override { ++count; }
 };
 
-void await(const std::stop_token& token) {
+work_outcome await(const std::stop_token& token) {
   std::promise<void> fired;
   const std::stop_callback on_stop(token, [&] { fired.set_value(); });
   fired.get_future().wait();
+  return work_outcome::stopped;
 }
 
 struct run_loops : server_fixture<::testing::Test> {
@@ -84,53 +85,37 @@ TEST_F(run_loops, record_what_the_work_says_whether_or_not_it_has_asked_for_at_r
   EXPECT_EQ(thrown->problems, 0);
 }
 
-static_assert(std::is_same_v<decltype(&work_queue::run),
-                             result<void> (work_queue::*)(unique_function<void(claimed_task&)>, call_options)>);
-static_assert(std::is_same_v<decltype(&scheduled_job::run),
-                             result<void> (scheduled_job::*)(unique_function<void(job_run&)>, call_options)>);
-
 work_outcome give_up(grant& /*mine*/) { return work_outcome::failed; }
 
-template <typename Grant, typename Recipe, typename Work>
-void expect_outcomes(result<void> (Recipe::* /*run*/)(Work, call_options)) {
+template <typename Grant>
+void expect_outcomes() {
+  using work = work_function<Grant>;
   Grant given;
-  const auto outcome_of = [&](Work work) { return work.call(given); };
+  const auto outcome_of = [&](work function) { return function(given).value(); };
   EXPECT_EQ(outcome_of(give_up), work_outcome::failed);
   EXPECT_EQ(outcome_of(std::function<work_outcome(Grant&)>(give_up)), work_outcome::failed);
   EXPECT_EQ(outcome_of(unique_function<work_outcome(Grant&)>(give_up)), work_outcome::failed);
+  EXPECT_EQ(outcome_of(work_function<grant>(give_up)), work_outcome::failed);
   EXPECT_EQ(outcome_of([said = std::make_unique<work_outcome>(work_outcome::stopped)](auto&) mutable { return *said; }),
             work_outcome::stopped);
-  int calls = 0;
-  const auto count = [&](Grant&) { ++calls; };
-  EXPECT_FALSE(outcome_of(count));
-  EXPECT_FALSE(outcome_of(std::ref(count)));
-  EXPECT_FALSE(outcome_of(std::function<void(Grant&)>(count)));
-  EXPECT_FALSE(outcome_of(unique_function<void(Grant&)>(count)));
-  EXPECT_FALSE(outcome_of([&](Grant&) { return result<std::int64_t>(++calls); }));
-  EXPECT_EQ(calls, 5);
-  EXPECT_EQ(outcome_of([](Grant&) { return result<void>(error(errc::no_node)); }), work_outcome::failed);
   EXPECT_EQ(outcome_of([](Grant&) { return result<work_outcome>(work_outcome::failed); }), work_outcome::failed);
-  EXPECT_EQ(outcome_of([](Grant&) { return job_outcome::failed; }), work_outcome::failed);
-  EXPECT_EQ(outcome_of([](Grant&) { return job_outcome::succeeded; }), work_outcome::done);
-  Work stored = give_up;
-  EXPECT_EQ(outcome_of(Work(std::ref(stored))), work_outcome::failed);
-  stored = [](Grant&) { return work_outcome::done; };
-  EXPECT_EQ(outcome_of(Work(std::ref(stored))), work_outcome::done);
-  const auto constant = [](Grant&) { return work_outcome::failed; };
-  EXPECT_EQ(outcome_of(std::cref(constant)), work_outcome::failed);
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"  // The error counts in spite of the warning.
-  EXPECT_EQ(outcome_of([](Grant&) { return result<bool>(error(errc::no_node)); }), work_outcome::failed);
-#pragma GCC diagnostic pop
-  EXPECT_FALSE(Work(nullptr));
-  EXPECT_FALSE(Work(std::function<work_outcome(Grant&)>()));
-  EXPECT_FALSE(Work(static_cast<void (*)(Grant&)>(nullptr)));
+  work stored = give_up;
+  EXPECT_EQ(outcome_of(work(std::ref(stored))), work_outcome::failed);
+  stored = [](Grant&) { return error(errc::no_node); };
+  EXPECT_EQ(code_of(work(std::ref(stored))(given)), errc::no_node);
+  EXPECT_FALSE(work(nullptr));
+  EXPECT_FALSE(work(std::function<work_outcome(Grant&)>()));
+  EXPECT_FALSE(work(static_cast<work_outcome (*)(Grant&)>(nullptr)));
 }
 
-TEST_F(run_loops, have_one_address_and_take_every_kind_of_callable) {
-  expect_outcomes<claimed_task>(&work_queue::run);
-  expect_outcomes<job_run>(&scheduled_job::run);
-  expect_outcomes<partition>(&partition_group::run);
+TEST_F(run_loops, take_every_kind_of_callable_that_returns_an_outcome) {
+  expect_outcomes<claimed_task>();
+  expect_outcomes<job_run>();
+  expect_outcomes<partition>();
+}
+
+result<work_outcome> done_if(const result<void>& step) {
+  return step.transform([] { return work_outcome::done; });
 }
 
 TEST_F(run_loops, keep_a_returned_error_as_the_reason_of_the_dead_letter) {
@@ -138,7 +123,7 @@ TEST_F(run_loops, keep_a_returned_error_as_the_reason_of_the_dead_letter) {
   ASSERT_TRUE(queue.put("task"));
   const auto work = [&](claimed_task&) {
     stop.request_stop();
-    return zk.remove("/missing");
+    return done_if(zk.remove("/missing"));
   };
   EXPECT_EQ(code_of(queue.run(work, until_stop)), errc::cancelled);
   const auto dead = queue.dead_letters(5).value();
@@ -147,88 +132,14 @@ TEST_F(run_loops, keep_a_returned_error_as_the_reason_of_the_dead_letter) {
   EXPECT_EQ(thrown->problems, 1);
 }
 
-/// Returns each way to pass on a stored function.
-template <typename Grant>
-std::vector<unique_function<void(Grant&)>> forwarders_of(unique_function<void(Grant&)>& stored) {
-  std::vector<unique_function<void(Grant&)>> all;
-  all.emplace_back(std::ref(stored));
-  all.emplace_back(std::function<void(Grant&)>(std::ref(stored)));
-  all.emplace_back([&stored](Grant& given) { return stored(given); });
-  all.emplace_back([&stored](Grant& given) { std::jthread(std::ref(stored), std::ref(given)).join(); });
-  return all;
-}
-
-TEST_F(run_loops, keep_the_error_of_a_stored_function_however_it_is_passed_on) {
-  const auto work = [&](grant&) {
-    stop.request_stop();
-    return zk.remove("/missing");
-  };
-  int number = 0;
-  unique_function<void(claimed_task&)> of_queue = work;
-  for (auto& forwarder : forwarders_of(of_queue)) {
-    work_queue queue(zk, {.path = "/q" + std::to_string(++number), .max_attempts = 1});
-    ASSERT_TRUE(queue.put("task"));
-    EXPECT_EQ(code_of(queue.run(std::move(forwarder), {.stop = (stop = {}).get_token()})), errc::cancelled);
-    const auto dead = queue.dead_letters(5).value();
-    ASSERT_EQ(dead.size(), 1U) << number;
-    EXPECT_NE(dead[0].reason.find("/missing"), std::string::npos);
-  }
-  unique_function<void(job_run&)> of_job = work;
-  for (auto& forwarder : forwarders_of(of_job)) {
-    const auto rarely = job_schedule::every(100'000h).value();
-    scheduled_job job(zk, {.path = "/j" + std::to_string(++number), .schedule = rarely, .start_within = 100'000h});
-    EXPECT_EQ(code_of(job.run(std::move(forwarder), {.stop = (stop = {}).get_token()})), errc::cancelled);
-    EXPECT_EQ(job.history().value().back().outcome, job_outcome::failed) << number;
-  }
-  work_function<partition> of_group = work;
-  partition_group group(zk, {.path = "/g", .id = "a", .count = 1});
-  EXPECT_EQ(thrown->problems, number);
-  work_function<partition> by_reference(std::ref(of_group));
-  EXPECT_EQ(code_of(group.run(std::move(by_reference), {.stop = (stop = {}).get_token()})), errc::cancelled);
-  EXPECT_GT(thrown->problems, number);
-}
-
-TEST_F(run_loops, let_a_function_overrule_a_stored_one_or_stop_after_its_success) {
-  work_queue queue(zk, {.path = "/q", .max_attempts = 1});
-  ASSERT_TRUE(queue.put("task"));
-  unique_function<void(claimed_task&)> step = [](claimed_task&) { return work_outcome::done; };
-  const auto is_stopped_later = [&](claimed_task& task) {
-    step(task);
-    stop.request_stop();
-    await(task.at_risk());
-  };
-  EXPECT_EQ(code_of(queue.run(is_stopped_later, until_stop)), errc::cancelled);
-  ASSERT_EQ(queue.status().value().stored, 1U);
-
-  step = give_up;
-  const auto overrules = [&](claimed_task& task) {
-    step(task);
-    stop.request_stop();
-    return work_outcome::done;
-  };
-  EXPECT_EQ(code_of(queue.run(overrules, {.stop = (stop = {}).get_token()})), errc::cancelled);
-  EXPECT_EQ(queue.status().value().stored, 0U);
-
-  ASSERT_TRUE(queue.put("task"));
-  const auto recovers = [&](claimed_task& task) {
-    step(task);
-    stop.request_stop();
-    return zk.create("/recovered");
-  };
-  EXPECT_EQ(code_of(queue.run(recovers, {.stop = (stop = {}).get_token()})), errc::cancelled);
-  EXPECT_EQ(queue.status().value().stored, 0U);
-  EXPECT_EQ(queue.status().value().dead, 0U);
-}
-
 TEST_F(run_loops, spend_no_attempt_on_a_call_that_the_shutdown_has_cancelled) {
   const auto cancelled_call = [&] {
     stop.request_stop();
-    return timer(zk).wait_for(1h, {.stop = stop.get_token()});
+    return done_if(timer(zk).wait_for(1h, {.stop = stop.get_token()}));
   };
-  const std::vector<std::function<result<void>(grant&)>> ways{
-      [&](grant&) { return cancelled_call(); },
-      [&](grant&) -> result<void> { return cancelled_call().value(), result<void>(); },
-      [&](grant&) -> result<void> {
+  const std::vector<std::function<result<work_outcome>(grant&)>> ways{
+      [&](grant&) { return cancelled_call(); }, [&](grant&) { return cancelled_call().value(); },
+      [&](grant&) -> result<work_outcome> {
         stop.request_stop();
         throw std::system_error(std::make_error_code(std::errc::operation_canceled));
       }};
@@ -240,7 +151,7 @@ TEST_F(run_loops, spend_no_attempt_on_a_call_that_the_shutdown_has_cancelled) {
   }
   const auto finishes = [&](claimed_task& task) {
     stop.request_stop();
-    return task.finish({}, {.stop = stop.get_token()});
+    return done_if(task.finish({}, {.stop = stop.get_token()}));
   };
   EXPECT_EQ(code_of(queue.run(finishes, {.stop = (stop = {}).get_token()})), errc::cancelled);
   EXPECT_EQ(queue.status().value().dead, 0U);
@@ -253,7 +164,7 @@ TEST_F(run_loops, spend_no_attempt_on_a_call_that_the_shutdown_has_cancelled) {
 TEST_F(run_loops, count_a_cancelled_call_as_a_failure_if_the_loop_was_not_stopped) {
   work_queue queue(zk, {.path = "/q", .max_attempts = 1});
   ASSERT_TRUE(queue.put("task"));
-  const auto outlasts_loop = [&](claimed_task&) -> result<void> {
+  const auto outlasts_loop = [&](claimed_task&) -> result<work_outcome> {
     EXPECT_TRUE(timer(zk).wait_for(200ms));
     return error(errc::cancelled, "work");
   };
@@ -263,20 +174,12 @@ TEST_F(run_loops, count_a_cancelled_call_as_a_failure_if_the_loop_was_not_stoppe
   }));
 }
 
-TEST_F(run_loops, tell_the_observer_if_a_stop_may_have_cut_short_work_that_returns_nothing) {
-  work_queue queue(zk, {.path = "/q"});
-  ASSERT_TRUE(queue.put("task"));
-  EXPECT_EQ(code_of(queue.run([&](claimed_task&) { stop.request_stop(); }, until_stop)), errc::cancelled);
-  EXPECT_EQ(queue.status().value().stored, 0U);
-  EXPECT_EQ(thrown->problems, 1);
-}
-
 TEST_F(run_loops, share_one_deadline_while_the_server_is_silent) {
   auto own = connect({.observer = thrown});
   std::atomic<int> working = 0;
   const auto work = [&](grant& mine) {
     ++working;
-    await(mine.at_risk());
+    return await(mine.at_risk());
   };
   std::vector<std::jthread> loops;
   for (const std::string name : {"a", "b", "c"}) {
@@ -292,7 +195,7 @@ TEST_F(run_loops, share_one_deadline_while_the_server_is_silent) {
       (void)partition_group(own, {.path = "/g" + name, .id = "a", .count = 1}).run(work, {.stop = end});
     });
     loops.emplace_back([&, name](const std::stop_token& end) {
-      (void)leader_election(own, {.path = "/e" + name}).run(work, {.stop = end});
+      (void)leader_election(own, {.path = "/e" + name}).run([&](grant& mine) { work(mine); }, {.stop = end});
     });
   }
   ASSERT_TRUE(eventually([&] { return working == 12; }));
@@ -331,6 +234,7 @@ TEST_F(run_loops, a_queue_finishes_a_task_whose_function_returns_and_fails_one_w
     if (seen.size() == 4) stop.request_stop();
     if (task.data() == "bad") throw std::runtime_error("cannot decode");
     if (task.data() == "own") (void)task.finish(transaction().create("/done"));
+    return work_outcome::done;
   };
   EXPECT_EQ(code_of(queue.run(work, until_stop)), errc::cancelled);
   EXPECT_EQ(seen, (std::multiset<std::string>{"bad", "bad", "good", "own"}));
@@ -346,6 +250,7 @@ TEST_F(run_loops, a_queue_and_a_job_go_on_after_their_objects_are_destroyed) {
   const auto task_work = [&](claimed_task& task) {
     queue.reset();
     if (task.data() == "last") stop.request_stop();
+    return work_outcome::done;
   };
   EXPECT_EQ(code_of(queue->run(task_work, until_stop)), errc::cancelled);
   EXPECT_EQ(work_queue(zk, {.path = "/q"}).status().value().stored, 0U);
@@ -355,17 +260,19 @@ TEST_F(run_loops, a_queue_and_a_job_go_on_after_their_objects_are_destroyed) {
   std::stop_source second_run;
   const auto job_work = [&](job_run& /*run*/) {
     if (!std::exchange(job, nullptr)) second_run.request_stop();
+    return work_outcome::done;
   };
   EXPECT_EQ(code_of(job->run(job_work, {.stop = second_run.get_token()})), errc::cancelled);
 }
 
-TEST_F(run_loops, a_queue_keeps_a_task_whose_function_sees_the_stop_before_the_risk) {
+TEST_F(run_loops, a_queue_keeps_a_task_whose_function_throws_when_it_sees_the_stop_before_the_risk) {
   work_queue queue(zk, {.path = "/q", .max_attempts = 1});
   ASSERT_TRUE(queue.put("unfinished"));
   for (int round = 0; round < 20; ++round) {
     std::stop_source now;
-    const auto work = [&](claimed_task& task) {
+    const auto work = [&](claimed_task& task) -> work_outcome {
       if (!task.at_risk().stop_requested()) now.request_stop();
+      throw std::runtime_error("interrupted");
     };
     EXPECT_EQ(code_of(queue.run(work, {.stop = now.get_token()})), errc::cancelled);
     ASSERT_EQ(queue.status().value().stored, 1U);
@@ -377,9 +284,13 @@ TEST_F(run_loops, a_queue_does_not_finish_a_task_without_the_writes_of_its_funct
   work_queue queue(zk, {.path = "/q", .max_attempts = 1});
   ASSERT_TRUE(queue.put_many({"pending", "rejected"}));
   const auto work = [&](claimed_task& task) {
-    if (task.data() == "pending") return task.async_finish(transaction().create("/done"), {});
+    if (task.data() == "pending") {
+      task.async_finish(transaction().create("/done"), {});
+      return work_outcome::done;
+    }
     EXPECT_EQ(code_of(task.finish(transaction().create("/done"))), errc::node_exists);
     stop.request_stop();
+    return work_outcome::done;
   };
   EXPECT_EQ(code_of(queue.run(work, until_stop)), errc::cancelled);
   EXPECT_EQ(queue.status().value().stored, 1U);
@@ -391,8 +302,9 @@ TEST_F(run_loops, a_queue_fails_an_attempt_whose_finish_is_rejected_while_it_wai
   work_queue queue(zk, {.path = "/q", .max_attempts = 1});
   ASSERT_TRUE(queue.put("cannot be deleted"));
   ASSERT_TRUE(zk.create("/q/tasks/1/child"));
-  const std::jthread worker(
-      [&](const std::stop_token& ends) { (void)queue.run([](claimed_task&) {}, {.stop = ends}); });
+  const std::jthread worker([&](const std::stop_token& ends) {
+    (void)queue.run([](claimed_task&) { return work_outcome::done; }, {.stop = ends});
+  });
   EXPECT_TRUE(eventually([&] { return queue.status().value().dead == 1; }));
   EXPECT_EQ(thrown->problems, 1);
 }
@@ -402,7 +314,7 @@ TEST_F(run_loops, a_queue_puts_back_a_task_whose_function_was_told_to_stop) {
   ASSERT_TRUE(queue.put("long"));
   const auto work = [&](claimed_task& task) {
     stop.request_stop();
-    await(task.at_risk());
+    return await(task.at_risk());
   };
   EXPECT_EQ(code_of(queue.run(work, until_stop)), errc::cancelled);
   const auto again = work_queue(zk, {.path = "/q"}).try_take().value();
@@ -415,9 +327,9 @@ TEST_F(run_loops, a_job_records_returns_exceptions_and_interruptions) {
   int calls = 0;
   const auto work = [&](job_run& run) {
     if (++calls == 1) throw std::runtime_error("no disk");
-    if (calls == 2) return;
+    if (calls == 2) return work_outcome::done;
     stop.request_stop();
-    await(run.at_risk());
+    return await(run.at_risk());
   };
   EXPECT_EQ(code_of(job.run(work, until_stop)), errc::cancelled);
   std::vector<job_outcome> outcomes;
@@ -435,7 +347,7 @@ TEST_F(run_loops, a_job_spends_an_attempt_on_a_rejected_failure_but_not_on_a_sto
                          .retry_delay = 0s});
   const auto is_stopped = [&](job_run& run) {
     stop.request_stop();
-    await(run.at_risk());
+    return await(run.at_risk());
   };
   EXPECT_EQ(code_of(job.run(is_stopped, until_stop)), errc::cancelled);
   EXPECT_EQ(job.start_due().value().value_or(job_run()).attempt(), 1);
@@ -445,6 +357,7 @@ TEST_F(run_loops, a_job_spends_an_attempt_on_a_rejected_failure_but_not_on_a_sto
   const auto is_rejected = [&](job_run& run) {
     EXPECT_EQ(code_of(run.finish(-1)), errc::invalid_argument);
     enough.request_stop();
+    return work_outcome::done;
   };
   EXPECT_EQ(code_of(other.run(is_rejected, {.stop = enough.get_token()})), errc::cancelled);
   EXPECT_EQ(other.history().value().at(0).outcome, job_outcome::failed);
@@ -458,7 +371,7 @@ TEST_F(run_loops, each_ends_with_its_timeout_or_its_client_and_needs_a_function)
     return std::vector{code_of(queue.run(work, wait)), code_of(job.run(work, wait)),
                        code_of(partition_group(zk, {.path = "/g", .id = "a", .count = 1}).run(work, wait))};
   };
-  const auto nothing = [](grant&) {};
+  const auto nothing = [](grant&) { return work_outcome::done; };
   EXPECT_EQ(all(nothing, {.timeout = 100ms}), std::vector(3, errc::timed_out));
   EXPECT_EQ(all(nullptr, {}), std::vector(3, errc::invalid_argument));
   zk.close();
@@ -468,13 +381,14 @@ TEST_F(run_loops, each_ends_with_its_timeout_or_its_client_and_needs_a_function)
 TEST_F(run_loops, a_group_goes_on_beside_functions_that_hang_throw_or_ignore_their_token) {
   std::promise<void> unhang;
   std::atomic<int> begun = 0;
-  const std::function<void(partition&)> work = [&, hung = unhang.get_future().share()](partition& owned) {
+  const std::function<work_outcome(partition&)> work = [&, hung = unhang.get_future().share()](partition& owned) {
     ++begun;
-    if (owned.number() == 0) return hung.wait();
+    if (owned.number() == 0) return hung.wait(), work_outcome::done;
     if (owned.number() == 1) throw std::runtime_error("corrupt");
     if (owned.number() == 2) return await(owned.lost());
     await(owned.at_risk());
     (void)owned.set_checkpoint("stored");
+    return work_outcome::stopped;
   };
   // A hung partition moves when its lease has run out too.
   auto first = client::connect({.hosts = host.connect_string(), .session_timeout = 4s, .observer = thrown}).value();
@@ -490,7 +404,7 @@ TEST_F(run_loops, a_group_goes_on_beside_functions_that_hang_throw_or_ignore_the
       std::unique_lock lock(mutex);
       taken.insert(owned.number());
       lock.unlock();
-      await(owned.at_risk());
+      return await(owned.at_risk());
     };
     (void)partition_group(zk, {.path = "/g", .id = "b", .initial_count = 1}).run(note, {.stop = own_stop});
   });
@@ -511,6 +425,7 @@ TEST_F(run_loops, a_group_stores_the_checkpoints_when_it_is_stopped) {
     if (++begun == 3) stop.request_stop();
     await(owned.at_risk());
     (void)owned.set_checkpoint("stored");
+    return work_outcome::stopped;
   };
   partition_group group(zk, {.path = "/g", .id = "a", .drain_timeout = 60s, .initial_count = 3});
   EXPECT_EQ(code_of(group.run(work, until_stop)), errc::cancelled);
@@ -520,10 +435,11 @@ TEST_F(run_loops, a_group_stores_the_checkpoints_when_it_is_stopped) {
 
 TEST_F(run_loops, a_group_ends_when_another_thread_makes_the_member_leave) {
   std::atomic<bool> begun = false;
-  const std::function<void(partition&)> work = [&](partition& owned) {
+  const std::function<work_outcome(partition&)> work = [&](partition& owned) {
     begun = true;
     await(owned.at_risk());
     (void)owned.set_checkpoint("stored");
+    return work_outcome::stopped;
   };
   partition_group group(zk, {.path = "/g", .id = "a", .drain_timeout = 60s, .initial_count = 1});
   auto ended = std::async(std::launch::async, [&] { return code_of(group.run(work, until_stop)); });
@@ -541,6 +457,7 @@ TEST_F(run_loops, a_group_ends_when_its_object_is_destroyed) {
     group.reset();
     await(owned.at_risk());
     (void)owned.set_checkpoint("stored");
+    return work_outcome::stopped;
   };
   EXPECT_NE(code_of(group->run(work, until_stop)), errc::ok);
   EXPECT_EQ(checkpoint(0), "stored");
@@ -569,18 +486,6 @@ TEST_F(run_loops, close_stores_the_checkpoints_of_released_and_of_held_partition
     own.close();
     EXPECT_EQ(checkpoint(0) + checkpoint(1), round + round);
   }
-}
-
-TEST(work_function, keeps_the_outcome_through_other_wrappers) {
-  const auto fails = [](grant&) { return work_outcome::failed; };
-  const auto outcome_of = [](unique_function<void(claimed_task&)> work) {
-    claimed_task task;
-    return work.call(task);
-  };
-  work_function<claimed_task> stored = fails;
-  EXPECT_EQ(outcome_of(work_function<grant>(fails)), work_outcome::failed);
-  EXPECT_EQ(outcome_of(std::ref(stored)), work_outcome::failed);
-  EXPECT_EQ(outcome_of(std::move(stored)), work_outcome::failed);
 }
 
 }  // namespace

@@ -1,0 +1,14 @@
+#include "zkrecipes/language_check.hpp"
+
+// The library defines only the functions for the settings with which it is built itself.
+extern "C" {
+#ifdef _GLIBCXX_DEBUG
+bool zkrecipes_must_also_be_built_with_glibcxx_debug() noexcept { return true; }
+#endif
+#if defined(_GLIBCXX_USE_CXX11_ABI) && !_GLIBCXX_USE_CXX11_ABI
+bool zkrecipes_must_also_be_built_with_glibcxx_use_cxx11_abi_0() noexcept { return true; }
+#endif
+#ifdef _LIBCPP_VERSION
+bool zkrecipes_must_also_be_built_with_libcxx() noexcept { return true; }
+#endif
+}

@@ -13,9 +13,9 @@ target_sources(
     expect.cpp
     files/session_file.cpp
     fork.cpp
-    language_check.cpp
     log_line.cpp
     path.cpp
+    platform/container_layout.cpp
     pollable_executor.cpp
     process_info.cpp
     saved_text.cpp

@@ -69,7 +69,7 @@ class warnings(unittest.TestCase):
         (directory / "main.cpp").write_text("#include <zkrecipes/language_check.hpp>\nint main() {}\n", "utf-8")
 
         def link(of_program, of_library):
-            library = compile_source("-I", *of_library, "-c", "-o", directory / "library.o", source=SOURCE.parents[2] / "src/core/language_check.cpp")
+            library = compile_source("-I", *of_library, "-c", "-o", directory / "library.o", source=SOURCE.parents[2] / "src/core/platform/container_layout.cpp")
             self.assertEqual(library.returncode, 0, library.stderr)
             return compile_source("-I", *of_program, "-O2", "-ffunction-sections", "-fdata-sections", "-Wl,--gc-sections", "-o", directory / "main",
                                   directory / "library.o", source=directory / "main.cpp")

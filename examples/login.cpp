@@ -14,10 +14,10 @@ int main(int argc, char** /*argv*/) try {
   // sample
   // Read the options from the environment: ZKR_SERVERS=zk1,zk2,zk3 ZKR_AUTH=digest:USER:PASSWORD.
   // To set the credentials in code instead, use client_options::auth = {{"digest", "USER:PASSWORD"}}.
-  auto client = zkr::client::connect(zkr::client_options::from_env().value()).value();
-  zkr::mutex mutex(client, {.path = "/example-private/lock",
-                            .acl = zkr::creator_all_acl(),           // only this user has any permissions
-                            .parent_acl = zkr::creator_all_acl()});  // the same for the parent znodes
+  auto options = zkr::client_options::from_env().value();
+  options.default_acl = zkr::creator_all_acl();  // only this user has any permissions on new znodes
+  auto client = zkr::client::connect(options).value();
+  zkr::mutex mutex(client, {.path = "/example-private/lock"});
   const zkr::held_lock lock = mutex.acquire({.timeout = 1min}).value();
   std::cout << "locked" << std::endl;
   // end

@@ -80,8 +80,9 @@ int main(int argc, char** argv) try {
   sigaddset(&termination, SIGTERM);
   pthread_sigmask(SIG_BLOCK, &termination, nullptr);
 
+  setenv("ZKR_SERVERS", arguments[0].c_str(), 1);
   auto options = zkr::client_options::from_env().value();
-  options.hosts = arguments[0];
+  options.default_acl = zkr::open_acl();
   options.session_timeout = std::chrono::milliseconds(std::stoi(arguments[3]));
   auto client = zkr::client::connect(options).value();
   zkr::leader_election_options candidacy{.path = arguments[1], .id = arguments[2]};

@@ -53,7 +53,8 @@ struct identity {
   friend bool operator==(const identity&, const identity&) = default;
 };
 
-/// Returns the ACL that gives all permissions to everyone (`ZOO_OPEN_ACL_UNSAFE`). New znodes get this ACL by default.
+/// Returns the ACL that gives all permissions to everyone (`ZOO_OPEN_ACL_UNSAFE`). It is the default only for a
+/// client without credentials; see client_options::default_acl.
 [[nodiscard]] const acl_list& open_acl();
 /// Returns the ACL that gives everyone the read permission only (`ZOO_READ_ACL_UNSAFE`).
 [[nodiscard]] const acl_list& read_acl();

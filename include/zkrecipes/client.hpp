@@ -23,7 +23,8 @@ class client : public operations {
   /// @param wait Timeout for establishing the first session (default: client_options::operation_timeout) and stop
   ///   token. It is ignored with start_mode::background.
   /// @par Errors
-  /// - `invalid_argument`: an option is invalid. The message names it.
+  /// - `invalid_argument`: an option is invalid, or the client has credentials but no client_options::default_acl. The
+  ///   message names the option.
   /// - `resolve_failed`: none of the host names exists. The client retries after a temporary DNS failure.
   /// - `no_chroot`: the chroot does not exist.
   /// - `timed_out`: no session was established in time. The message says why the last attempt failed.
@@ -97,9 +98,10 @@ class client : public operations {
   ///
   /// The function returns within client_options::close_timeout, and you may call it from any thread, including a
   /// callback. If a server responds in time, the session's ephemeral znodes are gone when it returns. A client that has
-  /// such znodes but no connection tries to reconnect for three quarters of that time. Calling the function again
-  /// has no effect. Other clients need the library's threads, so in the callback of a grant's stop token it waits only
-  /// briefly (see docs/client/process.md), and in an observer on a library thread it only starts to close the session.
+  /// such znodes tries the other servers if it has no connection, or if its server does not respond within a quarter
+  /// of that time. Calling the function again has no effect. Other clients need the library's threads, so in the
+  /// callback of a grant's stop token it waits only briefly (see docs/client/process.md), and in an observer on a
+  /// library thread it only starts to close the session.
   void close() noexcept;
   /// Asynchronous form of close(). The client accepts no more calls when this one returns, and `done` runs on its executor when the
   /// connection has been closed too. `wait` limits only the wait for `done` (default: client_options::close_timeout).

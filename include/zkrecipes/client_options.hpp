@@ -53,11 +53,11 @@ enum class client_transport {
 
 /// The settings of a client, passed to client::connect(). You can also load them with from_uri() or from_env().
 struct client_options {
-  /// The connection string: `host[:port],host[:port],...[/chroot]`.
+  /// The connection string: `host[:port],host[:port],...[/chroot]`. It must be set.
   ///
   /// The default port is 2181. Write IPv6 addresses in brackets. You may also repeat the same chroot after every host.
   /// The client resolves each name to all of its addresses and removes duplicates.
-  std::string hosts = "127.0.0.1:2181";
+  std::string hosts = {};
   /// If true, the client follows the ensemble's dynamic configuration (`reconfig`) and replaces `hosts` with the
   /// servers listed there. If it cannot reach one of them at the listed address, it adds the others to `hosts` instead.
   /// The configuration must include the client ports. This option requires the native transport, and it cannot be
@@ -96,7 +96,8 @@ struct client_options {
   std::optional<kerberos_options> kerberos = std::nullopt;
   /// The session of a previous process to resume, from client::ticket(). If that session has expired, `on_session_loss`
   /// applies, and the new session has a session_info::generation of 2. A resumed session keeps its timeout if
-  /// `session_timeout` is longer. See also client::adopt_session().
+  /// `session_timeout` is longer. If the ticket lacks that timeout, the client closes the session, and treats it as
+  /// expired. See also client::adopt_session().
   std::optional<session_ticket> resume = std::nullopt;
   /// Maximum number of pending operations, from 1 to 16,384. At the limit, an asynchronous call fails with
   /// errc::overloaded and a blocking call waits.
@@ -135,7 +136,8 @@ struct client_options {
   /// The executor on which handlers and watches run. If it is null, they run on the runtime's dispatch thread. The
   /// executor must outlive the client.
   zkr::executor* callback_executor = nullptr;
-  /// Receives log messages and events for metrics. It may be null.
+  /// Receives log messages, background errors and events for metrics. If it is null, the client prints background
+  /// errors on standard error, at a limited rate. See docs/client/observability.md.
   std::shared_ptr<zkr::observer> observer = nullptr;
   /// The threads that the client uses. If it is null, the client uses runtime::shared_default().
   std::shared_ptr<zkr::runtime> runtime = nullptr;
@@ -164,12 +166,13 @@ struct client_options {
   /// It cannot be combined with `resume`.
   std::string session_file = {};
 
-  /// The ACL that missing_chroot::create gives to the chroot, and to its missing parents only below a protected znode.
-  /// Empty means the open ACL. If it denies this client the CREATE permission, the client creates nothing. With
-  /// start_mode::wait, client::connect() then fails with errc::invalid_acl if the chroot is missing.
-  acl_list chroot_acl = {};
+  /// The ACL of each new znode whose own `acl` or `parent_acl` option is empty, and of a chroot that the client creates.
+  /// A client with credentials (`auth`, `login`, `kerberos`, a TLS certificate or operations::add_auth()) must set it,
+  /// for example to creator_all_acl() or open_acl(). For other clients, an empty list means the open ACL. See
+  /// docs/client/security.md.
+  acl_list default_acl = {};
 
-  /// Parses options from a URI such as `zk://host1,host2:2182/app?session_timeout=10s&auth=digest:user:password`.
+  /// Parses options from a URI such as `zk://host1,host2:2182/app?auth=digest:user:password&default_acl=creator`.
   ///
   /// The part between the scheme and the question mark becomes `hosts`. The query sets other options:
   /// - Options have the names of the members of this struct. Each may occur once, except `auth`, whose value is
@@ -177,9 +180,10 @@ struct client_options {
   /// - Members of `tls`, `login` and `kerberos` take a prefix, as in `tls_ca_file` and `login_user`. `tls=true` and
   ///   `kerberos=true` enable those features with their default settings.
   /// - A duration needs a unit: `500ms`, `10s`, `2m` or `1h`. An enumeration takes the name of an enumerator.
+  /// - `default_acl` is a list with commas, as in `creator,world:anyone:r`. Each entry is `creator`, `open` or
+  ///   `SCHEME:ID:PERMISSIONS`.
   /// - The chroot and the values may use percent-encoding.
-  /// - `callback_executor`, `chroot_acl`, `observer`, `resume` and `runtime` cannot be set. Omitted options keep their
-  ///   defaults.
+  /// - `callback_executor`, `observer`, `resume` and `runtime` cannot be set. Omitted options keep their defaults.
   ///
   /// @par Errors
   /// `invalid_argument`: an option is unknown, or validate() rejects it. The message names the option and never
@@ -198,12 +202,14 @@ struct client_options {
   /// `ZKR_PASSWORD` is the password of a `login` that has no other.
   ///
   /// @par Errors
-  /// `invalid_argument`: a value is invalid, or a variable starts with `prefix` but matches no option.
+  /// `invalid_argument`: the variable for the servers is not set, a value is invalid, or a variable starts with `prefix`
+  /// but matches no option.
   /// @par Thread safety
   /// Do not call this function while another thread modifies the environment.
   [[nodiscard]] static result<client_options> from_env(std::string_view prefix = "ZKR_");
 
-  /// Checks the options. The error, errc::invalid_argument, names the first invalid option.
+  /// Checks the options. The error, errc::invalid_argument, names the first invalid option. Only client::connect()
+  /// requires `default_acl`, so that a program can add it to the result of from_uri() or from_env().
   [[nodiscard]] result<void> validate() const;
 };
 

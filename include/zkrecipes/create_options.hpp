@@ -27,7 +27,7 @@ enum class create_mode {
 /// Options for creating a znode.
 struct create_options {
   create_mode mode = create_mode::persistent;  ///< The type of the znode.
-  acl_list acl = {};  ///< The znode's ACL. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
+  acl_list acl = {};  ///< The znode's ACL. If it is empty, client_options::default_acl is used.
   /// Time to live, in whole milliseconds from 1 to 2^40 - 1. Set it for the two TTL modes only.
   duration ttl = duration::zero();
 };

@@ -19,7 +19,8 @@ struct machine_step;
 }
 
 /// Receives a client's internal events, for logging and metrics. Override the functions that you need; the defaults do
-/// nothing. Install it with client_options::observer.
+/// nothing. Install it with client_options::observer, where it replaces the default observer, which prints background
+/// errors on standard error.
 ///
 /// @par Thread safety
 /// The functions are called from any of the library's threads, possibly at the same time, so they must be thread-safe.

@@ -196,7 +196,8 @@ class operations {
   /// Authenticates with additional credentials, in this session and in every later session of the client.
   ///
   /// @par Errors
-  /// `auth_failed`: the server rejected the credentials, and the session is over.
+  /// - `invalid_argument`: client_options::default_acl is not set, which a client with credentials needs.
+  /// - `auth_failed`: the server rejected the credentials, and the session is over.
   result<void> add_auth(std::string scheme, std::string credentials, call_options wait = {});
   /// Asynchronous form of add_auth(). `done` runs on the client's executor.
   void async_add_auth(std::string scheme, std::string credentials, handler<void> done, call_options wait = {});

@@ -16,7 +16,8 @@ namespace zkr {
 /// All files are in PEM format. They are reloaded when they change, so the next connection uses a renewed certificate.
 struct tls_options {
   /// A file with the trusted root or intermediate CA certificates. If both this and `ca_folder` are empty, a client uses
-  /// the system's CA certificates, and a server that asks for client certificates does not start.
+  /// the system's CA certificates, and a server that asks for client certificates does not start. If the file or the
+  /// directory also has a CA's revocation list (CRL), the certificates on that list are rejected.
   std::string ca_file = {};
   std::string ca_folder = {};  ///< A directory with trusted CA certificates, prepared with `openssl rehash`.
   /// This side's certificate, followed by any intermediate certificates. A client needs one if the servers ask for it.

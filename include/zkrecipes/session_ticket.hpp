@@ -22,11 +22,15 @@ class session_ticket {
   /// The session password that the server assigned.
   using password = std::array<char, 16>;
 
-  /// Creates a ticket from a session ID and its password. client::ticket() returns the ticket of a running client.
+  /// Creates a ticket from its parts. client::ticket() returns the ticket of a running client.
   ///
-  /// Such a ticket lacks the session's timeout. **Do not resume it with a longer timeout than the session was created
-  /// with**, because a lock could then have two holders.
-  session_ticket(std::int64_t id, const password& secret) noexcept : id_(id), secret_(secret) {}
+  /// @param id The session ID.
+  /// @param secret The session password.
+  /// @param timeout The shortest timeout that the servers have negotiated for the session. **With a longer value, a lock
+  ///   can have two holders.** A value that is not between 1 ms and 24 days means that the timeout is unknown. A client
+  ///   then closes the session instead of resuming it.
+  session_ticket(std::int64_t id, const password& secret, duration timeout) noexcept
+      : id_(id), secret_(secret), timeout_(is_possible(timeout) ? timeout : duration::max()) {}
 
   /// Returns the session ID, which is not secret.
   [[nodiscard]] std::int64_t id() const noexcept { return id_; }
@@ -37,7 +41,8 @@ class session_ticket {
   /// @par Errors
   /// `io_error`: the message names the file and the system error.
   [[nodiscard]] result<void> save(const std::string& file) const;
-  /// Reads a ticket that save() wrote.
+  /// Reads a ticket that save() wrote. The file of a release before 0.6.0 lacks the timeout, so a client closes its
+  /// session instead of resuming it.
   ///
   /// @par Errors
   /// - `io_error`: the file cannot be read.
@@ -46,9 +51,13 @@ class session_ticket {
 
  private:
   friend class client_access;
+  [[nodiscard]] static constexpr bool is_possible(duration timeout) noexcept {
+    return timeout >= std::chrono::milliseconds(1) && timeout <= std::chrono::milliseconds(2'147'483'647);
+  }
+
   std::int64_t id_;
   password secret_;
-  duration timeout_ = duration::max();  // The shortest timeout that the session has had, if that is known.
+  duration timeout_;  // It is duration::max() if it is unknown.
 };
 
 }  // namespace zkr

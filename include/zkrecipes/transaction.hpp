@@ -35,7 +35,7 @@ class transaction {
  public:
   /// Adds a check that the znode exists with this data version. With zkr::any_version, it only has to exist.
   transaction& check(std::string path, std::int32_t version = any_version) ZKRECIPES_LIFETIME_BOUND;
-  /// Adds the creation of a persistent znode with the open ACL.
+  /// Adds the creation of a persistent znode with client_options::default_acl.
   transaction& create(std::string path, std::string data = {}) ZKRECIPES_LIFETIME_BOUND {
     return add_create(std::move(path), std::move(data), {});
   }

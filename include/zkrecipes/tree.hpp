@@ -23,7 +23,7 @@ namespace zkr {
 struct directory_options {
   /// Either create_mode::persistent or create_mode::container. Other modes fail with `invalid_argument`.
   create_mode mode = create_mode::persistent;
-  /// ACL for each znode that is created. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
+  /// ACL for each znode that is created. If it is empty, client_options::default_acl is used.
   acl_list acl = {};
 };
 
@@ -55,16 +55,23 @@ void async_create_with_parents(const operations& client, std::string path, std::
 struct tree_options {
   /// Maximum number of concurrent requests, at least 1. They count towards client_options::max_in_flight.
   std::size_t max_in_flight = 64;
+  /// If true, the call also deletes the ephemeral znodes of other sessions, and needs no READ permission on leaves.
+  /// **A lock or an election whose znode is deleted can have two holders**, until the first one renews its lease.
+  bool including_ephemerals = false;
 };
 
 /// Deletes a znode and all of its descendants.
 ///
-/// It also deletes znodes that appear during the call, so a client that keeps creating them can keep it busy until the
-/// timeout. It is not an error if another client deletes some of the znodes first.
+/// The call first reads the tree, and deletes nothing if another session owns a znode in it, such as that of a lock or a
+/// registration. It deletes the ephemeral znodes of this client's own session, so release your locks in the tree first.
+///
+/// It also checks and deletes znodes that appear during the call, so a client that keeps creating them can keep it busy
+/// until the timeout. It is not an error if another client deletes some of the znodes first.
 ///
 /// @par Errors
 /// - `no_node`: the znode did not exist at the start.
-/// - `no_auth`: the error's path names the znode that could not be deleted.
+/// - `invalid_state`: another session owns the znode at the error's path. See tree_options::including_ephemerals.
+/// - `no_auth`: the error's path names the znode that could not be checked or deleted.
 /// - `invalid_argument`: the path is `/`, or it is `/zookeeper` and the client has no chroot.
 result<void> remove_tree(const operations& client, std::string path, tree_options how = {}, call_options wait = {});
 /// Asynchronous form of remove_tree(). `done` runs on the client's executor.
@@ -78,10 +85,11 @@ struct read_tree_options {
   /// Maximum number of znodes, because the result is held in memory. A larger tree fails with `too_large`.
   std::size_t max_nodes = 100'000;
   /// @var read
-  /// What to read from each znode. Reading data takes one more request for each znode that has children.
+  /// What to read from each znode. With `stat`, the result needs less memory, and each znode that has children needs
+  /// one request less.
 
   /// The parts of a znode that read_tree() can read.
-  enum class content { /** Metadata only. */ stat, /** Metadata and data. */ data } read = content::stat;
+  enum class content { /** Metadata only. */ stat, /** Metadata and data. */ data } read = content::data;
   /// If true, a znode that this client may not read is returned with tree_node::is_readable set to false. Otherwise the
   /// call fails with `no_auth`.
   bool keep_going = false;
@@ -90,7 +98,7 @@ struct read_tree_options {
 /// One znode in the result of read_tree().
 struct tree_node {
   std::string path;  ///< The full path.
-  std::string data;  ///< The data. It is empty unless read_tree_options::read requests it.
+  std::string data;  ///< The data. It is empty if read_tree_options::read requests only metadata.
   stat_t stat;       ///< The metadata.
   /// False if the ACL does not allow this client to read the znode. Its descendants are then missing from the result,
   /// and `stat` is filled in only by servers older than ZooKeeper 3.9.2.

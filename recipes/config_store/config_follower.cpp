@@ -91,7 +91,7 @@ void config_follower::write_file() {
 
 void config_follower::report_on_file(const error& problem) {
   if (problem.code() == errc::invalid_argument && std::exchange(reported_foreign_file_, true)) return;
-  zkr::detail::report_loudly(client_, problem);
+  report_problem(client_, problem);
 }
 
 // ---- following ------------------------------------------------------------------------------------------------------

@@ -108,6 +108,8 @@ leader_election::leader_election(operations client, leader_election_options opti
       client_(std::move(client)),
       options_(std::move(options)),
       reading_(recipes::keep_reading(client_)) {
+  // A leader has to know whether it may write to its znode.
+  options_.acl = detail::acl_or_default(client_, options_.acl);
   detail::share_access::of(options_.health).reset();  // Campaigns copy the watchdog.
 }
 

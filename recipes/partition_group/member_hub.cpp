@@ -78,7 +78,7 @@ void member_hub::join(handler<void> done, call_options wait) {
   };
   limit(client_, "join", std::move(answered), wait, [this, &wait](handler<void> answer) {
     joining_ = std::move(answer);
-    is_open_to_members(options_.acl) ? start(false) : look_at_acls(wait);
+    is_open_to_members(zkr::detail::acl_or_default(client_, options_.acl)) ? start(false) : look_at_acls(wait);
   });
 }
 
@@ -99,7 +99,7 @@ void member_hub::start(bool shuts_others_out) {
     return std::exchange(joining_, nullptr)(
         error(errc::invalid_argument, group_recipe, options_.path,
               "the group is open to world:anyone, but acl is not, so the running members could not use this member's "
-              "znodes; leave acl unset, or set the ACL on all znodes of the group first"));
+              "znodes; set acl to the open ACL, or set the ACL on all znodes of the group first"));
   }
   driver::run(client_, std::make_unique<member_machine>(options_, shared_from_this()), shared_from_this());
 }

@@ -63,7 +63,10 @@ shared_mutex::shared_mutex(operations client, shared_mutex_options options)
     : client_share_(detail::take_share(client)),
       client_(std::move(client)),
       options_(std::move(options)),
-      reading_(recipes::keep_reading(client_)) {}
+      reading_(recipes::keep_reading(client_)) {
+  // A writer has to know whether it may write to its znode.
+  options_.acl = detail::acl_or_default(client_, options_.acl);
+}
 
 result<held_lock> shared_mutex::acquire(call_options wait) {
   return recipes::acquire(client_, shared_mutex_queue(options_, lock_mode::exclusive), std::move(wait));

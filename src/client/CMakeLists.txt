@@ -4,6 +4,7 @@ target_sources(
     client.cpp
     client_options.cpp
     client_options_text.cpp
+    default_acl.cpp
     handler_places.cpp
     multi_read.cpp
     operations.cpp
@@ -33,6 +34,7 @@ target_sources(
     crash/detached_process.cpp
     crash/instructions.cpp
     crash/session_record.cpp
+    dispatch/default_observer.cpp
     dispatch/deferred_work.cpp
     dispatch/dispatcher.cpp
     dispatch/runtime.cpp

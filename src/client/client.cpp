@@ -8,6 +8,7 @@
 #include "client/core/access.hpp"
 #include "client/crash/companion.hpp"
 #include "client/crash/session_record.hpp"
+#include "client/default_acl.hpp"
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/loss_thread_wait.hpp"
 #include "client/dispatch/runtime_here.hpp"
@@ -64,7 +65,7 @@ result<detail::crash_guard> make_crash_guard(const client_options& options,
                                              std::shared_ptr<detail::companion> companion = nullptr) {
   detail::crash_guard guard{.companion = std::move(companion)};
   if (!options.close_on_crash && options.session_file.empty()) return guard;
-  if (auto valid = options.validate(); !valid) return valid.error();
+  if (auto valid = detail::validate_for_connect(options); !valid) return valid.error();
   if (options.close_on_crash && !guard.companion) {
     auto started = detail::companion::start(options);
     if (!started) return started.error();

@@ -8,6 +8,7 @@
 
 #include "client/session/host_list.hpp"
 #include "client/tool_variables.hpp"
+#include "core/acl_notation.hpp"
 #include "core/ascii.hpp"
 #include "core/duration_text.hpp"
 #include "zkrecipes/client_options.hpp"
@@ -74,6 +75,31 @@ const char* take(std::string_view value, bool& into) {
   return value == "true" || value == "false" ? nullptr : "must be true or false";
 }
 
+/// Returns an empty list if the text is neither an entry nor the name of a list.
+acl_list acl_named(std::string_view text) {
+  if (text == "creator") return creator_all_acl();
+  if (text == "open") return open_acl();
+  const auto entry = detail::parse_acl_entry(text);
+  if (!entry || entry->perms == 0 || entry->scheme.empty()) return {};
+  return {*entry};
+}
+
+const char* take(std::string_view value, acl_list& into) {
+  into.clear();
+  for (std::size_t start = 0, from = 0; from <= value.size();) {
+    const auto end = std::min(value.find(',', from), value.size());
+    const auto text = detail::trim(value.substr(start, end - start), " ");
+    const auto entries = acl_named(text);
+    from = end + 1;
+    if (entries.empty() && text.starts_with("x509:")) continue;  // Such an ID contains commas.
+    if (entries.empty()) break;
+    into.insert(into.end(), entries.begin(), entries.end());
+    if (end == value.size()) return nullptr;
+    start = from;
+  }
+  return "must be creator, open or SCHEME:ID:PERMISSIONS, or a list such as creator,world:anyone:r";
+}
+
 /// Of a part that is there as soon as one of its options is named.
 template <auto Part, auto Member>
 const char* set_in(client_options& of, std::string_view value) {
@@ -107,6 +133,7 @@ constexpr std::array all_options{
     named_option{"close_on_crash", set<&options::close_on_crash>},
     named_option{"close_on_crash_delay", set<&options::close_on_crash_delay>},
     named_option{"close_timeout", set<&options::close_timeout>},
+    named_option{"default_acl", set<&options::default_acl>},
     named_option{"follow_servers", set<&options::follow_servers>},
     named_option{"follower_timeout", set<&options::follower_timeout>},
     named_option{"handshake_timeout", set<&options::handshake_timeout>},
@@ -245,7 +272,8 @@ result<client_options> client_options::from_uri(std::string_view uri) {
 result<client_options> client_options::from_env(std::string_view prefix) {
   if (prefix.empty()) return bad_text("environment: the prefix must not be empty");
   const bool is_shared_with_tool = prefix == "ZKR_";
-  auto base = options_in_servers_variable(std::string(prefix) + "SERVERS");
+  const auto servers = std::string(prefix) + "SERVERS";
+  auto base = options_in_servers_variable(servers);
   if (!base) return base;
   client_options made = *std::move(base);
   for (char** at = environ; at != nullptr && *at != nullptr; ++at) {
@@ -261,6 +289,8 @@ result<client_options> client_options::from_env(std::string_view prefix) {
     if (const char* complaint = known->set(made, value); complaint != nullptr)
       return bad_text("environment: " + std::string(full_name) + ": " + complaint);
   }
+  if (made.hosts.empty())
+    return bad_text("environment: " + servers + " is not set; list the servers in it, as in h1:2181,h2:2181/app");
   // The tool takes the password for ZKR_LOGIN_USER from here, and its commands inherit both variables.
   const char* const password = is_shared_with_tool ? std::getenv("ZKR_PASSWORD") : nullptr;
   if (password != nullptr && made.login && made.login->password.empty()) made.login->password = password;

@@ -12,6 +12,13 @@ struct transaction_access {
   static void leave_to_application(transaction& writes) noexcept { writes.of_application_ = writes.operations_.size(); }
   /// Returns how many of the first operations a recipe carries for the application.
   [[nodiscard]] static std::size_t of_application(const transaction& writes) noexcept { return writes.of_application_; }
+  /// Gives `acl` to each create that has none.
+  static void fill_in_acls(transaction& writes, const acl_list& acl) {
+    for (auto& one : writes.operations_) {
+      auto* const create = std::get_if<transaction::create_op>(&one);
+      if (create != nullptr && create->options.acl.empty()) create->options.acl = acl;
+    }
+  }
 };
 
 struct encode_transaction {

@@ -2,6 +2,7 @@
 
 #include "client/commit_call.hpp"
 #include "client/core/start_call.hpp"
+#include "client/default_acl.hpp"
 #include "client/null_data.hpp"
 #include "client/request_rules.hpp"
 #include "client/watcher.hpp"
@@ -37,6 +38,7 @@ create_options with_acl(create_options options) {
 
 void start_create(client_core& core, std::string path, std::optional<std::string> data, create_options options,
                   handler<created> done, delivery to, const call_options& wait) {
+  if (options.acl.empty()) options.acl = core.options().default_acl;
   auto refused = detail::why_refuse_create("create", path, data ? data->size() : 0, options,
                                            core.largest_request_bytes(), core.chroot());
   const auto bytes = data ? data->size() : 0;
@@ -171,6 +173,7 @@ void start_set_acl(client_core& core, std::string path, acl_list acl, std::int32
 
 void start_commit(client_core& core, transaction writes, handler<std::vector<transaction_result>> done, delivery to,
                   const call_options& wait) {
+  detail::transaction_access::fill_in_acls(writes, core.options().default_acl);
   auto refused = detail::why_refuse_transaction(writes, core.largest_request_bytes(), core.chroot());
   if (!refused) refused = detail::grant_access::why_refuse_conditions(writes, core, to.generation);
   std::size_t bytes = 0;
@@ -182,7 +185,7 @@ void start_commit(client_core& core, transaction writes, handler<std::vector<tra
 
 void start_add_auth(const std::shared_ptr<client_core>& core, const auth_entry& entry, handler<void> done, delivery to,
                     const call_options& wait) {
-  std::optional<error> refused;
+  auto refused = detail::why_refuse_credentials("add_auth", core->options(), entry);
   if (entry.scheme.empty())
     refused.emplace(errc::invalid_argument, "add_auth", std::string(), "the authentication scheme must not be empty");
   if (!refused) core->add_auth(entry);

@@ -15,11 +15,7 @@ bool is_sequential(create_mode mode) noexcept {
          mode == create_mode::ttl_sequential;
 }
 
-std::size_t acl_bytes(const acl_list& acl) noexcept {
-  std::size_t bytes = 32;
-  for (const auto& entry : acl) bytes += 12 + entry.scheme.size() + entry.id.size();
-  return bytes;
-}
+std::size_t acl_bytes(const acl_list& acl) noexcept { return 32 + bytes_of_entries(acl); }
 
 error refuse(errc code, std::string_view operation, std::string_view path, std::string why) {
   return error(code, operation, std::string(path), std::move(why));
@@ -34,6 +30,12 @@ std::optional<error> why_too_large(std::string_view operation, std::string_view 
 }
 
 }  // namespace
+
+std::size_t bytes_of_entries(const acl_list& acl) noexcept {
+  std::size_t bytes = 0;
+  for (const auto& entry : acl) bytes += 12 + entry.scheme.size() + entry.id.size();
+  return bytes;
+}
 
 wire_create_mode wire_mode(create_mode mode) noexcept {
   using wire::create_flags;

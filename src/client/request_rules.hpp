@@ -24,6 +24,8 @@ struct wire_create_mode {
 [[nodiscard]] std::optional<error> why_refuse_create(std::string_view operation, std::string_view path,
                                                      std::size_t data_bytes, const create_options& options,
                                                      std::size_t largest_bytes, std::string_view chroot);
+/// The bytes that the entries of an ACL add to a request.
+[[nodiscard]] std::size_t bytes_of_entries(const acl_list& acl) noexcept;
 /// An upper bound for the bytes that an operation adds to the request of a transaction.
 [[nodiscard]] std::size_t bytes_in_transaction(const transaction::operation& one, std::size_t chroot_bytes = 0);
 [[nodiscard]] std::optional<error> why_refuse_transaction(const transaction& writes, std::size_t largest_bytes,

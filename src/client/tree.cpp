@@ -4,6 +4,7 @@
 #include <list>
 
 #include "client/compound.hpp"
+#include "core/log_line.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr {
@@ -108,7 +109,9 @@ class create_maker final : public compound<created> {
   const directory_options parents_;
 };
 
-/// Removes each node at once; where it is not empty, its children first, and then the node again.
+/// Reads the whole tree, and then deletes it from the leaves upwards. It reads a znode again if its deletion finds new
+/// children or loses its reply, because the znode or a child may then be another session's. With `including_ephemerals`, it
+/// reads only in these two cases.
 class tree_remover final : public compound<void> {
  public:
   tree_remover(const operations& client, std::string path, tree_options how, call_options wait)
@@ -120,6 +123,7 @@ class tree_remover final : public compound<void> {
   struct job {
     std::string path;
     std::optional<place> parent;
+    bool needs_reading = false;
     std::size_t below = 0;  ///< Children that are not gone yet.
     bool seen = false;      ///< It was there, or may have been.
   };
@@ -131,16 +135,29 @@ class tree_remover final : public compound<void> {
     if (how_.max_in_flight == 0) {
       return fail(error(errc::invalid_argument, name(), path(), "max_in_flight: must be at least 1"));
     }
-    ready_.push_back(jobs_.insert(jobs_.end(), {path(), std::nullopt}));
+    add(path(), std::nullopt);
+    if (is_walking_) {
+      // A lagging server would show the znodes of a holder that has left. The reads follow without waiting for the reply.
+      steps().async_sync(
+          path(), step<void>([this](const result<void>& synced) { synced ? go_on() : fail(synced.error()); }), rest());
+    }
     go_on();
+  }
+
+  void add(std::string which, std::optional<place> parent) {
+    ready_.push_back(jobs_.insert(jobs_.end(), {std::move(which), parent, !how_.including_ephemerals}));
   }
 
   // The last first, and so depth first: what waits is then a path's siblings, not a level of the tree.
   void go_on() {
+    if (is_walking_ && ready_.empty() && outstanding() == 0) {
+      is_walking_ = false;
+      ready_.assign(leaves_.rbegin(), leaves_.rend());
+    }
     while (!ended() && !ready_.empty() && outstanding() < how_.max_in_flight) {
       const auto next = ready_.back();
       ready_.pop_back();
-      remove(next);
+      next->needs_reading ? list(next) : remove(next);
     }
   }
 
@@ -155,44 +172,76 @@ class tree_remover final : public compound<void> {
   void on_removed(place which, const result<void>& answer) {
     if (answer) return gone(which);
     const auto& why = answer.error();
-    if (why.code() == errc::no_node && (which->parent || which->seen)) return gone(which);
-    if (why.code() == errc::not_empty) return list(which);
-    if (!worth_repeating(why)) return fail(why);
+    if (why.code() != errc::not_empty && !worth_repeating(why)) return on_failed(which, why);
     which->seen = true;
+    which->needs_reading = why.code() == errc::not_empty || !how_.including_ephemerals;
     ready_.push_back(which);
   }
 
   void list(place which) {
-    which->seen = true;
-    steps().async_children(which->path, step<child_list>([this, which](result<child_list> answer) {
-                             on_listed(which, std::move(answer));
+    steps().async_children(which->path, step<child_list>([this, which](const result<child_list>& answer) {
+                             if (answer) {
+                               on_read(which, answer->stat, answer->names);
+                             } else if (answer.error().code() == errc::no_auth && !how_.including_ephemerals) {
+                               look(which);
+                             } else {
+                               on_failed(which, answer.error());
+                             }
                              go_on();
                            }),
                            {}, rest());
   }
 
-  void on_listed(place which, result<child_list> answer) {
-    if (!answer) {
-      if (answer.error().code() == errc::no_node) return gone(which);
-      return fail(answer.error());
-    }
-    which->below = answer->names.size();
-    if (which->below == 0) ready_.push_back(which);  // others were faster
-    for (const auto& name : answer->names) {
-      ready_.push_back(jobs_.insert(jobs_.end(), {join_path(which->path, name), which}));
-    }
+  // A client may delete a leaf that it may not read. Some servers still show the metadata of such a znode.
+  void look(place which) {
+    steps().async_exists(which->path, step<stat_t>([this, which](const result<stat_t>& answer) {
+                           on_looked(which, answer);
+                           go_on();
+                         }),
+                         {}, rest());
   }
+
+  void on_looked(place which, const result<stat_t>& answer) {
+    if (answer && answer->num_children == 0) return on_read(which, *answer, {});
+    if (answer) return fail(error(errc::no_auth, name(), which->path));
+    if (answer.error().code() != errc::no_auth) return on_failed(which, answer.error());
+    fail(error(errc::no_auth, name(), which->path,
+               "this client may not read the znode, so it cannot tell whether another session owns it; get the READ "
+               "permission, or set including_ephemerals"));
+  }
+
+  void on_read(place which, const stat_t& stat, const std::vector<std::string>& children) {
+    if (!how_.including_ephemerals && stat.ephemeral_owner != 0 && stat.ephemeral_owner != core().session().id) {
+      return fail(error(errc::invalid_state, name(), which->path,
+                        "the znode belongs to session " + detail::hex(stat.ephemeral_owner) +
+                            ", which may hold a lock or a registration with it; stop that client, or set "
+                            "including_ephemerals"));
+    }
+    which->seen = true;
+    which->needs_reading = false;
+    which->below = children.size();
+    if (children.empty()) on_empty(which);
+    for (const auto& child : children) add(join_path(which->path, child), which);
+  }
+
+  void on_failed(place which, const error& why) {
+    why.code() == errc::no_node && (which->parent || which->seen) ? gone(which) : fail(why);
+  }
+
+  void on_empty(place which) { (is_walking_ ? leaves_ : ready_).push_back(which); }
 
   void gone(place which) {
     const auto parent = which->parent;
     jobs_.erase(which);
     if (!parent) return succeed({});
-    if (--(*parent)->below == 0) ready_.push_back(*parent);
+    if (--(*parent)->below == 0) on_empty(*parent);
   }
 
   const tree_options how_;
+  bool is_walking_ = !how_.including_ephemerals;  ///< Nothing is deleted before the walk has ended.
   std::list<job> jobs_;
   std::vector<place> ready_;
+  std::vector<place> leaves_;  ///< The znodes without children that the walk has found.
 };
 
 /// Parents before their children, siblings bytewise: '/' sorts before all other characters.

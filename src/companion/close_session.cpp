@@ -26,7 +26,8 @@ bool drop_credentials(client_options& options) {
 bool close_session(const detail::companion_instructions& instructions) {
   auto options = instructions.options;
   options.close_on_crash_delay = {};
-  options.resume.emplace(instructions.session_id, instructions.password);
+  options.resume.emplace(instructions.session_id, instructions.password, options.session_timeout);
+  options.default_acl = creator_all_acl();  // Credentials require it, although this client creates nothing.
   options.on_session_loss = session_loss::stay_closed;
   options.transport = client_transport::native;
   options.runtime = runtime::create();

@@ -18,8 +18,9 @@ std::shared_ptr<gate> make_gate() { return std::make_shared<gate>(); }
 void open_gate(gate& which) { which.open(); }
 void await_gate(gate& which) { which.wait(); }
 
-void report_loudly(const operations& client, const error& problem) {
-  if (const auto& core = recipe_access::core(client)) core->dispatch().report_loudly(problem);
+acl_list acl_or_default(const operations& client, const acl_list& acl) {
+  const auto& core = recipe_access::core(client);
+  return core && acl.empty() ? core->options().default_acl : acl;
 }
 
 bool has_fallen_silent(const operations& client) {
@@ -240,7 +241,10 @@ std::string chroot_of(const operations& client) {
 }
 
 std::size_t encoded_bytes(const operations& client, const transaction::operation& one) {
-  return detail::bytes_in_transaction(one, chroot_of(client).size());
+  const auto* const create = std::get_if<transaction::create_op>(&one);
+  const bool gets_default = create != nullptr && create->options.acl.empty();
+  return detail::bytes_in_transaction(one, chroot_of(client).size()) +
+         (gets_default ? detail::bytes_of_entries(detail::acl_or_default(client, {})) : 0);
 }
 
 void leave_to_application(transaction& writes) noexcept { detail::transaction_access::leave_to_application(writes); }

@@ -59,6 +59,19 @@ int verify_with_intermediates(X509_STORE_CTX* first, void* /*unused*/) {
   return verified ? 1 : 0;
 }
 
+int accept_missing_crl(int is_valid, X509_STORE_CTX* check) {
+  if (is_valid != 0 || X509_STORE_CTX_get_error(check) != X509_V_ERR_UNABLE_TO_GET_CRL) return is_valid;
+  X509_STORE_CTX_set_error(check, X509_V_OK);
+  return 1;
+}
+
+/// Checks each certificate of a chain against the CRL of its issuer, if the store has one. OpenSSL alone would require a
+/// CRL of every CA, and so reject all certificates of a second CA that publishes none.
+void obey_revocation_lists(X509_STORE* store) {
+  X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+  X509_STORE_set_verify_cb(store, accept_missing_crl);
+}
+
 owned<BIO> reader_of(const std::string& text) {
   return owned<BIO>(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
@@ -200,6 +213,7 @@ owned<SSL_CTX> context::read_files(std::string& problem) const {
   }
   if (!files.ca_file.empty() || !files.ca_folder.empty()) {
     SSL_CTX_set_cert_verify_callback(made.get(), verify_with_intermediates, nullptr);
+    obey_revocation_lists(SSL_CTX_get_cert_store(made.get()));
   } else if (is_client) {
     use_system_authorities(made.get());
   }

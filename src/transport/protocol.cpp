@@ -32,7 +32,7 @@ void protocol::handshake(std::string& out, time_point now) {
             .session_id = session_id_,
             .password = {password_.data(), password_.size()},
             .read_only = false});
-  shaken_ = last_sent_ = now;
+  shaken_ = last_ping_ = now;
 }
 
 std::optional<session_event> protocol::greeted(std::string_view frame, time_point now) {
@@ -81,7 +81,7 @@ errc protocol::ask(std::string& out, std::uint64_t id, const wire::request& of, 
   }
   if (watch == watch_mode::one_shot) out.back() = 1;  // what reads end with
   asked_.push_back({xid, type, id, now});
-  last_sent_ = now;
+  if (type == wire::opcode::ping) last_ping_ = now;
   return errc::ok;
 }
 
@@ -152,7 +152,8 @@ std::deque<protocol::question> protocol::forget() {
 }
 
 // A server counts a session's time from what it is sent, whatever it sends itself and however long an answer takes.
-time_point protocol::ping_at() const noexcept { return last_sent_ + timeout_ / 3; }
+// Other requests cannot replace a ping, because a follower of ClickHouse Keeper does not count reads.
+time_point protocol::ping_at() const noexcept { return last_ping_ + timeout_ / 3; }
 
 time_point protocol::give_up_at() const noexcept { return last_answer_ + timeout_ * 2 / 3; }
 

@@ -87,7 +87,7 @@ class protocol {
   [[nodiscard]] std::deque<question> forget();
 
   enum class duty : std::uint8_t { none, ping, give_up };
-  /// What is due on a connection: a ping where nothing was sent for T/3, another connection where nothing was answered
+  /// What is due on a connection: a ping T/3 after the last one, another connection where nothing was answered
   /// for 2/3 T.
   [[nodiscard]] duty due(time_point now) const noexcept;
   /// When to ask that again.
@@ -119,7 +119,7 @@ class protocol {
   std::deque<question> asked_;
   time_point shaken_;
   time_point last_answer_;
-  time_point last_sent_;
+  time_point last_ping_;  ///< Or the handshake, if that was later.
 };
 
 /// Gives the sink what has come on the connection `on`: a reply or an event. @return a reply's code.

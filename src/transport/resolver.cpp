@@ -9,9 +9,12 @@
 #include <charconv>
 #include <map>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <random>
 
 #include "core/ascii.hpp"
+#include "core/per_process.hpp"
 #include "core/platform/name_server.hpp"
 
 namespace zkr::transport {
@@ -78,6 +81,59 @@ result<server_name> parse_entry(std::string_view entry) {
   return server;
 }
 
+/// The canonical name under which this process has last found each host. It includes the search domain, if one was used.
+class canonical_names {
+ public:
+  [[nodiscard]] static canonical_names& of_process() {
+    static detail::per_process<canonical_names> all;
+    return all.get();
+  }
+  void remember(const std::string& host, std::string name) {
+    if (name.empty() || !needs_lookup({name})) return;
+    if (!name.ends_with('.')) name += '.';
+    const std::scoped_lock lock(mutex_);
+    by_host_[host] = std::move(name);
+  }
+  /// The result has a final dot, which turns the search off.
+  [[nodiscard]] std::optional<std::string> find(const std::string& host) {
+    const std::scoped_lock lock(mutex_);
+    const auto found = by_host_.find(host);
+    return found == by_host_.end() ? std::nullopt : std::optional(found->second);
+  }
+
+ private:
+  std::mutex mutex_;
+  std::map<std::string, std::string> by_host_;
+};
+
+struct resolver_answer {
+  int failure = 0;  ///< A code of getaddrinfo(). It is EAI_AGAIN also for an outage that the C library hides.
+  std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> found{nullptr, &freeaddrinfo};
+};
+
+bool means_unknown_name(int failure) noexcept { return failure == EAI_NONAME || failure == EAI_NODATA; }
+
+resolver_answer ask_resolver(const std::string& host) {
+  addrinfo hints{};
+  // Both families, whatever this machine's own addresses are: an address that cannot be reached costs one attempt.
+  hints.ai_family = AF_UNSPEC;
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = AI_CANONNAME;  // It costs no query.
+  addrinfo* raw = nullptr;
+  resolver_answer answer;
+  answer.failure = getaddrinfo(host.c_str(), nullptr, &hints, &raw);
+  if (answer.failure == 0) answer.found.reset(raw);
+  if (means_unknown_name(answer.failure) && platform::dns_has_failed(host)) answer.failure = EAI_AGAIN;
+  return answer;
+}
+
+/// A search domain that always fails makes each deleted name look like an outage. The client would then keep an address that
+/// another ensemble may inherit. So it asks for the name under which it has found the host.
+bool was_deleted(const std::string& host) {
+  const auto name = canonical_names::of_process().find(host);
+  return name && means_unknown_name(ask_resolver(*name).failure);
+}
+
 }  // namespace
 
 bool is_listed(const std::vector<server_address>& all, const server_address& one) {
@@ -129,18 +185,14 @@ bool needs_lookup(const server_name& server) {
 }
 
 result<std::vector<std::string>> look_up(const std::string& host) {
-  addrinfo hints{};
-  // Both families, whatever this machine's own addresses are: an address that cannot be reached costs one attempt.
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* raw = nullptr;
-  if (int failed = getaddrinfo(host.c_str(), nullptr, &hints, &raw); failed != 0) {
-    if ((failed == EAI_NONAME || failed == EAI_NODATA) && platform::dns_has_failed(host)) failed = EAI_AGAIN;
+  auto [failed, found] = ask_resolver(host);
+  if (failed != 0) {
+    if (failed == EAI_AGAIN && was_deleted(host)) failed = EAI_NONAME;
     const bool is_temporary = failed == EAI_AGAIN || failed == EAI_SYSTEM || failed == EAI_MEMORY;
     return error(is_temporary ? errc::io_error : errc::resolve_failed, "connect", {},
                  host + ": " + gai_strerror(failed));
   }
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> found(raw, &freeaddrinfo);
+  if (found->ai_canonname != nullptr) canonical_names::of_process().remember(host, found->ai_canonname);
   std::vector<std::string> ips;
   for (const auto* one = found.get(); one != nullptr; one = one->ai_next) {
     if (one->ai_family != AF_INET && one->ai_family != AF_INET6) continue;

@@ -202,7 +202,7 @@ class companions(application_test):
         data = ("--data", f"{self.folder}/data", "--max-session-timeout", "60s", "--sasl-users", str(users))
         server = self.start(TOOL, "server", "--port", "0", *data)
         servers = wait_until(lambda: re.search(r"(\S+:\d+)\n", server.out()), "the address")[1]
-        process = self.holder("&transport=native&login_user=bob&login_password=secret", servers=servers)
+        process = self.holder("&transport=native&login_user=bob&login_password=secret&default_acl=open", servers=servers)
         process.send(signal.SIGSTOP)
         wait_until(lambda: stopped(process.pid), "the holder to stop")
         self.kill(server)
@@ -222,7 +222,7 @@ class companions(application_test):
     def test_exits_if_connect_fails(self):
         process = self.holder()
         self.tell(process, "close -")
-        self.assertIn("auth_failed", self.tell(process, f"connect zk://{self.servers}?session_timeout=60s&{self.option}&auth=unknown:ann"))
+        self.assertIn("auth_failed", self.tell(process, f"connect zk://{self.servers}?session_timeout=60s&{self.option}&auth=unknown:ann&default_acl=open"))
         wait_until(lambda: not companion_of(process.pid), "the companions to exit", limit=LIMIT)
 
     def test_closes_the_session_if_the_client_could_not(self):
@@ -230,7 +230,7 @@ class companions(application_test):
         self.assertFalse(self.held())
 
     def test_is_invisible_to_the_application(self):
-        process = self.holder("&auth=digest:ann:hush", env={"APPLICATION_SECRET": "hush"})
+        process = self.holder("&auth=digest:ann:hush&default_acl=open", env={"APPLICATION_SECRET": "hush"})
         companion = companion_of(process.pid)
         proc = Path(f"/proc/{companion}")
         self.assertNotIn(b"hush", (proc / "cmdline").read_bytes() + (proc / "environ").read_bytes())
@@ -274,7 +274,7 @@ class companions(application_test):
         plain, secure = re.findall(r"(\d+)(?:, by TLS)?\n", said)
         self.env = {"ZKR_SERVERS": f"127.0.0.1:{plain}", "ZKR_LOGIN_USER": "bob", "ZKR_PASSWORD": "secret",
                     "ZKRECIPES_TRANSPORT": "native"}
-        process = self.holder("&transport=native&tls_ca_file=ca.pem&tls_certificate_file=alice.pem&login_user=bob"
+        process = self.holder("&default_acl=open&transport=native&tls_ca_file=ca.pem&tls_certificate_file=alice.pem&login_user=bob"
                               "&login_password=secret", servers=f"localhost:{secure}", prefix=("env", "-C", str(self.folder)))
         if not SANITIZED:
             self.assert_small_and_idle(process)
@@ -298,7 +298,7 @@ class session_files(application_test):
         server = self.start(TOOL, "server", "--port", "0", "--require-sasl", "--max-session-timeout", "60s",
                             "--sasl-users", f"{self.folder}/users")
         servers = wait_until(lambda: re.search(r"(\S+:\d+)\n", server.out()), "the address")[1]
-        login = "&transport=native&login_user=bob&login_password="
+        login = "&default_acl=open&transport=native&login_user=bob&login_password="
         self.kill(self.holder(f"{login}secret", servers=servers))
         dead = self.file.read_bytes()
         self.assertIn("auth_failed", self.launch(f"{login}wrong", servers=servers).first)

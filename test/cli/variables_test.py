@@ -42,7 +42,7 @@ class variables_test(tool_test):
         self.succeeds("create", "/watch")
         self.succeeds("queue", "put", "/queue", "task")
         (self.folder / "defaults").touch()
-        env = {"ZKR_SERVERS": f"zk://{self.servers}?session_timeout=39s&auth=digest:ann:secret",
+        env = {"ZKR_SERVERS": f"zk://{self.servers}?session_timeout=39s&auth=digest:ann:secret&default_acl=open",
                "ZKR_CONFIG": str(self.folder / "defaults")}
         for starter in STARTERS:
             said = self.run_program(starter, env)
@@ -55,7 +55,7 @@ class variables_test(tool_test):
         users.chmod(0o600)
         server = self.start(TOOL, "server", "--port", "0", "--sasl-users", users)
         address = wait_until(lambda: server.out().endswith("\n") and server.out(), "the server").split()[-1]
-        env = {"ZKR_SERVERS": address, "ZKR_LOGIN_USER": "ann", "ZKR_PASSWORD": "secret"}
+        env = {"ZKR_SERVERS": address, "ZKR_LOGIN_USER": "ann", "ZKR_PASSWORD": "secret", "ZKR_DEFAULT_ACL": "open"}
         self.assertIn("identity: sasl:ann\n", self.run_program(STARTERS[0], env))
 
     def test_a_session_timeout_for_the_command_is_not_that_of_the_lock(self):

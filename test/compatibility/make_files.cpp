@@ -19,8 +19,10 @@ int main(int argc, char** argv) try {
   const std::string folder = argv[1];
   std::filesystem::create_directories(folder);
   auto server = zkr::server::start({.max_session_timeout = 1h, .data_dir = folder + "/data", .snap_count = 40}).value();
-  auto zk = zkr::client::connect(
-                {.hosts = server.connect_string(), .session_timeout = 1h, .auth = {{"digest", "ann:secret"}}})
+  auto zk = zkr::client::connect({.hosts = server.connect_string(),
+                                  .session_timeout = 1h,
+                                  .auth = {{"digest", "ann:secret"}},
+                                  .default_acl = zkr::open_acl()})
                 .value();
 
   (void)zk.create("/kinds", "").value();

@@ -41,10 +41,16 @@ struct earlier_release : ::testing::TestWithParam<std::string> {
 
 TEST_P(earlier_release, data_folder_and_session_go_on) {
   server zookeeper = server::start({.max_session_timeout = 1h, .data_dir = folder / "data"}).value();
+  // A client closes the session of a ticket that lacks the timeout, as those of releases before 0.6.0 do.
+  ASSERT_TRUE(session_ticket::load(folder / "ticket"));
+  std::ifstream saved(folder / "ticket");
+  if (std::count(std::istreambuf_iterator<char>(saved), {}, '\n') == 1)
+    std::ofstream(folder / "ticket", std::ios::app) << "timeout 3600000\n";
   client zk = client::connect({.hosts = zookeeper.connect_string(),
                                .session_timeout = 1h,
                                .auth = {{"digest", "ann:secret"}},
-                               .resume = session_ticket::load(folder / "ticket").value()})
+                               .resume = session_ticket::load(folder / "ticket").value(),
+                               .default_acl = open_acl()})
                   .value();
   EXPECT_EQ(zk.session().generation, 1U) << "the session was over";
   std::ifstream file(folder / "tree.txt");

@@ -78,7 +78,7 @@ TEST_F(caches_conformance, tree_is_the_servers_after_random_writes_and_lost_sess
       const auto leaf = join_path(dir, std::to_string(random() % 4));
       switch (random() % 6) {
         case 0: (void)writer.create(dir, std::to_string(i)); break;
-        case 1: (void)remove_tree(writer, dir); break;
+        case 1: (void)remove_tree(writer, dir, {.including_ephemerals = true}); break;
         case 2: (void)writer.remove(leaf); break;
         case 3: (void)writer.set(leaf, std::to_string(i)); break;
         default: (void)writer.create(leaf, std::to_string(i)); break;

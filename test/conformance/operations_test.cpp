@@ -19,6 +19,7 @@ class operations_conformance : public ::testing::Test {
  protected:
   static client connect(client_options options = {}) {
     options.hosts = server_under_test();
+    options.default_acl = open_acl();
     return client::connect(std::move(options)).value();
   }
 
@@ -274,7 +275,7 @@ TEST_F(operations_conformance, silent_session_expires_and_its_nodes_go) {
 // Apache's servers answer logins as they read them, ahead of writes that wait for the disk.
 TEST_F(operations_conformance, logins_beside_writes_cost_no_connection) {
   std::atomic<int> done = 0;
-  auto native = connect_natively({.hosts = server_under_test()}).value();
+  auto native = connect_natively({.hosts = server_under_test(), .default_acl = open_acl()}).value();
   constexpr int rounds = 50;
   for (int i = 0; i < rounds; ++i) {
     native.async_set(folder, "x", any_version, [&](const result<stat_t>& answer) { done += answer ? 1 : 0; });

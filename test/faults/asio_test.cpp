@@ -41,7 +41,10 @@ using asio::use_future;
 
 class asio_form : public ::testing::Test {
  protected:
-  client connect() { return client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 10s}).value(); }
+  client connect() {
+    return client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 10s, .default_acl = open_acl()})
+        .value();
+  }
 
   /// Runs a coroutine to its end on `io`, and what it has left behind.
   template <typename T>

@@ -166,11 +166,12 @@ TEST(client, close_waits_for_a_silent_server_as_long_as_it_may) {
   auto zookeeper = server::start({.tick_time = 200ms}).value();
   for (const duration most : {100ms, 900ms}) {
     auto zk = client::connect({.hosts = zookeeper.connect_string(), .close_timeout = most}).value();
+    ASSERT_TRUE(zk.create("/mine-", "", {.mode = create_mode::ephemeral_sequential}));
     zookeeper.pause();
     const auto began = boot_clock::now();
     zk.close();
     const auto took = boot_clock::now() - began;
-    EXPECT_GE(took, most - 10ms);
+    EXPECT_GE(took, most * 3 / 4 - 10ms);
     EXPECT_LT(took, most + 700ms * time_factor());
     zookeeper.resume();
   }

@@ -210,7 +210,10 @@ struct followed_configuration : ::testing::Test {
   };
 
   client follow(const std::string& configuration) {
-    auto admin = client::connect({.hosts = zookeeper.connect_string(), .auth = {{"digest", "super:secret"}}}).value();
+    auto admin =
+        client::connect(
+            {.hosts = zookeeper.connect_string(), .auth = {{"digest", "super:secret"}}, .default_acl = open_acl()})
+            .value();
     EXPECT_TRUE(admin.set("/zookeeper/config", configuration + "\nversion=1"));
     return client::connect({.hosts = zookeeper.connect_string(),
                             .follow_servers = true,

@@ -18,7 +18,10 @@ class outcome_on_sockets : public ::testing::TestWithParam<operation_case> {
   client zk = connect();
   client other = connect();
 
-  client connect() { return client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 2s}).value(); }
+  client connect() {
+    return client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 2s, .default_acl = open_acl()})
+        .value();
+  }
 
   void SetUp() override {
     (void)other.create("/node", "old").value();

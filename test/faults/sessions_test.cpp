@@ -68,7 +68,9 @@ TEST(changed_servers, later_sessions_go_to_the_new_list_too) {
 TEST(followed_servers, are_those_that_the_ensemble_names) {
   auto one = server::start({.tick_time = 50ms, .super_digest = digest_id("super", "secret")}).value();
   auto other = server::start({.tick_time = 50ms}).value();
-  auto operators = client::connect({.hosts = one.connect_string(), .auth = {{"digest", "super:secret"}}}).value();
+  auto operators =
+      client::connect({.hosts = one.connect_string(), .auth = {{"digest", "super:secret"}}, .default_acl = open_acl()})
+          .value();
   auto there = client::connect({.hosts = other.connect_string()}).value();
   ASSERT_TRUE(operators.create("/app"));
   ASSERT_TRUE(there.create("/app"));
@@ -157,7 +159,7 @@ struct saved_session : ::testing::Test {
     EXPECT_EQ(process.receive_code(), errc::ok);
     session_ticket::password secret{};
     std::copy_n(process.password.begin(), secret.size(), secret.begin());
-    ticket.emplace(id, secret);
+    ticket.emplace(id, secret, 4s);
   }
 
   client_options options() { return {.hosts = zookeeper.connect_string(), .session_timeout = 4s, .resume = ticket}; }
@@ -357,6 +359,7 @@ TEST(chroot_on_request, is_looked_for_only_after_the_client_has_authenticated) {
   client_options how{.hosts = zookeeper.connect_string() + "/app", .session_timeout = 1s};
   how.chroot = missing_chroot::create;
   how.auth = {{"digest", "ann:secret"}};
+  how.default_acl = open_acl();
   EXPECT_TRUE(client::connect(how));
   constexpr std::int32_t exists = 3;
   const auto before = zookeeper.statistics().requests[exists];

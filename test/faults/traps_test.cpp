@@ -61,7 +61,8 @@ struct traps : ::testing::Test {
   std::string port = std::to_string(zookeeper.port());
 
   client connect(client_options options = {}) {
-    if (options.hosts == client_options().hosts) options.hosts = zookeeper.connect_string();
+    if (options.hosts.empty()) options.hosts = zookeeper.connect_string();
+    options.default_acl = open_acl();
     options.session_timeout = 2s;
     return client::connect(std::move(options)).value();
   }

@@ -24,6 +24,7 @@ struct libzookeeper_session : ::testing::Test {
     client_options options{.hosts = zookeeper.connect_string() + "/app", .session_timeout = 4s};
     options.chroot = missing_chroot::create;
     options.auth = std::move(auth);
+    options.default_acl = open_acl();
     return client::connect(std::move(options)).value();
   }
 

@@ -105,4 +105,31 @@ std::string test_authority::issue(const std::string& name, const certificate_wis
   return file;
 }
 
+std::string test_authority::revocation_list(const std::vector<std::string>& revoked, bool expired) const {
+  X509_CRL* const list = X509_CRL_new();
+  X509_CRL_set_issuer_name(list, X509_get_subject_name(state_->certificate));
+  ASN1_TIME* const when = X509_gmtime_adj(nullptr, expired ? -day : day);
+  X509_CRL_set1_nextUpdate(list, when);
+  X509_CRL_set1_lastUpdate(list, X509_gmtime_adj(when, -2 * day));
+  for (const auto& file : revoked) {
+    BIO* const from = BIO_new_file(file.c_str(), "r");
+    X509* const certificate = PEM_read_bio_X509(from, nullptr, nullptr, nullptr);
+    X509_REVOKED* const entry = X509_REVOKED_new();
+    X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(certificate));
+    X509_REVOKED_set_revocationDate(entry, when);
+    X509_CRL_add0_revoked(list, entry);
+    X509_free(certificate);
+    BIO_free(from);
+  }
+  X509_CRL_sign(list, state_->key, EVP_sha256());
+  BIO* const to = BIO_new(BIO_s_mem());
+  PEM_write_bio_X509_CRL(to, list);
+  std::string text(BIO_ctrl_pending(to), '\0');
+  BIO_read(to, text.data(), static_cast<int>(text.size()));
+  BIO_free(to);
+  ASN1_TIME_free(when);
+  X509_CRL_free(list);
+  return text;
+}
+
 }  // namespace zkr::testing

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <string>
+#include <vector>
 
 namespace zkr::testing {
 
@@ -28,6 +29,8 @@ class test_authority {
   [[nodiscard]] std::string hashed_name() const;
   /// Writes a certificate and its key into one file, in place of what stands there. @return the file.
   std::string issue(const std::string& name, const certificate_wish& wish = {}) const;
+  /// Returns a CRL in PEM format that lists the certificates in these files.
+  [[nodiscard]] std::string revocation_list(const std::vector<std::string>& revoked, bool expired = false) const;
 
  private:
   struct state;

@@ -21,7 +21,7 @@ struct kerberos : ::testing::Test {
   kerberos_realm realm;
 
   [[nodiscard]] client_options with(kerberos_options who) const {
-    return {.hosts = realm.hosts(), .session_timeout = 30s, .kerberos = std::move(who)};
+    return {.hosts = realm.hosts(), .session_timeout = 30s, .kerberos = std::move(who), .default_acl = open_acl()};
   }
   [[nodiscard]] client_options with_keys(const std::string& whose) const {
     return with({.principal = whose, .keytab = realm.keytab()});
@@ -63,6 +63,7 @@ TEST_F(kerberos, as_the_manual_has_it) {
   // sample kerberos
   zkr::client_options options{.hosts = hosts};  // use the host names of the servers' Kerberos principals
   options.kerberos = zkr::kerberos_options{.principal = "alice", .keytab = place("alice.keytab")};
+  options.default_acl = zkr::creator_all_acl();
   // end
   EXPECT_TRUE(connect(options));
 }

@@ -54,7 +54,10 @@ TEST(login_tokens, no_error_is_no_success_yet) {
 // ---- with one -------------------------------------------------------------------------------------------------------
 
 client_options as(const secure_server& to, const std::string& user, const std::string& password) {
-  return {.hosts = to.hosts(), .session_timeout = 30s, .login = login_options{.user = user, .password = password}};
+  return {.hosts = to.hosts(),
+          .session_timeout = 30s,
+          .login = login_options{.user = user, .password = password},
+          .default_acl = open_acl()};
 }
 
 result<client> connect(const client_options& how) { return connect_natively(how, {.timeout = 60s}); }

@@ -158,7 +158,8 @@ TEST(recipes, are_their_users_alone_by_tls_and_login) {
     return connect_natively({.hosts = zookeeper.hosts(),
                              .session_timeout = 30s,
                              .tls = tls_options{.ca_file = ours.file()},
-                             .login = login_options{.user = user, .password = password}})
+                             .login = login_options{.user = user, .password = password},
+                             .default_acl = open_acl()})
         .value();
   };
   client bob = connect("bob", "secret");

@@ -58,8 +58,9 @@ struct tls_setup : ::testing::Test {
   /// Returns "" if the client connects, and otherwise the reason.
   [[nodiscard]] std::string refusal(tls_options tls, const std::string& host = "zk.test") const {
     const auto hosts = zookeeper.hosts();
-    const auto made =
-        connect_natively({.hosts = host + hosts.substr(hosts.find(':')), .tls = std::move(tls)}, {.timeout = 30s});
+    const auto made = connect_natively(
+        {.hosts = host + hosts.substr(hosts.find(':')), .tls = std::move(tls), .default_acl = open_acl()},
+        {.timeout = 30s});
     if (made) return {};
     EXPECT_EQ(code_of(made), errc::auth_failed);
     return made.error().message();
@@ -96,6 +97,28 @@ TEST_F(tls_setup, the_issuing_intermediate_is_enough_and_nothing_else_is_accepte
   EXPECT_THAT(refusal({.ca_file = leaf}), HasSubstr("unable to get local issuer"));
   const test_authority impostor(folder, "issuer", &sibling);  // the same name, with another key
   EXPECT_THAT(refusal({.ca_file = impostor.file()}), HasSubstr("was rejected"));
+}
+
+TEST_F(tls_setup, a_revoked_certificate_or_intermediate_is_rejected) {
+  const auto with = [&](const test_authority& trusted, const std::string& lists) {
+    return refusal({.ca_file = write("trusted", contents_of(trusted.file()) + lists)});
+  };
+  EXPECT_THAT(with(root, issuer.revocation_list({leaf})), HasSubstr("revoked"));
+  EXPECT_THAT(with(issuer, issuer.revocation_list({leaf})), HasSubstr("revoked"));
+  EXPECT_THAT(with(root, root.revocation_list({issuer.file()})), HasSubstr("revoked"));
+  EXPECT_THAT(with(root, issuer.revocation_list({}, true)), HasSubstr("CRL has expired"));
+
+  auto name = issuer.hashed_name();
+  (void)write(root.hashed_name(), contents_of(root.file()));
+  (void)write(name.insert(name.size() - 1, "r"), issuer.revocation_list({leaf}));
+  EXPECT_THAT(refusal({.ca_folder = folder}), HasSubstr("revoked"));
+}
+
+TEST_F(tls_setup, an_authority_needs_no_revocation_list_because_another_has_one) {
+  for (const auto& lists : {root.revocation_list({sibling.file()}), issuer.revocation_list({}),
+                            contents_of(sibling.file()) + sibling.revocation_list({leaf})}) {
+    EXPECT_EQ(refusal({.ca_file = write("trusted", contents_of(root.file()) + lists)}), "");
+  }
 }
 
 TEST_F(tls_setup, files_saved_on_windows_work) {

@@ -39,8 +39,10 @@ struct tls : ::testing::Test {
     return {.certificate = server_file, .trusted = ours.file(), .clients = clients};
   }
   client_options options(const std::string& hosts) const {
-    return {
-        .hosts = hosts, .session_timeout = 30s, .tls = tls_options{.ca_file = ours.file(), .certificate_file = alice}};
+    return {.hosts = hosts,
+            .session_timeout = 30s,
+            .tls = tls_options{.ca_file = ours.file(), .certificate_file = alice},
+            .default_acl = open_acl()};
   }
   static result<client> connect(const client_options& how) { return connect_natively(how, {.timeout = 60s}); }
   /// Why there is no session. It is known at once: nobody waits for a time-out.
@@ -284,6 +286,7 @@ TEST_F(tls, samples_of_the_manual) {
   zkr::client_options options{.hosts = hosts};                          // "zk1:2281,zk2:2281"
   options.tls = zkr::tls_options{.ca_file = place("ca.pem"),            // CAs that sign the servers' certificates
                                  .certificate_file = place("me.pem")};  // client certificate and key, if required
+  options.default_acl = zkr::creator_all_acl();                         // a certificate is a credential
   // end
   // sample login
   options.login = zkr::login_options{.user = "bob", .password = password};

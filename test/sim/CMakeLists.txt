@@ -2,6 +2,8 @@ zkr_add_test(
   sim_client
   ONE_THREAD
   client_test.cpp
+  default_acl_test.cpp
+  default_observer_test.cpp
   deposed_test.cpp
   ensemble_session_test.cpp
   ensemble_test.cpp

@@ -196,7 +196,7 @@ TEST(sim_ensemble_session, session_finds_the_one_server_that_it_can_still_reach)
 // Servers answer logins as they read them, ahead of what a quorum is still deciding.
 TEST(sim_ensemble_session, login_beside_a_write_keeps_the_connection) {
   ensemble_world at;
-  member_client one(at.world, at.follower());
+  member_client one(at.world, at.follower(), {.session_timeout = 4s, .default_acl = open_acl()});
   const auto set = one.begin_set("/", "x");
   const auto login =
       one.begin<void>([&](auto done) { one.zk.async_add_auth("digest", "user:secret", std::move(done)); });

@@ -25,7 +25,8 @@ struct writer {
 
   simulation world;
   simulation::process& process = world.add_process();
-  client zk = process.connect({.session_timeout = 4s, .auth = {{"digest", "user:secret"}}}).value();
+  client zk =
+      process.connect({.session_timeout = 4s, .auth = {{"digest", "user:secret"}}, .default_acl = open_acl()}).value();
 };
 
 TEST(sim_held_write, replaces_a_later_write_and_takes_the_session_back) {

@@ -118,7 +118,7 @@ TEST(sim_options, warn_before_is_limited_so_that_a_healthy_holder_is_not_at_risk
 
 TEST(sim_options, auth_goes_before_the_watches_of_a_reconnect) {
   simulation world({.compatibility = server_compatibility::apache_3_9});
-  const client_options options{.auth = {{"digest", "ann:secret"}}};
+  const client_options options{.auth = {{"digest", "ann:secret"}}, .default_acl = open_acl()};
   auto& process = world.add_process();
   auto reader = process.connect(options).value();
   auto writer = world.add_process().connect(options).value();

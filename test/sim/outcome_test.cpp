@@ -15,7 +15,7 @@ class sim_outcome : public ::testing::TestWithParam<operation_case> {
   simulation world{{.least_latency = one_way, .most_latency = one_way}};
   simulation::process& process = world.add_process();
   simulation::process& other_process = world.add_process();
-  client zk = process.connect({.session_timeout = 4s}).value();
+  client zk = process.connect({.session_timeout = 4s, .default_acl = open_acl()}).value();
   client other = other_process.connect({.session_timeout = 4s}).value();
   std::optional<result<void>> got;
 

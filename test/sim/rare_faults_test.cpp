@@ -14,7 +14,9 @@ using namespace std::chrono_literals;
 class rare_faults : public ::testing::TestWithParam<std::size_t> {
  public:
   client connect(simulation::process& in) {
-    auto made = in.connect({.session_timeout = 4s, .login = login_options{"alice", "secret"}}).value();
+    auto made =
+        in.connect({.session_timeout = 4s, .login = login_options{"alice", "secret"}, .default_acl = open_acl()})
+            .value();
     EXPECT_TRUE(world.run_until([&] { return made.session().state == session_state::connected; }));
     return made;
   }
@@ -112,7 +114,7 @@ TEST_P(rare_faults, only_the_super_user_passes_every_acl) {
   const create_options read_only{.acl = {{perms::read, "world", "anyone"}}};
   ASSERT_TRUE(wait_for<created>(world, [&](auto done) { zk.async_create("/n", "", read_only, std::move(done)); }));
   EXPECT_EQ(create(zk, "/n/child").error().code(), errc::no_auth);
-  auto super = world.add_process().connect({.auth = {{"digest", "super:word"}}}).value();
+  auto super = world.add_process().connect({.auth = {{"digest", "super:word"}}, .default_acl = open_acl()}).value();
   const auto made = create(super, "/n/child");
   EXPECT_EQ(made.value().stat.czxid, world.last_zxid());
 }

@@ -190,7 +190,9 @@ TEST(unreadable_holder, keeps_a_writer_out_when_it_downgrades_at_any_moment) {
     for (const bool from_the_start : {false, true}) {
       for (duration delay{}; delay < 24s; delay += 700ms) {
         simulation world({.compatibility = profile});
-        client one = world.add_process().connect({.session_timeout = 4s, .auth = {{"digest", "ann:x"}}}).value();
+        client one = world.add_process()
+                         .connect({.session_timeout = 4s, .auth = {{"digest", "ann:x"}}, .default_acl = open_acl()})
+                         .value();
         const client other = world.add_process().connect({.session_timeout = 4s}).value();
         shared_mutex first(one, {.path = "/r"});
         const auto held = wait_for<held_lock>(world, [&](auto done) { first.async_acquire(std::move(done)); }).value();

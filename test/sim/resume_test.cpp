@@ -87,7 +87,7 @@ TEST_F(resumed_session, what_waited_for_it_is_not_done_in_another) {
 }
 
 TEST_F(resumed_session, with_a_wrong_password_is_none) {
-  ticket.emplace(first.id, session_ticket::password{});
+  ticket.emplace(first.id, session_ticket::password{}, 4s);
   auto zk = resume();
   ASSERT_TRUE(connected(zk));
   EXPECT_NE(zk.session().id, first.id);
@@ -159,12 +159,35 @@ TEST_F(resumed_session, passes_its_shortest_timeout_on_to_the_next_process) {
   }
 }
 
-TEST_F(resumed_session, gets_the_configured_timeout_if_its_ticket_has_none) {
-  ticket = session_ticket(first.id, client_access::secret(*ticket));
+TEST_F(resumed_session, is_closed_and_replaced_if_its_ticket_has_no_timeout) {
+  ticket = session_ticket(first.id, client_access::secret(*ticket), duration::max());
+  ::testing::internal::CaptureStderr();
+  const auto zk = resume({}, 8s);
+  EXPECT_TRUE(connected(zk));
+  EXPECT_NE(::testing::internal::GetCapturedStderr().find("lacks the session's timeout"), std::string::npos);
+  EXPECT_FALSE(world.has_session(first.id));
+  EXPECT_TRUE(world.nodes("/mine").empty());
+  EXPECT_FALSE(zk.session().resumed);
+  EXPECT_EQ(zk.session().generation, 2U);
+  EXPECT_EQ(zk.session().timeout, 8s);
+}
+
+TEST_F(resumed_session, is_closed_and_not_replaced_if_its_ticket_has_no_timeout_and_no_other_is_wanted) {
+  ticket = session_ticket(first.id, client_access::secret(*ticket), duration::max());
+  const auto zk = resume({.on_session_loss = session_loss::stay_closed});
+  world.run_for(2s);
+  EXPECT_FALSE(world.has_session(first.id));
+  world.run_for(1min);
+  EXPECT_EQ(zk.session().state, session_state::lost);
+  EXPECT_EQ(zk.session().generation, 1U);
+}
+
+TEST_F(resumed_session, goes_on_with_a_ticket_that_was_made_from_its_parts) {
+  ticket = session_ticket(first.id, client_access::secret(*ticket), 4s);
   const auto zk = resume({}, 8s);
   ASSERT_TRUE(connected(zk));
   EXPECT_EQ(zk.session().id, first.id);
-  EXPECT_EQ(zk.session().timeout, 8s);
+  EXPECT_EQ(zk.session().timeout, 4s);
 }
 
 TEST(resumed_with_a_longer_timeout, has_no_lease_that_outlasts_the_session_under_a_new_leader) {

@@ -47,7 +47,7 @@ struct session_lifetime : ::testing::TestWithParam<std::size_t> {
   }
 
   const login_options alice{.user = "alice", .password = "secret"};
-  client_options options{.session_timeout = timeout, .login = alice};
+  client_options options{.session_timeout = timeout, .login = alice, .default_acl = open_acl()};
   simulation world{{.servers = GetParam(), .tick_time = tick, .users = {alice}}};
   simulation::process& process = world.add_process();
   client zk;
@@ -239,6 +239,35 @@ TEST(close_during_an_outage, does_not_wait_if_the_session_has_no_znode) {
   at.world.run_for(100ms);
   at.begin_close();
   EXPECT_LT(at.time_to_close(), 1ms);
+}
+
+TEST(close_at_a_stalled_server, frees_the_lock_through_another_server) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    closing_client at(3, seed);
+    const auto own = seed % 3;
+    for (std::size_t i = 0; i < 3; ++i) at.process.refuse(i, i != own);
+    at.world.drop_connections(at.process);
+    auto lock = at.acquire();
+    at.refuse(false);
+    const auto accepted_work = seed % 2 == 0 ? recipes::keep_open(at.zk) : nullptr;
+    at.process.cut(own);
+    if (seed % 4 < 2) lock = {};
+    at.begin_close();
+    EXPECT_LE(at.time_to_close(), accepted_work ? 1600ms : 600ms);
+    EXPECT_FALSE(at.world.has_session(at.session));
+  }
+}
+
+TEST(close_on_a_slow_link, ends_the_session_and_reports_no_failure) {
+  simulation world({.least_latency = 350ms, .most_latency = 350ms});
+  auto zk = world.add_process().connect().value();
+  ASSERT_TRUE(wait_for<created>(
+      world, [&](auto done) { zk.async_create("/mine", "", {.mode = create_mode::ephemeral}, std::move(done)); }));
+  ::testing::internal::CaptureStderr();
+  EXPECT_TRUE(wait_for<void>(world, [&](auto done) { zk.async_close(std::move(done)); }));
+  EXPECT_EQ(::testing::internal::GetCapturedStderr(), "");
+  EXPECT_TRUE(world.nodes("/mine").empty());
 }
 
 TEST(close_during_an_outage, ends_within_close_timeout) {

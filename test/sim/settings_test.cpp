@@ -40,7 +40,7 @@ void draw_some(dice& random, Durations&... options) {
 
 struct settings {
   simulation_options world;
-  client_options client;
+  client_options client{.hosts = "simulated"};
   duration timeout{};  ///< As negotiated.
 
   explicit settings(std::uint64_t seed) {

@@ -201,6 +201,92 @@ TEST(remove_tree, others_that_create_and_remove_there_meanwhile) {
   EXPECT_GT(made, 5);
 }
 
+struct shared_tree : tree_client {
+  void claim(const std::string& path) {
+    EXPECT_TRUE(wait<created>(
+        [&](auto done) { other.async_create(path, "", {.mode = create_mode::ephemeral}, std::move(done)); }));
+  }
+
+  client other = world.add_process().connect({.session_timeout = 4s}).value();
+};
+
+TEST(remove_tree, deletes_nothing_if_another_session_owns_a_znode) {
+  for (const std::string held : {"/t/0", "/t/b/y/held", "/t/z"}) {
+    shared_tree at;
+    at.grow();
+    at.claim(held);
+    const auto before = at.world.nodes("/t");
+    for (const auto& root : {std::string("/t"), held}) {
+      const auto removed = at.remove_all(root, {.max_in_flight = 2});
+      ASSERT_FALSE(removed);
+      EXPECT_EQ(removed.error().code(), errc::invalid_state);
+      EXPECT_EQ(removed.error().path(), held);
+      EXPECT_EQ(removed.error().outcome(), outcome::not_applied);
+      EXPECT_EQ(at.world.nodes("/t"), before);
+    }
+    EXPECT_TRUE(at.remove_all("/t", {.including_ephemerals = true}));
+    EXPECT_TRUE(at.world.nodes("/t").empty());
+  }
+}
+
+TEST(remove_tree, deletes_the_ephemeral_znodes_of_its_own_session_and_containers) {
+  tree_client at;
+  ASSERT_TRUE(at.create("/t", "", {.mode = create_mode::container}));
+  ASSERT_TRUE(at.create("/t/mine", "", {.mode = create_mode::ephemeral}));
+  EXPECT_TRUE(at.remove_all("/t"));
+  EXPECT_TRUE(at.world.nodes("/t").empty());
+}
+
+TEST(remove_tree, spares_a_znode_that_another_session_creates_after_the_walk) {
+  shared_tree at;
+  at.grow();
+  std::optional<result<void>> removed;
+  async_remove_tree(at.zk, "/t", {.max_in_flight = 1}, [&](result<void> how) { removed = std::move(how); });
+  ASSERT_TRUE(at.world.run_until([&] { return !at.world.find("/t/c"); }));
+  at.claim("/t/held");
+  ASSERT_TRUE(at.world.run_until([&] { return removed.has_value(); }));
+  ASSERT_FALSE(*removed);
+  EXPECT_EQ(removed->error().code(), errc::invalid_state);
+  EXPECT_EQ(removed->error().outcome(), outcome::unknown);
+  EXPECT_THAT(at.world.nodes("/t"), ElementsAre("/t", "/t/held"));
+}
+
+TEST(remove_tree, spares_the_successor_of_a_znode_whose_deletion_has_lost_its_reply) {
+  shared_tree at;
+  ASSERT_TRUE(at.create("/leader", "", {.mode = create_mode::ephemeral}));
+  at.world.lose_next_reply(at.process, 2);  // after the sync and the listing
+  at.process.refuse(0, true);
+  std::optional<result<void>> removed;
+  async_remove_tree(at.zk, "/leader", {}, [&](result<void> how) { removed = std::move(how); });
+  ASSERT_TRUE(at.world.run_until([&] { return !at.world.find("/leader"); }));
+  at.claim("/leader");
+  at.process.refuse(0, false);
+  ASSERT_TRUE(at.world.run_until([&] { return removed.has_value(); }));
+  ASSERT_FALSE(*removed);
+  EXPECT_EQ(removed->error().code(), errc::invalid_state);
+  EXPECT_TRUE(at.world.find("/leader"));
+}
+
+TEST(remove_tree, deletes_an_unreadable_leaf_only_if_it_can_tell_the_owner) {
+  for (const auto servers : {server_compatibility::apache_3_8, server_compatibility::apache_3_9}) {
+    simulation world({.compatibility = servers});
+    auto zk = world.add_process().connect().value();
+    zk.async_create("/t", "", {}, {});
+    zk.async_create("/t/secret", "", {.acl = {{perms::write, "world", "anyone"}}}, {});
+    const auto remove = [&](tree_options how) {
+      return wait_for<void>(world, [&](auto done) { async_remove_tree(zk, "/t", how, std::move(done)); });
+    };
+    const auto removed = remove({});
+    EXPECT_EQ(removed.has_value(), servers == server_compatibility::apache_3_8);
+    if (!removed) {
+      EXPECT_EQ(removed.error().code(), errc::no_auth);
+      EXPECT_THAT(removed.error().detail(), ::testing::HasSubstr("including_ephemerals"));
+      EXPECT_TRUE(remove({.including_ephemerals = true}));
+    }
+    EXPECT_TRUE(world.nodes("/t").empty());
+  }
+}
+
 TEST(remove_tree, ends_at_its_deadline_where_somebody_never_stops_creating) {
   tree_client at;
   auto& other_process = at.world.add_process();
@@ -230,8 +316,17 @@ TEST(read_tree, parents_first_and_siblings_by_name) {
     ASSERT_TRUE(read);
     EXPECT_THAT(paths_of(*read), ElementsAre("/t", "/t/a", "/t/b", "/t/b/x", "/t/b/y", "/t/b/y/z", "/t/b-1", "/t/c"));
     EXPECT_EQ((*read)[2].stat.num_children, 2);
-    EXPECT_EQ((*read)[2].data, "");
   }
+}
+
+TEST(read_tree, returns_the_data_unless_only_metadata_is_wanted) {
+  tree_client at;
+  at.grow();
+  const auto all = at.read_all("/t").value();
+  for (const auto& one : all) EXPECT_EQ(one.data, one.path);
+  const auto stats = at.read_all("/t", {.read = read_tree_options::content::stat}).value();
+  EXPECT_EQ(paths_of(stats), paths_of(all));
+  for (const auto& one : stats) EXPECT_EQ(one.data, "");
 }
 
 TEST(read_tree, with_data_at_every_step) {

@@ -154,7 +154,11 @@ void party::connect() {
   forget_all();
   client = {};
   if (!std::exchange(alive_, true)) process.restart();
-  client = process.connect({.session_timeout = scene::session_timeout, .observer = world.observer_for(name)}).value();
+  client = process
+               .connect({.session_timeout = scene::session_timeout,
+                         .observer = world.observer_for(name),
+                         .default_acl = open_acl()})
+               .value();
   world.require(check::completion, name + " connects",
                 [this] { return client.session().state == session_state::connected; });
 }

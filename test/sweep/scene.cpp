@@ -122,8 +122,9 @@ void scene::ensure(const std::string& path, const std::string& data) {
 
 void scene::erase(const std::string& path) {
   if (!exists(path)) return;
-  who("admin").run(
-      {.name = "erase " + path, .start = [&](party& p) { async_remove_tree(p.client, path, {}, p.done()); }});
+  who("admin").run({.name = "erase " + path, .start = [&](party& p) {
+                      async_remove_tree(p.client, path, {.including_ephemerals = true}, p.done());
+                    }});
 }
 
 // ---- Guarantees ----

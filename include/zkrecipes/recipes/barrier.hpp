@@ -15,10 +15,10 @@ namespace zkr {
 /// Options for a barrier.
 struct barrier_options {
   std::string path;  ///< The path of the barrier's znode. Missing parents are created as container znodes.
-  /// ACL for the barrier's znode. It must give waiting clients the read permission. If it is empty, the open ACL is
-  /// used.
+  /// ACL for the barrier's znode. It must give waiting clients the read permission. If it is empty,
+  /// client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
 };
 

@@ -137,8 +137,9 @@ struct broker_registry_options {
   /// How long to wait for another session that owns the broker ID to expire, if its session timeout is unknown. Brokers
   /// registered by this library publish their session timeout, and the wait for them is 4/3 of that.
   duration rival_timeout = std::chrono::seconds(24);
-  acl_list acl = {};  ///< ACL for the brokers' znodes. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
-  /// ACL for parent znodes and for the znodes that count generations. If it is empty, the open ACL is used.
+  acl_list acl = {};  ///< ACL for the brokers' znodes. If it is empty, client_options::default_acl is used.
+  /// ACL for parent znodes and for the znodes that count generations. If it is empty, client_options::default_acl is
+  /// used.
   acl_list parent_acl = {};
 };
 

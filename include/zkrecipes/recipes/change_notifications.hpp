@@ -54,10 +54,10 @@ struct change_notifications_options {
   /// The parent of the marker znodes (receipts) with which publishers resolve lost replies. It is created as a
   /// container, and must not be under `path`. If it is empty, it is `path` with the suffix `-receipts`.
   std::string receipts = {};
-  /// ACL for the notifications and marker znodes. It must give this client the write permission. If it is empty, the
-  /// open ACL is used.
+  /// ACL for the notifications and marker znodes. It must give this client the write permission. If it is empty,
+  /// client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
 };
 

@@ -23,8 +23,9 @@ struct claim_election_options {
   /// The persistent znode that counts and fences leaders (`/controller_epoch` in Kafka). If it is empty, it is `path`
   /// with the suffix `_epoch`.
   std::string epoch_path = {};
-  acl_list acl = {};  ///< ACL for the leader's znode. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
-  acl_list parent_acl = {};  ///< ACL for the parents and the epoch znode. If it is empty, the open ACL is used.
+  acl_list acl = {};  ///< ACL for the leader's znode. If it is empty, client_options::default_acl is used.
+  /// ACL for the parents and the epoch znode. If it is empty, client_options::default_acl is used.
+  acl_list parent_acl = {};
   /// How long a term of run() may continue after the call was cancelled or has timed out. After that time, the
   /// leadership is lost. With `std::nullopt`, the term continues until the application ends it.
   time_limit stop_grace = std::chrono::seconds(1);

@@ -123,9 +123,9 @@ struct config_store_options {
   /// A larger configuration is split into znodes of this size, from 64 to 786,432 bytes.
   std::size_t part_bytes = 524'288;
   /// ACL for all of the store's znodes. It must give this client the write permission. If it is empty, a new store gets
-  /// the open ACL, and each generation gets the ACL that the store's znode has.
+  /// client_options::default_acl, and each generation gets the ACL that the store's znode has.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
 };
 

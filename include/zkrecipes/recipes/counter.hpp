@@ -33,9 +33,9 @@ struct counter_options {
   std::int64_t initial = 0;                       ///< The value of a newly created counter. It must fit the format.
   counter_format format = counter_format::int64;  ///< The encoding. All clients of a counter must use the same one.
   /// ACL for the counter's znode and the marker znodes under it. It must give this client the read, write, create and
-  /// delete permissions. If it is empty, the open ACL is used.
+  /// delete permissions. If it is empty, client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
 };
 

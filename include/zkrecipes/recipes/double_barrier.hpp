@@ -20,9 +20,9 @@ struct double_barrier_options {
   int member_count = 1;
   std::string id = {};  ///< The data of this member's znode. Any client with the read permission can see it.
   /// ACL for the members' znodes and the `ready` znode. It must give all members the read and write permissions. If
-  /// it is empty, the open ACL is used.
+  /// it is empty, client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
 };
 

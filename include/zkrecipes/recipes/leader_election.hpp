@@ -23,9 +23,9 @@ struct leader_election_options {
   /// znodes, unless `persistent_parents` applies.
   std::string path;
   std::string id = {};  ///< Any string that identifies this candidate. Other clients see it as participant::id.
-  /// ACL for the candidates' znodes. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
+  /// ACL for the candidates' znodes. If it is empty, client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
   /// Additional name patterns that identify candidates' znodes, besides Curator's `latch-`. A pattern is the text just
   /// before the sequence number.

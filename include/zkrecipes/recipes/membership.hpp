@@ -98,8 +98,8 @@ struct membership_options {
   /// znodes, unless you set `persistent_parents`.
   std::string path;
   rival_node rival = rival_node::wait;  ///< What membership::join() does if another session already has the ID.
-  acl_list acl = {};  ///< ACL for the members' znodes. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  acl_list acl = {};  ///< ACL for the members' znodes. If it is empty, client_options::default_acl is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
   bool persistent_parents = false;  ///< See persistent_node_options::persistent_parents.
 };

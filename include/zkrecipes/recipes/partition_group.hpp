@@ -134,7 +134,8 @@ struct partition_group_options {
   /// it waits at least client_options::close_on_crash_delay plus one second. To restart after a crash without that option or
   /// client_options::session_file, set it to more than the session timeout.
   duration id_wait = {};
-  acl_list acl = {};  ///< ACL for all znodes that the member creates. If it is empty, the open ACL is used.
+  /// ACL for all znodes that the member creates. If it is empty, client_options::default_acl is used.
+  acl_list acl = {};
   /// The number of partitions with which the member creates the group if it does not exist. Otherwise the member accepts
   /// the stored count and standbys, so the same value works after partition_admin::grow(). Leave `count` at 0.
   int initial_count = 0;

@@ -32,9 +32,9 @@ struct persistent_node_options {
   create_mode mode = create_mode::ephemeral;
   rival_node rival = rival_node::wait;  ///< What to do if another session owns the znode.
   /// ACL for the znode. This client must be able to read and write the znode, and to delete it from its parent. If it
-  /// is empty, the open ACL is used.
+  /// is empty, client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
   /// Whether missing parents are created as persistent znodes instead of containers. The server deletes an empty container,
   /// and kazoo's `ChildrenWatch` then stops for good.

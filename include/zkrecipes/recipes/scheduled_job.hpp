@@ -55,9 +55,9 @@ struct scheduled_job_options {
   time_limit max_clock_skew = std::chrono::minutes(5);
   /// This host's wall clock, for tests. It must be thread-safe. If it is empty, runtime::wall_time() is used.
   std::function<job_time()> clock = {};
-  /// ACL for the lock's znodes and the history. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
+  /// ACL for the lock's znodes and the history. If it is empty, client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
 };
 

@@ -27,9 +27,9 @@ struct semaphore_options {
   /// Any string that identifies this contender in semaphore::contenders(). It becomes the data of its znodes, which any
   /// client with the read permission can see.
   std::string id = {};
-  /// ACL for the contenders' znodes. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
+  /// ACL for the contenders' znodes. If it is empty, client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
   /// If true, the names of this contender's znodes show `permits`, and an acquisition fails with `invalid_argument` if
   /// an earlier contender's show another number. Contenders without this option, and those of Curator, are not checked.

@@ -61,8 +61,8 @@ struct service_discovery_options {
   /// Curator's base path. Each service is a child of it, and each instance is a child of its service.
   std::string base_path;
   rival_node rival = rival_node::wait;  ///< What a registration does if another session already has the instance ID.
-  acl_list acl = {};  ///< ACL for the instances' znodes. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  acl_list acl = {};  ///< ACL for the instances' znodes. If it is empty, client_options::default_acl is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
   bool persistent_parents = false;  ///< See persistent_node_options::persistent_parents.
 };

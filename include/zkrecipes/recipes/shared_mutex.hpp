@@ -23,9 +23,9 @@ struct shared_mutex_options {
   /// Any string that identifies this contender in shared_mutex::contenders(). It becomes the znode's data, which any
   /// client with the read permission can see.
   std::string id = {};
-  /// ACL for the contenders' znodes. If it is empty, the open ACL (`world:anyone:cdrwa`) is used.
+  /// ACL for the contenders' znodes. If it is empty, client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
   /// Additional name patterns that identify the znodes of other clients' exclusive locks. A pattern is the text just
   /// before the sequence number. Both readers and writers wait for such znodes.

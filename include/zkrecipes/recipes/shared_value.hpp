@@ -24,9 +24,9 @@ struct shared_value_options {
   std::string path;
   std::string initial = {};  ///< The value of a newly created znode.
   /// ACL for the value's znode and the marker znodes under it. It must give this client the read, write, create and
-  /// delete permissions. If it is empty, the open ACL is used.
+  /// delete permissions. If it is empty, client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
 };
 

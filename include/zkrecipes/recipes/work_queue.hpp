@@ -42,9 +42,9 @@ struct work_queue_options {
   /// worker that hangs keeps its task for as long as its session lives.
   time_limit task_time_limit = std::nullopt;
   /// ACL for the queue's znodes. Producers and workers need the permissions to create, delete, read and write. If it is
-  /// empty, the open ACL is used.
+  /// empty, client_options::default_acl is used.
   acl_list acl = {};
-  /// ACL for parent znodes that the recipe has to create. If it is empty, the open ACL is used.
+  /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
 };
 

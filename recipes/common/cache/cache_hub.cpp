@@ -199,8 +199,6 @@ void cache_hub::on_begin(const std::weak_ptr<driver>& runs) {
 
 void cache_hub::on_emit(const emit& what) {
   if (what.what == cache_machine::emit_changed) return publish();
-  if (what.what == cache_machine::emit_unreadable && what.problem)
-    return zkr::detail::report_loudly(client_, *what.problem);
   if (what.what != emit_failed) return;
   const std::scoped_lock lock(mutex_);
   if (!ended_) ended_ = what.problem;

@@ -42,8 +42,6 @@ struct cache_settings {
 class cache_machine final : public machine {
  public:
   static constexpr int emit_changed = cache_display::emit_changed;
-  /// A member cannot be read. Its list may not show that, so the problem is reported even without an observer.
-  static constexpr int emit_unreadable = 2;
   static constexpr std::size_t most_unshown_replies = cache_display::most_unshown_replies;
   /// How often refused nodes are asked for again, and, by one watch, some others looked at: nothing tells when an ACL
   /// changes, or of a change while a node could not be read.

@@ -71,10 +71,9 @@ result<member_list> read_members(const operations& client, const std::string& di
 
 void report_unreadable(const operations& client, const member_list& all) {
   if (!all.problem) return;
-  zkr::detail::report_loudly(client,
-                             error(all.problem->code(), "members", all.problem->path(),
-                                   "the result is incomplete, because this client cannot read at least this znode; "
-                                   "check its credentials"));
+  report_problem(client, error(all.problem->code(), "members", all.problem->path(),
+                               "the result is incomplete, because this client cannot read at least this znode; "
+                               "check its credentials"));
 }
 
 result<void> check_readable(const operations& client, const member_list& all) {

@@ -25,7 +25,7 @@ void read_members(const operations& client, const std::string& directory, unread
 [[nodiscard]] result<member_list> read_members(const operations& client, const std::string& directory,
                                                unreadable_members are, call_options wait);
 
-/// For a call whose result has no place for the list's problem. Passes it to the observer, or prints it on standard error.
+/// For a call whose result has no place for the list's problem. Reports it as a background error.
 void report_unreadable(const operations& client, const member_list& all);
 /// For a call that leaves unreadable members out. Fails if no member can be read, and otherwise calls report_unreadable().
 [[nodiscard]] result<void> check_readable(const operations& client, const member_list& all);

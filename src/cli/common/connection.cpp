@@ -8,6 +8,7 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "client/core/access.hpp"
+#include "client/core/silent_observer.hpp"
 #include "client/session/host_list.hpp"
 
 namespace zkr::cli {
@@ -75,7 +76,9 @@ client_options make_client_options(const connection_settings& with) {
   options.hosts = with.servers;
   if (with.session_timeout) options.session_timeout = *with.session_timeout;
   if (with.timeout && *with.timeout > duration::zero()) options.operation_timeout = *with.timeout;
-  options.chroot_acl = with.chroot_acl;
+  if (!with.chroot_acl.empty()) options.default_acl = with.chroot_acl;
+  if (options.default_acl.empty()) options.default_acl = open_acl();
+  if (!options.observer) options.observer = std::make_shared<detail::silent_observer>();  // Commands print errors.
   options.tls = with.tls;
   if (with.login) options.login = with.login;
   options.kerberos = with.kerberos;

@@ -46,9 +46,7 @@ class client_access {
   [[nodiscard]] static result<session_ticket> ticket(const detail::client_core& of) {
     const auto session = of.read(&detail::session_course::identity);
     if (!session) return session.error();
-    session_ticket made(session->id, session->password);
-    made.timeout_ = session->timeout;
-    return made;
+    return session_ticket(session->id, session->password, session->timeout);
   }
   /// Whether the client counts on its session at this moment: what its grants rest on (docs/recipes/leases.md).
   /// Only the part of the lease before `limit`, by the client's clock, counts.

@@ -5,6 +5,7 @@
 
 #include "client/core/acl_trial.hpp"
 #include "client/core/client_core.hpp"
+#include "client/core/silent_observer.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/transaction.hpp"
 
@@ -24,7 +25,7 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
   void begin(client_core& first) {
     if (auto started = core_->start(); !started) return end(started);
     gives_up_at_ = deadline_after(core_->runtime().clock().now(), core_->options().operation_timeout);
-    acl_.empty() ? create_all() : try_acl(0);
+    acl_.empty() || acl_ == open_acl() ? create_all() : try_acl(0);
     first.listen(shared_from_this());
   }
 
@@ -90,8 +91,8 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
   const std::shared_ptr<client_core> core_;
   const std::string chroot_;
   const std::int32_t needed_;
-  const acl_list& acl_ = core_->options().chroot_acl;
-  acl_list parent_acl_;
+  const acl_list& acl_ = core_->options().default_acl;
+  acl_list parent_acl_ = open_acl();
   handler<void> done_;
   std::size_t waited_for_ = 0;
   time_point gives_up_at_;
@@ -103,7 +104,7 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
 
 void make_chroot(client_core& first, client_options options, const transport::factory& make_transport,
                  std::int32_t needed, handler<void> done) {
-  options.observer = nullptr;
+  options.observer = std::make_shared<silent_observer>();
   options.chroot = missing_chroot::fail;
   options.start = start_mode::background;
   options.resume.reset();  // The second client would otherwise close that session.

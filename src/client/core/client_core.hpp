@@ -36,7 +36,7 @@ class client_core final : private session_effects, public std::enable_shared_fro
   client_core(client_options options, transport::factory make_transport);
 
   /// Asks for the first session, once `close_on_crash_delay` allows it.
-  /// @param chroot_permissions The permissions that `chroot_acl` must give to this client, in addition to CREATE.
+  /// @param chroot_permissions The permissions that `default_acl` must give to this client, in addition to CREATE.
   result<void> start(crash_guard guard = {}, std::int32_t chroot_permissions = 0);
   /// Closes the client without waiting. Recipes first get some time for their accepted work.
   void begin_close() noexcept;

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <system_error>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "client/core/session_link.hpp"
 #include "client/crash/companion.hpp"
 #include "client/crash/session_record.hpp"
+#include "client/default_acl.hpp"
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/gate.hpp"
 #include "client/dispatch/runtime_here.hpp"
@@ -26,10 +28,18 @@ watch_registry::handler_timer timer_for_observer(const client_options& options) 
   };
 }
 
+/// The first address is that of the current server. If that server does not confirm a close, it may be stalled.
+void put_others_first(std::vector<transport::server_address>& addresses) {
+  if (addresses.empty()) return;
+  std::stable_partition(addresses.begin(), addresses.end(), [current = addresses.front()](const auto& one) {
+    return one != current && transport::is_same_family(one, current);
+  });
+}
+
 }  // namespace
 
 result<std::shared_ptr<client_core>> client_core::create(client_options options, transport::factory make_transport) {
-  if (auto valid = options.validate(); !valid) return valid.error();
+  if (auto valid = validate_for_connect(options); !valid) return valid.error();
   try {
     options.runtime = runtime_here(std::move(options.runtime));
     auto made = std::make_shared<client_core>(std::move(options), std::move(make_transport));
@@ -128,7 +138,8 @@ void client_core::create_chroot() {
   without_chroot.auth = course_.auth();
   auto done = [self = shared_from_this(), of = std::weak_ptr(link_)](const result<void>& outcome) {
     const auto link = of.lock();
-    if (!outcome) self->observer().on_background_error(outcome.error());
+    const bool connect_returns_it = self->options_.start == start_mode::wait && self->session().generation == 1;
+    if (!outcome && !connect_returns_it) self->observer().on_background_error(outcome.error());
     if (const section held(*self); link == self->link_ && self->course_.awaits_chroot())
       self->course_.on_chroot_created(outcome);
     self->dispatcher_.work().finish(&work_count::counts::transports);
@@ -365,12 +376,15 @@ std::unique_ptr<second_close> client_core::plan_second_close() {
   ZKRECIPES_EXPECT(link_);
   course_.remember(link_->wire().addresses());
   auto plan = std::make_unique<second_close>(second_close{course_.plan_close(), course_.auth()});
-  // The last quarter of the time is for the request that closes the session.
-  const auto quarter = options_.close_timeout / 4;
-  plan->transport.close_timeout = quarter;
+  if (is_connected()) put_others_first(plan->transport.known_addresses);
+  const auto quarter = plan->transport.close_timeout;
   plan->transport.handshake_timeout = std::min(plan->transport.handshake_timeout, quarter);
+  // The last quarter of the time is for the request that closes the session. If a stalled server has used up the half for
+  // accepted work and the quarter of the first attempt, the handshake gets half of the last quarter.
+  const auto last_handshake =
+      std::max(deadline_after(shutdown_.began(), 3 * quarter), deadline_after(now(), quarter + quarter / 2));
   // Each handshake renews the session, so the attempts end after T/2, like those for an earlier_session.
-  plan->last_attempt = std::min(deadline_after(shutdown_.began(), 3 * quarter), now() + course_.info().timeout / 2);
+  plan->last_attempt = std::min(last_handshake, now() + course_.info().timeout / 2);
   return plan;
 }
 

@@ -7,7 +7,7 @@
 
 namespace zkr::detail {
 
-/// How to close a session whose own transport had no connection, or has lost it before the reply.
+/// How to close a session whose own transport had no connection, or has received no reply in time.
 struct second_close {
   transport::transport_options transport;  ///< They name the session.
   std::vector<auth_entry> auth;

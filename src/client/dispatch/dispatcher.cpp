@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "client/dispatch/default_observer.hpp"
 #include "client/dispatch/deferred_work.hpp"
 #include "client/dispatch/loss_thread_wait.hpp"
 #include "client/dispatch/runtime_here.hpp"
@@ -13,11 +14,6 @@
 namespace zkr::detail {
 namespace {
 
-/// Prints only the exceptions of handlers, which the application could not learn of in any other way.
-struct silent_observer final : zkr::observer {
-  void on_callback_exception(std::string_view what) override { stderr_observer().on_callback_exception(what); }
-};
-
 using counts = work_count::counts;
 
 }  // namespace
@@ -25,16 +21,12 @@ using counts = work_count::counts;
 dispatcher::dispatcher(client_options& options)
     : options_(options), is_observed_(options.observer != nullptr), threads_(options.runtime) {
   options.runtime = without_threads(threads_);
-  if (!is_observed_) options.observer = std::make_shared<silent_observer>();
+  if (!is_observed_) options.observer = std::make_shared<default_observer>(runtime().clock());
   inner_executor_ = std::make_shared<detail::inner_executor>(options.runtime);
   inner_strand_ = strand_of(inner_executor_.get());
   step_executor_ = std::make_shared<detail::inner_executor>(options.runtime);
   step_strand_ = strand_of(step_executor_.get());
   own_strand_ = strand_of(nullptr);
-}
-
-void dispatcher::report_loudly(const error& problem) const {
-  is_observed_ ? options_.observer->on_background_error(problem) : stderr_observer().on_background_error(problem);
 }
 
 bool dispatcher::is_own(const executor* where) const noexcept {
@@ -170,9 +162,10 @@ bool dispatcher::await_handlers(time_point deadline) {
   while (boot_clock::now() < deadline && await_tasks(deadline)) {
     if (!complete_open(true)) return true;
   }
-  report_loudly(error(errc::timed_out, "close", {},
-                      "the client is destroyed, but its callbacks are still running after close_timeout; they may be "
-                      "slow, wait for a mutex that the caller holds, or retry after the error closed"));
+  options_.observer->on_background_error(
+      error(errc::timed_out, "close", {},
+            "the client is destroyed, but its callbacks are still running after close_timeout; they may be "
+            "slow, wait for a mutex that the caller holds, or retry after the error closed"));
   return false;
 }
 
@@ -204,7 +197,7 @@ void dispatcher::retire() noexcept {
   for (const auto& [where, one] : all) {
     const bool is_nested = where == one.get();
     if (is_nested || (is_own(where) && !handlers_ended) || one->detach(fresh_deadline())) continue;
-    report_loudly(
+    options_.observer->on_background_error(
         error(errc::timed_out, "close", {},
               "the client is destroyed, but a call of executor::execute has not returned; it must not block"));
   }

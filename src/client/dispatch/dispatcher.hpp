@@ -54,8 +54,6 @@ class dispatcher {
 
   /// Whether the application has given an observer. Otherwise the client skips the reports that cost time.
   [[nodiscard]] bool is_observed() const noexcept { return is_observed_; }
-  /// Reports a problem to the observer, or on standard error if the application has given none.
-  void report_loudly(const error& problem) const;
 
  private:
   [[nodiscard]] zkr::runtime& runtime() const noexcept { return *options_.runtime; }

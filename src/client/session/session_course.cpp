@@ -40,7 +40,7 @@ transport::transport_options session_course::transport_for(duration session_time
   how.handshake_timeout = options_.handshake_timeout.value_or(
       std::clamp<duration>(session_timeout / 3, milliseconds(200), milliseconds(3300)));
   how.largest_frame_bytes = options_.max_request_bytes;
-  how.close_timeout = options_.close_timeout;
+  how.close_timeout = options_.close_timeout / 4;  // A stalled server must leave time to try another one.
   how.tls = options_.tls;
   how.login = options_.login;
   how.kerberos = options_.kerberos;
@@ -136,6 +136,9 @@ bool session_course::take_earlier_session_event(const transport::session_event& 
   const bool connected = event.what == session_event_kind::connected;
   if (connected && earlier->probing()) {
     earlier->allow_attempts(event.at, event.session_timeout);
+  } else if (connected && earlier->is_to_resume() && ticket_timeout_ == duration::max()) {
+    close_instead_of_resuming(event);
+    return true;
   } else if (earlier->is_to_resume()) {
     earlier.reset();
     return false;
@@ -149,6 +152,19 @@ bool session_course::take_earlier_session_event(const transport::session_event& 
   close_transport();
   reopen_after({});
   return true;
+}
+
+// No lease is safe in a session whose timeout is unknown, because a new ZooKeeper leader or a restarted server returns to
+// the timeout of the session's creation.
+void session_course::close_instead_of_resuming(const transport::session_event& connected) {
+  out_.report(error(errc::session_lost, "connect", {},
+                    "resume: the ticket lacks the session's timeout, so the client closes that session, which deletes "
+                    "its ephemeral znodes; save a new ticket"));
+  end(errc::session_lost);
+  machine_.earlier()
+      .emplace(session_identity{connected.session_id, connected.password}, earlier_session::aim::close)
+      .allow_attempts(connected.at, connected.session_timeout);
+  reopen_after(machine_.reopen_delay());
 }
 
 void session_course::on_attempt_alarm() {

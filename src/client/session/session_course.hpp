@@ -111,6 +111,7 @@ class session_course {
   [[nodiscard]] bool uses_ticket() const noexcept { return options_.resume && info().generation == 1; }
   [[nodiscard]] transport::transport_options transport_for(duration session_timeout) const;
   [[nodiscard]] bool take_earlier_session_event(const transport::session_event& event);
+  void close_instead_of_resuming(const transport::session_event& connected);
   void end_attempt(session_effects::credentials first);
   void close_transport(session_effects::credentials first = {}, effects::task then = {});
   void use_connection(transport::session_event event);

@@ -76,7 +76,7 @@ std::optional<session_ticket> detail::parse_ticket(std::string_view line) {
     secret[i] = static_cast<char>(byte);
   }
   if (!good) return std::nullopt;
-  return session_ticket(static_cast<std::int64_t>(id), secret);
+  return session_ticket(static_cast<std::int64_t>(id), secret, duration::max());
 }
 
 result<void> session_ticket::save(const std::string& file) const {

@@ -14,7 +14,7 @@ inline constexpr std::string_view ticket_magic = "zkrecipes-session 1 ";
 
 /// Returns the line, including its newline.
 [[nodiscard]] std::string format_ticket(std::int64_t id, const session_ticket::password& secret);
-/// Returns nothing unless `line` is exactly one such line.
+/// Returns nothing unless `line` is exactly one such line. The ticket lacks the timeout.
 [[nodiscard]] std::optional<session_ticket> parse_ticket(std::string_view line);
 
 }  // namespace zkr::detail

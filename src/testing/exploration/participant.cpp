@@ -72,6 +72,8 @@ bool participant::open() {
   options.observer = listener_;
   if (!schedule_.world.users.empty()) options.login = schedule_.world.users.front();
   if (!schedule_.world.super_user.empty()) options.auth = {{"digest", schedule_.world.super_user}};
+  const bool was_given_credentials = !schedule_.world.users.empty() || !schedule_.world.super_user.empty();
+  if (was_given_credentials && options.default_acl.empty()) options.default_acl = open_acl();
   if (const auto left = into_.tickets.extract(number_)) options.resume = left.mapped();
   client_ = process_.connect(std::move(options)).value();
   client_.adopt_session();

@@ -98,7 +98,8 @@ void rare_events::delete_from(std::size_t tree) {
     if (removed || removed.error().code() == errc::no_node) return delete_from(tree + 1);
     if (removed.error().code() != errc::closed) delete_at_once(tree);
   };
-  async_remove_tree(operator_, trees_[tree], {}, next, {.timeout = std::chrono::milliseconds(500)});
+  async_remove_tree(operator_, trees_[tree], {.including_ephemerals = true}, next,
+                    {.timeout = std::chrono::milliseconds(500)});
 }
 
 // A recipe that recreates its znodes can outrun remove_tree(), but not a transaction.

@@ -149,7 +149,7 @@ TEST_F(Changes, a_directory_that_is_removed_and_made_anew_is_heard_from_its_begi
   for (const auto* data : {"a", "b"}) ASSERT_TRUE(mine.publish(data));
   ear reading(changes(two));
   ASSERT_TRUE(reading.hears(2));
-  ASSERT_TRUE(remove_tree(one, path));
+  ASSERT_TRUE(remove_tree(one, path, {.including_ephemerals = true}));
   ASSERT_TRUE(mine.publish("c"));
   EXPECT_THAT(names(), ElementsAre("config_change_0000000000"));
   ASSERT_TRUE(reading.hears(3));

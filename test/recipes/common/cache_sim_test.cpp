@@ -59,7 +59,8 @@ struct cached_world {
     return wait<stat_t>([&](auto done) { writer.async_set(path, data, any_version, std::move(done)); });
   }
   result<void> remove(const std::string& path) {
-    return wait<void>([&](auto done) { async_remove_tree(writer, path, {}, std::move(done)); });
+    return wait<void>(
+        [&](auto done) { async_remove_tree(writer, path, {.including_ephemerals = true}, std::move(done)); });
   }
   result<void> start(call_options how = {}) {
     return wait<void>([&](auto done) { cache->async_start(std::move(done), how); });

@@ -186,7 +186,8 @@ TEST_F(contender_data, a_former_leader_neither_writes_nor_deletes_the_claim_in_a
   process.cut();
   former.async_set_data("late", {});
   (void)former.release();
-  ASSERT_TRUE(wait<void>([&](auto done) { async_remove_tree(other, "/k", {}, std::move(done)); }));
+  ASSERT_TRUE(
+      wait<void>([&](auto done) { async_remove_tree(other, "/k", {.including_ephemerals = true}, std::move(done)); }));
   const auto next = claim(other, "b");
   process.heal();
   world.run_for(1s);

@@ -22,7 +22,7 @@ using ::testing::IsEmpty;
 const duration session_timeout = 1s * time_factor();
 
 struct Registered : with_any_server {
-  Registered() : with_any_server({.session_timeout = session_timeout}) {}
+  Registered() : with_any_server({.session_timeout = session_timeout, .default_acl = open_acl()}) {}
 
   /// Ends a client's session behind its back, as its time-out would: another client takes it, and closes it. (The first may
   /// take it back before that: then once more.)

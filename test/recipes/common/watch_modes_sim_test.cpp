@@ -49,7 +49,7 @@ std::vector<std::string> ids_of(const std::vector<member>& members) {
 
 struct watch_modes : ::testing::TestWithParam<server_compatibility> {
   simulation world{{.compatibility = GetParam()}};
-  client writer = connect({.session_timeout = 4s, .auth = {{"digest", "writer:secret"}}});
+  client writer = connect({.session_timeout = 4s, .auth = {{"digest", "writer:secret"}}, .default_acl = open_acl()});
   client reader = connect({.session_timeout = 4s});
   const create_options only_for_writer{.acl = creator_all_acl()};
 

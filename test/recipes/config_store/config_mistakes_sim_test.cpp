@@ -57,7 +57,7 @@ struct mistaken_store : ::testing::Test {
 
   simulation world;
   simulation::process& process = world.add_process();
-  client zk = process.connect().value();
+  client zk = process.connect({.default_acl = open_acl()}).value();
   config_store store{zk, {.path = "/c", .history = 4, .part_bytes = 64}};
 };
 

@@ -22,7 +22,9 @@ struct with_server : ::testing::Test {
   client two = connect();
 
   [[nodiscard]] client connect() const {
-    return client::connect({.hosts = zk.connect_string(), .session_timeout = session_timeout}).value();
+    return client::connect(
+               {.hosts = zk.connect_string(), .session_timeout = session_timeout, .default_acl = open_acl()})
+        .value();
   }
   /// The names in a directory; none where there is no directory.
   std::vector<std::string> names_in(const std::string& directory) {

@@ -26,7 +26,7 @@ TEST(client_options_uri, names_the_crash_options) {
   EXPECT_EQ(made->session_file, "/run/app");
   EXPECT_TRUE(uri_complaint("zk://h?close_on_crash_delay=20s").starts_with("close_on_crash_delay: must be less"));
 
-  made->resume.emplace(1, session_ticket::password{});
+  made->resume.emplace(1, session_ticket::password{}, 20s);
   EXPECT_TRUE(made->validate().error().detail().starts_with("close_on_crash: cannot be combined with resume"));
   made->close_on_crash = false;
   EXPECT_TRUE(made->validate().error().detail().starts_with("session_file: cannot be combined with resume"));
@@ -115,6 +115,31 @@ TEST(client_options_uri, secrets_are_not_repeated) {
   }
 }
 
+TEST(client_options_uri, names_the_default_acl) {
+  const auto acl = [](const std::string& text) {
+    return client_options::from_uri("zk://h?default_acl=" + text).value().default_acl;
+  };
+  EXPECT_EQ(acl("creator"), creator_all_acl());
+  EXPECT_EQ(acl("open"), open_acl());
+  EXPECT_EQ(acl("creator,world:anyone:r"), (acl_list{creator_all_acl().front(), read_acl().front()}));
+  EXPECT_EQ(acl("x509:CN=ann,O=Example:rw,%20digest:bob:aGFzaA==:r,ip:::1:c"),
+            (acl_list{{perms::read | perms::write, "x509", "CN=ann,O=Example"},
+                      {perms::read, "digest", "bob:aGFzaA=="},
+                      {perms::create, "ip", "::1"}}));
+  for (const std::string bad : {"", "private", "open,", ",open", "world:anyone", "world:anyone:", "world:anyone:x",
+                                "::r", "craetor,world:anyone:r", "x509:CN=ann,O=Example"}) {
+    EXPECT_TRUE(uri_complaint("zk://h?default_acl=" + bad).starts_with("uri: default_acl: must be creator")) << bad;
+  }
+}
+
+TEST(client_options_uri, leaves_the_default_acl_of_a_client_with_credentials_to_the_program) {
+  EXPECT_EQ(uri_complaint("zk://h?auth=digest:ann:secret"), "none");
+}
+
+TEST(client_options_hosts, have_no_default) {
+  EXPECT_EQ(client_options().validate().error().detail(), "hosts: must list at least one server");
+}
+
 std::string hosts_complaint(std::string hosts, missing_chroot chroot = missing_chroot::fail) {
   const client_options made{.hosts = std::move(hosts), .chroot = chroot};
   const auto valid = made.validate();
@@ -152,7 +177,8 @@ TEST(client_options_hosts, what_would_leave_servers_out_is_refused_with_the_righ
 }
 
 TEST(client_options_durations, the_longest_can_be_added_to_any_time) {
-  client_options made{.operation_timeout = duration::max(),
+  client_options made{.hosts = "h",
+                      .operation_timeout = duration::max(),
                       .handshake_timeout = std::chrono::hours::max(),
                       .loss_timeout = std::chrono::hours::max(),
                       .close_timeout = duration::max()};
@@ -180,12 +206,20 @@ TEST(client_options_environment, names_hosts_and_options) {
   const variable hosts("OPTS_SERVERS", "h1,h2/app");
   const variable timeout("OPTS_SESSION_TIMEOUT", "20s");
   const variable auth("OPTS_AUTH", "digest:u:p%");
+  const variable acl("OPTS_DEFAULT_ACL", "creator");
   const auto made = client_options::from_env("OPTS_");
   ASSERT_TRUE(made) << made.error().message();
   EXPECT_EQ(made->hosts, "h1,h2/app");
+  EXPECT_EQ(made->default_acl, creator_all_acl());
   EXPECT_EQ(made->session_timeout, 20s);
   ASSERT_EQ(made->auth.size(), 1U);
   EXPECT_EQ(made->auth[0].credentials, "u:p%");
+}
+
+TEST(client_options_environment, must_name_the_servers) {
+  EXPECT_TRUE(complaint(client_options::from_env("OPTS_")).starts_with("environment: OPTS_SERVERS is not set"));
+  const variable hosts("OPTS_SERVERS", "");
+  EXPECT_TRUE(complaint(client_options::from_env("OPTS_")).starts_with("environment: OPTS_SERVERS is not set"));
 }
 
 TEST(client_options_environment, variables_override_and_complete_a_uri) {

@@ -60,10 +60,10 @@ class reluctant : public transport::transport {
 class refusals : public ::testing::TestWithParam<errc> {};
 
 TEST_P(refusals, of_a_connection_that_has_been_found_again_meanwhile) {
-  auto connected = client_access::connect(
-      {}, [](const zkr::transport::transport_options&, zkr::transport::sink& told, scheduler& clock) {
-        return std::make_unique<reluctant>(told, clock, GetParam(), 3);
-      });
+  auto connected =
+      client_access::connect({.hosts = "scripted", .default_acl = open_acl()},
+                             [](const zkr::transport::transport_options&, zkr::transport::sink& told,
+                                scheduler& clock) { return std::make_unique<reluctant>(told, clock, GetParam(), 3); });
   ASSERT_TRUE(connected) << connected.error().message();
   const auto added = connected->add_auth("digest", "user:secret", {.timeout = 10s});
   EXPECT_TRUE(added) << added.error().message();
@@ -87,7 +87,7 @@ class rejecting final : public reluctant {
 
 TEST(early_rejection, is_not_reported_as_a_lost_session) {
   const auto connected =
-      client_access::connect({.on_session_loss = session_loss::stay_closed},
+      client_access::connect({.hosts = "scripted", .on_session_loss = session_loss::stay_closed},
                              [](const zkr::transport::transport_options&, zkr::transport::sink& told,
                                 scheduler& clock) { return std::make_unique<rejecting>(told, clock); });
   ASSERT_FALSE(connected);

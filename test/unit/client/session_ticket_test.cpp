@@ -32,7 +32,8 @@ class session_ticket_file : public ::testing::Test {
 
   std::filesystem::path folder;
   std::string file;
-  session_ticket ticket{-0x77, {'s', 'e', 'c', 'r', 'e', 't', '\0', '\xff', '\n', ' ', '\x80', 1, 2, 3, 4, 5}};
+  session_ticket ticket{
+      -0x77, {'s', 'e', 'c', 'r', 'e', 't', '\0', '\xff', '\n', ' ', '\x80', 1, 2, 3, 4, 5}, duration::max()};
 };
 
 TEST_F(session_ticket_file, gives_back_what_was_saved) {
@@ -59,6 +60,13 @@ TEST_F(session_ticket_file, keeps_the_timeout_on_a_second_line_that_may_be_missi
                               "timeout 2147483648\n", "timeout 6000\nx", "time\n"}) {
     write(first_line + damaged);
     EXPECT_FALSE(session_ticket::load(file)) << damaged;
+  }
+}
+
+TEST_F(session_ticket_file, has_no_timeout_that_no_session_can_have) {
+  for (const duration impossible : {duration::zero(), duration(-1), duration(std::chrono::hours(1000))}) {
+    ASSERT_TRUE(session_ticket(1, {}, impossible).save(file));
+    EXPECT_EQ(client_access::timeout(session_ticket::load(file).value()), duration::max());
   }
 }
 

@@ -127,6 +127,16 @@ TEST(protocol, a_connection_that_only_hears_is_pinged) {
   EXPECT_EQ(at.tested.due(start + 12s), duty::give_up);
 }
 
+// A follower of ClickHouse Keeper does not count reads.
+TEST(protocol, a_connection_with_steady_reads_is_pinged) {
+  one_session at;
+  const time_point start(100s);
+  ASSERT_TRUE(at.connect(7, start));
+  ASSERT_EQ(at.tested.ask(at.sent, 70, wire::exists_request{.path = "/a"}, start + 3s), errc::ok);
+  EXPECT_EQ(at.tested.next_due(), start + 4s);
+  EXPECT_EQ(at.tested.due(start + 4s), duty::ping);
+}
+
 TEST(protocol, an_idle_connection_is_pinged_and_a_silent_one_given_up) {
   one_session at;
   const time_point start(100s);

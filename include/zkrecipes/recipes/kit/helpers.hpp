@@ -32,8 +32,8 @@ void report_exception(const operations& client, std::string_view what);
 /// Returns how long the session of a crashed process with this client's options lives on before its companion closes it, or
 /// `std::nullopt` without client_options::close_on_crash.
 [[nodiscard]] time_limit close_on_crash_delay(const operations& client) noexcept;
-/// Passes an error to observer::on_background_error(), or prints it on standard error if the client has no observer.
-void report_loudly(const operations& client, const error& problem);
+/// Returns `acl`, or client_options::default_acl if `acl` is empty. An empty result stands for the open ACL.
+[[nodiscard]] acl_list acl_or_default(const operations& client, const acl_list& acl);
 /// Returns true if a shutdown has waited long enough for the servers. Call it repeatedly; the first call of any recipe starts
 /// the client's deadline, and a reply resets it.
 [[nodiscard]] bool has_fallen_silent(const operations& client);

@@ -1,0 +1,21 @@
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "zkrecipes/client_options.hpp"
+
+// A client with credentials must choose client_options::default_acl. The open ACL would leak its data, and
+// creator_all_acl() would lock out its peers. The check comes with the credentials, and not with the first create, which a
+// standby may reach only at a failover.
+namespace zkr::detail {
+
+/// Returns an error if the options lack the ACL that these credentials require.
+[[nodiscard]] std::optional<error> why_refuse_credentials(std::string_view operation, const client_options& options,
+                                                          const auth_entry& entry);
+
+/// Checks the options as connect() does. client_options::validate() accepts a missing `default_acl`, because a program may
+/// add it to the result of from_uri() or from_env().
+[[nodiscard]] result<void> validate_for_connect(const client_options& options);
+
+}  // namespace zkr::detail

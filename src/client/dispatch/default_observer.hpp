@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "zkrecipes/observer.hpp"
+#include "zkrecipes/scheduler.hpp"
+
+namespace zkr::detail {
+
+/// The observer of a client whose options name none. It prints the problems of which the application could not learn in any
+/// other way: background errors, at a limited rate, and the exceptions of handlers.
+class default_observer final : public observer {
+ public:
+  /// An error with the same operation, path and code is printed once in this time.
+  static constexpr duration quiet_period = std::chrono::minutes(1);
+  /// The limits for the lines of one such period, which also bound the memory. A recipe whose errors each have a new path
+  /// uses up only its own share.
+  static constexpr std::size_t most_lines_per_operation = 100;
+  static constexpr std::size_t most_operations = 100;
+
+  /// @param clock It must be valid during each report.
+  explicit default_observer(scheduler& clock) noexcept : clock_(clock) {}
+  default_observer(const default_observer&) = delete;
+  default_observer& operator=(const default_observer&) = delete;
+  ~default_observer() override;
+
+  void on_background_error(const error& problem) override;
+  void on_callback_exception(std::string_view what) override;
+
+ private:
+  using lines = std::map<std::pair<std::string, errc>, time_point>;
+
+  [[nodiscard]] bool admit(const error& problem, time_point now);
+  void print_omitted();
+
+  scheduler& clock_;
+  std::mutex mutex_;
+  // Guarded by mutex_:
+  std::map<std::string, lines> printed_;  ///< For each operation, when its recent errors were printed.
+  std::uint64_t omitted_ = 0;             ///< The errors since the last line.
+};
+
+}  // namespace zkr::detail

@@ -78,6 +78,8 @@ class transaction {
     std::string path;        ///< The znode to check.
     std::int32_t version;    ///< The expected version, or zkr::any_version.
     bool ownership = false;  ///< True if only_while() added it. A failure is then reported as `ownership_lost`.
+    /// A further znode that must exist, or an empty string. Its check has no result and no index of its own.
+    std::string guard = {};
   };
   /// An operation added by create() or create_with_stat().
   struct create_op {

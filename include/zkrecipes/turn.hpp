@@ -27,7 +27,7 @@ namespace zkr::detail {
 /// The znodes of a grant that make_part() derives.
 struct part_origin {
   std::string path;                ///< The value for grant::path().
-  std::string check_path;          ///< The znode that transaction::only_while() checks.
+  std::string check_path;          ///< transaction::only_while() checks it, and the znode of the whole grant.
   std::int32_t check_version = 0;  ///< The expected version of `check_path`.
 };
 /// Derives one of several grants that are held at the same time, with the lease and the fencing token of `whole`. Lease

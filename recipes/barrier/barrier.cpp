@@ -40,16 +40,15 @@ barrier::barrier(operations client, barrier_options options)
 result<void> barrier::set(call_options wait) {
   if (options_.path == "/") return no_barrier();
   // Late copy: It can undo a later lift. Reading a guard first would reorder pipelined calls.
-  return unless(errc::node_exists,
-                create_with_parents(client_, options_.path, {}, {.acl = options_.acl},
-                                    {.mode = create_mode::container, .acl = options_.parent_acl}, std::move(wait)));
+  return unless(errc::node_exists, create_with_parents(client_, options_.path, {}, {.acl = options_.acl},
+                                                       {.acl = options_.parent_acl}, std::move(wait)));
 }
 
 void barrier::async_set(handler<void> done, call_options wait) {
   if (options_.path == "/") return recipes::on_handlers(client_, std::move(done))(no_barrier());
   // Late copy: It can undo a later lift. Reading a guard first would reorder pipelined calls.
   async_create_with_parents(
-      client_, options_.path, {}, {.acl = options_.acl}, {.mode = create_mode::container, .acl = options_.parent_acl},
+      client_, options_.path, {}, {.acl = options_.acl}, {.acl = options_.parent_acl},
       [done = std::move(done)](const result<created>& made) mutable { done(unless(errc::node_exists, made)); },
       std::move(wait));
 }

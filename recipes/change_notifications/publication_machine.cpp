@@ -35,7 +35,7 @@ void publication_machine::on_refused(const error& why, std::size_t at) {
     if (made_ && problem) return fail_as(error(problem->code(), change_recipe, problem->path(), problem->detail()));
     made_ = true;
     make_directory(settings_.path, {.mode = create_mode::persistent, .acl = settings_.parent_acl});
-    make_directory(settings_.receipts, {.mode = create_mode::container, .acl = settings_.parent_acl});
+    make_directory(settings_.receipts, {.acl = settings_.parent_acl});
     return attempt();
   }
   if (at == notification_at && why.code() == errc::node_exists) {

@@ -152,6 +152,11 @@ void claim_election_machine::on_claimed(settled<committed> results) {
 /// Kafka's layout has no place for a receipt: a claim is recognised by its node and the epoch together.
 void claim_election_machine::settle() {
   ask<operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
+  // Another campaign of this client may have sent the same claim with its own guard. only_while() needs ours.
+  if (guard_) {
+    ask_behind(check_exists{guard_->path()},
+               [this](settled<stat_t> found) { attempt_.lacks_guard = found.is(errc::no_node); });
+  }
   ask_behind(read_node{path(), patience_ == claim_patience::wait}, &claim_election_machine::on_settled,
              &claim_election_machine::look);
 }
@@ -170,7 +175,7 @@ void claim_election_machine::on_settled(settled<node> found) {
   const bool proven = found->data == options_.id && found->stat.version == 1 && epoch_ &&
                       epoch_->value == attempt_.value && epoch_->stat.version == claim_->epoch_version &&
                       epoch_->stat.mzxid == claim_->czxid;
-  if (proven && !is_over()) return lead();
+  if (proven && !attempt_.lacks_guard && !is_over()) return lead();
   examine();
 }
 
@@ -178,7 +183,8 @@ void claim_election_machine::on_settled(settled<node> found) {
 
 void claim_election_machine::lead() {
   leading_ = true;
-  ask_for_grant(take_grant{options_.path, claim_->czxid, options_.epoch_path, claim_->epoch_version});
+  const auto guard = guard_ ? guard_->path() : std::string();
+  ask_for_grant(take_grant{options_.path, claim_->czxid, options_.epoch_path, claim_->epoch_version, guard});
   watch_own_node();
 }
 

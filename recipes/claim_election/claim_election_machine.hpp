@@ -40,6 +40,7 @@ class claim_election_machine final : public settled_machine {
     std::int64_t value = 0;
     std::int32_t version = 0;     // before it
     std::size_t guard_index = 0;  // of the operation that creates the guard
+    bool lacks_guard = false;     // a read after its lost reply did not find the guard
   };
   /// A node that is ours.
   struct claim {

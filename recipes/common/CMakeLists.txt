@@ -6,6 +6,7 @@ target_sources(
     name_reports.cpp
     terms.cpp
     queue/locking.cpp
+    queue/queue_listing.cpp
     queue/queue_machine.cpp
     queue/queue_waiting.cpp
     queue/sharing.cpp

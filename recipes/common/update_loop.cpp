@@ -64,8 +64,8 @@ void update_loop::create() {
     self->end(made.error());
   };
   // Late copy: It can only recreate a deleted value, as any writer would.
-  async_create_with_parents(on_->client(), at.path, at.initial, {.acl = at.acl},
-                            {.mode = create_mode::container, .acl = at.parent_acl}, std::move(react), step_options());
+  async_create_with_parents(on_->client(), at.path, at.initial, {.acl = at.acl}, {.acl = at.parent_acl},
+                            std::move(react), step_options());
 }
 
 void update_loop::change(node seen) {

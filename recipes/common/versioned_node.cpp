@@ -70,7 +70,7 @@ result<node> versioned_node::read_or_create(const call_options& wait) {
     if (seen || seen.error().code() != errc::no_node) return seen;
     // Late copy: It can only recreate a deleted value, as any reader would.
     auto made = create_with_parents(client_, settings_.path, settings_.initial, {.acl = settings_.acl},
-                                    {.mode = create_mode::container, .acl = settings_.parent_acl}, wait);
+                                    {.acl = settings_.parent_acl}, wait);
     if (made) return node{settings_.initial, made->stat};
     if (!may_be_there(made.error())) return std::move(made).error();
   }

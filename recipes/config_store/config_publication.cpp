@@ -162,9 +162,8 @@ void config_publication::create() {
   };
   const auto& options = of_->options();
   // Late copy: It can only recreate a deleted store, as any publisher would.
-  async_create_with_parents(of_->client(), path(), {}, {.acl = options.acl},
-                            {.mode = create_mode::container, .acl = options.parent_acl}, std::move(made),
-                            step_options());
+  async_create_with_parents(of_->client(), path(), {}, {.acl = options.acl}, {.acl = options.parent_acl},
+                            std::move(made), step_options());
 }
 
 void config_publication::load(std::uint64_t generation, next_step then) {

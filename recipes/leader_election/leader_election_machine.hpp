@@ -29,8 +29,9 @@ class leader_election_machine final : public queue_machine {
                          .parent_acl = options.parent_acl,
                          .markers = {std::string(marker)},
                          .marks_from = long_queue,
+                         .temporary_path = options.temporary_path,
                          .local = std::move(local)};
-    share_queue(queue, options.extra_lock_patterns, options.own_lock_pattern, options.persistent_parents);
+    share_queue(queue, options.extra_lock_patterns, options.own_lock_pattern);
     return queue;
   }
 

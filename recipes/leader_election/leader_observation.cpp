@@ -1,5 +1,6 @@
 #include "recipes/leader_election/leader_observation.hpp"
 
+#include "recipes/common/queue/queue_listing.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -30,7 +31,7 @@ leader_observation::leader_observation(operations client, std::string directory,
 void leader_observation::on_candidates(const children_change& now) {
   std::string first;
   if (now.children) {
-    const auto all = sort_contenders(now.children->names, markers_);
+    const auto all = sort_queue(now.children->names, markers_);
     if (!all.ordered.empty()) first = join_path(directory_, all.ordered.front().name);
     may_step_aside_ = may_step_aside(all.ordered);
   }

@@ -83,7 +83,7 @@ void ranked_machine::confirm() {
 /// A write would use up the watch of a Curator candidate directly behind ours, and that candidate would never lead.
 void ranked_machine::on_listed_as_leader(settled<child_list> children) {
   if (!children || has_confirmed_ || !holds_grant() || !own_) return;
-  const auto turns = sort_contenders(children->names, settings().markers).ordered;
+  const auto turns = sort_queue(children->names, settings().markers).ordered;
   if (turns.size() < 2 || !is_own(turns[0].name) || !priority_in(turns[1].name)) return;
   transaction writes;
   writes.check(join_path(path(), turns[1].name), any_version).set(own_->path, settings().id, 0);

@@ -27,8 +27,7 @@ result<persistent_node_options> node_of(const membership_options& group, const s
                                  .data = std::move(data),
                                  .rival = group.rival,
                                  .acl = group.acl,
-                                 .parent_acl = group.parent_acl,
-                                 .persistent_parents = group.persistent_parents};
+                                 .parent_acl = group.parent_acl};
 }
 
 }  // namespace

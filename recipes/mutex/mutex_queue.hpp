@@ -15,8 +15,9 @@ namespace zkr::recipes {
                        .acl = options.acl,
                        .parent_acl = options.parent_acl,
                        .markers = {std::string(mutex_marker), std::string(writer_marker), std::string(reader_marker)},
-                       .marks_from = long_queue};
-  share_queue(queue, options.extra_lock_patterns, options.own_lock_pattern, options.persistent_parents);
+                       .marks_from = long_queue,
+                       .temporary_path = options.temporary_path};
+  share_queue(queue, options.extra_lock_patterns, options.own_lock_pattern);
   return queue;
 }
 

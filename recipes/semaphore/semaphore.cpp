@@ -1,5 +1,8 @@
 #include "zkrecipes/recipes/semaphore.hpp"
 
+#include <algorithm>
+#include <limits>
+
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/per_client.hpp"
@@ -33,8 +36,11 @@ void read_permit_contenders(const operations& client, const semaphore_options& o
   if (auto refusal = why_no_permits(client, options)) return done(*std::move(refusal));
   const auto convert = [permits = options.permits](std::vector<participant> found) {
     std::vector<lock_contender> all;
+    auto lowest = std::numeric_limits<std::int32_t>::max();
     for (auto& one : found) {
-      const bool holds = static_cast<std::int64_t>(all.size()) < permits;
+      const auto named = semaphore_machine::permits_in(node_name(one.path));
+      if (named) lowest = std::min(lowest, *named);
+      const bool holds = std::ssize(all) < std::min(lowest, named.value_or(permits));
       all.push_back({std::move(one.id), std::move(one.path), one.fencing_token, holds});
     }
     return all;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "recipes/common/integer_in.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
@@ -23,6 +24,7 @@ queue_settings lock_queue(const semaphore_options& of, queue_patience patience, 
           .parent_acl = of.parent_acl,
           .markers = {std::string(semaphore_machine::lock_marker)},
           .patience = patience,
+          .temporary_path = of.temporary_path,
           .local = std::move(local)};
 }
 
@@ -30,13 +32,19 @@ queue_settings lock_queue(const semaphore_options& of, queue_patience patience, 
 
 std::string semaphore_machine::leases_of(const std::string& path) { return join_path(path, "leases"); }
 
+std::optional<std::int32_t> semaphore_machine::permits_in(std::string_view name) {
+  const auto at = name.find(limit_prefix);
+  if (at == std::string_view::npos) return std::nullopt;
+  name.remove_prefix(at + limit_prefix.size());
+  return integer_in<std::int32_t>(name.substr(0, name.find('-')), 1, INT32_MAX);
+}
+
 semaphore_machine::semaphore_machine(const semaphore_options& options, std::int32_t count, queue_patience patience,
                                      std::shared_ptr<local_queues> local)
     : queue_machine(lock_queue(options, patience, std::move(local)), options.path),
       permits_(options.permits),
       count_(static_cast<std::size_t>(count)),
-      directory_(leases_of(options.path)),
-      limit_(options.check_permits ? std::string(limit_prefix) + std::to_string(options.permits) + "-" : "") {}
+      directory_(leases_of(options.path)) {}
 
 /// A try-lock does not wait for the internal lock, whose holder may be just another try-lock. It goes ahead if the
 /// contenders before it could all have a permit too, and the listing of the leases then decides.
@@ -45,6 +53,7 @@ void semaphore_machine::find_position(const std::vector<contender>& queue) {
     const auto is_own = [name = node_name(own_->path)](const contender& one) { return one.name == name; };
     const auto own = std::find_if(queue.begin(), queue.end(), is_own);
     const bool fits = (own - queue.begin()) + static_cast<std::ptrdiff_t>(count_) <= permits_;
+    has_overtaken_ = fits && own != queue.begin();
     if (own != queue.end() && fits && !is_exhausted(own->sequence)) return on_turn();
   }
   queue_machine::find_position(queue);
@@ -57,8 +66,9 @@ void semaphore_machine::on_turn() {
   give_leases_back();
   stems_.clear();
   listed_too_early_ = false;
+  const auto marker = (std::string(limit_prefix) + std::to_string(permits_) + "-").append(lease_marker);
   for (std::size_t i = 0; i < count_; ++i) {
-    const auto& stem = *stems_.insert(protected_name(uuid(), limit_ + std::string(lease_marker))).first;
+    const auto& stem = *stems_.insert(protected_name(uuid(), marker)).first;
     create_sequential(join_path(directory_, stem), &semaphore_machine::on_lease);
   }
   ask_behind(list_children{directory_}, [this](settled<child_list> children) {
@@ -73,6 +83,7 @@ void semaphore_machine::on_lease(settled<created> made) {
   if (made->stat.ephemeral_owner != session_id()) return on_turn();
   const auto sequence = parse_sequence(node_name(made->path), lease_marker);
   if (sequence && is_exhausted(*sequence)) return leave_with(counter_exhausted(directory_));
+  watch_counter(made->path, lease_marker);
   if (leases_.size() < count_) return;
   if (listed_too_early_) return list_leases();
   go_on(counting_leases);
@@ -91,7 +102,7 @@ void semaphore_machine::watch_leases() {
   ask(list_children{directory_, true}, counted, &semaphore_machine::list_leases);
 }
 
-/// The permits are ours where the last of our leases is among the first `permits`. @return false where it has gone on.
+/// The permits are ours where the last of our leases is among the first lowest_limit(). @return false where it has gone on.
 bool semaphore_machine::has_to_wait(settled<child_list> children) {
   const auto place = children ? place_among(*children) : std::nullopt;
   const auto unnumbered = std::find_if(leases_.begin(), leases_.end(), [](const auto& one) {
@@ -104,14 +115,16 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
                      "the server did not give the znode a sequence number"));
   } else if (!place) {
     on_turn();
-  } else if (auto mismatch = find_other_limit(*children)) {
-    leave_with(*std::move(mismatch));
-  } else if (*place <= permits_) {
+  } else if (const auto limit = lowest_limit(*children); *place <= limit) {
     const auto& [last, czxid] = *std::max_element(leases_.begin(), leases_.end(),
                                                   [](const auto& a, const auto& b) { return a.second < b.second; });
     ask_for_grant({last, czxid, last, any_version});
   } else if (settings().patience == queue_patience::once) {
-    decline();
+    // A contender that we have overtaken may be a try-lock too, whose leases are about to go.
+    const auto sequence = parse_sequence(node_name(leases_.begin()->first), lease_marker).value_or(0);
+    const auto blockers = static_cast<std::size_t>(*place - limit);
+    const bool lists_again = has_overtaken_ && lease_tries_.allows_another(blockers, sequence);
+    lists_again ? list_leases() : decline();
   } else {
     return true;
   }
@@ -140,20 +153,23 @@ std::optional<std::int32_t> semaphore_machine::place_among(const child_list& chi
   return place;
 }
 
-/// Only older leases count, so that one of two contenders that disagree goes ahead.
-std::optional<error> semaphore_machine::find_other_limit(const child_list& children) const {
-  if (limit_.empty()) return std::nullopt;
-  for (const auto& one : sort_contenders(children.names, {std::string(lease_marker)}).ordered) {
-    if (leases_.contains(join_path(directory_, one.name))) break;
-    const auto at = one.name.find(limit_prefix);
-    if (at == std::string::npos || one.name.compare(at, limit_.size(), limit_) == 0) continue;
-    const auto number = at + limit_prefix.size();
-    return own_error(errc::invalid_argument, "permits: this process uses " + std::to_string(permits_) +
-                                                 ", but another one uses " +
-                                                 one.name.substr(number, one.name.find('-', number) - number) +
-                                                 "; use the same number everywhere");
+/// Returns the lowest number of permits among our leases and the older ones, whose holders rely on their own numbers.
+std::int32_t semaphore_machine::lowest_limit(const child_list& children) {
+  std::int32_t newest = 0;
+  for (const auto& one : leases_)
+    newest = std::max(newest, parse_sequence(node_name(one.first), lease_marker).value_or(0));
+  auto lowest = permits_;
+  for (const auto& name : children.names) {
+    const auto theirs = permits_in(name).value_or(permits_);
+    if (theirs == permits_ || !sequence_before(parse_sequence(name, lease_marker).value_or(newest), newest)) continue;
+    lowest = std::min(lowest, theirs);
+    const auto both =
+        "this process uses " + std::to_string(permits_) + ", but another one uses " + std::to_string(theirs);
+    if (!is_news(both)) continue;
+    report(own_error(errc::invalid_argument,
+                     "permits: " + both + "; the lower number applies until all use the same one"));
   }
-  return std::nullopt;
+  return lowest;
 }
 
 /// No watch reports the leases that a restore has removed.
@@ -168,7 +184,7 @@ void semaphore_machine::check_turn() {
     const auto all = sort_contenders(children->names, {std::string(lease_marker)}).ordered;
     const auto is_ours = [this](const contender& one) { return leases_.contains(join_path(directory_, one.name)); };
     const auto place = all.rend() - std::find_if(all.rbegin(), all.rend(), is_ours);
-    if (place > permits_) lose_turn();
+    if (place > lowest_limit(*children)) lose_turn();
   });
 }
 

@@ -25,6 +25,8 @@ class semaphore_machine final : public queue_machine {
                     std::shared_ptr<local_queues> local = nullptr);
 
   [[nodiscard]] static std::string leases_of(const std::string& path);
+  /// Returns the number of permits that the name of a lease shows, if any.
+  [[nodiscard]] static std::optional<std::int32_t> permits_in(std::string_view name);
 
  private:
   void find_position(const std::vector<contender>& queue) override;
@@ -40,16 +42,17 @@ class semaphore_machine final : public queue_machine {
   void watch_leases();
   [[nodiscard]] bool has_to_wait(settled<child_list> children);
   [[nodiscard]] std::optional<std::int32_t> place_among(const child_list& children);
-  [[nodiscard]] std::optional<error> find_other_limit(const child_list& children) const;
+  [[nodiscard]] std::int32_t lowest_limit(const child_list& children);
   void give_leases_back();
 
   const std::int32_t permits_;
   const std::size_t count_;
   const std::string directory_;  // of the leases
-  const std::string limit_;      // stands before the marker in the names of our leases; empty without check_permits
   name_reports no_leases_;
   std::set<std::string, std::less<>> stems_;    // of our leases' names
   std::map<std::string, std::int64_t> leases_;  // path and czxid of those that are there
+  try_listings lease_tries_;
+  bool has_overtaken_ = false;  // a try-lock has gone ahead without the internal lock
   bool listed_too_early_ = false;
 };
 

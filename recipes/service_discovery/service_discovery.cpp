@@ -62,8 +62,7 @@ result<persistent_node_options> node_of(const operations& client, const service_
                                  .mode = dynamic ? create_mode::ephemeral : create_mode::persistent,
                                  .rival = options.rival,
                                  .acl = options.acl,
-                                 .parent_acl = options.parent_acl,
-                                 .persistent_parents = options.persistent_parents};
+                                 .parent_acl = options.parent_acl};
 }
 
 /// Registers the instance's znode, and checks its endpoint now and at each change.
@@ -75,7 +74,8 @@ void start_instance(const operations& client, const persistent_node_options& nod
     return data;
   };
   checked(node.data);
-  recipes::start_plain_registration(client, node, std::move(done), wait, std::move(checked));
+  // The service's znode is a container, so that a service without instances is not listed for ever.
+  recipes::start_plain_registration(client, node, std::move(done), wait, std::move(checked), create_mode::container);
 }
 
 result<service_registration> registered(result<registration> kept, service_instance instance) {

@@ -43,7 +43,9 @@ void read_readers_and_writers(const operations& client, const shared_mutex_optio
   const auto mark_readers = [](std::vector<lock_contender> all) {
     bool writer_before = false;
     for (auto& one : all) {
-      one.shared = recipes::parse_sequence(node_name(one.path), recipes::reader_marker).has_value();
+      const auto name = node_name(one.path);
+      one.shared = recipes::parse_sequence(name, recipes::reader_marker) ||
+                   recipes::parse_sequence(name, recipes::kazoos_reader_marker);
       if (one.shared) one.holds = !writer_before;
       writer_before = writer_before || !one.shared;
     }

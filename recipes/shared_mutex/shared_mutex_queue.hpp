@@ -16,6 +16,7 @@ enum class lock_mode { exclusive, shared };
                        .acl = options.acl,
                        .parent_acl = options.parent_acl,
                        .markers = {std::string(writer_marker), std::string(reader_marker), std::string(mutex_marker)},
+                       .temporary_path = options.temporary_path,
                        .make = [](queue_settings settings) -> std::unique_ptr<settled_machine> {
                          return std::make_unique<shared_mutex_machine>(std::move(settings));
                        }};
@@ -23,7 +24,7 @@ enum class lock_mode { exclusive, shared };
     std::swap(queue.markers[0], queue.markers[1]);
     queue.non_blocking = {std::string(reader_marker)};
   }
-  share_queue(queue, options.extra_lock_patterns, {}, options.persistent_parents);
+  share_queue(queue, options.extra_lock_patterns, {});
   return queue;
 }
 

@@ -91,6 +91,7 @@ target_sources(
     inspect/doctor_command.cpp
     inspect/doctor_contenders.cpp
     inspect/doctor_counters.cpp
+    inspect/doctor_paths.cpp
     inspect/doctor_failover.cpp
     inspect/doctor_leases.cpp
     inspect/doctor_servers.cpp

@@ -70,6 +70,13 @@ std::string zkcli_advice(const CLI::App& command, std::string_view word) {
   return {};
 }
 
+/// Says what to do about an option that an earlier release had. `name` has no leading hyphens.
+std::string removal_advice(std::string_view name) {
+  if (name != "persistent-parents") return {};
+  return " (remove it, because paths are persistent by default; with register --service, create the znode PATH/NAME "
+         "beforehand to keep it)";
+}
+
 /// Counts the characters that must be inserted, deleted, replaced or swapped with their neighbours.
 std::size_t typing_distance(std::string_view from, std::string_view to) {
   std::vector<std::size_t> row(to.size() + 1);
@@ -144,6 +151,7 @@ std::string suggest_command(const CLI::App& parent, std::string_view word) {
 
 std::string suggest_option(const CLI::App& command, std::string_view word) {
   if (auto advice = zkcli_advice(command, word); !advice.empty()) return advice;
+  if (auto advice = removal_advice(word.substr(word.starts_with("--") ? 2 : 0)); !advice.empty()) return advice;
   if (word.starts_with("--") && has_option_below(command, std::string(word)))
     return " (put it after the name of its command)";
   std::vector<std::string> names;
@@ -153,6 +161,7 @@ std::string suggest_option(const CLI::App& command, std::string_view word) {
 }
 
 std::string suggest_key(const CLI::App& command, std::string_view key) {
+  if (auto advice = removal_advice(key); !advice.empty()) return advice;
   std::vector<std::string> names;
   append_long_names(command, names);
   return did_you_mean(nearest_names(key, names, ""));

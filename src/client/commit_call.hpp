@@ -31,6 +31,8 @@ struct encode_transaction {
       all.operations.push_back(std::visit(*this, one));
       if (const auto* created = with_stat(one)) {
         all.operations.emplace_back(wire::set_data_request{.path = created->path, .data = created->data, .version = 0});
+      } else if (const auto* check = with_guard(one)) {
+        all.operations.emplace_back(wire::check_request{check->guard, any_version});
       }
     }
     return all;
@@ -40,12 +42,21 @@ struct encode_transaction {
     const auto* created = std::get_if<transaction::create_op>(&one);
     return created != nullptr && created->with_stat ? created : nullptr;
   }
+  /// The check that the check of a guard follows; nullptr for all other operations.
+  [[nodiscard]] static const transaction::check_op* with_guard(const transaction::operation& one) {
+    const auto* check = std::get_if<transaction::check_op>(&one);
+    return check != nullptr && !check->guard.empty() ? check : nullptr;
+  }
+  /// Whether a second operation follows this one on the wire.
+  [[nodiscard]] static bool has_hidden_part(const transaction::operation& one) {
+    return with_stat(one) != nullptr || with_guard(one) != nullptr;
+  }
   /// The user's operation that operation `index` on the wire belongs to.
   [[nodiscard]] std::size_t origin(std::size_t index) const {
     const auto& all = writes.operations();
     std::size_t last = 0;  // on the wire, of the user's operation `of`
     for (std::size_t of = 0; of < all.size(); ++of, ++last) {
-      if (with_stat(all[of]) != nullptr) ++last;
+      if (has_hidden_part(all[of])) ++last;
       if (index <= last) return of;
     }
     return all.size();
@@ -70,14 +81,14 @@ struct encode_transaction {
 };
 
 struct decode_transaction {
-  std::vector<std::size_t> with_stat = {};  ///< Where on the wire a set stands that belongs to the create before it.
+  std::vector<std::size_t> hidden = {};  ///< Where on the wire an operation stands that belongs to the one before it.
 
   [[nodiscard]] static decode_transaction of(const transaction& writes) {
     decode_transaction made;
     std::size_t next = 0;
     for (const auto& one : writes.operations()) {
       ++next;
-      if (encode_transaction::with_stat(one) != nullptr) made.with_stat.push_back(next++);
+      if (encode_transaction::has_hidden_part(one)) made.hidden.push_back(next++);
     }
     return made;
   }
@@ -87,7 +98,7 @@ struct decode_transaction {
     const auto& results = std::get<wire::multi_reply>(body).results;
     for (std::size_t i = 0; i < results.size(); ++i) {
       const auto& one = results[i];
-      auto& result = std::binary_search(with_stat.begin(), with_stat.end(), i) ? all.back() : all.emplace_back();
+      auto& result = std::binary_search(hidden.begin(), hidden.end(), i) ? all.back() : all.emplace_back();
       if (const auto* created = std::get_if<wire::create_reply>(&one)) {
         result.path = created->path;
         result.stat = created->stat.value_or(stat_t{});
@@ -116,7 +127,9 @@ class commit_call final : public typed_call<std::vector<transaction_result>, enc
     // If this client may not read the grant's znode, the grant can still be held.
     const bool lost = check != nullptr && check->ownership && why.code() != errc::no_auth;
     const auto code = lost ? errc::ownership_lost : why.code();
-    const auto failed_path = std::visit([](const auto& one) { return one.path; }, all[index]);
+    auto failed_path = std::visit([](const auto& one) { return one.path; }, all[index]);
+    const auto on_wire = *why.failed_operation();
+    if (check != nullptr && on_wire != 0 && encode_.origin(on_wire - 1) == index) failed_path = check->guard;
     error precise(code, name, failed_path);
     if (why.sent()) precise.set_sent(why.outcome());
     why = std::move(precise.set_failed_operation(index));
@@ -130,8 +143,7 @@ class commit_call final : public typed_call<std::vector<transaction_result>, enc
     const auto& all = encode_.writes.operations();
     // A transaction that was moved from has no operations left.
     const auto carried = std::min(transaction_access::of_application(encode_.writes), all.size());
-    for (std::size_t i = 0; i < carried; ++i)
-      of_application += encode_transaction::with_stat(all[i]) != nullptr ? 2U : 1U;
+    for (std::size_t i = 0; i < carried; ++i) of_application += encode_transaction::has_hidden_part(all[i]) ? 2U : 1U;
   }
 };
 

@@ -54,10 +54,11 @@ class part_guard {
 grant make_part(std::shared_ptr<const grant> whole, part_origin from, const std::stop_token& ends,
                 unique_function<void(handler<void>)> given_back) {
   auto base = grant_access::state(*whole);
+  auto znode_of_whole = base->from().check_path;
   const auto guard = std::make_shared<part_guard>(std::move(whole), std::move(given_back));
   auto part = std::make_shared<grant_state>(
       std::move(base), [guard](recipes::release_of, handler<void> done) { guard->release(std::move(done)); }, nullptr);
-  part->move(std::move(from.path), std::move(from.check_path), from.check_version);
+  part->move(std::move(from.path), std::move(from.check_path), from.check_version, std::move(znode_of_whole));
   guard->watch(part, ends);
   return grant(std::move(part));
 }

@@ -94,6 +94,8 @@ std::size_t bytes_in_transaction(const transaction::operation& one, std::size_t 
   if (const auto* create = std::get_if<transaction::create_op>(&one)) {
     return (create->with_stat ? 2 : 1) * bytes + create->data.size() + acl_bytes(create->options.acl);
   }
+  if (const auto* check = std::get_if<transaction::check_op>(&one); check != nullptr && !check->guard.empty())
+    return bytes + operation_bytes + chroot_bytes + check->guard.size();
   const auto* set = std::get_if<transaction::set_op>(&one);
   return bytes + (set == nullptr ? 0 : set->data.size());
 }

@@ -39,7 +39,7 @@ transaction& transaction::only_while(const grant& held) {
   conditions_.push_back(
       {operations_.size(), recipe_access::chroot(held.state_->client()), held.state_->ended_unnoticed()});
   if (held.state_->has_reusable_name()) conditions_.back().bound_to = held.state_;
-  operations_.emplace_back(check_op{from.check_path, from.check_version, true});
+  operations_.emplace_back(check_op{from.check_path, from.check_version, true, from.guard_path});
   return *this;
 }
 

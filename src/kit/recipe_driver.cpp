@@ -6,6 +6,7 @@
 #include "client/fence.hpp"
 #include "client/multi_read.hpp"
 #include "client/recursive_watch.hpp"
+#include "kit/left_paths.hpp"
 #include "kit/read_batcher.hpp"
 #include "kit/watched_trees.hpp"
 #include "zkrecipes/recipes/machine.hpp"
@@ -359,8 +360,14 @@ class machine_driver final : public driver,
     std::visit([this, which](auto& operation) { send(which, operation); }, asked.operation);
   }
   void send(zkr::recipes::tag which, create_node& one) {
-    bound().async_create(std::move(one.path), std::move(one.data), std::move(one.options),
-                         answer<created>(which, "create"));
+    auto done = answer<created>(which, "create");
+    if (one.is_directory && one.options.mode == create_mode::persistent) {
+      done = [client = bound(), done = std::move(done)](result<created> made) mutable {
+        if (made) detail::left_paths::note(client, made->path);
+        done(std::move(made));
+      };
+    }
+    bound().async_create(std::move(one.path), std::move(one.data), std::move(one.options), std::move(done));
   }
   void send(zkr::recipes::tag which, read_node& one) {
     if (one.beyond_chroot) return detail::async_get_beyond_chroot(bound(), one.path, answer<node>(which, "read"));
@@ -433,8 +440,8 @@ class machine_driver final : public driver,
 
   void perform(const take_grant& asked) {
     grant_ = std::make_shared<grant_state>(
-        grant_state::origin{asked.path, asked.fencing_token, asked.check_path, asked.check_version}, client_,
-        core_->runtime().clock(), core_->lease_of(generation_), generation_,
+        grant_state::origin{asked.path, asked.fencing_token, asked.check_path, asked.check_version, asked.guard_path},
+        client_, core_->runtime().clock(), core_->lease_of(generation_), generation_,
         [self = weak_from_this(), client = client_, path = asked.path](release_of what, handler<void> done) {
           if (const auto one = self.lock()) {
             one->on_strand([one, what, done = std::move(done)]() mutable { one->on_release(what, std::move(done)); });

@@ -147,7 +147,10 @@ void settled_machine::forget(lasting up_to) {
 
 void settled_machine::make_directory(std::string_view directory, const directory_options& how) {
   if (directory.size() <= 1) return;
-  make_directory(parent_path(directory), how);
+  const auto parent = parent_path(directory);
+  // The server deletes a container with its data and its ACL, and the application may use the ancestors of our path.
+  const bool is_ours = parent == path_ || parent.starts_with(path_ + '/');
+  make_directory(parent, {is_ours ? how.mode : create_mode::persistent, how.acl});
   std::erase_if(refused_directories_, [&](const error& one) { return one.path() == directory; });
   const auto mode = has_containers_ ? how.mode : create_mode::persistent;
   auto note = [this, mode, path = std::string(directory)](machine&, const event& what) {
@@ -159,7 +162,7 @@ void settled_machine::make_directory(std::string_view directory, const directory
       refused_directories_.emplace_front(made.error().code(), "create", path, made.error().detail());
     }
   };
-  create_node what{std::string(directory), {}, {.mode = mode, .acl = how.acl}};
+  create_node what{std::string(directory), {}, {.mode = mode, .acl = how.acl}, true};
   send_unrepeated(next_flight(), std::move(what), std::move(note));
 }
 

@@ -245,10 +245,13 @@ class waiting(tool_test):
             tries = [self.elect(path, "--permits", "3", "--try", "true", verb="lock", session_ms=20000) for _ in range(3)]
             self.assertEqual([one.wait() for one in tries], [0, 0, 0])
 
-    def test_other_number_of_permits_is_an_error(self):
-        self.hold("/s", "--permits", "2")
-        self.fails(1, "this process uses 20, but another one uses 2;", "lock", "/s", "--permits", "20", "true")
-        self.succeeds("lock", "/s", "--permits", "2", "true")
+    def test_the_lowest_number_of_permits_applies(self):
+        self.hold("/s", "--permits", "1")
+        run = self.zkr("lock", "/s", "--permits", "20", "--try", "true")
+        self.assertEqual(run.returncode, 110)
+        self.assertIn("this process uses 20, but another one uses 1;", run.stderr.decode())
+        self.hold("/t", "--permits", "2")
+        self.assertEqual(self.zkr("lock", "/t", "--permits", "20", "true").returncode, 0)
 
 
 class servers_named(tool_test):

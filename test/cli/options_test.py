@@ -33,7 +33,7 @@ OPERANDS = {"server": "--print-config", "break": "/p", "create": "/p", "import":
 
 SHOW = """-- sh -c 'echo "$ZKR_ID"; "$TOOL" grep . "$ZKR_PATH"; "$TOOL" tree "$ZKR_PATH"; ls'"""
 JOB = " --start-within --attempts --retry-delay --time-limit --max-clock-skew"
-SHARING = " --extra-pattern --persistent-parents"
+SHARING = " --extra-pattern --temporary-path"
 LOCK = "--exclusive --try --wait --conflict-exit-code --stop-signal" + SHARING
 COPY = " --counters --source-no-tls --target-no-tls --source-no-auth --target-no-auth"
 
@@ -46,8 +46,8 @@ MODES = {
     f"elect /p --claim {SHOW}": "--restart --http --stop-signal",
     "elect /p &": "--once --http --priority --session-file --own-pattern" + SHARING,
     "elect /p --observe --once": "--claim --own-pattern --extra-pattern",
-    f"register /r/p data {SHOW}": "--no-wait --stop-signal --check --persistent-parents",
-    f"register /p --service s {SHOW}": "--no-wait --stop-signal --check --persistent-parents",
+    f"register /r/p data {SHOW}": "--no-wait --stop-signal --check",
+    f"register /p --service s {SHOW}": "--no-wait --stop-signal --check",
     f"shard /p --count 1 {SHOW}": "--weight --restart --drain-timeout --restart-grace --crash-grace --id-wait --stop-signal",
     f"queue work /q --until-empty {SHOW}": "--attempts --retry-delay --max-retry-delay --time-limit --dead-letter-status --acl --stop-signal",
     "cron /p '@every 1s' -- sh -c 'echo up; exec sleep infinity' &": JOB + SHARING + " --own-pattern --time-zone --missed --id --events --session-file --stop-signal",

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The tool beside another lock protocol: warnings, patterns and persistent parents. Usage: patterns_test.py ZKR"""
+"""The tool beside another lock protocol: warnings, patterns and persistent paths. Usage: patterns_test.py ZKR"""
 
 import json
 import unittest
@@ -10,6 +10,7 @@ from tool import TOOL, signal, wait_until
 
 MODES = (("lock",), ("elect",), ("lock", "--shared"), ("lock", "--once-per", "1h"), ("cron", "@every 1s"))
 PERSISTENT_SEQUENTIAL = 2
+CLOSE_SESSION = -11
 
 
 class patterns(contenders_test):
@@ -72,29 +73,48 @@ class patterns(contenders_test):
         self.assertEqual(self.zkr("break", "/e").returncode, 0)
         wait_until(lambda: len(candidates["a"].events("granted")) == 2, "the next leader")
 
-    def test_parents_are_persistent_if_asked_for_or_shared_with_kazoo(self):
+    def test_paths_stay_unless_they_are_temporary(self):
         server = self.start(TOOL, "server", "--port", "0", "--container-check-interval", "50ms")
         self.env["ZKR_SERVERS"] = wait_until(server.out, "the address").split()[-1]
-        for verb in ("lock", "elect"):
-            for name, *options in (("asked", "--persistent-parents"), ("own", "--own-pattern", "__lock__"),
-                                   ("extra", "--extra-pattern", "__lock__"), ("plain",)):
-                self.succeeds(verb, f"/{verb}/{name}", *options, "--", "true")
-            wait_until(lambda: "plain" not in self.succeeds("ls", f"/{verb}"), "the server to delete the container")
-            self.assertCountEqual(self.succeeds("ls", f"/{verb}").split(), ["asked", "own", "extra"])
+        self.succeeds("register", "/register/stays/a", "--", "true")
+        for number, (verb, *options) in enumerate((("lock",), ("lock", "--shared"), ("lock", "--permits", "2"), ("elect",))):
+            self.succeeds(verb, f"/{number}/stays", *options, "--", "true")
+            self.succeeds(verb, f"/{number}/parent/goes", *options, "--temporary-path", "--", "true")
+            wait_until(lambda: self.succeeds("ls", f"/{number}/parent") == "", "the server to delete the container")
+        for number in range(4):
+            self.assertCountEqual(self.succeeds("ls", f"/{number}").split(), ["stays", "parent"])
+        self.assertEqual(self.succeeds("ls", "/register").split(), ["stays"])
+
+    def test_the_option_for_persistent_parents_fails_and_says_what_to_do(self):
+        advice = "remove it, because paths are persistent by default"
+        for words in (("lock", "/p"), ("elect", "/p"), ("cron", "/p", "@every 1s"), ("register", "/p")):
+            self.fails(2, advice, *words, "--persistent-parents", "--", "true")
+        defaults = self.folder / "defaults"
+        defaults.write_text("[lock]\npersistent-parents = true\n")
+        self.fails(2, advice, "--config", str(defaults), "lock", "/p", "--", "true")
+
+    def test_doctor_warns_of_very_many_unused_paths(self):
+        session = self.session()
+
+        def leave_paths(numbers):
+            self.create_all(session, [f"/app/orders/{one}" for one in numbers], flags=0)
+            owner = self.session()
+            self.create_all(owner, [f"/app/orders/{one}/lock-" for one in numbers])
+            owner.call_all([(CLOSE_SESSION, b"")])
+
+        self.succeeds("create", "-p", "/app/orders")
+        leave_paths(range(999))
+        self.assertEqual(self.doctor("/").get("warnings", []), [])
+        leave_paths([999])
+        warning, = self.doctor("/")["warnings"]
+        self.assertEqual(warning["about"], "/app/orders")
+        self.assertIn("--temporary-path", warning["advice"])
 
     def test_the_name_of_a_client_gets_a_hint(self):
         for verb, option, name, pattern in (("lock", "--own-pattern", "kazoo", "__lock__"), ("elect", "--extra-pattern", "Curator", "latch-")):
             run = self.zkr(verb, f"/{verb}", option, name, "--", "true")
             self.assertEqual(run.returncode, 0)
             self.assertRegex(run.stderr.decode(), f"^zkr: warning: {option} .*'{name}'.*{pattern}.*\n$")
-
-    def test_parents_of_registrations_are_persistent_if_asked_for(self):
-        server = self.start(TOOL, "server", "--port", "0", "--container-check-interval", "50ms")
-        self.env["ZKR_SERVERS"] = wait_until(server.out, "the address").split()[-1]
-        for words in (("/r/node/a", "--persistent-parents"), ("/r", "--service", "shop", "--persistent-parents"), ("/r/plain/a",)):
-            self.succeeds("register", *words, "--", "true")
-        wait_until(lambda: "plain" not in self.succeeds("ls", "/r"), "the server to delete the container")
-        self.assertCountEqual(self.succeeds("ls", "/r").split(), ["node", "shop"])
 
     def test_unusable_patterns_are_usage_errors(self):
         for verb, *words in (("lock", "n0"), ("elect", "a/b"), ("lock", "n_", "--shared"), ("lock", "n_", "--permits", "2"), ("elect", "n_", "--claim")):

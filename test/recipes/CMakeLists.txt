@@ -133,6 +133,16 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(
+  recipes_queue_sim
+  ONE_THREAD
+  common/only_while_sim_test.cpp
+  common/other_contenders_sim_test.cpp
+  common/paths_sim_test.cpp
+  common/pollers_sim_test.cpp
+  LIBS
+  zkrecipes_testing)
+
+zkr_add_test(
   recipes_failover_sim
   ONE_THREAD
   common/contender_data_sim_test.cpp

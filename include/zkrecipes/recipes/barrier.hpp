@@ -14,7 +14,7 @@ namespace zkr {
 
 /// Options for a barrier.
 struct barrier_options {
-  std::string path;  ///< The path of the barrier's znode. Missing parents are created as container znodes.
+  std::string path;  ///< The path of the barrier's znode. Missing parents are created as persistent znodes.
   /// ACL for the barrier's znode. It must give waiting clients the read permission. If it is empty,
   /// client_options::default_acl is used.
   acl_list acl = {};

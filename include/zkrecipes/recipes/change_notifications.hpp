@@ -52,7 +52,7 @@ struct change_notifications_options {
   /// they delete nothing. If it is zero or negative, they keep only the newest one.
   time_limit retention = std::chrono::minutes(15);
   /// The parent of the marker znodes (receipts) with which publishers resolve lost replies. It is created as a
-  /// container, and must not be under `path`. If it is empty, it is `path` with the suffix `-receipts`.
+  /// persistent znode, and must not be under `path`. If it is empty, it is `path` with the suffix `-receipts`.
   std::string receipts = {};
   /// ACL for the notifications and marker znodes. It must give this client the write permission. If it is empty,
   /// client_options::default_acl is used.

@@ -100,7 +100,7 @@ struct keep_the_pointer_in_a_variable<config_view> {
 
 /// Options for a config_store.
 struct config_store_options {
-  /// The store's znode. The first publication creates it, and creates missing parents as containers.
+  /// The store's znode. The first publication creates it, and creates missing parents as persistent znodes.
   std::string path;
   /// How many generations to keep, including the current one, from 1 to 1000. Each publication applies the value of its
   /// own publisher.

@@ -28,7 +28,7 @@ enum class counter_format {
 /// Options for a counter.
 struct counter_options {
   /// The znode that holds the number. Every function except `watch()` creates it if it is missing. Missing parents are
-  /// created as container znodes.
+  /// created as persistent znodes.
   std::string path;
   std::int64_t initial = 0;                       ///< The value of a newly created counter. It must fit the format.
   counter_format format = counter_format::int64;  ///< The encoding. All clients of a counter must use the same one.

@@ -15,7 +15,8 @@ namespace zkr {
 
 /// Options for a double_barrier.
 struct double_barrier_options {
-  std::string path;  ///< The parent znode of the members. Missing parents are created as container znodes.
+  /// The parent znode of the members. If it is missing, it is created as a container, and its ancestors as persistent znodes.
+  std::string path;
   /// How many members must enter before any of them proceeds. It must be at least 1, and the same for all members.
   int member_count = 1;
   std::string id = {};  ///< The data of this member's znode. Any client with the read permission can see it.

@@ -19,8 +19,8 @@ namespace zkr {
 
 /// Options for a leader_election.
 struct leader_election_options {
-  /// The parent znode of the candidates (the path of Curator's `LeaderLatch`). Missing parents are created as container
-  /// znodes, unless `persistent_parents` applies.
+  /// The parent znode of the candidates (the path of Curator's `LeaderLatch`). If it or its ancestors are missing, they are
+  /// created as persistent znodes. See also `temporary_path`.
   std::string path;
   std::string id = {};  ///< Any string that identifies this candidate. Other clients see it as participant::id.
   /// ACL for the candidates' znodes. If it is empty, client_options::default_acl is used.
@@ -30,9 +30,9 @@ struct leader_election_options {
   /// Additional name patterns that identify candidates' znodes, besides Curator's `latch-`. A pattern is the text just
   /// before the sequence number.
   ///
-  /// For example, to share the queue with a mutex on the same path, add `lock-` here and add `latch-` to
-  /// mutex_options::extra_lock_patterns. The first znode of either kind then wins, and leader_election::leader()
-  /// reports it.
+  /// A candidate always waits for the locks of zkrecipes, Curator, kazoo and go-zookeeper, but it reports them unless you name
+  /// their pattern. For example, to share the queue with a mutex on the same path, add `lock-` here and add `latch-` to
+  /// mutex_options::extra_lock_patterns. The first znode of either kind wins, and leader_election::leader() reports it.
   std::vector<std::string> extra_lock_patterns = {};
   /// How long a term of run() may continue after the call was cancelled or has timed out. After that time, the
   /// leadership is lost. With `std::nullopt`, the term continues until the application ends it.
@@ -57,8 +57,8 @@ struct leader_election_options {
   /// The pattern of another client that takes part: `__lock__` for kazoo's `Election`, or `lock-` for Curator's `LeaderSelector`.
   /// Both sides then wait for each other. See mutex_options::own_lock_pattern.
   std::string own_lock_pattern = {};
-  /// Whether missing parents are persistent znodes instead of containers. See mutex_options::persistent_parents.
-  std::optional<bool> persistent_parents = std::nullopt;
+  /// Whether `path` is created as a container, which the server deletes when it is unused. See mutex_options::temporary_path.
+  bool temporary_path = false;
 
   static constexpr std::int32_t max_priority = 1'000'000;                         ///< The highest `priority`.
   static constexpr duration min_failback_after = std::chrono::milliseconds(100);  ///< The shortest `failback_after`.

@@ -94,14 +94,13 @@ class [[nodiscard]] member_view {
 
 /// Options for a membership.
 struct membership_options {
-  /// The parent znode of the members (the path of Curator's `GroupMember`). Missing parents are created as container
-  /// znodes, unless you set `persistent_parents`.
+  /// The parent znode of the members (the path of Curator's `GroupMember`). If it or its ancestors are missing, they are
+  /// created as persistent znodes.
   std::string path;
   rival_node rival = rival_node::wait;  ///< What membership::join() does if another session already has the ID.
   acl_list acl = {};  ///< ACL for the members' znodes. If it is empty, client_options::default_acl is used.
   /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
-  bool persistent_parents = false;  ///< See persistent_node_options::persistent_parents.
 };
 
 /// A group in which each running process keeps an ephemeral znode.

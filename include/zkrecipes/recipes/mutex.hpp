@@ -21,8 +21,8 @@ class cohort;
 
 /// Options for a mutex.
 struct mutex_options {
-  /// The parent znode of the contenders (the path of Curator's `InterProcessMutex`). Missing parents are created as
-  /// container znodes, unless `persistent_parents` applies.
+  /// The parent znode of the contenders (the path of Curator's `InterProcessMutex`). If it or its ancestors are missing, they
+  /// are created as persistent znodes. See also `temporary_path`.
   std::string path;
   /// Any string that identifies this contender in mutex::contenders(). It becomes the znode's data, which any client
   /// with the read permission can see.
@@ -31,8 +31,9 @@ struct mutex_options {
   acl_list acl = {};
   /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
-  /// Additional name patterns that identify contenders' znodes, besides the `lock-` of Curator and go-zookeeper. A
-  /// pattern is the text just before the sequence number.
+  /// Additional name patterns that identify contenders' znodes. A pattern is the text just before the sequence number. The
+  /// mutex always waits for the locks and elections of zkrecipes, Curator, kazoo and go-zookeeper, but it reports those of
+  /// kazoo and of an election unless you name their pattern.
   ///
   /// This mutex waits for such znodes. To make their clients wait for it too, use `own_lock_pattern`. A handoff from a
   /// znode with either kind of pattern can take one more request, because the other clients' queueing rules are
@@ -50,9 +51,10 @@ struct mutex_options {
   /// The pattern must not end in a digit, or contain `__READ__`, `__rlock__` or `lease-`. The name always starts with a UUID,
   /// by which the mutex finds its znode after a lost reply. If the other client cannot order such names, use lease_node().
   std::string own_lock_pattern = {};
-  /// Whether missing parents are created as persistent znodes instead of containers. The server deletes an empty container,
-  /// and kazoo does not create it again. By default, they are persistent if you give a pattern that is not one of Curator's.
-  std::optional<bool> persistent_parents = std::nullopt;
+  /// Whether `path` is created as a container, which the server deletes with its data and its ACL when the lock is unused.
+  /// Set it if each lock has a new name, such as `/orders/17`, and you store nothing in that znode. Its ancestors are persistent
+  /// in any case. Do not set it if kazoo shares the lock, because kazoo does not create a deleted path again.
+  bool temporary_path = false;
 };
 
 /// A fair (FIFO) distributed lock that one process holds at a time.
@@ -94,8 +96,7 @@ class mutex {
   void async_acquire(handler<held_lock> done, call_options wait = {});
 
   /// Acquires the lock if it is available now. It waits for the server, but not for other contenders. Errors and
-  /// blocking are the same as for acquire(). Many clients that poll this function can keep each other from a free lock, so
-  /// use acquire() with a timeout instead.
+  /// blocking are the same as for acquire(). A success takes one round trip, and a refusal takes two or three.
   ///
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @return The held lock, or `std::nullopt` if another contender holds it or waits for it. In that case, the znode

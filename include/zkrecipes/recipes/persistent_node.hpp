@@ -23,7 +23,7 @@ enum class rival_node {
 
 /// Options for a persistent_node.
 struct persistent_node_options {
-  /// The path of the znode. Missing parents are created as container znodes, unless you set `persistent_parents`.
+  /// The path of the znode. Missing parents are created as persistent znodes.
   std::string path;
   std::string data = {};  ///< The initial data. You can change it with registration::set_data().
   /// Either create_mode::ephemeral or create_mode::persistent. A persistent znode survives a crash, and several
@@ -36,9 +36,6 @@ struct persistent_node_options {
   acl_list acl = {};
   /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
-  /// Whether missing parents are created as persistent znodes instead of containers. The server deletes an empty container,
-  /// and kazoo's `ChildrenWatch` then stops for good.
-  bool persistent_parents = false;
 };
 
 /// Keeps a znode in existence, recreating it in each new session and whenever another client deletes it.

@@ -18,11 +18,11 @@ namespace zkr {
 
 /// Options for a semaphore.
 struct semaphore_options {
-  /// The semaphore's znode (the path of Curator's `InterProcessSemaphoreV2`). Missing parents are created as container
-  /// znodes.
+  /// The semaphore's znode (the path of Curator's `InterProcessSemaphoreV2`). If it or its ancestors are missing, they are
+  /// created as persistent znodes. See also `temporary_path`.
   std::string path;
-  /// The total number of permits, at least 1. ZooKeeper does not store this number, so every process has to configure
-  /// the same one.
+  /// The total number of permits, at least 1. Every process should configure the same number. If an earlier holder has
+  /// another one, the lower number applies, and the client reports the difference. Curator's znodes do not show their number.
   std::int32_t permits = 1;
   /// Any string that identifies this contender in semaphore::contenders(). It becomes the data of its znodes, which any
   /// client with the read permission can see.
@@ -31,9 +31,8 @@ struct semaphore_options {
   acl_list acl = {};
   /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
-  /// If true, the names of this contender's znodes show `permits`, and an acquisition fails with `invalid_argument` if
-  /// an earlier contender's show another number. Contenders without this option, and those of Curator, are not checked.
-  bool check_permits = false;
+  /// Whether `path` is created as a container, which the server deletes when it is unused. See mutex_options::temporary_path.
+  bool temporary_path = false;
 };
 
 /// One or more permits of a semaphore, which are held and released together. Destroying the object releases them.

@@ -58,13 +58,13 @@ class [[nodiscard]] service_registration : public registration {
 
 /// Options for service_discovery.
 struct service_discovery_options {
-  /// Curator's base path. Each service is a child of it, and each instance is a child of its service.
+  /// Curator's base path. Each service is a child of it, and each instance is a child of its service. A missing base path is
+  /// created as a persistent znode. A missing service is created as a container, which the server deletes after its last instance.
   std::string base_path;
   rival_node rival = rival_node::wait;  ///< What a registration does if another session already has the instance ID.
   acl_list acl = {};  ///< ACL for the instances' znodes. If it is empty, client_options::default_acl is used.
   /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
-  bool persistent_parents = false;  ///< See persistent_node_options::persistent_parents.
 };
 
 /// Registers service instances and looks them up, using the znode layout and JSON format of Curator's service

@@ -153,7 +153,7 @@ class settled_machine : public machine {
   /// create_once() and send_write() call this function themselves, and deleting the znode has the same effect.
   void disown(std::string path, std::int64_t creates = std::numeric_limits<std::int64_t>::max());
   /// Creates a parent znode and its ancestors for the next request. If that request still fails with `no_node`, call
-  /// why_missing().
+  /// why_missing(). The ancestors are persistent whatever the mode, unless they are at or below the machine's path.
   void make_directory(std::string_view directory, const directory_options& how);
   /// Returns the reason why make_directory() failed, or `std::nullopt` if another attempt may succeed.
   [[nodiscard]] std::optional<error> why_missing(std::string_view directory) const;

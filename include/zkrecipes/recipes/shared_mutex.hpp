@@ -17,8 +17,8 @@ namespace zkr {
 
 /// Options for a shared_mutex.
 struct shared_mutex_options {
-  /// The parent znode of the contenders (the path of Curator's `InterProcessReadWriteLock`). Missing parents are
-  /// created as container znodes, unless `persistent_parents` applies.
+  /// The parent znode of the contenders (the path of Curator's `InterProcessReadWriteLock`). If it or its ancestors are
+  /// missing, they are created as persistent znodes. See also `temporary_path`.
   std::string path;
   /// Any string that identifies this contender in shared_mutex::contenders(). It becomes the znode's data, which any
   /// client with the read permission can see.
@@ -28,10 +28,11 @@ struct shared_mutex_options {
   /// ACL for parent znodes that the recipe has to create. If it is empty, client_options::default_acl is used.
   acl_list parent_acl = {};
   /// Additional name patterns that identify the znodes of other clients' exclusive locks. A pattern is the text just
-  /// before the sequence number. Both readers and writers wait for such znodes.
+  /// before the sequence number. Both readers and writers wait for such znodes. They always wait for kazoo's
+  /// exclusive locks and for an election, but they report these unless you name their pattern.
   std::vector<std::string> extra_lock_patterns = {};
-  /// Whether missing parents are persistent znodes instead of containers. See mutex_options::persistent_parents.
-  std::optional<bool> persistent_parents = std::nullopt;
+  /// Whether `path` is created as a container, which the server deletes when it is unused. See mutex_options::temporary_path.
+  bool temporary_path = false;
 };
 
 /// A fair read-write lock, held either by one writer or by any number of readers.

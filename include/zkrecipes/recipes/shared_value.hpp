@@ -20,7 +20,7 @@ class versioned_node;
 /// Options for a shared_value.
 struct shared_value_options {
   /// The znode that holds the value. `get()`, `set()` and `update()` create it if it is missing. Missing parents are
-  /// created as container znodes.
+  /// created as persistent znodes.
   std::string path;
   std::string initial = {};  ///< The value of a newly created znode.
   /// ACL for the value's znode and the marker znodes under it. It must give this client the read, write, create and

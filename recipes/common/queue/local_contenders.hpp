@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "recipes/common/queue/once_reports.hpp"
+#include "recipes/common/queue/queue_listing.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 // One client may have thousands of contenders in a queue. If each of them listed the queue, the traffic would grow with
@@ -17,7 +19,7 @@ namespace zkr::recipes {
 
 /// One listing of a queue, for all local contenders that need one while it is in flight.
 struct shared_listing {
-  std::optional<result<contender_list>> reply;
+  std::optional<result<queue_listing>> reply;
 };
 
 /// What the contenders of one client in one queue have in common.
@@ -50,7 +52,11 @@ class local_queues {
     if (--all_.at(queue).count == 0) all_.erase(queue);
   }
 
+  /// What the client's contenders have reported. It outlasts them.
+  [[nodiscard]] once_reports& reports() noexcept { return reports_; }
+
  private:
+  once_reports reports_;
   std::map<queue_name, local_contenders> all_;
 };
 

@@ -50,7 +50,7 @@ void queue_machine::rejoin() {
 }
 
 void queue_machine::create_sequential(std::string stem, on_answer<create_node> then) {
-  const auto parents = settings_.persistent_parents ? create_mode::persistent : create_mode::container;
+  const auto parents = settings_.temporary_path ? create_mode::container : create_mode::persistent;
   create_once({std::move(stem), settings_.id, {.mode = create_mode::ephemeral_sequential, .acl = settings_.acl}},
               std::move(then), directory_options{.mode = parents, .acl = settings_.parent_acl});
 }
@@ -61,6 +61,7 @@ void queue_machine::on_created(settled<created> made) {
   own_ = own_node{made->path, made->stat.czxid};
   // The lease covers only the current session. A znode of another session could vanish while we hold the grant.
   if (made->stat.ephemeral_owner != session_id()) return rejoin();
+  watch_counter(made->path, settings_.markers.front());
   if (skips_first_listing_) return find_position_locally();
   go_on(queue_state::listing);  // begin() has sent the listing.
 }
@@ -126,19 +127,16 @@ void queue_machine::request_listing(listing_for use, const shared_listing* outda
   });
 }
 
-result<contender_list> queue_machine::sorted(settled<reply_value> children) const {
+result<queue_listing> queue_machine::sorted(settled<reply_value> children) const {
   if (!children) return children.error();
-  return sort_contenders(std::get<child_list>(*children).names, settings_.markers);
+  return sort_queue(std::get<child_list>(*children).names, settings_.markers, !settings_.non_blocking.empty());
 }
 
-void queue_machine::on_listed(const result<contender_list>& all) {
+void queue_machine::on_listed(const result<queue_listing>& all) {
   // If the parent has been deleted, so has our znode. The next create makes both again.
   if (!all) return all.error().code() == errc::no_node ? rejoin() : leave_with(all.error());
   ZKRECIPES_EXPECT(own_.has_value());
-  constexpr auto hint =
-      "the znode's name is not that of a contender, so the znode is ignored; to wait for it, add its pattern to "
-      "extra_lock_patterns";
-  for (auto& one : unknown_names_.news(all->unknown, settings_.recipe, settings_.path, hint)) report(std::move(one));
+  note_other_children(*all);
   // A stalled server may apply a create whose reply was lost even after its retry. That leaves a *stray*: a second
   // znode with our UUID, which would block the queue. We delete it. If no listing of ours shows it, the client's own
   // search for strays deletes it within about one session timeout.
@@ -154,6 +152,38 @@ void queue_machine::on_listed(const result<contender_list>& all) {
   find_position(queue);
 }
 
+/// Only earlier znodes count. That also leaves out most names that merely end in digits, such as a timestamp.
+void queue_machine::note_other_children(const queue_listing& all) {
+  follows_foreigner_ = false;
+  const auto own = parse_sequence(node_name(own_->path), settings_.markers.front());
+  if (!own) return;
+  for (const auto& one : all.foreign) {
+    if (!sequence_before(one.sequence, *own)) continue;
+    follows_foreigner_ = true;
+    if (!is_news(one.marker)) continue;
+    report(own_error(errc::data_inconsistency,
+                     "waiting for " + one.name +
+                         ", a contender of another kind, whose client may not wait in turn; use separate paths, or set "
+                         "the patterns as \"Sharing locks and migrating\" in the manual describes"));
+  }
+  for (const auto& one : all.unknown) {
+    if (one.sequence >= *own) continue;
+    // UUIDs, sessions and sequence numbers differ among the znodes of one kind.
+    auto kind = one.name;
+    std::erase_if(kind, [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
+    if (!is_news("unknown " + kind)) continue;
+    report(
+        error(errc::data_inconsistency, settings_.recipe, join_path(settings_.path, one.name),
+              "the znode's name is not that of a contender, so the znode is ignored; to wait for it, add its pattern "
+              "to extra_lock_patterns"));
+  }
+}
+
+bool queue_machine::is_news(std::string_view topic) {
+  if (!settings_.local && !reports_) reports_ = std::make_unique<once_reports>();
+  return (settings_.local ? settings_.local->reports() : *reports_).is_news((path() + '\n').append(topic));
+}
+
 void queue_machine::find_position(const std::vector<contender>& queue) {
   const auto own_name = node_name(own_->path);
   const auto own = std::find_if(queue.begin(), queue.end(), [&](const contender& c) { return c.name == own_name; });
@@ -164,7 +194,8 @@ void queue_machine::find_position(const std::vector<contender>& queue) {
                             "the server did not give the znode a sequence number"));
   }
   if (is_exhausted(own->sequence)) return leave_with(counter_exhausted(settings_.path));
-  uses_marks_ = settings_.marks_from && queue.size() > *settings_.marks_from;
+  // A holder of release 0.6.0 writes its mark even if a foreign contender is still before it.
+  uses_marks_ = settings_.marks_from && queue.size() > *settings_.marks_from && !follows_foreigner_;
   // Only earlier contenders count, nearest first, so two contenders can never wait for each other.
   std::array<std::string_view, contenders_ahead::most> ahead;
   std::size_t count = 0;
@@ -172,7 +203,11 @@ void queue_machine::find_position(const std::vector<contender>& queue) {
     if (is_blocked_by(*other)) ahead.at(count++) = other->name;
   }
   if (count == 0) return on_turn();
-  if (settings_.patience == queue_patience::once) return decline();
+  if (settings_.patience == queue_patience::once) {
+    const auto blockers =
+        std::count_if(queue.begin(), own, [this](const contender& one) { return is_blocked_by(one); });
+    return tries_.allows_another(static_cast<std::size_t>(blockers), own->sequence) ? list() : decline();
+  }
   wait_for(std::span(ahead).first(count), ahead.front() == queue.front().name);
 }
 
@@ -186,6 +221,17 @@ error queue_machine::counter_exhausted(const std::string& directory) const {
   return error(errc::data_inconsistency, settings_.recipe, directory,
                "the sequence counter of this znode is exhausted; delete the znode while it has no children to reset "
                "the counter");
+}
+
+void queue_machine::watch_counter(std::string_view znode, std::string_view marker) {
+  constexpr std::int32_t half = std::numeric_limits<std::int32_t>::max() / 2;
+  const auto sequence = parse_sequence(node_name(znode), marker).value_or(0);
+  if (sequence <= half || is_exhausted(sequence)) return;
+  const std::string directory(parent_path(znode));
+  if (!is_news(directory)) return;
+  report(error(errc::too_large, settings_.recipe, directory,
+               "the sequence counter of this znode is at " + std::to_string(sequence) +
+                   ", and acquisitions fail when it reaches 2147483647; zkr doctor PATH prints how to reset it"));
 }
 
 bool queue_machine::is_blocked_by(const contender& other) const {
@@ -220,7 +266,7 @@ void queue_machine::on_reconnected() {
 
 /// This compares only sequence numbers, because the lease renewals notice if our own znode is missing, and because a
 /// downgrade changes its name.
-void queue_machine::on_rechecked(const result<contender_list>& all) {
+void queue_machine::on_rechecked(const result<queue_listing>& all) {
   if (!all || !own_ || !has_turn()) return;
   const auto own = sort_contenders({std::string(node_name(own_->path))}, settings_.markers).ordered;
   for (const auto& other : all->ordered) {

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "recipes/common/name_reports.hpp"
 #include "recipes/common/queue/contenders_ahead.hpp"
 #include "recipes/common/queue/local_contenders.hpp"
+#include "recipes/common/queue/try_listings.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
 // The queue of the leader election and of the locks. One queue_machine runs one contender:
@@ -50,7 +50,7 @@
 // PROTOCOL.md has the state table that the tests check.
 namespace zkr::recipes {
 
-/// Whether a blocked contender waits for its turn, or gives up at once as a try-lock does.
+/// Whether a blocked contender waits for its turn, or gives up as a try-lock does.
 enum class queue_patience : std::uint8_t { wait, once };
 
 /// The usual queue_settings::marks_from. Listing a shorter queue costs no more than reading and writing the mark.
@@ -67,7 +67,8 @@ struct queue_settings {
   acl_list acl = {};
   acl_list parent_acl = {};
   /// A marker is the text before the sequence number in a contender's name, such as "latch-". The first one is ours,
-  /// and the others are those of contenders that share the queue. Children with none of them are ignored.
+  /// and the others are those of contenders that share the queue. sort_queue() also finds contenders of
+  /// the other known kinds.
   std::vector<std::string> markers;
   /// Those of `markers` whose contenders do not block this one. A reader is not blocked by other readers.
   std::vector<std::string> non_blocking = {};
@@ -80,8 +81,8 @@ struct queue_settings {
   queue_patience patience = queue_patience::wait;
   /// Whether the first of `markers` is an `own_lock_pattern`. The recipe's marker is then the second.
   bool has_own_pattern = false;
-  /// Whether missing parents are created as persistent znodes instead of containers.
-  bool persistent_parents = false;
+  /// Whether the recipe's own path is created as a container instead of a persistent znode.
+  bool temporary_path = false;
   /// Lets the contenders of one client share listings. If it is null, each contender lists for itself.
   std::shared_ptr<local_queues> local = nullptr;
   /// Creates the contender's machine, if the recipe derives its own from queue_machine.
@@ -147,6 +148,10 @@ class queue_machine : public settled_machine {
   /// Whether the server gave this number after the end of its counter, and the error for that case.
   [[nodiscard]] static bool is_exhausted(std::int32_t sequence) noexcept;
   [[nodiscard]] error counter_exhausted(const std::string& directory) const;
+  /// Reports once if the number of a new znode shows that its parent has used half of its sequence numbers.
+  void watch_counter(std::string_view znode, std::string_view marker);
+  /// Whether no contender of this client has reported this topic for the recipe's path yet.
+  [[nodiscard]] bool is_news(std::string_view topic);
   /// Deletes our znode, and joins the queue at the back with a new UUID.
   void rejoin();
   void list();
@@ -174,9 +179,10 @@ class queue_machine : public settled_machine {
   [[nodiscard]] bool shares_listings() const noexcept;
   void find_position_locally();
   void request_listing(listing_for use, const shared_listing* outdated = nullptr);
-  [[nodiscard]] result<contender_list> sorted(settled<reply_value> children) const;
-  void on_listed(const result<contender_list>& all);
-  void on_rechecked(const result<contender_list>& all);
+  [[nodiscard]] result<queue_listing> sorted(settled<reply_value> children) const;
+  void on_listed(const result<queue_listing>& all);
+  void note_other_children(const queue_listing& all);
+  void on_rechecked(const result<queue_listing>& all);
   [[nodiscard]] bool is_blocked_by(const contender& other) const;
 
   // queue_waiting.cpp
@@ -197,9 +203,11 @@ class queue_machine : public settled_machine {
   void release_with_mark();
 
   const queue_settings settings_;
-  name_reports unknown_names_;               // Reports each child that is not a contender only once.
-  local_contenders* local_ = nullptr;        // This client's contenders in the same queue, including this one.
-  contenders_ahead ahead_;                   // The nearest contenders that blocked us when we last checked.
+  std::unique_ptr<once_reports> reports_;  // Used only if `settings_.local` is null.
+  local_contenders* local_ = nullptr;      // This client's contenders in the same queue, including this one.
+  contenders_ahead ahead_;                 // The nearest contenders that blocked us when we last checked.
+  try_listings tries_;
+  bool follows_foreigner_ = false;           // The last listing had a foreign contender before ours.
   bool predecessor_is_first_ = false;        // No other contender of any kind is before it.
   bool has_read_ahead_ = false;              // move_up() has sent a read that sets a watch on the predecessor.
   bool watches_own_znode_ = false;           // We watch our own znode, or a timer runs until we do.

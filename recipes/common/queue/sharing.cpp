@@ -1,7 +1,5 @@
 #include "recipes/common/queue/sharing.hpp"
 
-#include <algorithm>
-
 #include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/common/queue/queue_machine.hpp"
 #include "zkrecipes/path.hpp"
@@ -19,23 +17,14 @@ std::string_view why_no_own_pattern(std::string_view pattern) {
   return {};
 }
 
-bool needs_persistent_parents(const std::vector<std::string>& extra_patterns, std::string_view own_pattern) {
-  const auto is_foreign = [](std::string_view one) {
-    if (one.starts_with('-') && one.size() > 1) one.remove_prefix(1);
-    return !one.empty() && one != mutex_marker && one != latch_marker && one != reader_marker && one != writer_marker;
-  };
-  return is_foreign(own_pattern) || std::any_of(extra_patterns.begin(), extra_patterns.end(), is_foreign);
-}
-
-void share_queue(queue_settings& queue, const std::vector<std::string>& extra_patterns, const std::string& own_pattern,
-                 std::optional<bool> persistent_parents) {
+void share_queue(queue_settings& queue, const std::vector<std::string>& extra_patterns,
+                 const std::string& own_pattern) {
   auto& markers = queue.markers;
   queue.has_own_pattern = !own_pattern.empty() && own_pattern != markers.front();
   if (queue.has_own_pattern) markers.insert(markers.begin(), own_pattern);
   markers.insert(markers.end(), extra_patterns.begin(), extra_patterns.end());
   // A holder that writes a release mark may not know these patterns.
   if (queue.has_own_pattern || !extra_patterns.empty()) queue.marks_from.reset();
-  queue.persistent_parents = persistent_parents.value_or(needs_persistent_parents(extra_patterns, own_pattern));
 }
 
 }  // namespace zkr::recipes

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,12 +12,7 @@ struct queue_settings;
 /// Returns why a contender's name cannot end in this pattern, or an empty string if it can.
 [[nodiscard]] std::string_view why_no_own_pattern(std::string_view pattern);
 
-/// Whether a pattern is not one of Curator's. Only Curator is known to create a deleted parent again.
-[[nodiscard]] bool needs_persistent_parents(const std::vector<std::string>& extra_patterns,
-                                            std::string_view own_pattern);
-
 /// Applies the options to a queue that has only the markers of its recipe so far.
-void share_queue(queue_settings& queue, const std::vector<std::string>& extra_patterns, const std::string& own_pattern,
-                 std::optional<bool> persistent_parents);
+void share_queue(queue_settings& queue, const std::vector<std::string>& extra_patterns, const std::string& own_pattern);
 
 }  // namespace zkr::recipes

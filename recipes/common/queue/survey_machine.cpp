@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "recipes/common/queue/queue_listing.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
@@ -23,7 +24,7 @@ void survey_machine::begin() {
 void survey_machine::on_listed(settled<child_list> children) {
   if (children.is(errc::no_node)) return succeed();
   if (!children) return fail(children.error());
-  auto candidates = sort_contenders(children->names, markers_).ordered;
+  auto candidates = sort_queue(children->names, markers_).ordered;
   if (candidates.empty()) return succeed();
   is_undecided_ = must_confirm_ != nullptr && must_confirm_(candidates);
   others_ = candidates.size() > 1 && scope_ == survey_scope::leader;

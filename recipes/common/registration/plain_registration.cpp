@@ -8,7 +8,7 @@ namespace zkr::recipes {
 
 void start_plain_registration(const operations& client, const persistent_node_options& options,
                               handler<registration> done, const call_options& wait,
-                              std::function<std::string(std::string)> complete_data) {
+                              std::function<std::string(std::string)> complete_data, create_mode parent_mode) {
   if (options.mode != create_mode::ephemeral && options.mode != create_mode::persistent) {
     return done(error(errc::invalid_argument, node_recipe, options.path, "mode: must be ephemeral or persistent"));
   }
@@ -16,15 +16,14 @@ void start_plain_registration(const operations& client, const persistent_node_op
     if (rival_policy == rival_node::fail) return registration_machine::give_way{held_by(node_recipe, path, rival)};
     return registration_machine::await_rival{rival.stat, duration::zero()};
   };
-  registration_settings settings{
-      .recipe = node_recipe,
-      .path = options.path,
-      .data = options.data,
-      .complete_data = std::move(complete_data),
-      .mode = options.mode,
-      .acl = options.acl,
-      .parent_acl = options.parent_acl,
-      .parent_mode = options.persistent_parents ? create_mode::persistent : create_mode::container};
+  registration_settings settings{.recipe = node_recipe,
+                                 .path = options.path,
+                                 .data = options.data,
+                                 .complete_data = std::move(complete_data),
+                                 .mode = options.mode,
+                                 .acl = options.acl,
+                                 .parent_acl = options.parent_acl,
+                                 .parent_mode = parent_mode};
   start_registration(client, std::move(settings), std::move(judge), std::move(done), wait);
 }
 

@@ -118,5 +118,7 @@ void examine_contenders(const check_context& context, client& connection, const 
                         diagnosis& found);
 /// Checks how much of its sequence counter each of `znodes` has used.
 void examine_counters(const std::vector<tree_node>& znodes, diagnosis& found);
+/// Warns if very many of `znodes` look like the paths of locks that are not in use.
+void examine_idle_paths(const std::vector<tree_node>& znodes, diagnosis& found);
 
 }  // namespace zkr::cli

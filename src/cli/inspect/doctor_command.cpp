@@ -25,6 +25,7 @@ sample configuration for this.
 
 With PATH, it also checks that znode and its descendants. It reports lock and election contenders that are persistent,
 disconnected or being broken. It warns when a sequence counter has used 50% of its range, and reports a problem at 90%.
+It warns if 1,000 or more znodes look like the paths of unused locks.
 It also reports every problem and warning of `zkr overview`, such as an overdue job, a stuck work queue, or a partition
 that has no owner or keeps crashing.
 
@@ -53,7 +54,7 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   allow_for_dead_addresses(options, static_cast<std::size_t>(dead), context.timeout);
   auto connection = client::connect(std::move(options), {.timeout = context.timeout});
   if (!connection) return found.skip(fmt::format("{}: {}", path, connection.error().message()));
-  // Only a contender, or a znode that has had children, concerns the two checks that are not the recipes' own.
+  // Only a contender, or a znode that has had children, concerns the checks that are not the recipes' own.
   std::vector<tree_node> znodes;
   const auto survey = survey_recipes(*connection, path, [&znodes](const std::string& znode, const stat_t& stat) {
     if (stat.cversion != 0 || is_in_a_queue(znode)) znodes.push_back({znode, {}, stat});
@@ -62,6 +63,7 @@ void examine_znodes(const check_context& context, const std::string& path, diagn
   found.add(survey);
   examine_contenders(context, *connection, znodes, found);
   examine_counters(znodes, found);
+  examine_idle_paths(znodes, found);
 }
 
 struct doctor_arguments {

@@ -49,7 +49,7 @@ mutex_options exclusive_lock(const contender_options& contender) {
           .parent_acl = contender.acl,
           .extra_lock_patterns = contender.patterns_beside(others_than(recipes::mutex_marker)),
           .own_lock_pattern = contender.own_pattern,
-          .persistent_parents = contender.has_persistent_parents()};
+          .temporary_path = contender.temporary_path};
 }
 
 }  // namespace
@@ -87,7 +87,7 @@ acquisition lock_acquisition(lock_kind kind, const contender_options& contender,
                              .extra_lock_patterns = contender.patterns_beside({std::string(recipes::mutex_marker),
                                                                                std::string(recipes::kazoos_lock_marker),
                                                                                std::string(recipes::latch_marker)}),
-                             .persistent_parents = contender.has_persistent_parents()});
+                             .temporary_path = contender.temporary_path});
       if (mode == wait_mode::try_once) {
         return lock.async_try_acquire_shared(as_grant_if_free<held_lock>(std::move(done)), std::move(wait));
       }
@@ -110,7 +110,7 @@ acquisition permit_acquisition(std::int32_t permits, const contender_options& co
                                .id = contender.id,
                                .acl = contender.acl,
                                .parent_acl = contender.acl,
-                               .check_permits = true});
+                               .temporary_path = contender.temporary_path});
             if (mode == wait_mode::try_once) {
               return all.async_try_acquire(as_grant_if_free<permit>(std::move(done)), std::move(wait));
             }

@@ -19,15 +19,11 @@ struct contender_options {
   acl_list acl = {};  ///< For the contender's znode and every other znode that has to be created.
   std::string own_pattern = {};
   std::vector<std::string> extra_patterns = {};
-  bool persistent_parents = false;
+  bool temporary_path = false;
 
   [[nodiscard]] std::vector<std::string> patterns_beside(std::vector<std::string> built_in) const {
     built_in.insert(built_in.end(), extra_patterns.begin(), extra_patterns.end());
     return built_in;
-  }
-  /// The built-in patterns do not count, because they do not show that another client uses the path.
-  [[nodiscard]] bool has_persistent_parents() const {
-    return persistent_parents || recipes::needs_persistent_parents(extra_patterns, own_pattern);
   }
 };
 
@@ -90,7 +86,7 @@ class any_election {
                             .handoff_grace = candidate.handoff_grace,
                             .health = candidate.health,
                             .own_lock_pattern = contender.own_pattern,
-                            .persistent_parents = contender.has_persistent_parents()});
+                            .temporary_path = contender.temporary_path});
   }
 
   either election_;

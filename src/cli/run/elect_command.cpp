@@ -158,9 +158,9 @@ void add_sharing_options(CLI::App& command, contender_options& contender) {
       ->type_name("TEXT")
       ->allow_extra_args(false)
       ->take_all();
-  command.add_flag("--persistent-parents", contender.persistent_parents,
-                   "Create PATH and its parents as persistent znodes instead of containers\n"
-                   "(default: only with a pattern that is not one of Curator's)");
+  command.add_flag("--temporary-path", contender.temporary_path,
+                   "Create PATH as a container, which the server deletes with its data and ACL\n"
+                   "when it is unused; use this if each call has a new PATH");
 }
 
 }  // namespace
@@ -203,7 +203,7 @@ void add_elect_command(CLI::App& app, command_line& line) {
                     "Exit with status 111 if the leadership is lost (only without COMMAND).\nWith --observe: print the "
                     "current leader, and exit");
   add_contender_options(*command, given->settings, given->restart);
-  for (const char* one : {"--own-pattern", "--extra-pattern", "--persistent-parents"})
+  for (const char* one : {"--own-pattern", "--extra-pattern", "--temporary-path"})
     command->get_option(one)->excludes("--claim");
   add_ranking_options(*command, given->candidate);
   add_check_options(*command, given->settings.check,
@@ -224,7 +224,7 @@ void add_elect_command(CLI::App& app, command_line& line) {
     if (const char* problem = find_elect_usage_error(*given))
       return exit_with(exit_status::usage, "elect: {}", problem);
     if (given->observe)
-      line.warn_of_no_effect({"--session-file", "--close-on-crash-delay", "--persistent-parents"}, "with --observe");
+      line.warn_of_no_effect({"--session-file", "--close-on-crash-delay", "--temporary-path"}, "with --observe");
     if (settings.command.empty()) {
       line.warn_of_no_effect({"--stop-signal"}, "without a COMMAND");
       line.warn_of_no_effect({"--handoff-grace"}, "on the moment of a handoff without a COMMAND");

@@ -143,7 +143,7 @@ void add_lock_command(CLI::App& app, command_line& line) {
   command->add_flag("-x,-e,--exclusive", given->exclusive, "Acquire an exclusive (write) lock; this is the default")
       ->excludes(shared);
   add_integer(*command, "--permits", given->permits, 1, INT32_MAX,
-              "Use a semaphore with at most N holders; every process must give the same N")
+              "Use a semaphore with at most N holders; if processes give different N, the lowest applies")
       ->excludes(shared);
   command->add_flag("--try,-n,--nonblock,--nb", given->only_try,
                     "Do not wait; exit with status 110 if the lock is taken");
@@ -169,8 +169,7 @@ void add_lock_command(CLI::App& app, command_line& line) {
       ->excludes(schedule);
   add_job_options(*command, given->job);
   add_contender_options(*command, given->settings, given->restart);
-  for (const char* one : {"--own-pattern", "--extra-pattern", "--persistent-parents"})
-    command->get_option(one)->excludes("--permits");
+  for (const char* one : {"--own-pattern", "--extra-pattern"}) command->get_option(one)->excludes("--permits");
   shared->excludes("--own-pattern");
   add_stop_signal(*command, line.signals);
   add_crash_options(*command, line.with);

@@ -20,7 +20,6 @@ struct register_settings {
   health_check_settings check;
   rival_node rival = rival_node::wait;
   acl_list acl;                      ///< For the znode and for the parents that have to be created.
-  bool persistent_parents = false;   ///< Whether those parents are persistent znodes instead of containers.
   std::vector<std::string> command;  ///< If it is empty, the tool stays registered until a signal arrives.
 };
 

@@ -72,9 +72,6 @@ void add_register_command(CLI::App& app, command_line& line) {
   command->add_flag_function("--no-wait", fail_on_rival,
                              "Exit instead of waiting whenever another session owns the znode");
   add_acl(*command, given->settings.acl);
-  command->add_flag("--persistent-parents", given->settings.persistent_parents,
-                    "Create missing parents as persistent znodes instead of containers,\n"
-                    "which kazoo's ChildrenWatch needs");
   auto* service =
       command->add_option("--service", instance.name, "Register an instance of this service, in Curator's JSON format")
           ->type_name("NAME")

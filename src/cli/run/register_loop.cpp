@@ -148,16 +148,13 @@ void register_loop::start_registering() {
                               .data = settings_.data,
                               .rival = settings_.rival,
                               .acl = settings_.acl,
-                              .parent_acl = settings_.acl,
-                              .persistent_parents = settings_.persistent_parents})
+                              .parent_acl = settings_.acl})
         .async_start(std::move(done), std::move(wait));
     return;
   }
-  service_discovery(client_, {.base_path = settings_.path,
-                              .rival = settings_.rival,
-                              .acl = settings_.acl,
-                              .parent_acl = settings_.acl,
-                              .persistent_parents = settings_.persistent_parents})
+  service_discovery(
+      client_,
+      {.base_path = settings_.path, .rival = settings_.rival, .acl = settings_.acl, .parent_acl = settings_.acl})
       .async_register_service(
           *service_,
           [done = std::move(done)](result<service_registration> end) mutable {

@@ -43,6 +43,7 @@ class grant_state {
     std::int64_t fencing_token = 0;
     std::string check_path;
     std::int32_t check_version = any_version;
+    std::string guard_path = {};  ///< If it is not empty, only_while() also checks that this znode exists.
 
     friend bool operator==(const origin&, const origin&) = default;
   };
@@ -111,8 +112,9 @@ class grant_state {
   void suspend_check() noexcept { checked_.store(false); }
   /// Moves the grant to another znode, with the same fencing token. Only the driver calls this. References from earlier
   /// calls of from() stay valid.
-  void move(std::string path, std::string check_path, std::int32_t check_version) {
-    const origin next{std::move(path), first_.fencing_token, std::move(check_path), check_version};
+  void move(std::string path, std::string check_path, std::int32_t check_version, std::string guard_path = {}) {
+    const origin next{std::move(path), first_.fencing_token, std::move(check_path), check_version,
+                      std::move(guard_path)};
     if (next != from()) {
       seen_version_.store(0);
       later_.push_front(next);

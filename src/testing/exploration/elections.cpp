@@ -58,7 +58,6 @@ exploration_subject claim_election_subject() {
       },
       0);  // all who wait watch the one node
   subject.trees = {"/e", "/epoch"};
-  subject.condition_repeats = true;
   return subject;
 }
 

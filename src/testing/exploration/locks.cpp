@@ -86,7 +86,7 @@ exploration_subject mutex_long_queue_subject() {
   auto subject = mutex_subject();
   subject.name = "mutex_long_queue";
   subject.acquire = [](const operations& client, const std::string& id, handler<grant> done, call_options wait) {
-    auto queue = recipes::mutex_queue({.path = "/m", .id = id});
+    auto queue = recipes::mutex_queue({.path = "/m", .id = id, .temporary_path = true});
     // Some contenders find the queue too short for marks. They also stand for Curator and for earlier releases.
     queue.marks_from = static_cast<std::uint8_t>(recipes::random_number(client) % 5 / 2);
     const auto count = recipes::random_number(client) % 3 == 0 ? 5U : 1U;
@@ -136,7 +136,7 @@ exploration_subject semaphore_subject() {
   return {.name = "semaphore",
           .acquire =
               [](const operations& client, const std::string& id, handler<grant> done, call_options wait) {
-                semaphore(client, {.path = "/s", .permits = permits, .id = id})
+                semaphore(client, {.path = "/s", .permits = permits, .id = id, .temporary_path = true})
                     .async_acquire(as_grant<permit>(std::move(done)), std::move(wait));
               },
           .own_nodes = {"/s/locks/", "/s/leases/"},

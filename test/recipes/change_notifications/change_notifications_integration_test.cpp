@@ -139,7 +139,7 @@ TEST_F(Changes, of_many_publishers_at_once_none_is_lost_and_none_comes_twice) {
   auto heard = reading.data();
   EXPECT_EQ(std::set<std::string>(heard.begin(), heard.end()).size(), heard.size());
   EXPECT_TRUE(eventually([&] {
-    const auto receipts = one.children(path + "-receipts");  // The server deletes this container when it is empty.
+    const auto receipts = one.children(path + "-receipts");
     return receipts ? receipts->names.empty() : receipts.error().code() == errc::no_node;
   })) << "receipts are left behind";
 }

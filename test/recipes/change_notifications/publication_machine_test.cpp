@@ -10,7 +10,7 @@ struct PublicationMachine : ::testing::Test {
   const std::string both =
       "commit [set /e 'new' 3, create /c/change_ persistent_sequential 'e', create /c-receipts/receipt-u1 ephemeral '' "
       "with stat]";
-  const lines make_directories = {"create /c persistent ''", "create /c-receipts container ''", both};
+  const lines make_directories = {"create /c persistent ''", "create /c-receipts persistent ''", both};
 
   std::shared_ptr<receipts> box = std::make_shared<receipts>(operations());
   machine_script m{make(transaction().set("/e", "new", 3))};
@@ -75,15 +75,6 @@ TEST_F(PublicationMachine, writing_a_directory_that_cannot_be_made_ends_it) {
   m.answer("create /c persistent", errc::no_auth);
   m.answer("create /c-receipts", created{});
   EXPECT_EQ(m.answer("commit", refused(errc::no_node, 1)), (lines{"emit failed no_auth", "finish"}));
-}
-
-TEST_F(PublicationMachine, writing_without_containers_the_directory_of_receipts_is_persistent) {
-  writing();
-  m.answer("commit", refused(errc::no_node, 2));
-  m.answer("create /c persistent", errc::node_exists);
-  m.answer("create /c-receipts", errc::unimplemented);
-  EXPECT_EQ(m.answer("commit", refused(errc::no_node, 2)),
-            (lines{"create /c persistent ''", "create /c-receipts persistent ''", both}));
 }
 
 TEST_F(PublicationMachine, writing_a_refusal_of_the_change_ends_it) {

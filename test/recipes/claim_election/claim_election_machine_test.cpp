@@ -21,7 +21,7 @@ std::string resignation_at(int epoch_version, int version) {
   return fmt::format("commit [check /epoch {}, remove /c {}, remove /epoch/_guard_u1 -1]", epoch_version, version);
 }
 const std::string claim_4 = claim_of(5, 3);
-const lines settle = {"fence /c", "read /epoch", "read /c watch"};
+const lines settle = {"fence /c", "read /epoch", "exists /epoch/_guard_u1", "read /c watch"};
 const lines examine = {"fence /c", "exists /epoch", "exists /c"};
 const std::string resignation = resignation_at(4, 1);
 const lines prepare = {"create /epoch persistent '0'"};
@@ -365,6 +365,13 @@ TEST_F(ClaimElectionMachine, settling_proven_by_epoch_and_owner_asks_for_the_gra
   EXPECT_EQ(m.answer("read /c", us()), ask);
 }
 
+TEST_F(ClaimElectionMachine, settling_a_claim_without_our_guard_is_no_proof) {
+  settling();
+  m.answer("read /epoch", epoch("5", 4, token));
+  m.answer("exists /epoch/_guard_u1", errc::no_node);
+  EXPECT_EQ(m.answer("read /c", us()), examine);
+}
+
 TEST_F(ClaimElectionMachine, settling_another_leads_follows) {
   settling();
   m.answer("read /epoch", epoch("5", 4, 400));
@@ -377,7 +384,7 @@ TEST_F(ClaimElectionMachine, settling_once_another_leads_ends_with_its_name) {
   m.tell(start{});
   m.answer("read /epoch", epoch("4", 3));
   m.answer("read /c", errc::no_node);
-  EXPECT_EQ(lose_claim(), (lines{"fence /c", "read /epoch", "read /c"}));
+  EXPECT_EQ(lose_claim(), (lines{"fence /c", "read /epoch", "exists /epoch/_guard_u1", "read /c"}));
   m.answer("read /epoch", epoch("5", 4, 400));
   EXPECT_EQ(m.answer("read /c", leader()), (lines{"cold", "emit 1 400 'other'", "finish"}));
 }

@@ -140,7 +140,7 @@ TEST_P(QueueMachine, idle_takes_acls_from_the_options) {
   m.restart(make("/e", {{perms::all, "auth", "of-node"}}, {{perms::all, "auth", "of-parent"}}));
   EXPECT_EQ(m.tell(start{}), (lines{candidacy[0] + " acl of-node", candidacy[1]}));
   EXPECT_EQ(m.answer("create", errc::no_node),
-            (lines{"create /e container '' acl of-parent", candidacy[0] + " acl of-node", candidacy[1]}));
+            (lines{"create /e persistent '' acl of-parent", candidacy[0] + " acl of-node", candidacy[1]}));
 }
 
 // ---- creating -------------------------------------------------------------------------------------------------------
@@ -153,45 +153,32 @@ TEST_P(QueueMachine, creating_created_for_another_session_removes_it_and_begins_
             (lines{"remove " + own_path + " -1", second_candidacy[0], second_candidacy[1]}));
 }
 
-TEST_P(QueueMachine, creating_no_node_makes_containers_in_the_same_flight) {
+TEST_P(QueueMachine, creating_no_node_makes_the_parents_in_the_same_flight) {
   m.restart(make("/a/b/c"));
   const lines flight = {n("create /a/b/c/_c_u1-latch- ephemeral_sequential 'me'"), "list /a/b/c"};
   EXPECT_EQ(m.tell(start{}), flight);
-  const lines with_parents = {"create /a container ''", "create /a/b container ''", "create /a/b/c container ''",
+  const lines with_parents = {"create /a persistent ''", "create /a/b persistent ''", "create /a/b/c persistent ''",
                               flight[0], flight[1]};
   EXPECT_EQ(m.answer("create", errc::no_node), with_parents);
   EXPECT_EQ(m.tell(reply{2, error(errc::no_node)}), lines{}) << "the first list";
-  EXPECT_EQ(m.answer("create /a c", errc::node_exists), lines{});
-  EXPECT_EQ(m.answer("create /a/b c", errc::no_auth), lines{}) << "may exist nevertheless";
-  EXPECT_EQ(m.answer("create /a/b/c c", made("/a/b/c")), lines{});
+  EXPECT_EQ(m.answer("create /a p", errc::node_exists), lines{});
+  EXPECT_EQ(m.answer("create /a/b p", errc::no_auth), lines{}) << "may exist nevertheless";
+  EXPECT_EQ(m.answer("create /a/b/c p", made("/a/b/c")), lines{});
   // Somebody removed it in between: again, and no end of the campaign.
   EXPECT_EQ(m.answer("create /a/b/c/_c", errc::no_node), with_parents);
-}
-
-TEST_P(QueueMachine, creating_falls_back_to_persistent_directories) {
-  for (const auto code : {errc::unimplemented, errc::unsupported}) {
-    m.restart(make());
-    creating();
-    EXPECT_EQ(m.answer("create", errc::no_node), (lines{"create /e container ''", candidacy[0], candidacy[1]}));
-    EXPECT_EQ(m.answer("create /e container", code), lines{});
-    EXPECT_EQ(m.answer("create /e/_c", errc::no_node), (lines{"create /e persistent ''", candidacy[0], candidacy[1]}));
-    EXPECT_EQ(m.answer("create /e persistent", code), lines{});
-    EXPECT_EQ(m.answer("create /e/_c", errc::no_node),
-              (lines{fmt::format("emit failed {}", to_string(code)), "finish"}));
-  }
 }
 
 TEST_P(QueueMachine, creating_fails_where_the_directory_cannot_be_made) {
   creating();
   m.answer("create", errc::no_node);
-  EXPECT_EQ(m.answer("create /e container", errc::no_auth), lines{});
+  EXPECT_EQ(m.answer("create /e persistent", errc::no_auth), lines{});
   EXPECT_EQ(m.answer("create /e/_c", errc::no_node), (lines{"emit failed no_auth", "finish"}));
 }
 
 TEST_P(QueueMachine, creating_fails_where_the_chroot_is_missing) {
   creating();
   m.answer("create", errc::no_node);
-  EXPECT_EQ(m.answer("create /e container", errc::no_node), lines{});
+  EXPECT_EQ(m.answer("create /e persistent", errc::no_node), lines{});
   EXPECT_EQ(m.answer("create /e/_c", errc::no_node), (lines{"emit failed no_node", "finish"}));
 }
 
@@ -382,13 +369,12 @@ TEST_P(QueueMachine, listing_puts_numbers_after_the_end_of_the_counter_last) {
             (lines{n("read /e/_c_aa-latch-2147483644 watch")}));
 }
 
-TEST_P(QueueMachine, listing_reports_what_it_cannot_parse_once_and_does_not_wait_for_it) {
+TEST_P(QueueMachine, listing_reports_an_unknown_sequential_znode_once_and_does_not_wait_for_it) {
   listing();
-  EXPECT_EQ(m.answer("list", names({own, "notes", first, second, n("_c_cc-latch-7")})),
-            (lines{"emit report data_inconsistency", "emit report data_inconsistency", "read /e/" + first + " watch"}));
+  EXPECT_EQ(m.answer("list", names({own, "notes", first, second, n("_c_cc-latch-7"), "n_0000000003"})),
+            (lines{"emit report data_inconsistency", "read /e/" + first + " watch"}));
   EXPECT_EQ(m.answer("read", errc::no_node), position_check);
-  EXPECT_EQ(m.answer("list", names({"notes", own, "more"})),
-            (lines{"emit report data_inconsistency", "grant " + own_path + " 70 check " + own_path + " -1"}));
+  EXPECT_EQ(m.answer("list", names({"n_0000000003", own, "more"})), granted);
 }
 
 TEST_P(QueueMachine, listing_removes_a_lost_create_of_its_own_that_came_true_late) {
@@ -408,8 +394,7 @@ TEST_P(QueueMachine, listing_without_its_own_node_begins_anew) {
 TEST_P(QueueMachine, listing_with_an_own_name_that_has_no_number_fails) {
   creating();
   m.answer("create", made(n("/e/_c_u1-latch-")));
-  EXPECT_EQ(m.answer("list", names({n("_c_u1-latch-")})),
-            (lines{"emit report data_inconsistency", n("remove /e/_c_u1-latch- -1")}));
+  EXPECT_EQ(m.answer("list", names({n("_c_u1-latch-")})), lines{n("remove /e/_c_u1-latch- -1")});
   EXPECT_EQ(m.answer("remove", reply_value{}), (lines{"emit failed data_inconsistency", "finish"}));
 }
 
@@ -722,9 +707,24 @@ struct MutexQueue : ::testing::Test {
   }
 };
 
+TEST_F(MutexQueue, a_temporary_path_is_persistent_if_the_server_has_no_containers) {
+  const lines candidacy = {"create /m/_c_u1-lock- ephemeral_sequential ''", "list /m"};
+  for (const auto code : {errc::unimplemented, errc::unsupported}) {
+    machine_script m(std::make_unique<queue_machine>(mutex_queue({.path = "/m", .temporary_path = true})));
+    m.tell(start{});
+    EXPECT_EQ(m.answer("create", errc::no_node), (lines{"create /m container ''", candidacy[0], candidacy[1]}));
+    EXPECT_EQ(m.answer("create /m container", code), lines{});
+    EXPECT_EQ(m.answer("create /m/_c", errc::no_node), (lines{"create /m persistent ''", candidacy[0], candidacy[1]}));
+    EXPECT_EQ(m.answer("create /m persistent", code), lines{});
+    EXPECT_EQ(m.answer("create /m/_c", errc::no_node),
+              (lines{fmt::format("emit failed {}", to_string(code)), "finish"}));
+  }
+}
+
 TEST_F(MutexQueue, once_and_taken_says_so_and_removes_its_node) {
   auto m = listing(queue_patience::once);
   begin(m);
+  EXPECT_EQ(m.answer("list", names({own, "_c_x-lock-0000000006"})), lines{"list /m"});
   EXPECT_EQ(m.answer("list", names({own, "_c_x-lock-0000000006"})),
             (lines{"emit 1 0 ''", "remove " + own_path + " -1"}));
   EXPECT_EQ(m.tell(grant_given{}), lines{});
@@ -734,8 +734,15 @@ TEST_F(MutexQueue, once_and_taken_says_so_and_removes_its_node) {
 TEST_F(MutexQueue, once_and_taken_does_not_try_in_the_next_session) {
   auto m = listing(queue_patience::once);
   begin(m);
-  m.answer("list", names({own, "_c_x-lock-0000000006"}));
+  for (int i = 0; i < 2; ++i) m.answer("list", names({own, "_c_x-lock-0000000006"}));
   EXPECT_EQ(m.tell(session_over{}), (lines{"finish"}));
+}
+
+TEST_F(MutexQueue, once_and_blocked_by_a_znode_that_goes_asks_for_the_grant) {
+  auto m = listing(queue_patience::once);
+  begin(m);
+  EXPECT_EQ(m.answer("list", names({own, "_c_x-lock-0000000006"})), lines{"list /m"});
+  EXPECT_EQ(m.answer("list", names({own})), grant);
 }
 
 TEST_F(MutexQueue, once_and_free_asks_for_the_grant) {
@@ -744,12 +751,11 @@ TEST_F(MutexQueue, once_and_free_asks_for_the_grant) {
   EXPECT_EQ(m.answer("list", names({own, "_c_x-lock-0000000008"})), grant);
 }
 
-TEST_F(MutexQueue, waits_for_go_always_and_for_kazoo_where_its_pattern_is_given) {
+TEST_F(MutexQueue, waits_for_kazoo_and_reports_it_unless_its_pattern_is_given) {
   const auto all = names({"2f__lock__0000000006", "_c_2f-lock-0000000005", own});
   auto m = listing(queue_patience::wait);
   begin(m);
-  EXPECT_EQ(m.answer("list", all),
-            (lines{"emit report data_inconsistency", "warm", "read /m/_c_2f-lock-0000000005 watch"}));
+  EXPECT_EQ(m.answer("list", all), (lines{"emit report data_inconsistency", "read /m/_c_2f-lock-0000000005 watch"}));
   auto with_kazoo = listing(queue_patience::wait, {"__lock__"});
   begin(with_kazoo);
   EXPECT_EQ(with_kazoo.answer("list", all), (lines{"read /m/_c_2f-lock-0000000005 watch"}));
@@ -838,6 +844,12 @@ TEST_F(LongQueue, no_mark_is_read_after_a_writer_which_may_have_downgraded) {
   all[0].answer("read", someone());
   all[0].tell(reconnected{});
   EXPECT_EQ(all[0].fire("read", watch_event_type::removed).front(), "list /m");
+}
+
+TEST_F(LongQueue, no_mark_is_read_behind_a_foreign_contender_which_its_writer_may_have_ignored) {
+  join_as(5);
+  all[0].answer("list", names({"2f__lock__0000000001", name(2), name(3), name(4), name(5)}));
+  EXPECT_EQ(all[0].answer("read", errc::no_node), (lines{"list /m", "read " + path(4) + " watch", "warm"}));
 }
 
 TEST_F(LongQueue, reading_mark_lists_after_a_reconnect) {
@@ -961,7 +973,7 @@ TEST_F(SharedMutexQueue, takes_acls_from_the_options) {
   const auto flight = m.tell(start{});
   ASSERT_EQ(flight.size(), 2U);
   EXPECT_THAT(flight[0], ::testing::EndsWith(" acl of-node"));
-  EXPECT_THAT(m.answer("create", errc::no_node), ::testing::Contains("create /s container '' acl of-parent"));
+  EXPECT_THAT(m.answer("create", errc::no_node), ::testing::Contains("create /s persistent '' acl of-parent"));
 }
 
 TEST_F(SharedMutexQueue, a_writer_waits_on_for_the_writer_that_became_a_reader) {

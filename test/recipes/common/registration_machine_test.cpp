@@ -124,8 +124,8 @@ TEST_F(RegistrationMachine, looking_takes_mode_and_acls_from_the_settings) {
 TEST_F(RegistrationMachine, looking_makes_missing_parents_once) {
   claiming();
   EXPECT_EQ(m.answer("create", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("read", errc::no_node), (lines{"create /d container ''", create, read}));
-  EXPECT_EQ(m.answer("create /d container", errc::no_auth), lines{});
+  EXPECT_EQ(m.answer("read", errc::no_node), (lines{"create /d persistent ''", create, read}));
+  EXPECT_EQ(m.answer("create /d persistent", errc::no_auth), lines{});
   EXPECT_EQ(m.answer("create /d/n", errc::no_node), lines{});
   EXPECT_EQ(m.answer("read", errc::no_node), (lines{"emit failed no_auth", "finish"}));
 }
@@ -475,7 +475,7 @@ TEST_F(RegistrationMachine, guarded_raises_the_generation_with_the_node) { prese
 TEST_F(RegistrationMachine, guarded_makes_the_generation_where_it_is_missing) {
   looking_guarded();
   EXPECT_EQ(m.answer("read /g", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("read /d", errc::no_node), (lines{"create /g persistent ''", "create /d container ''",
+  EXPECT_EQ(m.answer("read /d", errc::no_node), (lines{"create /g persistent ''", "create /d persistent ''",
                                                        "create /g/n persistent '0'", "read /g/n", read}));
 }
 

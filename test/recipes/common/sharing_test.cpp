@@ -10,11 +10,9 @@
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
-#include "zkrecipes/recipes/service_discovery.hpp"
-#include "zkrecipes/recipes/shared_mutex.hpp"
 #include "zkrecipes/server.hpp"
 
-// lease_node(), own_lock_pattern and persistent_parents on each transport.
+// lease_node() and own_lock_pattern on each transport.
 namespace zkr::testing::of_sharing {
 namespace {
 
@@ -23,7 +21,7 @@ using namespace std::chrono_literals;
 constexpr const char* numbered = "/leader0000000000";
 
 struct sharing : ::testing::TestWithParam<client_transport> {
-  server zk = server::start({.reap_interval = 20ms}).value();
+  server zk = server::start({}).value();
   client one = connect();
   client two = connect();
 
@@ -186,53 +184,6 @@ TEST_P(sharing, an_unusable_own_pattern_is_rejected) {
     EXPECT_EQ(code_of(leader_election(one, {.path = "/l", .own_lock_pattern = bad}).campaign()), errc::invalid_argument)
         << bad;
   }
-}
-
-TEST_P(sharing, parents_are_persistent_if_asked_for_or_shared_with_kazoo) {
-  std::vector<std::string> staying{"zookeeper"};
-  int count = 0;
-  for (const auto wish : {std::optional(true), std::optional<bool>(), std::optional(false)}) {
-    for (const std::string pattern : {"__lock__", "lock-"}) {
-      const auto path = [&] {
-        const auto name = std::to_string(++count);
-        if (wish.value_or(pattern == "__lock__")) staying.push_back(name);
-        return "/" + name + "/l";
-      };
-      mutex(one, {.path = path(), .extra_lock_patterns = {pattern}, .persistent_parents = wish})
-          .acquire()
-          .value()
-          .release({})
-          .value();
-      shared_mutex(one, {.path = path(), .extra_lock_patterns = {pattern}, .persistent_parents = wish})
-          .acquire()
-          .value()
-          .release({})
-          .value();
-      leader_election(one, {.path = path(), .own_lock_pattern = pattern, .persistent_parents = wish})
-          .campaign()
-          .value()
-          .resign()
-          .value();
-    }
-  }
-  EXPECT_TRUE(eventually([&] { return one.children("/").value().names.size() <= staying.size(); }));
-  EXPECT_THAT(one.children("/").value().names, ::testing::UnorderedElementsAreArray(staying));
-}
-
-TEST_P(sharing, parents_of_registrations_are_persistent_if_asked_for) {
-  for (const bool stays : {true, false}) {
-    const std::string top = stays ? "/staying-" : "/container-";
-    persistent_node(one, {.path = top + "node/a/n", .persistent_parents = stays}).start().value().remove().value();
-    membership(one, {.path = top + "group", .persistent_parents = stays}).join("a").value().remove().value();
-    service_discovery(one, {.base_path = top + "services", .persistent_parents = stays})
-        .register_service({.name = "shop"})
-        .value()
-        .remove()
-        .value();
-  }
-  EXPECT_TRUE(eventually([&] { return one.children("/").value().names.size() <= 4; }));
-  for (const char* path : {"/staying-node/a", "/staying-group", "/staying-services/shop"})
-    EXPECT_TRUE(one.exists(path)) << path;
 }
 
 INSTANTIATE_TEST_SUITE_P(Transports, sharing, ::testing::ValuesIn(client_transports()), [](const auto& of) {

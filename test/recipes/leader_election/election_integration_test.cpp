@@ -56,13 +56,6 @@ TEST_F(LeaderElections, lays_its_nodes_out_as_curators_leader_latch_does) {
   EXPECT_EQ(lead.path(), "/app/election/" + all.front());
 }
 
-TEST_F(LeaderElections, directories_are_containers) {
-  zk = server::start({.tick_time = tick, .reap_interval = tick}).value();
-  auto here = connect();
-  election(here).campaign().value().resign().value();
-  EXPECT_TRUE(eventually([&] { return !here.exists("/app"); }));
-}
-
 TEST_F(LeaderElections, waits_for_candidates_of_curators_and_not_for_other_nodes) {
   election(one).campaign().value().resign().value();  // makes the directory
   (void)one.create("/app/election/notes").value();

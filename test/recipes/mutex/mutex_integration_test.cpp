@@ -156,14 +156,14 @@ TEST_F(Mutexes, contenders_come_in_the_order_of_their_turn) {
   EXPECT_TRUE(eventually([&] { return nodes().size() == 1; }));
 }
 
-TEST_F(Mutexes, waits_for_go_always_and_for_kazoo_where_its_pattern_is_given) {
+TEST_F(Mutexes, waits_for_go_and_for_kazoo) {
   mutex(one).acquire().value().release({}).value();  // makes the directory
   const zkr::mutex with_kazoo(two, {.path = "/app/lock", .extra_lock_patterns = {"__lock__"}});
   const auto put = [&](const std::string& name) {
     return one.create("/app/lock/" + name, "", {.mode = create_mode::ephemeral_sequential}).value().path;
   };
   const auto of_kazoo = put("0123456789abcdef0123456789abcdef__lock__");
-  EXPECT_TRUE(mutex(two).try_acquire().value()) << "a pattern that is not given";
+  EXPECT_FALSE(mutex(two).try_acquire().value().has_value()) << "a pattern that is not given";
   EXPECT_FALSE(zkr::mutex(with_kazoo).try_acquire().value());
   one.remove(of_kazoo).value();
   const auto of_go = put("_c_0123456789abcdef0123456789abcdef-lock-");

@@ -33,7 +33,7 @@ TEST_F(Semaphores, lays_its_nodes_out_as_curators_semaphore_does) {
   EXPECT_EQ(held.count(), 1);
   EXPECT_TRUE(soon(0, 1)) << "whoever has its permit gives the lock back";
   const auto leases = names("leases");
-  EXPECT_THAT(leases.front(), MatchesRegex(uuid + "lease-0000000000"));
+  EXPECT_THAT(leases.front(), MatchesRegex(uuid + "permits=[0-9]+-lease-0000000000"));
   EXPECT_EQ(held.path(), "/app/gate/leases/" + leases.front());
   const auto lease = one.get(held.path()).value();
   EXPECT_EQ(lease.data, "me");

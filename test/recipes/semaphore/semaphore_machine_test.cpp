@@ -15,14 +15,14 @@ reply_value made(const std::string& path, std::int64_t czxid = 70, std::int64_t 
 
 struct SemaphoreMachine : ::testing::Test {
   const std::string lock = "/s/locks/_c_u1-lock-0000000007";
-  const std::string lease = "_c_u2-lease-0000000009";
+  const std::string lease = "_c_u2-permits=2-lease-0000000009";
   const std::string lease_path = "/s/leases/" + lease;
   const std::string first = "_c_aa-lease-0000000001";
   const std::string second = "_c_bb-lease-0000000002";
   const std::string younger = "_c_cc-lease-0000000012";
   const lines lining_up = {"create /s/locks/_c_u1-lock- ephemeral_sequential 'me'", "list /s/locks"};
-  const lines take = {"create /s/leases/_c_u2-lease- ephemeral_sequential 'me'", "list /s/leases"};
-  const std::string take_another = "create /s/leases/_c_u3-lease- ephemeral_sequential 'me'";
+  const lines take = {"create /s/leases/_c_u2-permits=2-lease- ephemeral_sequential 'me'", "list /s/leases"};
+  const std::string take_another = "create /s/leases/_c_u3-permits=2-lease- ephemeral_sequential 'me'";
   const lines take_again = {"remove " + lease_path + " -1", take_another, take[1]};
   const lines give_lock_back = {"remove " + lock + " -1", "cold"};
   const std::string grant = "grant " + lease_path + " 70 check " + lease_path + " -1";
@@ -131,6 +131,7 @@ TEST_F(SemaphoreMachine, queueing_once_and_in_line_behind_another_says_so) {
   m.restart(make(1, 1, queue_patience::once));
   queueing();
   m.answer("create", made(lock, 60));
+  EXPECT_EQ(m.answer("list", names({"_c_u1-lock-0000000007", "_c_x-lock-0000000003"})), lines{"list /s/locks"});
   EXPECT_EQ(m.answer("list", names({"_c_u1-lock-0000000007", "_c_x-lock-0000000003"})),
             (lines{"emit 1 0 ''", "remove " + lock + " -1"}));
   EXPECT_EQ(m.answer("remove", reply_value{}), (lines{"finish"}));
@@ -157,32 +158,32 @@ TEST_F(SemaphoreMachine, queueing_repeats_a_refused_removal_of_the_locks_node) {
 TEST_F(SemaphoreMachine, taking_makes_the_lease_and_lists_behind_it) { listing(); }
 
 TEST_F(SemaphoreMachine, taking_several_makes_them_back_to_back) {
-  m.restart(make(3, 2));
+  m.restart(make(2, 2));
   taking({take[0], take_another, take[1]});
-  const std::string next = "_c_u3-lease-0000000010";
+  const std::string next = "_c_u3-permits=2-lease-0000000010";
   EXPECT_EQ(m.tell(reply{first_create, made(lease_path)}), lines{});
   EXPECT_EQ(m.answer("create", made("/s/leases/" + next, 71)), lines{});
-  EXPECT_EQ(m.answer("list", names({first, lease, next})),
+  EXPECT_EQ(m.answer("list", names({lease, next})),
             (lines{"grant /s/leases/" + next + " 71 check /s/leases/" + next + " -1"}));
 }
 
 TEST_F(SemaphoreMachine, taking_several_of_which_one_comes_later_counts_behind_that_one) {
-  m.restart(make(3, 2));
+  m.restart(make(2, 2));
   taking({take[0], take_another, take[1]});
-  const std::string other = "_c_u3-lease-0000000008";
+  const std::string other = "_c_u3-permits=2-lease-0000000008";
   EXPECT_EQ(m.answer(take[0], errc::throttled), lines{take[0]});
   EXPECT_EQ(m.answer(take_another, made("/s/leases/" + other, 69)), lines{});
   EXPECT_EQ(m.answer("list", names({other})), lines{}) << "it is older than one of ours";
   EXPECT_EQ(m.answer(take[0], made(lease_path)), lines{take[1]});
-  EXPECT_EQ(m.answer("list", names({first, other, lease})), lines{grant}) << "by the youngest";
+  EXPECT_EQ(m.answer("list", names({other, lease})), lines{grant}) << "by the youngest";
 }
 
 TEST_F(SemaphoreMachine, taking_no_node_makes_the_directory_in_the_same_flight) {
   taking();
-  const lines with_directory = {"create /s container ''", "create /s/leases container ''", take[0], take[1]};
+  const lines with_directory = {"create /s persistent ''", "create /s/leases persistent ''", take[0], take[1]};
   EXPECT_EQ(m.answer("create", errc::no_node), with_directory);
-  EXPECT_EQ(m.answer("create /s c", errc::node_exists), lines{});
-  EXPECT_EQ(m.answer("create /s/leases c", made("/s/leases")), lines{});
+  EXPECT_EQ(m.answer("create /s p", errc::node_exists), lines{});
+  EXPECT_EQ(m.answer("create /s/leases p", made("/s/leases")), lines{});
   EXPECT_EQ(m.answer("create /s/leases/_c", made(lease_path)), lines{});
   EXPECT_EQ(m.answer("list", names({lease})), (lines{grant}));
 }
@@ -190,8 +191,8 @@ TEST_F(SemaphoreMachine, taking_no_node_makes_the_directory_in_the_same_flight) 
 TEST_F(SemaphoreMachine, taking_fails_where_the_directory_cannot_be_made) {
   taking();
   m.answer("create", errc::no_node);
-  m.answer("create /s c", errc::node_exists);
-  EXPECT_EQ(m.answer("create /s/leases c", errc::no_auth), lines{});
+  m.answer("create /s p", errc::node_exists);
+  EXPECT_EQ(m.answer("create /s/leases p", errc::no_auth), lines{});
   EXPECT_EQ(m.answer("create /s/leases/_c", errc::no_node), give_lock_back);
   EXPECT_EQ(m.answer("remove", reply_value{}), (lines{"emit failed no_auth", "finish"}));
 }
@@ -268,6 +269,14 @@ TEST_F(SemaphoreMachine, listing_does_not_count_younger_leases) {
   EXPECT_EQ(m.answer("list", names({younger, lease, first})), (lines{grant}));
 }
 
+TEST_F(SemaphoreMachine, listing_obeys_the_lower_number_of_an_older_lease_only) {
+  listing();
+  EXPECT_EQ(m.answer("list", names({"_c_aa-permits=1-lease-0000000001", lease})),
+            (lines{"emit report invalid_argument", "list /s/leases watch"}));
+  EXPECT_EQ(m.answer("list", names({"_c_bb-permits=0-lease-0000000002", lease, "_c_cc-permits=1-lease-0000000012"})),
+            lines{grant});
+}
+
 TEST_F(SemaphoreMachine, listing_all_taken_arms_and_waits) { waiting(); }
 
 TEST_F(SemaphoreMachine, listing_counts_what_is_no_lease_and_says_so) {
@@ -279,7 +288,7 @@ TEST_F(SemaphoreMachine, listing_counts_what_is_no_lease_and_says_so) {
 
 TEST_F(SemaphoreMachine, listing_removes_a_lost_lease_that_came_true_late) {
   listing();
-  const std::string stray = "_c_u2-lease-0000000008";
+  const std::string stray = "_c_u2-permits=2-lease-0000000008";
   EXPECT_EQ(m.answer("list", names({first, stray, lease})), (lines{"remove /s/leases/" + stray + " -1", grant}));
 }
 
@@ -293,8 +302,9 @@ TEST_F(SemaphoreMachine, listing_without_our_lease_takes_anew) {
 
 TEST_F(SemaphoreMachine, listing_a_lease_without_a_number_fails) {
   taking();
-  m.answer("create", made("/s/leases/_c_u2-lease-x"));
-  EXPECT_THAT(m.answer("list", names({"_c_u2-lease-x"})), ::testing::Contains("remove /s/leases/_c_u2-lease-x -1"));
+  m.answer("create", made("/s/leases/_c_u2-permits=2-lease-x"));
+  EXPECT_THAT(m.answer("list", names({"_c_u2-permits=2-lease-x"})),
+              ::testing::Contains("remove /s/leases/_c_u2-permits=2-lease-x -1"));
   m.answer("remove " + lock, reply_value{});
   EXPECT_EQ(m.answer("remove /s/leases", reply_value{}), (lines{"emit failed data_inconsistency", "finish"}));
 }
@@ -347,15 +357,15 @@ TEST_F(SemaphoreMachine, waiting_cancel_removes_lock_and_lease) {
 }
 
 TEST_F(SemaphoreMachine, several_are_granted_when_the_last_is_among_the_first) {
-  m.restart(make(3, 2));
+  m.restart(make(2, 2));
   taking({take[0], take_another, take[1]});
-  const std::string next = "_c_u3-lease-0000000010";
+  const std::string next = "_c_u3-permits=2-lease-0000000010";
   m.tell(reply{first_create, made(lease_path, 70)});
   m.answer("create", made("/s/leases/" + next, 71));
-  EXPECT_EQ(m.answer("list", names({first, second, lease, next})), (lines{"list /s/leases watch"}));
-  m.answer("list", names({first, second, lease, next}));
+  EXPECT_EQ(m.answer("list", names({first, lease, next})), (lines{"list /s/leases watch"}));
+  m.answer("list", names({first, lease, next}));
   m.fire("list", watch_event_type::children_changed);
-  EXPECT_EQ(m.answer("list", names({second, lease, next})),
+  EXPECT_EQ(m.answer("list", names({lease, next})),
             (lines{"grant /s/leases/" + next + " 71 check /s/leases/" + next + " -1"}));
   m.tell(grant_given{});
   EXPECT_THAT(m.tell(release{}), ::testing::UnorderedElementsAre("end_grant", "remove " + lease_path + " -1",
@@ -455,17 +465,18 @@ TEST_F(SemaphoreMachine, any_shut_down_ends_at_once) {
 
 TEST_F(SemaphoreMachine, takes_acls_from_the_options) {
   m.restart(std::make_unique<semaphore_machine>(semaphore_options{.path = "/s",
+                                                                  .permits = 2,
                                                                   .id = "me",
                                                                   .acl = {{perms::all, "auth", "of-node"}},
                                                                   .parent_acl = {{perms::all, "auth", "of-parent"}}},
                                                 1, queue_patience::wait));
   EXPECT_THAT(m.tell(start{}).front(), ::testing::EndsWith(" acl of-node"));
-  EXPECT_THAT(m.answer("create", errc::no_node), ::testing::Contains("create /s/locks container '' acl of-parent"));
+  EXPECT_THAT(m.answer("create", errc::no_node), ::testing::Contains("create /s/locks persistent '' acl of-parent"));
   m.answer("create /s/locks/_c", made(lock, 60));
   const auto flight = m.answer("list", names({"_c_u1-lock-0000000007"}));
   EXPECT_THAT(flight, ::testing::Contains(take[0] + " acl of-node"));
   EXPECT_THAT(m.answer("create /s/leases/_c", errc::no_node),
-              ::testing::Contains("create /s/leases container '' acl of-parent"));
+              ::testing::Contains("create /s/leases persistent '' acl of-parent"));
 }
 
 }  // namespace semaphore_machine_test

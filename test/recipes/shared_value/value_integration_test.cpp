@@ -33,15 +33,19 @@ struct Values : with_any_server {
   }
 };
 
-TEST_F(Values, a_missing_value_is_created_with_its_parents_as_containers) {
+TEST_F(Values, a_missing_value_is_created_with_persistent_parents) {
   const auto read = value(one, "first").get().value();
   EXPECT_EQ(read.data, "first");
   EXPECT_EQ(one.get(path).value().data, "first");
   EXPECT_EQ(one.exists(path).value().ephemeral_owner, 0);
   EXPECT_EQ(value(two, "another").get().value().data, "first");
   ASSERT_TRUE(one.remove(path));
-  EXPECT_TRUE(eventually([&] { return code_of(one.exists(folder + "/deep")) == errc::no_node; }))
-      << "a container goes some time after its last child";
+  // The server deletes all empty containers together.
+  const auto container = one.create(folder + "/container", "", {.mode = create_mode::container}).value().path;
+  ASSERT_TRUE(one.create(container + "/child"));
+  ASSERT_TRUE(one.remove(container + "/child"));
+  ASSERT_TRUE(eventually([&] { return code_of(one.exists(container)) == errc::no_node; }));
+  EXPECT_EQ(code_of(one.exists(folder + "/deep")), errc::ok);
 }
 
 TEST_F(Values, acl_is_that_of_the_nodes_and_parent_acl_that_of_their_parents) {

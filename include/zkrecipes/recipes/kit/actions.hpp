@@ -28,6 +28,8 @@ struct create_node {
   std::string path;        ///< The path, or the name prefix of a sequential znode.
   std::string data;        ///< The znode's data.
   create_options options;  ///< The znode's mode and ACL.
+  /// Whether the znode is a parent that no recipe deletes. The client reports if it has created very many of these.
+  bool is_directory = false;
 };
 /// Reads a znode's data and metadata. The reply holds a zkr::node.
 struct read_node {
@@ -114,6 +116,8 @@ struct take_grant {
   /// as long as this grant lasts.
   std::string check_path;
   std::int32_t check_version = any_version;  ///< The expected version of `check_path`.
+  /// A znode with a unique name that transaction::only_while() checks too, if `check_version` can repeat.
+  std::string guard_path = {};
 };
 /// Action: announces that the znode of the current grant is about to be replaced. Lease renewals stop checking it until
 /// the next move_grant. The grant still ends if the lease runs out.

@@ -1,0 +1,57 @@
+#include "recipes/common/queue/queue_listing.hpp"
+
+#include <optional>
+#include <utility>
+
+#include "recipes/common/queue/lock_markers.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+/// `block-0000000001` is not the name of a mutex's contender. kazoo puts its markers directly after a UUID.
+bool has_whole_marker(std::string_view name, std::string_view marker) {
+  const auto at = name.rfind(marker);
+  if (at == 0 || marker.starts_with('_') || !zkr::detail::own_pattern_in(name, marker).empty()) return true;
+  return name[at - 1] == '-' || name[at - 1] == '_';
+}
+
+std::optional<foreign_contender> as_foreign_contender(const std::string& name) {
+  for (const auto marker : all_markers) {
+    if (marker == lease_marker) continue;  // A semaphore's leases are in a directory of their own.
+    const auto sequence = parse_sequence(name, marker);
+    if (sequence && has_whole_marker(name, marker)) return foreign_contender{{name, *sequence}, marker};
+  }
+  return std::nullopt;
+}
+
+std::optional<std::int32_t> trailing_sequence(std::string_view name) {
+  if (name.size() < zkr::detail::sequence_width) return std::nullopt;
+  const auto sequence = parse_sequence(name.substr(name.size() - zkr::detail::sequence_width), {});
+  return sequence >= 0 ? sequence : std::nullopt;
+}
+
+}  // namespace
+
+queue_listing sort_queue(const std::vector<std::string>& names, const std::vector<std::string>& markers,
+                         bool is_reader) {
+  auto sorted = sort_contenders(names, markers);
+  queue_listing all{std::move(sorted.ordered), {}, {}};
+  for (auto& name : sorted.unknown) {
+    if (auto other = as_foreign_contender(name)) {
+      if (!is_reader || other->marker != kazoos_reader_marker) all.foreign.push_back(*std::move(other));
+    } else if (const auto sequence = trailing_sequence(name)) {
+      all.unknown.push_back({std::move(name), *sequence});
+    }
+  }
+  if (all.foreign.empty()) return all;
+  std::vector<std::string> contenders;
+  contenders.reserve(all.ordered.size() + all.foreign.size());
+  for (auto& one : all.ordered) contenders.push_back(std::move(one.name));
+  for (const auto& one : all.foreign) contenders.push_back(one.name);
+  auto known = markers;
+  known.insert(known.end(), all_markers.begin(), all_markers.end());
+  all.ordered = sort_contenders(contenders, known).ordered;
+  return all;
+}
+
+}  // namespace zkr::recipes

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "zkrecipes/recipes/kit/sequence.hpp"
+
+namespace zkr::recipes {
+
+/// A contender of a kind that is known, but that the recipe's markers do not name. Its client may not wait for ours.
+struct foreign_contender : contender {
+  std::string_view marker;
+};
+
+/// The children of a lock or an election.
+struct queue_listing {
+  std::vector<contender> ordered;          ///< All contenders, oldest first. The foreign ones are among them.
+  std::vector<foreign_contender> foreign;  ///< In no particular order.
+  std::vector<contender> unknown;          ///< The other children whose names end in a sequence number.
+};
+
+/// Sorts the children of a queue whose own contenders have these `markers`.
+/// @param is_reader  Whether to leave out foreign readers, which do not block a reader.
+[[nodiscard]] queue_listing sort_queue(const std::vector<std::string>& names, const std::vector<std::string>& markers,
+                                       bool is_reader = false);
+
+}  // namespace zkr::recipes

@@ -1,7 +1,8 @@
 target_sources(
   zkrecipes
   PRIVATE
-    barrier.cpp)
+    barrier.cpp
+    barrier_change_machine.cpp)
 
 zkr_public_headers(
   zkrecipes

@@ -1,35 +1,67 @@
 #include "zkrecipes/recipes/barrier.hpp"
 
+#include "recipes/barrier/barrier_change_machine.hpp"
 #include "recipes/barrier/barrier_machine.hpp"
+#include "recipes/barrier/call_turn.hpp"
+#include "recipes/common/campaign.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
-#include "zkrecipes/tree.hpp"
 
 namespace zkr {
 namespace {
 
-using recipes::barrier_machine;
+using barrier_goal = recipes::barrier_change_machine::goal;
 
-/// The root is always there: nobody would ever pass.
-error no_barrier() {
-  return error(errc::invalid_path, "barrier", "/",
-               "path: the root znode cannot be a barrier, because it cannot be deleted");
+std::optional<error> why_no_barrier(const operations& client, const std::string& path) {
+  if (auto valid = check_path(path); !valid) return std::move(valid).error();
+  if (path == "/") {
+    return error(errc::invalid_path, "barrier", path,
+                 "path: the root znode cannot be a barrier, because it cannot be deleted");
+  }
+  if (client.session().state == session_state::closed) return error(errc::closed, "barrier", path);
+  return std::nullopt;
 }
 
-/// `done` on the client's inner strand, or within this call.
-void begin_wait(const operations& client, const std::string& path, handler<void> done, call_options wait) {
-  if (auto valid = check_path(path); !valid) return done(std::move(valid).error());
-  if (path == "/") return done(no_barrier());
-  if (client.session().state == session_state::closed) return done(error(errc::closed, "barrier", path));
-  recipes::run_machine(client, std::make_unique<barrier_machine>(path), std::move(done), std::move(wait));
+/// Sets or lifts the barrier, or waits for it if there is no `goal`. The call starts when this client's earlier calls of set and
+/// lift on the same barrier have ended. `done` runs on the client's inner strand, or within this call.
+void begin_barrier_call(const operations& client, const barrier_options& options, std::optional<barrier_goal> goal,
+                        handler<void> done, call_options wait) {
+  if (auto why = why_no_barrier(client, options.path)) return done(*std::move(why));
+  if (goal && !wait.timeout) wait.timeout = recipes::default_timeout;
+  const auto given = std::make_shared<std::optional<recipes::call_turn>>();  // A change takes its turn from here.
+  auto start = [client, options, goal, given, rest = wait, began = recipes::clock_now(client),
+                open = goal ? recipes::keep_open(client) : nullptr,
+                done = std::move(done)](const result<void>& waited) mutable {
+    if (!waited) return done(error(waited.error().code(), "barrier", options.path));
+    if (rest.timeout && *rest.timeout > duration::zero()) *rest.timeout -= recipes::clock_now(client) - began;
+    if (!goal) {
+      return recipes::run_machine(client, std::make_unique<recipes::barrier_machine>(options.path), std::move(done),
+                                  std::move(rest));
+    }
+    auto ended = [turn = *std::exchange(*given, std::nullopt), open = std::move(open),
+                  done = std::move(done)](result<void> end) mutable {
+      done(std::move(end));
+      turn.pass();
+    };
+    recipes::run_machine(client, std::make_unique<recipes::barrier_change_machine>(options, *goal), std::move(ended),
+                         std::move(rest));
+  };
+  recipes::limit(client, "barrier", std::move(start), wait, [&](handler<void> proceed) {
+    auto on_turn = [given, proceed = std::move(proceed)](const recipes::call_turn& turn) mutable {
+      *given = turn;
+      proceed({});
+      return !std::exchange(*given, std::nullopt).has_value();
+    };
+    recipes::call_turn::request(client, options.path, std::move(on_turn));
+  });
 }
 
-/// `answer`, unless it only says that all is as it was to become.
-template <typename T>
-result<void> unless(errc harmless, const result<T>& answer) {
-  if (answer || (answer.error().code() == harmless && answer.error().outcome() == outcome::not_applied)) return {};
-  return answer.error();
+result<void> call_barrier(const operations& client, const barrier_options& options, std::optional<barrier_goal> goal,
+                          call_options wait) {
+  return recipes::block_on<void>(client, "barrier", [&](handler<void> done) {
+    begin_barrier_call(client, options, goal, std::move(done), std::move(wait));
+  });
 }
 
 }  // namespace
@@ -38,44 +70,27 @@ barrier::barrier(operations client, barrier_options options)
     : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
 
 result<void> barrier::set(call_options wait) {
-  if (options_.path == "/") return no_barrier();
-  // Late copy: It can undo a later lift. Reading a guard first would reorder pipelined calls.
-  return unless(errc::node_exists, create_with_parents(client_, options_.path, {}, {.acl = options_.acl},
-                                                       {.acl = options_.parent_acl}, std::move(wait)));
+  return call_barrier(client_, options_, barrier_goal::set, std::move(wait));
 }
 
 void barrier::async_set(handler<void> done, call_options wait) {
-  if (options_.path == "/") return recipes::on_handlers(client_, std::move(done))(no_barrier());
-  // Late copy: It can undo a later lift. Reading a guard first would reorder pipelined calls.
-  async_create_with_parents(
-      client_, options_.path, {}, {.acl = options_.acl}, {.acl = options_.parent_acl},
-      [done = std::move(done)](const result<created>& made) mutable { done(unless(errc::node_exists, made)); },
-      std::move(wait));
+  begin_barrier_call(client_, options_, barrier_goal::set, recipes::on_handlers(client_, std::move(done)),
+                     std::move(wait));
 }
 
 result<void> barrier::lift(call_options wait) {
-  // Late copy: It can undo a later set. Reading a guard first would reorder pipelined calls.
-  return unless(errc::no_node, client_.remove(options_.path, any_version, std::move(wait)));
+  return call_barrier(client_, options_, barrier_goal::lift, std::move(wait));
 }
 
 void barrier::async_lift(handler<void> done, call_options wait) {
-  // Late copy: It can undo a later set. Reading a guard first would reorder pipelined calls.
-  client_.async_remove(
-      options_.path, any_version,
-      [done = detail::sharing(client_, std::move(done))](const result<void>& gone) mutable {
-        done(unless(errc::no_node, gone));
-      },
-      std::move(wait));
+  begin_barrier_call(client_, options_, barrier_goal::lift, recipes::on_handlers(client_, std::move(done)),
+                     std::move(wait));
 }
 
-result<void> barrier::wait(call_options wait) {
-  return recipes::block_on<void>(client_, "barrier", [&](handler<void> done) {
-    begin_wait(client_, options_.path, std::move(done), std::move(wait));
-  });
-}
+result<void> barrier::wait(call_options wait) { return call_barrier(client_, options_, std::nullopt, std::move(wait)); }
 
 void barrier::async_wait(handler<void> done, call_options wait) {
-  begin_wait(client_, options_.path, recipes::on_handlers(client_, std::move(done)), std::move(wait));
+  begin_barrier_call(client_, options_, std::nullopt, recipes::on_handlers(client_, std::move(done)), std::move(wait));
 }
 
 }  // namespace zkr

@@ -12,11 +12,19 @@ class barrier_machine final : public settled_machine {
   explicit barrier_machine(std::string path) : settled_machine("barrier", std::move(path)) {}
 
  private:
-  /// By a read, whose watch is left only where there is a node. It needs the right to read the node, without which servers
-  /// tell of no change either (CVE-2024-23944).
+  /// The write barrier makes a lagging server show every set() that has succeeded so far.
+  ///
+  /// A read sets its watch only if the znode exists. It needs the READ permission, without which servers send no events either
+  /// (CVE-2024-23944).
   void begin() override {
     enter("looking");
-    ask(read_node{path(), true}, &barrier_machine::on_looked, &barrier_machine::begin);
+    fence_off();
+    ask_behind(read_node{path(), true}, &barrier_machine::on_looked, &barrier_machine::look_again);
+  }
+
+  void look_again() {
+    enter("looking");
+    ask(read_node{path(), true}, &barrier_machine::on_looked, &barrier_machine::look_again);
   }
 
   void on_looked(settled<node> found) {

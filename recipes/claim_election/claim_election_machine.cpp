@@ -24,7 +24,7 @@ claim_election_machine::~claim_election_machine() { drop_claim(); }
 void claim_election_machine::look() {
   if (is_over()) return end();
   enter("looking");
-  ask<operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
+  ask<read_operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
   ask_behind(read_node{path(), patience_ == claim_patience::wait}, &claim_election_machine::on_looked,
              &claim_election_machine::look);
 }
@@ -151,7 +151,7 @@ void claim_election_machine::on_claimed(settled<committed> results) {
 
 /// Kafka's layout has no place for a receipt: a claim is recognised by its node and the epoch together.
 void claim_election_machine::settle() {
-  ask<operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
+  ask<read_operation>(read_node{options_.epoch_path}, &claim_election_machine::on_epoch);
   // Another campaign of this client may have sent the same claim with its own guard. only_while() needs ours.
   if (guard_) {
     ask_behind(check_exists{guard_->path()},
@@ -228,7 +228,7 @@ void claim_election_machine::resign() {
   remove_at(writes, options_.path, node_version_);
   // Both versions repeat if the znodes are deleted and recreated. The guard's name does not.
   if (guard_) writes.remove(guard_->path());
-  auto rule = guard_ ? late_copy::stopped_by_retry()
+  auto rule = guard_ ? late_copy::use_new_name(guard_->path())
                      : late_copy::accepted("Without a guard, it can delete a claim in a recreated tree.");
   send_write(commit{std::move(writes)}, std::move(rule), &claim_election_machine::on_resigned, [this] {
     maybe_resigned_ = true;
@@ -251,7 +251,7 @@ void claim_election_machine::examine() {
   enter("examining");
   fence_off();
   // The epoch first: a claim of another's after that raises it, and the resignation that checks it fails.
-  ask_behind<operation>(check_exists{options_.epoch_path}, &claim_election_machine::on_epoch);
+  ask_behind<read_operation>(check_exists{options_.epoch_path}, &claim_election_machine::on_epoch);
   ask_behind(check_exists{path()}, &claim_election_machine::on_examined);
 }
 

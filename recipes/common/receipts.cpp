@@ -1,6 +1,6 @@
 #include "recipes/common/receipts.hpp"
 
-#include "zkrecipes/idempotent.hpp"
+#include "kit/background_removal.hpp"
 
 namespace zkr::recipes {
 
@@ -9,7 +9,7 @@ receipts::~receipts() {
   if (now.state == session_state::lost || now.state == session_state::closed) return;  // they went with the session
   for (const auto& one : idle_) {
     // Late copy: It finds nothing to delete, because the name is unique.
-    if (one.stat.ephemeral_owner == now.id && !one.stays) guaranteed_remove(client_, one.path, one.stat);
+    if (one.stat.ephemeral_owner == now.id && !one.stays) zkr::detail::remove_in_background(client_, one.path);
   }
 }
 

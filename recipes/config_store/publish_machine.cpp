@@ -77,7 +77,7 @@ void publish_machine::switch_over() {
   both.remove(mark());
   may_have_written();
   // clear() deletes the mark, without which the transaction fails.
-  send_write(commit{std::move(both)}, late_copy::stopped_by_retry(), &publish_machine::on_switched,
+  send_write(commit{std::move(both)}, late_copy::use_new_name(mark()), &publish_machine::on_switched,
              &publish_machine::clear);
 }
 
@@ -116,8 +116,8 @@ void publish_machine::clear() {
   const auto note = [this](settled<reply_value> answer) {
     if (!answer && !answer.is(errc::no_node)) refused_ = answer.error();
   };
-  send_write<operation>(remove_node{mark()}, late_copy::stopped_by_retry(), note);
-  ask_behind(operation(fence{path()}), note);
+  send_write<operation>(remove_node{mark()}, late_copy::use_new_name(mark()), note);
+  ask_behind(read_operation(fence{path()}), note);
   // The list first: who switches between the two is in the index.
   ask_behind(list_children{path()}, [this](settled<child_list> children) {
     if (children) children_ = children->names;
@@ -143,10 +143,11 @@ void publish_machine::on_index(settled<node> index) {
     // The index may name the part again if the servers are restored before this request arrives.
     transaction unless_changed;
     unless_changed.check(path(), index->stat.version).remove(below(name));
-    send_write(commit{std::move(unless_changed)}, late_copy::stopped_by_retry(), [this](settled<committed> removed) {
-      if (removed.is(errc::bad_version)) return clear();
-      if (--unanswered_ == 0) end();
-    });
+    send_write(commit{std::move(unless_changed)}, late_copy::use_new_name(below(name)),
+               [this](settled<committed> removed) {
+                 if (removed.is(errc::bad_version)) return clear();
+                 if (--unanswered_ == 0) end();
+               });
   }
   if (names.empty()) end();
 }

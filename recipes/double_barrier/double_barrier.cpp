@@ -54,6 +54,8 @@ void begin_leave(const operations& client, const member_node& own, handler<void>
   if (client.session().state == session_state::closed) return done(error(errc::closed, "double_barrier", own.path));
   auto left = [client, own, done = std::move(done)](result<void> answer) mutable {
     if (!answer) abandon(client, own);
+    // Unless its znode was gone before, the member leaves in spite of the error.
+    if (!answer && answer.error().code() != errc::ownership_lost) answer.error().set_sent(outcome::unknown);
     done(std::move(answer));
   };
   recipes::run_machine(client, std::make_unique<leave_machine>(own.path, own.stat.ephemeral_owner), std::move(left),

@@ -121,7 +121,8 @@ void enter_machine::open(const std::vector<std::string>& members) {
     writes.create(ready_path(), {}, {.mode = create_mode::persistent, .acl = options_.acl});
   }
   // The members have unique names, and leave before a next round can have this version of ready.
-  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), &enter_machine::on_opened, &enter_machine::look);
+  send_write(commit{std::move(writes)}, late_copy::accepted("It fails once the members that it checks have left."),
+             &enter_machine::on_opened, &enter_machine::look);
 }
 
 void enter_machine::on_opened(settled<committed> opened) {

@@ -99,9 +99,9 @@ void leave_machine::remove(operation which) {
     --removing_;
     go_on_when_answered();
   };
-  auto rule = own || own_is_there_
-                  ? late_copy::stopped_by_retry()
-                  : late_copy::accepted("Once the member's znode is gone, it can delete the next round's `ready`.");
+  auto rule =
+      own ? late_copy::use_new_name(path())
+          : late_copy::accepted("If the member's znode was gone before, it can delete the next round's `ready`.");
   send_write(std::move(which), std::move(rule), removed, [this] {
     in_doubt_ = true;
     --removing_;

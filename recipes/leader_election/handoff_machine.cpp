@@ -83,7 +83,7 @@ void handoff_machine::on_request(settled<node> found) {
   transaction writes;
   writes.remove(guard_path());
   remove_at(writes, handoff_path(path()), found->stat.version);
-  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), &handoff_machine::on_withdrawn);
+  send_write(commit{std::move(writes)}, late_copy::use_new_name(guard_path()), &handoff_machine::on_withdrawn);
 }
 
 /// If the guard is missing, an earlier attempt has been applied.
@@ -121,7 +121,7 @@ void handoff_machine::leave() {
 void handoff_machine::remove_both() {
   transaction writes;
   writes.remove(guard_path()).remove(handoff_path(path()));
-  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), [this](settled<committed> gone) {
+  send_write(commit{std::move(writes)}, late_copy::use_new_name(guard_path()), [this](settled<committed> gone) {
     if (lacks_request(gone)) discard_guard();
     if (gone || gone.is(errc::no_node)) return end();
     if (!std::exchange(reported_, true)) report(gone.error());

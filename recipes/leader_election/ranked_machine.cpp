@@ -88,7 +88,8 @@ void ranked_machine::on_listed_as_leader(settled<child_list> children) {
   transaction writes;
   writes.check(join_path(path(), turns[1].name), any_version).set(own_->path, settings().id, 0);
   const auto note = [this](settled<committed> done) { has_confirmed_ = done || done.is(errc::bad_version); };
-  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), note, {}, lasting::session);
+  send_write(commit{std::move(writes)}, late_copy::accepted("The retry raises the version of the leader's own znode."),
+             note, {}, lasting::session);
 }
 
 // ---- handoff requests -----------------------------------------------------------------------------------------------
@@ -148,7 +149,9 @@ void ranked_machine::advance_request(handoff_stage to) {
                    "this candidate cannot answer a handoff request, because it has no WRITE permission on it"));
     }
   };
-  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), on_written, {}, lasting::session);
+  send_write(commit{std::move(writes)},
+             late_copy::accepted("The retry raises the version of the request, whose guard it checks."), on_written, {},
+             lasting::session);
 }
 
 // ---- failback -------------------------------------------------------------------------------------------------------

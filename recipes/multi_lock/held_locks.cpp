@@ -51,7 +51,7 @@ struct held_locks::watched {
   }
 
   void release(handler<void> done, call_options&& wait) {
-    recipes::limit(client, "release", std::move(done), wait, [&](handler<void> limited) {
+    recipes::limit_write(client, "release", std::move(done), wait, [&](handler<void> limited) {
       const auto join = std::make_shared<verdicts>(grants.size(), std::move(limited));
       for (auto one = grants.rbegin(); one != grants.rend(); ++one) {
         handler<void> count = [join](result<void> verdict) { join->add(std::move(verdict)); };

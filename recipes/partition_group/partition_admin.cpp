@@ -37,7 +37,7 @@ class admin_machine final : public settled_machine {
     if (!found) return fail(found.is(errc::no_node) ? no_group(path()) : found.error());
     const auto config = parse_config(found->data, path());
     if (!config) return fail(config.error());
-    version_ = found->stat.version;
+    config_ = *found;
     if (change_.drained) return *change_.drained ? find_member("members") : set_drained();
     const group_config next{change_.count.value_or(config->count), config->standbys,
                             change_.paused.value_or(config->paused)};
@@ -52,7 +52,7 @@ class admin_machine final : public settled_machine {
       if (done.is(errc::bad_version)) return begin();
       return done ? succeed() : fail(done.error());
     };
-    send_write(set_at(paths_ / "config", to_text(next), version_),
+    send_write(set_at(paths_ / "config", to_text(next), config_.stat.version),
                late_copy::accepted("An operator has no guard, so it can change a recreated group."), on_set,
                &admin_machine::begin);
   }
@@ -67,27 +67,31 @@ class admin_machine final : public settled_machine {
     });
   }
 
-  /// The write checks `config`, because nothing else would keep a late copy from undoing a later call.
-  void set_drained() {
+  /// Every call raises the version of `config`, even if it changes nothing else. That stops the late copies of earlier calls,
+  /// whichever client has made them. An operator that may not write `config` only checks the version.
+  void set_drained(bool changes = true) {
     transaction writes;
-    writes.check(paths_ / "config", version_);
-    if (*change_.drained) writes.create(paths_.of("drained", change_.id), {}, {.acl = change_.acl});
-    if (!*change_.drained) writes.remove(paths_.of("drained", change_.id));
-    const auto on_written = [this](settled<committed> done) {
+    if (may_write_config_) set_at(writes, paths_ / "config", config_.data, config_.stat.version);
+    if (!may_write_config_) writes.check(paths_ / "config", config_.stat.version);
+    if (changes && *change_.drained) writes.create(paths_.of("drained", change_.id), {}, {.acl = change_.acl});
+    if (changes && !*change_.drained) writes.remove(paths_.of("drained", change_.id));
+    const auto on_written = [this, changes](settled<committed> done) {
       if (done) return succeed();
+      if (done.is(errc::no_auth) && std::exchange(may_write_config_, false)) return set_drained(changes);
       if (done.is(errc::bad_version) || (done.is(errc::no_node) && done.error().failed_operation() == 0U))
         return begin();
-      if (done.is(*change_.drained ? errc::node_exists : errc::no_node)) return succeed();
+      if (done.is(*change_.drained ? errc::node_exists : errc::no_node)) return set_drained(false);
       fail(done.error());
     };
     may_have_written();
-    send_write(commit{std::move(writes)}, late_copy::raise_version(paths_ / "config", version_), on_written,
+    send_write(commit{std::move(writes)}, late_copy::raise_version(paths_ / "config", config_.stat.version), on_written,
                &admin_machine::begin);
   }
 
   const group_paths paths_;
   const admin_change change_;
-  std::int32_t version_ = 0;  // Of `config`.
+  node config_;
+  bool may_write_config_ = true;
 };
 
 void start_change(const operations& client, const std::string& path, admin_change change, handler<void> done,

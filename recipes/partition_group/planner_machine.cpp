@@ -236,8 +236,9 @@ class planner_machine final : public group_machine {
       write_was_forbidden_ = done.is(errc::no_auth);
       retry_later(done.error());
     };
-    // The servers can apply a lost transaction for as long as the term lasts, so the planner resigns.
-    send_write(commit{std::move(writes)}, late_copy::end_machine(), on_written);
+    const auto rule = late_copy::accepted("It needs the planner's term, and the planner resigns after a lost reply.");
+    const auto resign = [this] { fail(own_error(errc::connection_loss).set_sent(outcome::unknown)); };
+    send_write(commit{std::move(writes)}, rule, on_written, resign);
   }
 
   const acl_list acl_;

@@ -71,7 +71,7 @@ void job_update_machine::write_history(const job_history& stored, std::optional<
   may_have_written();
   auto rule = with_.fence.operations().empty()
                   ? late_copy::accepted("An operator has no guard, so it can hit a recreated history.")
-                  : late_copy::stopped_by_retry();
+                  : late_copy::accepted("The retry raises the history's version, and both check the lock.");
   send_write(commit{std::move(writes)}, std::move(rule), &job_update_machine::on_written);
 }
 

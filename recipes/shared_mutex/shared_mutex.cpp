@@ -28,14 +28,8 @@ void start_downgrade(const operations& client, const shared_mutex_options& mutex
         error(errc::invalid_argument, downgrade_name, lock.path(), "the lock does not belong to this shared mutex"));
   }
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
-  auto told = [done = std::move(done)](const result<void>& how) mutable {
-    if (how || (how.error().code() != errc::timed_out && how.error().code() != errc::cancelled)) return done(how);
-    auto given_up = how.error();
-    given_up.set_sent(outcome::unknown);  // The downgrade continues.
-    done(std::move(given_up));
-  };
-  recipes::limit(client, downgrade_name, std::move(told), wait,
-                 [&](handler<void> limited) { recipes::share_grant(lock, std::move(limited)); });
+  recipes::limit_write(client, downgrade_name, std::move(done), wait,
+                       [&](handler<void> limited) { recipes::share_grant(lock, std::move(limited)); });
 }
 
 void read_readers_and_writers(const operations& client, const shared_mutex_options& options,

@@ -110,7 +110,7 @@ class claim_holder_machine final : public task_machine {
   }
 
   void send_finish() {
-    send_write(commit{finishing_->writes}, late_copy::stopped_by_retry(), &claim_holder_machine::on_finished,
+    send_write(commit{finishing_->writes}, late_copy::use_new_name(claim_path_), &claim_holder_machine::on_finished,
                [this] { resolve(); });
   }
 

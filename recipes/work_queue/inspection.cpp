@@ -157,10 +157,11 @@ class dead_letter_removal final : public task_machine {
     enter("writing");
     delayed_ = delayed;
     transaction writes;
-    writes.remove(at().later + '/' + delayed.text());
+    const auto delay = at().later + '/' + delayed.text();
+    writes.remove(delay);
     writes.create(at().later + '/' + delay_name{0, delayed.task}.text(), {}, mode(create_mode::persistent));
     may_have_written();
-    send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), [this](settled<committed> results) {
+    send_write(commit{std::move(writes)}, late_copy::use_new_name(delay), [this](settled<committed> results) {
       results || results.is(errc::no_node) ? succeed() : fail(results.error());
     });
   }

@@ -20,7 +20,8 @@ class shared_finish_machine final : public task_machine {
     may_have_written();
     // Each holder whose claim still exists then sends a transaction of its own.
     send_write(
-        commit{std::move(writes_)}, late_copy::stopped_by_retry(),
+        commit{std::move(writes_)},
+        late_copy::accepted("It fails once any of its claims is gone, and each holder deletes its own."),
         [this](settled<committed> results) { results ? succeed() : fail(results.error()); },
         [this] { fail(interruption(errc::connection_loss)); });
   }

@@ -145,16 +145,17 @@ class sweeper_machine final : public task_machine {
       add_failure(writes, at(), options(), orphans_.back(), why, first.now_ms);
       orphans_.pop_back();
     }
-    send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), [this, first](settled<committed> results) {
-      if (results) return step_done();
-      if (results.is(errc::quota_exceeded)) return release_alone(first);
-      if (!results.is(errc::no_node) || results.error().failed_operation().value_or(1) % 2 != 0) {
-        return restart(damaged_unless_rejected(results.error()));
-      }
-      orphans_.clear();  // a claim is gone, possibly through this transaction, whose reply was lost
-      workers_changed_ = true;
-      step_done();
-    });
+    send_write(commit{std::move(writes)}, late_copy::use_new_name(at().taken + '/' + first.name.text()),
+               [this, first](settled<committed> results) {
+                 if (results) return step_done();
+                 if (results.is(errc::quota_exceeded)) return release_alone(first);
+                 if (!results.is(errc::no_node) || results.error().failed_operation().value_or(1) % 2 != 0) {
+                   return restart(damaged_unless_rejected(results.error()));
+                 }
+                 orphans_.clear();  // a claim is gone, possibly through this transaction, whose reply was lost
+                 workers_changed_ = true;
+                 step_done();
+               });
   }
   void release_alone(const failed_claim& one) {
     store_failure(one, [this](const std::optional<error>& problem, bool is_gone) {
@@ -293,7 +294,8 @@ class sweeper_machine final : public task_machine {
       }
       set_at(writes, at().taken, next->text(), found->stat.version);
       send_write(
-          commit{std::move(writes)}, late_copy::stopped_by_retry(),
+          commit{std::move(writes)},
+          late_copy::accepted("The retry raises the version of the head, and both check the worker."),
           [this, count](settled<committed> results) { on_promoted(results, count); }, &sweeper_machine::step_done);
     };
     if (!watch) return ask(read_node{at().taken}, on_head);

@@ -49,7 +49,8 @@ void task_machine::await_first(const std::string& own, const std::function<bool(
 void task_machine::store_failure(const failed_claim& one, const on_failure_stored& then, bool with_data) {
   const auto next = place_after(at(), options(), one.name.task, one.why, one.now_ms);
   transaction writes;
-  writes.remove(at().taken + '/' + one.name.text());
+  const auto claim = at().taken + '/' + one.name.text();
+  writes.remove(claim);
   writes.create(next.path, with_data ? next.data : std::string(), next.options);
   const auto on_written = [this, one, then, has_data = with_data && !next.data.empty()](settled<committed> results) {
     if (results || (results.is(errc::no_node) && results.error().failed_operation() == 0U)) return then({}, true);
@@ -58,7 +59,7 @@ void task_machine::store_failure(const failed_claim& one, const on_failure_store
     return_to_head(one, then);
   };
   // No claim's name is used twice, so the deletion of the claim stops every earlier attempt.
-  send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), on_written);
+  send_write(commit{std::move(writes)}, late_copy::use_new_name(claim), on_written);
 }
 
 // A server compares each create with the usage from before the transaction, so the claim has to go in an earlier one.
@@ -72,7 +73,8 @@ void task_machine::return_to_head(const failed_claim& one, const on_failure_stor
     auto& task = longer->retries.emplace_back(one.name.task);
     if (is_put_back || is_final(task, one.why, options())) --task.attempts;
     transaction writes;
-    writes.remove(at().taken + '/' + one.name.text());
+    const auto claim = at().taken + '/' + one.name.text();
+    writes.remove(claim);
     set_at(writes, at().taken, longer->text(), found->stat.version);
     const auto on_written = [this, one, then, is_put_back, read_on, before = *found](settled<committed> results) {
       if (results.is(errc::bad_version)) return return_to_head(one, then);
@@ -81,7 +83,7 @@ void task_machine::return_to_head(const failed_claim& one, const on_failure_stor
       if (results && is_still_on(read_on)) return move_from_head(one, before, then);
       then(returned_to_head(one), true);
     };
-    send_write(commit{std::move(writes)}, late_copy::stopped_by_retry(), on_written,
+    send_write(commit{std::move(writes)}, late_copy::use_new_name(claim), on_written,
                [this, one, then] { return_to_head(one, then); });
   });
 }

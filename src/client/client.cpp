@@ -257,7 +257,7 @@ void client::async_set_servers(std::string hosts, handler<void> done, call_optio
           error(errc::overloaded, "set_servers", {}, std::string("cannot start a thread: ") + problem.what()));
     }
   }
-  recipes::limit(*this, "set_servers", std::move(deliver), wait, [&](handler<void> limited) {
+  recipes::limit_write(*this, "set_servers", std::move(deliver), wait, [&](handler<void> limited) {
     auto ended = [state, limited = std::move(limited)](const result<void>&) mutable {
       limited(state->finished.stop_requested() ? state->outcome : error(errc::closed, "set_servers"));
     };
@@ -300,7 +300,7 @@ void client::async_close(handler<void> done, call_options wait) {
   if (!wait.timeout) wait.timeout = core->options().close_timeout;
   // Without a handler, nothing may reach the executor later: it has to outlive only the client.
   auto deliver = done ? handler<void>(detail::completer<void>(*this, std::move(done), true)) : handler<void>();
-  recipes::limit(*this, "close", std::move(deliver), wait, [&](handler<void> limited) {
+  recipes::limit_write(*this, "close", std::move(deliver), wait, [&](handler<void> limited) {
     core->begin_close();
     core->when_closed([limited = std::move(limited)]() mutable { limited({}); });
   });

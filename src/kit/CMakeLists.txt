@@ -3,13 +3,14 @@ target_sources(
   zkrecipes_client
   PRIVATE
     acl_inheritance.cpp
+    background_removal.cpp
     commit_traces.cpp
     conditions.cpp
     contender_data.cpp
     contender_write.cpp
-    idempotent.cpp
     idempotent_commit.cpp
     lock_break.cpp
+    marked_commit.cpp
     node_lease.cpp
     read_batcher.cpp
     read_budget.cpp

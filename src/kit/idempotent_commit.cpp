@@ -4,6 +4,7 @@
 
 #include "client/compound.hpp"
 #include "client/request_rules.hpp"
+#include "kit/background_removal.hpp"
 #include "kit/marked_commit.hpp"
 #include "kit/settled_write.hpp"
 #include "zkrecipes/idempotent.hpp"
@@ -13,16 +14,6 @@ namespace zkr {
 namespace {
 
 constexpr std::string_view idempotent_commit_name = "idempotent_commit";
-
-/// Deletes a marker in the background, if it exists. `session` is pinned, and the marker disappears with that session.
-void discard_commit_marker(operations session, const std::string& path) {
-  session.async_remove(path, any_version, [session, path](const result<void>& removed) {
-    if (removed || removed.error().code() == errc::no_node) return;
-    const auto kind = recipes::classify(removed.error());
-    if (kind == recipes::trouble::refused) return recipes::report_problem(session, removed.error());
-    if (kind != recipes::trouble::over) discard_commit_marker(session, path);
-  });
-}
 
 /// The steps of idempotent_commit(): create the marker, commit, read the results back if the reply was lost, and delete
 /// the marker.
@@ -70,10 +61,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
     detail::start_marked_commit(steps(), writes_, *marker, std::move(ended), rest());
   }
 
-  void discard_marker() {
-    discard_commit_marker({recipe_access::core(steps()), core().inner_executor(), recipe_access::generation(steps())},
-                          marker_);
-  }
+  void discard_marker() { detail::remove_in_background(steps(), marker_); }
 
   void on_committed(result<recipes::committed> all) {
     discard_marker();

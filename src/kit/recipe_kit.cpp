@@ -291,7 +291,8 @@ void limit(const operations& client, std::string_view what, handler<void> done, 
 void limit_write(const operations& client, std::string_view what, handler<void> done, const call_options& wait,
                  unique_function<void(handler<void>)> start) {
   auto judged = [done = std::move(done)](result<void> end) mutable {
-    const bool gave_up = !end && (end.error().code() == errc::timed_out || end.error().code() == errc::cancelled);
+    const auto code = end ? errc::ok : end.error().code();
+    const bool gave_up = code == errc::timed_out || code == errc::cancelled || code == errc::closed;
     done(gave_up ? result<void>(error(end.error()).set_sent(outcome::unknown)) : std::move(end));
   };
   limit(client, what, std::move(judged), wait, std::move(start));

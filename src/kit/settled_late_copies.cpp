@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <stdexcept>
 
 #include "client/commit_call.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -46,17 +47,45 @@ bool includes_path(const std::vector<std::string>& paths, const std::string& pat
   return std::find(paths.begin(), paths.end(), path) != paths.end();
 }
 
+/// Whether the write checks, sets or deletes this version of the znode.
+bool expects_version(const operation& what, const std::string& path, std::int32_t version) {
+  const auto expects = [&](const auto& one) {
+    if constexpr (requires { one.version; }) {
+      return one.path == path && one.version == version;
+    } else {
+      return false;
+    }
+  };
+  const auto* all = std::get_if<commit>(&what);
+  if (all == nullptr) return std::visit(expects, what);
+  const auto& operations = all->writes.operations();
+  return std::any_of(operations.begin(), operations.end(), [&](const auto& one) { return std::visit(expects, one); });
+}
+
 }  // namespace
 
 // ---- rules ----------------------------------------------------------------------------------------------------------
 
 settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late_copy&& rule, callback&& then,
                                                           callback&& in_doubt) {
+  const bool raises = rule.rule_ == late_copy::rule::raise_version;
+  if (raises && !expects_version(what, rule.path_, rule.version_)) {
+    throw std::logic_error("late_copy::raise_version() needs a write that checks, sets or deletes version " +
+                           std::to_string(rule.version_) + " of " + rule.path_);
+  }
+  if (rule.rule_ == late_copy::rule::use_new_name && !includes_path(ephemerals_of(what), rule.path_)) {
+    if (!includes_path(deletions_of(what), rule.path_)) {
+      throw std::logic_error("late_copy::use_new_name() needs a write that deletes " + rule.path_ +
+                             ", or creates it as an ephemeral znode");
+    }
+    rule.rule_ = late_copy::rule::none;  // The first deletion stops the others.
+  }
   const auto flight = next_flight();
   note_creates(flight, what);
   auto& sent = send(flight, std::move(what), std::move(then));
   if (!in_doubt && rule.rule_ == late_copy::rule::none) return sent;
   sent.lost = if_lost::look;
+  if (raises) sent.rule = std::make_unique<late_copy>(rule);
   sent.otherwise = [this, flight, rule = std::move(rule), in_doubt = std::move(in_doubt)](machine&, const event&) {
     on_reply_lost();
     carry_out(flight, rule, in_doubt);
@@ -65,35 +94,77 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
 }
 
 void settled_machine::carry_out(tag flight, const late_copy& rule, const callback& in_doubt) {
-  const auto kind = rule.rule_;
-  const auto resolve = [this, flight, in_doubt, kind] {
+  const bool raises = rule.rule_ == late_copy::rule::raise_version;
+  const auto resolve = [this, flight, in_doubt, raises, state = states_entered_] {
+    if (state != states_entered_) return;
     for (auto& one : open_creates_) {
       if (one.flight != flight) continue;
       one.shown_after = last_tag_;
-      one.is_stopped = kind == late_copy::rule::raise_version;
+      one.is_stopped = raises;
     }
-    if (!in_doubt || kind == late_copy::rule::end_machine) {
-      return fail(own_error(errc::connection_loss).set_sent(outcome::unknown));
-    }
+    if (!in_doubt) return fail(own_error(errc::connection_loss).set_sent(outcome::unknown));
     owes_barrier_ = true;
     in_doubt(*this, start{});  // It ignores the event.
     owes_barrier_ = false;
   };
-  if (kind == late_copy::rule::raise_version) return raise_version(rule.path_, rule.version_, resolve, rule.guard_);
-  if (kind == late_copy::rule::use_new_name) discard(rule.path_);
+  if (raises) return stop_copy(rule, resolve);
+  if (rule.rule_ == late_copy::rule::use_new_name) discard(rule.path_);
   resolve();
+}
+
+/// Raises the rule's version, whichever states the machine enters meanwhile. The machine does not finish before that is done.
+void settled_machine::stop_copy(const late_copy& rule, const std::function<void()>& then) {
+  ++stopping_copies_;
+  const auto stopped = [this, then] {
+    --stopping_copies_;
+    if (then) then();
+  };
+  raise_until_answered(rule, stopped, lasting::session);
+}
+
+/// The machine has left the state in which it sent this write. The write is not sent again, but a lost reply still counts.
+void settled_machine::keep_only_rule(awaited& write) {
+  write.what = nullptr;
+  write.otherwise = nullptr;
+  write.lost = if_lost::tell;
+  write.lasts = lasting::session;
+  write.then = [this, rule = *write.rule](machine&, const event& what) {
+    const auto& value = std::get<reply>(what).value;
+    if (!value && classify(value.error()) == trouble::in_doubt) stop_copy(rule);
+  };
+}
+
+/// A machine that ends does not wait to see whether a reply is lost. Its caller may make the next call at once, and the rule has
+/// to be ahead of that call's requests.
+void settled_machine::stop_unanswered_copies() {
+  std::vector<late_copy> rules;
+  std::erase_if(awaited_, [&](const auto& entry) {
+    if (entry.second.rule) rules.push_back(*entry.second.rule);
+    return entry.second.rule != nullptr;
+  });
+  for (const auto& rule : rules) stop_copy(rule);
+}
+
+void settled_machine::raise_version(const std::string& path, std::int32_t version, const std::function<void()>& then,
+                                    const transaction& guard) {
+  raise_until_answered(late_copy::raise_version(path, version, guard), then, lasting::state);
 }
 
 // Any answer of the server ends the attempt. If it rejects this write, it would reject a lost write of the same znode
 // too. A lost write that only checks the version stays possible if this client may not write the znode.
-void settled_machine::raise_version(const std::string& path, std::int32_t version, const std::function<void()>& then,
-                                    const transaction& guard) {
-  ask(read_node{path}, [=, this](settled<node> found) {
-    if (!found || found->stat.version != version) return then();
-    auto writes = guard;
-    set_at(writes, path, found->data, version);
-    write(commit{std::move(writes)}, then, [=, this] { raise_version(path, version, then, guard); });
-  });
+void settled_machine::raise_until_answered(const late_copy& rule, const std::function<void()>& then, lasting how_long) {
+  const auto on_read = [=, this](machine&, const event& what) {
+    const settled<node> found(std::get<reply>(what).value);
+    if (!found || found->stat.version != rule.version_) return then();
+    auto writes = rule.guard_;
+    set_at(writes, rule.path_, found->data, rule.version_);
+    const auto on_lost = [=, this](machine&, const event&) { raise_until_answered(rule, then, how_long); };
+    const auto on_answered = [then](machine&, const event&) { then(); };
+    auto& sent = send(next_flight(), commit{std::move(writes)}, on_answered, on_lost);
+    sent.lost = if_lost::look;
+    sent.lasts = how_long;
+  };
+  send(next_flight(), read_node{rule.path_}, on_read).lasts = how_long;
 }
 
 // ---- ephemeral znodes that a late copy may create -------------------------------------------------------------------

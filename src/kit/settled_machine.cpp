@@ -77,7 +77,8 @@ void settled_machine::dispatch(const event& what) {
 
 void settled_machine::finish_event() {
   writes_.remove_if([](const settled_write& one) { return one.is_done(); });
-  if (life_ == life::ending && writes_.empty() && discarding_ == 0) {
+  if (life_ == life::ending) stop_unanswered_copies();
+  if (life_ == life::ending && writes_.empty() && discarding_ == 0 && stopping_copies_ == 0) {
     forget(lasting::session);
     disown_creates([](const open_create& open) { return !open.may_be_in_use; });
     conclude(emit{.what = was_granted_ ? emit_released : emit_failed, .problem = blamed()});
@@ -112,6 +113,7 @@ void settled_machine::end_session() {
   if (!was_granted_) drop_grant();
   has_grant_ = has_session_ = false;
   discarding_ = giving_back_ = 0;  // the server removes our nodes
+  stopping_copies_ = 0;
   for (auto& one : writes_) one.pause();
   forget(lasting::session);
   keep_warm(false);
@@ -130,11 +132,16 @@ void settled_machine::on_session_over() {
 
 void settled_machine::close() {
   for (const auto& one : writes_) has_written_ = has_written_ || !one.is_ephemeral();  // nothing can undo it now
-  if (!was_granted_ || release_is_unconfirmed()) blame(interruption(errc::closed));
+  if (!was_granted_ || release_is_unconfirmed()) {
+    auto why = interruption(errc::closed);
+    if (was_granted_ && !has_grant_) why.set_sent(outcome::unknown);  // The release has been sent.
+    blame(std::move(why));
+  }
   has_grant_ = false;
   end();
   writes_.clear();
-  discarding_ = 0;
+  for (auto& one : awaited_) one.second.rule = nullptr;
+  discarding_ = stopping_copies_ = 0;
 }
 
 // ---- grants ---------------------------------------------------------------------------------------------------------
@@ -170,6 +177,10 @@ bool settled_machine::release_is_unconfirmed() const noexcept {
 
 void settled_machine::enter(std::string_view state) {
   go_on(state);
+  ++states_entered_;
+  for (auto& [which, one] : awaited_) {
+    if (one.rule && one.lasts == lasting::state) keep_only_rule(one);
+  }
   forget(lasting::state);
   for (auto& one : writes_) one.abandon();
 }
@@ -201,6 +212,7 @@ void settled_machine::succeed(emit verdict) {
 }
 
 void settled_machine::blame(error why) {
+  if (has_written_ && has_lost_write_ && !was_granted_) why.set_sent(outcome::unknown);
   if (!problem_) problem_ = std::make_unique<error>(std::move(why));
 }
 

@@ -80,6 +80,7 @@ void settled_machine::take_reply(const event& what) {
   session_ends_ = kind == trouble::over;
   if (session_ends_) return;  // session_over or shut_down follows
   if (kind == trouble::refused || found->second.lost == if_lost::tell) return deliver(which, what);
+  has_lost_write_ = has_lost_write_ || kind == trouble::in_doubt;
   if (kind == trouble::in_doubt && found->second.lost == if_lost::look) {
     const auto in_doubt = std::move(found->second.otherwise);
     for (const auto each : flight_around(found)) awaited_.erase(each);

@@ -1,6 +1,7 @@
 #include "kit/settled_write.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -36,9 +37,9 @@ void settled_machine::create_once(create_node what, on_answer<create_node> then,
 }
 
 void settled_machine::set_once(std::string path, std::string data, const stat_t& seen, on_answer<set_data> then) {
-  may_have_written();
   set_data what{std::move(path), std::move(data), seen.version};
   writes_.emplace_back(*this, std::move(what), seen, std::move(then.call_)).attempt();
+  may_have_written();
 }
 
 void settled_machine::remove_once(std::string path, const stat_t& seen, on_answer<remove_node> then) {
@@ -62,8 +63,13 @@ settled_machine::settled_write::settled_write(settled_machine& of, operation wha
       then_(std::move(then)),
       parents_(std::move(parents)),
       flight_(of.next_flight()),
-      marker_name_is_unique_(is<commit>() && has_own_uuid(witness())),
+      name_is_unique_(has_own_uuid(witness())),
       marker_data_is_unique_(is<commit>() && has_own_uuid(marker_data())) {
+  if (!is_recognizable()) {
+    throw std::logic_error("the write to " + witness() +
+                           " could not be told from that of another client; put the latest uuid() into it, as "
+                           "settled_machine.hpp describes");
+  }
   // After `no_node`, the machine may have created the parents, and may be trying the same transaction again.
   if (is<commit>() && std::exchange(of.late_commit_, late_commit::none) == late_commit::undecided) lost_attempts_ = 1;
 }
@@ -94,6 +100,14 @@ bool settled_machine::settled_write::has_own_uuid(const std::string& text) const
   uuid.remove_prefix(uuid.rfind('-') +
                      1);  // The last group has 48 random bits, and a recipe may put a flag into another.
   return !uuid.empty() && text.find(uuid) != std::string::npos;
+}
+
+bool settled_machine::settled_write::is_recognizable() const {
+  if (const auto* set = std::get_if<set_data>(&what_)) return has_own_uuid(set->data);
+  if (is<remove_node>() || is_ephemeral() || name_is_unique_) return true;
+  if (const auto* made = std::get_if<create_node>(&what_))
+    return !is_sequential(made->options.mode) && has_own_uuid(made->data);
+  return marker_data_is_unique_;
 }
 
 bool settled_machine::settled_write::is_ephemeral() const {
@@ -156,7 +170,7 @@ void settled_machine::settled_write::look() {
 
 void settled_machine::settled_write::look_at_marker() {
   // The second case is a marker that recipes reuse: an empty ephemeral znode of this session, of which only the version counts.
-  const bool stat_is_enough = creation() ? marker_name_is_unique_ : is_ephemeral() && marker_data().empty();
+  const bool stat_is_enough = creation() ? name_is_unique_ : is_ephemeral() && marker_data().empty();
   if (stat_is_enough) {
     return send(check_exists{witness()}, [this](settled<stat_t> found) {
       judge_commit(found ? result<stat_t>(*found) : found.error(), nullptr);
@@ -198,12 +212,15 @@ void settled_machine::settled_write::on_listed(settled<child_list> directory) {
                                  [stem = node_name(witness())](const auto& name) { return name.starts_with(stem); });
   if (ours == names.end()) return on_missing();
   auto path = join_path(parent_path(witness()), *ours);
-  if (!awaited_ && is_ephemeral()) return answer(created{path, {}});  // its name is enough to remove it
+  if (!awaited_ && is_ephemeral() && name_is_unique_)
+    return answer(created{path, {}});  // its name is enough to remove it
   hold_back_followers();
   send(check_exists{path}, [this, path](settled<stat_t> found) {
+    if (found && !name_is_unique_ && found->ephemeral_owner != of_.session_id())
+      return refuse(errc::connection_loss, outcome::unknown, "another client uses the same prefix; put uuid() into it");
     if (found) return answer(created{path, *found});
     if (is_ephemeral() && found.is(errc::no_node)) return on_missing();
-    if (is_ephemeral()) of_.discard(path);
+    if (is_ephemeral() && name_is_unique_) of_.discard(path);
     cannot_tell(found.error());
   });
   send_followers();
@@ -255,7 +272,7 @@ void settled_machine::settled_write::judge_commit(const result<stat_t>& found, c
   const bool has_our_data = data != nullptr ? *data == marker_data() : creates || found->data_length == 0;
   if (!written_once || !has_our_owner || !has_our_data)
     return refuse(errc::connection_loss, outcome::unknown, "another client modified the marker znode");
-  const bool is_proof = data == nullptr || marker_name_is_unique_ || marker_data_is_unique_;
+  const bool is_proof = data == nullptr || name_is_unique_ || marker_data_is_unique_;
   traces_ = is_proof ? std::vector<commit_trace>() : traces_before_marker(std::get<commit>(what_).writes);
   check_traces(*found);
 }

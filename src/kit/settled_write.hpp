@@ -49,6 +49,9 @@ class settled_machine::settled_write {
   /// Whether `text` contains the machine's latest UUID.
   [[nodiscard]] bool has_own_uuid(const std::string& text) const;
 
+  /// Whether the write would show after a lost reply that it is ours, and not the same write of another client.
+  [[nodiscard]] bool is_recognizable() const;
+
   [[nodiscard]] operation as_request() const;
   template <typename Operation>
   void send(Operation what, on_answer<Operation> then);
@@ -83,7 +86,7 @@ class settled_machine::settled_write {
   const std::optional<directory_options> parents_;
   const tag flight_;                  ///< Of its own requests, and of its followers: the machine's reads behind it.
   std::vector<commit_trace> traces_;  ///< Those that check_traces() has yet to find.
-  const bool marker_name_is_unique_;
+  const bool name_is_unique_;         ///< That of the witness.
   const bool marker_data_is_unique_;
   bool awaited_ = true;
   bool repeats_ = true;

@@ -10,7 +10,6 @@
 #include <mutex>
 #include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -63,39 +62,36 @@ class worker {
                 kept_.size(), static_cast<unsigned long long>(zk_.session().connection - 1));
   }
 
-  static std::string job_of(const std::string& name) {
-    constexpr std::size_t protection = std::string_view("_c_01234567-89ab-cdef-0123-456789abcdef-").size();
-    return name.substr(protection, name.rfind('-') - protection);
-  }
+  static std::string job_of(const std::string& name) { return name.substr(0, name.rfind('-')); }
 
  private:
   static constexpr int at_a_time = 6;
-  enum class end_of_a_job { kept, removed, removed_in_the_background };
+  using results = result<std::vector<transaction_result>>;
 
   void create() {
     const int number = begun_++;
     ++under_way_;
     const auto job = fmt::format("{}-{}", name_, number);
-    async_idempotent_create(zk_, "/jobs/" + job + "-", job, {.mode = create_mode::persistent_sequential},
-                            [this, job, number](const result<created>& made) {
-                              if (!made) return end(job, "create", made.error());
-                              set(job, number, made->path, made->stat, "first " + job);
-                            });
+    transaction writes;
+    writes.create("/jobs/" + job + "-", job, {.mode = create_mode::persistent_sequential});
+    async_idempotent_commit(zk_, std::move(writes), {}, [this, job, number](const results& made) {
+      if (!made) return end(job, "create", made.error());
+      set(job, number, made->front().path, 0);
+    });
   }
-  void set(const std::string& job, int number, const std::string& path, const stat_t& seen, const std::string& data) {
-    async_idempotent_set(zk_, path, data, seen, [this, job, number, path](const result<stat_t>& now) {
+  void set(const std::string& job, int number, const std::string& path, std::int32_t version) {
+    const auto writes = transaction().set(path, (version == 0 ? "first " : "second ") + job, version);
+    async_idempotent_commit(zk_, writes, {}, [this, job, number, path, version](const results& now) {
       if (!now) return end(job, "set", now.error());
-      if (now->version == 1) return set(job, number, path, *now, "second " + job);
-      const auto how = static_cast<end_of_a_job>(number % 3);
-      if (how == end_of_a_job::kept) {
-        const std::scoped_lock lock(mutex_);
-        kept_.insert(job);
-      } else if (how == end_of_a_job::removed) {
-        return async_idempotent_remove(zk_, path, *now, [this, job](const result<removal>& gone) {
+      if (version == 0) return set(job, number, path, 1);
+      if (number % 3 != 0) {
+        return async_idempotent_commit(zk_, transaction().remove(path, 2), {}, [this, job](const results& gone) {
           gone ? next() : end(job, "remove", gone.error());
         });
-      } else {
-        guaranteed_remove(zk_, path, *now);
+      }
+      {
+        const std::scoped_lock lock(mutex_);
+        kept_.insert(job);
       }
       next();
     });
@@ -149,7 +145,7 @@ TEST(ensemble_repeated_writes, while_the_leader_is_killed_are_done_once) {
   }
   for (const auto& one : workers) ASSERT_TRUE(one->finish());
 
-  // What goes in the background may take a moment more: of every third job nothing else is left.
+  // Only every third job is left.
   std::map<std::string, node> there;
   EXPECT_TRUE(eventually([&] {
     there.clear();

@@ -100,7 +100,8 @@ TEST_F(async_forms, take_completion_tokens) {
 }
 
 TEST_F(async_forms, free_functions_take_completion_tokens) {
-  EXPECT_TRUE(async(client, &async_idempotent_create)("/once", "data", {}, asio::use_future).get());
+  EXPECT_TRUE(
+      async(client, &async_idempotent_commit)(transaction().create("/once", "data"), {}, asio::use_future).get());
   EXPECT_EQ(client.get("/once").value().data, "data");
 }
 

@@ -64,36 +64,29 @@ TEST_F(compound, idempotent_writes_are_applied_once_whatever_is_lost) {
   const auto session = zk.session().id;
   for (const auto action : {fault_action::close_before, fault_action::close_after}) {
     SCOPED_TRACE(static_cast<int>(action));
-    const auto lose = [&](fault_point at) { add({.at = at, .action = action, .session_id = session}); };
-    lose(fault_point::create);
-    const auto plain = idempotent_create(zk, "/plain", "mine");
-    ASSERT_TRUE(plain) << plain.error().message();
-    lose(fault_point::create);
-    const auto queued = idempotent_create(zk, "/queued-", "mine", {.mode = create_mode::ephemeral_sequential});
-    ASSERT_TRUE(queued) << queued.error().message();
-    EXPECT_EQ(other.get(queued->path).value().stat, queued->stat);
-    lose(fault_point::set);
-    const auto set = idempotent_set(zk, "/plain", "mine again", plain->stat);
-    ASSERT_TRUE(set) << set.error().message();
-    EXPECT_EQ(set->version, 1);
-    lose(fault_point::remove);
-    const auto removed = idempotent_remove(zk, "/plain", *set);
-    ASSERT_TRUE(removed) << removed.error().message();
-    EXPECT_EQ(*removed, action == fault_action::close_before ? removal::ours : removal::unclear);
-    lose(fault_point::remove);
-    guaranteed_remove(zk, queued->path, queued->stat);
+    const auto commit = [&](const transaction& writes) {
+      add({.at = fault_point::multi, .action = action, .session_id = session});
+      return idempotent_commit(zk, writes);
+    };
+    const auto made = commit(transaction().create("/queued-", "mine", {.mode = create_mode::persistent_sequential}));
+    ASSERT_TRUE(made) << made.error().message();
+    const auto& path = made->front().path;
+    ASSERT_TRUE(commit(transaction().set(path, "mine again", 0)));
+    EXPECT_EQ(other.get(path).value().stat.version, 1);
+    ASSERT_TRUE(commit(transaction().remove(path, 1)));
     EXPECT_TRUE(eventually([&] { return other.children("/").value().names.size() == 1; })) << "only /zookeeper is left";
   }
   for (const auto& rule : zookeeper.faults().rules()) EXPECT_EQ(rule.fired, 1U);
 }
 
 TEST_F(compound, idempotent_writes_do_not_trust_a_member_that_lags) {
-  const auto before = zk.create("/a", "old").value().stat;
+  ASSERT_TRUE(zk.create("/a", "old"));
   zookeeper.begin_lag();
-  add({.at = fault_point::set, .action = fault_action::close_after, .session_id = zk.session().id});
-  const auto set = idempotent_set(zk, "/a", "mine", before);  // comes back to a view that is older than the set
+  add({.at = fault_point::multi, .action = fault_action::close_after, .session_id = zk.session().id});
+  // The client comes back to a view that is older than the transaction.
+  const auto set = idempotent_commit(zk, transaction().set("/a", "mine", 0));
   ASSERT_TRUE(set) << set.error().message();
-  EXPECT_EQ(set->version, 1);
+  EXPECT_EQ(set->front().stat.version, 1);
   EXPECT_EQ(other.get("/a").value().data, "mine");
 }
 

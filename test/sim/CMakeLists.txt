@@ -10,7 +10,6 @@ zkr_add_test(
   fence_test.cpp
   given_up_session_test.cpp
   grant_test.cpp
-  idempotent_test.cpp
   lease_rules_test.cpp
   options_test.cpp
   order_test.cpp
@@ -44,6 +43,8 @@ zkr_add_test(
   sim_sessions
   ONE_THREAD
   async_forms_test.cpp
+  background_effects_test.cpp
+  barrier_calls_test.cpp
   connecting_test.cpp
   drawn_stalls_test.cpp
   ephemeral_limit_test.cpp

@@ -1,7 +1,6 @@
 #include <gtest/gtest.h>
 
 #include "sim/ensemble_world.hpp"
-#include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
 // What became of a write whose reply was lost, where the client comes back to a leader that has not applied it yet. That one
@@ -32,15 +31,13 @@ TEST(sim_fence, lost_create_is_found_on_a_leader_that_is_late) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(seed);
     late_leader in(seed);
-    const auto answer = in.one.begin<created>([&](auto done) {
-      async_idempotent_create(in.one.zk, "/lock/job-", {}, {.mode = create_mode::ephemeral_sequential},
-                              std::move(done));
-    });
+    mutex lock(in.one.zk, {.path = "/lock"});
+    const auto answer = in.one.begin<held_lock>([&](auto done) { lock.async_acquire(std::move(done)); });
     const auto made = in.one.end(answer);
     ASSERT_TRUE(made) << made.error().message();
     EXPECT_EQ(in.one.zk.session().connection, 2U);
     in.at.world.run_for(1s);
-    EXPECT_EQ(in.contenders(), std::vector{made->path});
+    EXPECT_EQ(in.contenders(), std::vector{made->path()});
   }
 }
 

@@ -164,6 +164,16 @@ TEST_F(late_copy_of_an_operator, does_not_undo_a_later_drain) {
   EXPECT_TRUE(world.find("/g/drained/a"));
 }
 
+TEST_F(late_copy_of_an_operator, does_not_undo_the_call_of_another_operator_that_changes_nothing) {
+  hold({.containing = "/g/drained/a"});
+  admin.async_drain("a", {}, until_stop);
+  ASSERT_TRUE(late->wait_until_held());
+  process.cut();
+  ASSERT_TRUE(await<void>([&](auto done) { partition_admin(other, "/g").async_undrain("a", std::move(done)); }));
+  late->deliver();
+  EXPECT_FALSE(world.find("/g/drained/a"));
+}
+
 TEST_F(late_copy_of_an_operator, does_not_fail_a_call_that_may_not_write_the_configuration) {
   ASSERT_TRUE(
       await<void>([&](auto done) { other.async_set_acl("/g/config", read_acl(), any_version, std::move(done)); }));
@@ -410,19 +420,6 @@ TEST_F(late_copy, of_a_rejected_idempotent_commit_fails_even_if_its_condition_be
 TEST_F(late_copy, of_an_idempotent_commit_counts_if_it_beats_the_retry) {
   hold({.containing = "/order", .release_after = 0});
   EXPECT_TRUE(commit_once(transaction().create("/order")));
-}
-
-TEST_F(late_copy, of_an_idempotent_create_makes_a_rejection_unknown) {
-  others_commit(transaction().create("/name", "theirs"));
-  hold();
-  const auto made = await<created>([&](auto done) {
-    async_idempotent_create(zk, "/name", "ours", {.mode = create_mode::ephemeral}, std::move(done));
-  });
-  ASSERT_EQ(code_of(made), errc::node_exists);
-  EXPECT_EQ(made.error().outcome(), outcome::unknown);
-  others_commit(transaction().remove("/name"));
-  deliver();
-  EXPECT_EQ(data_of("/name"), "ours");
 }
 
 }  // namespace

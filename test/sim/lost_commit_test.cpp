@@ -216,6 +216,8 @@ TEST(idempotent_commits, never_lie_or_repeat_under_random_faults) {
 
 using make_writes = std::function<transaction(const std::string& uuid)>;
 
+const create_options ephemeral_marker{.mode = create_mode::ephemeral};
+
 class committing_machine final : public recipes::settled_machine {
  public:
   committing_machine(make_writes writes, const stat_t& seen)
@@ -233,7 +235,8 @@ class committing_machine final : public recipes::settled_machine {
 /// Loses the request or the reply of a commit_once(), and lets another client commit `rivals` before the reconnect.
 result<void> commit_once_beside(const make_writes& writes, bool applied, const transaction& rivals) {
   with_rival at;
-  EXPECT_TRUE(at.rival_commits(transaction().create("/n").create("/q").create("/q/old").create("/marker")));
+  EXPECT_TRUE(at.rival_commits(transaction().create("/n").create("/q").create("/q/old")));
+  EXPECT_TRUE(at.create("/marker", "", ephemeral_marker));
   return at.wait<void>([&](auto done) {
     recipes::run_machine(at.zk, std::make_unique<committing_machine>(writes, at.world.find("/marker")->stat),
                          std::move(done), {});
@@ -248,14 +251,16 @@ std::vector<transaction> every_effect() {
 
 TEST(commit_once, does_not_take_the_marker_of_another_client_for_its_own) {
   for (const auto& effect : every_effect()) {
-    const auto creates = [&](const std::string&) { return transaction(effect).create("/done", "ours"); };
+    const auto creates = [&](const std::string&) {
+      return transaction(effect).create("/done", "ours", ephemeral_marker);
+    };
     const auto sets = [&](const std::string&) { return transaction(effect).set("/marker", "ours", 0); };
     for (const std::string data : {"theirs", "ours"}) {
       EXPECT_TRUE(is_unknown(commit_once_beside(creates, false, transaction().create("/done", data)))) << data;
       EXPECT_TRUE(is_unknown(commit_once_beside(sets, false, transaction().set("/marker", data)))) << data;
     }
   }
-  const auto only_marker = [](const std::string&) { return transaction().create("/done"); };
+  const auto only_marker = [](const std::string& uuid) { return transaction().create("/done", uuid); };
   EXPECT_TRUE(is_unknown(commit_once_beside(only_marker, false, transaction().create("/done", "theirs"))));
   EXPECT_TRUE(is_unknown(
       commit_once_beside(only_marker, false, transaction().create("/done", "", {.mode = create_mode::ephemeral}))));
@@ -266,7 +271,9 @@ TEST(commit_once, recognizes_its_transaction_by_the_znodes_that_it_wrote) {
   effects.push_back(
       transaction().create("/t", "1").set("/t", "2").create("/u").remove("/u").remove("/q/old").remove("/q"));
   for (const auto& effect : effects) {
-    const auto creates = [&](const std::string&) { return transaction(effect).create_with_stat("/done", "ours"); };
+    const auto creates = [&](const std::string&) {
+      return transaction(effect).create_with_stat("/done", "ours", ephemeral_marker);
+    };
     const auto sets = [&](const std::string&) { return transaction(effect).set("/marker", "ours", 0); };
     for (const bool applied : {false, true}) {
       EXPECT_EQ(code_of(commit_once_beside(creates, applied, transaction().check("/"))), errc::ok);

@@ -339,8 +339,8 @@ TEST_F(strays, never_include_one_of_several_znodes_that_a_custom_recipe_creates_
     offer() : settled_machine("offer", "/") {}
     void begin() override {
       const recipes::create_node one{"/offer-", "", {.mode = create_mode::ephemeral_sequential}};
-      write(
-          one, [this](recipes::settled<created> /*made*/) { succeed(); }, [this] { succeed(); });
+      send_write(
+          one, recipes::late_copy::accepted("It makes another offer."), [this] { succeed(); }, [this] { succeed(); });
     }
   };
   create("/connected");

@@ -3,8 +3,8 @@
 
 Usage: check_writes.py PROJECT_ROOT [--update]
 
-A machine sends a write with send_write() or with a function that has a rule of its own, such as create_once() or discard(). It does
-not call write() or disown(), and passes only reads to ask(). A recipe that writes through the client's own functions has no machine
+A machine sends a write with send_write() or with a function that has a rule of its own, such as create_once() or discard(). The
+compiler enforces that, except for a machine that builds its own `request` actions. A recipe that writes through the client's own functions has no machine
 to carry out a rule, so a comment `// Late copy: REASON` must stand before that statement. The table in docs/design/settled.md has a row for each rule that the
 code names; --update writes that table. Prints each problem, and exits with status 1 if there is one.
 """
@@ -18,18 +18,14 @@ PAGE = "docs/design/settled.md"
 TABLE = re.compile(r"(<!-- writes -->\n).*?(<!-- end -->\n)", re.DOTALL)
 READS = "read_node|check_exists|list_children|fence"
 NAMES_A_WRITE = re.compile(r"\b(create_node|set_data|remove_node|commit|set_at|remove_at)( \w+ ?[{(=;]|[{(])|\.(creation|removal)\(")
-UNQUALIFIED = r"(?<![\w.>:])(?:this->|settled_machine::)?"
-BARE_CALL = re.compile(UNQUALIFIED + r"(write|disown)(?:<\w+>)?\(")
-REQUEST = re.compile(UNQUALIFIED + r"(?:ask(?:_behind|_lasting)?(?:<[\w:]+>)?\(|request\{[^,]*,)\s*"
-                     r"(?:operation\(|std::move\()?(?:recipes::)?(\w+)")
-CLIENT_WRITE = re.compile(r"\b(?:(?:async_)?(?:create_with_parents|idempotent_\w+)|guaranteed_remove)\(|"
+REQUEST = re.compile(r"(?<![\w.>:])request\{[^,]*,\s*(?:operation\(|std::move\()?(?:recipes::)?(\w+)")
+CLIENT_WRITE = re.compile(r"\b(?:(?:async_)?(?:create_with_parents|idempotent_\w+)|remove_in_background)\(|"
                           r"\bclient(?:_|\(\))?\.(?:async_)?(?:create|set|set_acl|remove|commit)\(")
 REASON = re.compile(r"// Late copy: (.*)")
 RULE = re.compile(r'late_copy::(\w+)\(\s*((?:"[^"]*"\s*)*)')
 FUNCTION = re.compile(r"^(?:  )?(?:\[\[nodiscard\]\] )?(?!return|if|for|send_write|const auto|auto)"
                       r"(?:[\w:<>]+ (?:\w+::)?|\w+::(?=~))(~?\w+)\([^;]*?\{$", re.MULTILINE)
-RULE_NAMES = {"raise_version": "Raise a version", "use_new_name": "Use a new name", "end_machine": "End the machine",
-              "stopped_by_retry": "The retry stops it", "accepted": "Accepted"}
+RULE_NAMES = {"raise_version": "Raise a version", "use_new_name": "Use a new name", "accepted": "Accepted"}
 
 
 def sources(root: Path) -> Iterator[tuple[str, str]]:
@@ -45,10 +41,6 @@ def bare_writes(name: str, code: str) -> Iterator[tuple[int, str]]:
     for call in CLIENT_WRITE.finditer(code) if name.startswith("recipes/") else ():
         if "late_copy::" not in code[code.rfind(";", 0, call.start()) + 1:call.start()]:
             yield call.start(), "this write has no rule; use send_write(), or put `// Late copy: REASON` before it"
-    for call in BARE_CALL.finditer(code):
-        is_declaration = re.search(r"(?<!return)(?<!else)(?<=[\w>&]) $", code[:call.start()])
-        if not is_declaration:
-            yield call.start(), f"{call[1]}() leaves the late copy to the recipe; use send_write()"
     # An argument whose type is not visible is a read for certain only in a file that builds no write.
     for call in REQUEST.finditer(code) if NAMES_A_WRITE.search(code) else ():
         if not re.fullmatch(READS, call[1]) and not re.search(rf"\b(?:{READS}) {call[1]}\b", code):

@@ -20,30 +20,26 @@ class writes(unittest.TestCase):
         return list(problems_of(self.root, update))
 
     def test_rejects_a_write_without_a_rule(self):
-        for body in ("write(commit{w}, then, doubt);", "if (a) return write<operation>(what, then, {});", "this->write(what, a, b);",
-                     "disown(path());", "ask(commit{w}, then);", "ask<operation>(\n remove_node{p}, then);",
-                     "ask_lasting(set_at(p, d, 1), then);", "ask_behind(operation(create_node{p}), then);",
-                     "set_data what{p};\n  ask(std::move(what), then);", "ask(guard.creation(acl), then);",
+        for body in ("set_data what{p};\n  act(request{1, std::move(what)});", "detail::remove_in_background(client_, p);",
                      "client_.async_remove(p, 0, done);", "auto made = create_with_parents(client, p);",
                      "act(request{1, commit{w}});", 'send_write(commit{w}, late_copy::accepted(""), then);'):
             with self.subTest(body):
                 self.assertEqual(len(self.problems(body)), 1)
 
     def test_accepts_reads_and_writes_with_a_rule(self):
-        self.assertEqual(self.problems("""read_node what{p};  // write(what);
-                                          ask(std::move(what), then);
-                                          ask_behind(operation(fence{p}), then);
+        self.assertEqual(self.problems("""read_node what{p};  // client_.remove(p);
+                                          act(request{1, std::move(what)});
                                           file->write(text);
                                           // Late copy: It does no harm here.
                                           return client_.remove(p);
-                                          send_write(commit{w}, late_copy::stopped_by_retry(), then);"""), [])
+                                          send_write(commit{w}, late_copy::use_new_name(p), then);"""), [])
 
     def test_rejects_a_table_with_another_rule_or_reason(self):
         accepted = 'send_write(commit{w}, late_copy::accepted("It does no "\n "harm here."), then);'
         self.assertEqual(self.problems(accepted), [])
         self.assertIn("`step` | It does no harm here. |", (self.root / PAGE).read_text())
         self.assertEqual(self.problems(accepted, update=False), [])
-        for changed in (accepted.replace("no", "some"), "send_write(commit{w}, late_copy::end_machine(), then);"):
+        for changed in (accepted.replace("no", "some"), "send_write(commit{w}, late_copy::use_new_name(p), then);"):
             self.assertEqual(len(self.problems(changed, update=False)), 1)
 
 

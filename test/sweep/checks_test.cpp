@@ -2,8 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include "kit/background_removal.hpp"
 #include "sweep/rows/rows.hpp"
-#include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
 namespace zkr::sweep {
@@ -42,7 +42,7 @@ operation creating(const ending& on_error, create_mode mode = create_mode::persi
   const auto start = [=](party& p) {
     create(p, mode, [&p, on_error, done = p.done()](const result<created>& made) mutable {
       if (!made) return on_error(p, std::move(done), made.error());
-      if (made->stat.ephemeral_owner != 0) guaranteed_remove(p.client, made->path, made->stat);
+      if (made->stat.ephemeral_owner != 0) detail::remove_in_background(p.client, made->path);
       done({});
     });
   };

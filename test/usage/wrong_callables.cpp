@@ -10,6 +10,7 @@
 #include <zkrecipes/recipes/membership.hpp>
 #include <zkrecipes/recipes/partition_group.hpp>
 #include <zkrecipes/recipes/scheduled_job.hpp>
+#include <zkrecipes/recipes/settled_machine.hpp>
 #include <zkrecipes/recipes/work_queue.hpp>
 
 // clang-format off
@@ -60,5 +61,14 @@ void without_outcome(zkr::operations& client, zkr::work_queue& queue, zkr::sched
   (void)job.run([](auto&) { return 1; });  // fails: return zkr::work_outcome::done
   (void)job.run([](auto&) { return zkr::job_outcome::failed; });  // fails: return zkr::work_outcome::done
 }
+class careless_machine : public zkr::recipes::settled_machine {
+  void begin() override {
+    using namespace zkr::recipes;
+    ask(set_data{"/a", ""}, {});  // fails: take only reads
+    ask_behind(remove_node{"/a"}, {});  // fails: take only reads
+    ask_lasting(operation(read_node{"/a"}), {});  // fails: take only reads
+    ask(read_operation(read_node{"/a"}), {});
+  }
+};
 // NOLINTEND
 // clang-format on

@@ -27,6 +27,9 @@ struct barrier_options {
 /// The barrier is set while its znode exists, as with Curator's `DistributedBarrier`. The znode is persistent, so it
 /// outlives the client that set it. See docs/recipes/barrier.md.
 ///
+/// A call starts when the client's earlier calls of set() and lift() on the same barrier have ended. These two functions need
+/// the READ, CREATE and DELETE permissions on the barrier's parent.
+///
 /// @par Thread safety
 /// All member functions are thread-safe.
 class barrier {
@@ -40,7 +43,7 @@ class barrier {
   /// @par Errors
   /// - `timed_out`, `cancelled`, `session_lost`, `closed`: the outcome is unknown if the barrier may have been set.
   /// - `connection_loss`: the outcome is unknown. The call does not retry, because that could undo another client's call.
-  ///   The servers can still apply it later. To rule that out, write the znode with idempotent_commit().
+  ///   Once any client's next set() or lift() has succeeded, the servers cannot apply this call any more.
   /// - `invalid_path`, or an error from the server such as `no_auth`.
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
@@ -61,8 +64,8 @@ class barrier {
 
   /// Waits until the barrier is not set. The wait continues across reconnects and session expiry.
   ///
-  /// The function relies on the connected server's view. It may not yet see a barrier that was set a moment ago (see
-  /// operations::sync()), and it may miss that a barrier was lifted if it is set again quickly.
+  /// The function sees every set() that has succeeded before the call, so it needs a quorum of the servers. It may miss that
+  /// a barrier was lifted if it is set again quickly.
   ///
   /// @param wait Timeout (default: no limit) and stop token.
   /// @par Errors

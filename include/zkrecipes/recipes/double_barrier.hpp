@@ -55,7 +55,8 @@ class [[nodiscard]] barrier_member {
   ///
   /// @param wait Timeout (default: no limit) and stop token.
   /// @par Errors
-  /// - `timed_out`, `cancelled`: the znode is deleted in the background, so the others do not wait for this member.
+  /// - `timed_out`, `cancelled`, with outcome::unknown: the znode is deleted in the background, so the others do not
+  ///   wait for this member.
   /// - `ownership_lost`: leave() was already called, or the session ended or the znode was deleted before this call.
   ///   The others have not waited for this member.
   /// - `session_lost`: the session ended during the call. This member has left, but others may still be inside.

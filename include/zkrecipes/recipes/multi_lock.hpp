@@ -66,7 +66,7 @@ class [[nodiscard]] held_locks {
   ///
   /// @par Errors
   /// - `ownership_lost`: at least one lock had already been lost.
-  /// - `timed_out`, `cancelled`: the deletions continue in the background.
+  /// - `timed_out`, `cancelled`, with outcome::unknown: the deletions continue in the background.
   /// - `would_deadlock`: the function was called from a callback. Nothing is released.
   /// @par Blocking
   /// The call blocks until the znodes are deleted or the session ends.

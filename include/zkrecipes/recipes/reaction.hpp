@@ -52,6 +52,9 @@ using no_data = std::monostate;
 /// The value in the reply to a transaction.
 using committed = std::vector<transaction_result>;
 
+/// A read that is chosen at run time, for settled_machine::ask().
+using read_operation = std::variant<read_node, check_exists, list_children, fence>;
+
 /// A callback of a settled_machine: a member function of the machine or a lambda, which takes either a `Told` or no
 /// argument. An empty reaction does nothing.
 template <typename Told = no_data>
@@ -108,6 +111,8 @@ struct answer_types {
   static committed of(const commit&);
   /// An operation that is chosen at run time returns a variant.
   static reply_value of(const operation&);
+  /// So does a read that is chosen at run time.
+  static reply_value of(const read_operation&);
 };
 
 /// The reaction that receives the reply to an `Operation`.

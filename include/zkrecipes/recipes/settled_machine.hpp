@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "zkrecipes/recipes/kit/late_copy.hpp"
@@ -96,22 +97,23 @@ class settled_machine : public machine {
   };
 
   /// Sends a read, and retries it until the server replies. `then` receives the reply, and `changed` is called if the
-  /// read sets a watch and that watch fires. The function retries a write too, but only send_write() deals with its
-  /// late copy.
+  /// read sets a watch and that watch fires. `what` is a read_node, check_exists, list_children, fence or read_operation.
+  /// A write does not compile, because it needs send_write().
   template <typename Operation>
   void ask(Operation what, on_answer<Operation> then, reaction<watch_event_type> changed = {}) {
-    send(next_flight(), std::move(what), std::move(then.call_), std::move(changed.call_));
+    send(next_flight(), as_read(std::move(what)), std::move(then.call_), std::move(changed.call_));
   }
   /// Like ask(), for a read that must see the effect of the preceding request, even if that request is retried.
   template <typename Operation>
   void ask_behind(Operation what, on_answer<Operation> then, reaction<watch_event_type> changed = {}) {
-    send(last_flight(), std::move(what), std::move(then.call_), std::move(changed.call_));
+    send(last_flight(), as_read(std::move(what)), std::move(then.call_), std::move(changed.call_));
   }
   /// Like ask(), but the reply and the watch remain awaited when the machine enters another state. They end with the
   /// session.
   template <typename Operation>
   void ask_lasting(Operation what, on_answer<Operation> then, reaction<watch_event_type> changed = {}) {
-    send(next_flight(), std::move(what), std::move(then.call_), std::move(changed.call_)).lasts = lasting::session;
+    send(next_flight(), as_read(std::move(what)), std::move(then.call_), std::move(changed.call_)).lasts =
+        lasting::session;
   }
   /// Sends a write barrier (a recipes::fence). The reads that follow it with ask_behind() show whether an earlier
   /// write has been applied so far. If its reply was lost, the servers may still apply it later.
@@ -122,36 +124,27 @@ class settled_machine : public machine {
   /// `in_doubt` instead of `then`, which must determine the outcome. If the first request of `in_doubt` is a read, the
   /// base class sends a write barrier in front of it. Send further reads with ask_behind().
   ///
-  /// Without `in_doubt`, a write whose rule is late_copy::stopped_by_retry() or late_copy::accepted() is retried, so
-  /// `then` may receive a rejection that the lost attempt has caused. With any other rule, the machine fails with
+  /// Without `in_doubt`, the write is retried if its rule is late_copy::accepted(), or late_copy::use_new_name() for a deletion.
+  /// `then` may therefore receive a rejection that the lost attempt has caused. With any other rule, the machine fails with
   /// `connection_loss` and outcome::unknown.
   ///
-  /// The base class disowns the ephemeral znodes with fixed names that a lost attempt may create, unless a read shows
+  /// The client deletes the ephemeral znodes with fixed names that a lost attempt may create, unless a read shows
   /// that the session has one of them, or a retry succeeds or fails with `node_exists`. It does so when the machine
   /// ends, when a read finds another owner, and when a read misses a znode that the rule has stopped. For sequential
   /// znodes, use create_once().
   ///
-  /// If the machine enters another state first, the reply is ignored and the rule is not carried out, unless `how_long`
-  /// says otherwise.
+  /// If the machine enters another state first, neither `then` nor `in_doubt` is called, unless `how_long` says
+  /// otherwise. The rule still applies, also after a timeout or a cancellation, and the machine does not finish before it has
+  /// raised the version.
   template <typename Operation>
   void send_write(Operation what, late_copy rule, on_answer<Operation> then, reaction<> in_doubt = {},
                   lasting how_long = lasting::state) {
     send_with_rule(std::move(what), std::move(rule), std::move(then.call_), std::move(in_doubt.call_)).lasts = how_long;
   }
-  /// Like send_write(), but it leaves the late copy to `in_doubt`, and never retries a write whose reply was lost.
-  template <typename Operation>
-  void write(Operation what, on_answer<Operation> then, reaction<> in_doubt) {
-    send(next_flight(), std::move(what), std::move(then.call_), std::move(in_doubt.call_)).lost = if_lost::look;
-  }
   /// Ensures that a lost write that expects this version of a znode can no longer be applied, and then calls `then`. If the
   /// znode still has the version, the function writes its unchanged data, together with the operations of `guard`.
   void raise_version(const std::string& path, std::int32_t version, const std::function<void()>& then,
                      const transaction& guard = {});
-  /// Says that the machine will not use the ephemeral znode that its lost creates of `path` may still make. The client then
-  /// deletes that znode within about one session timeout. Pass the number of `creates` if other machines use the path too.
-  /// For a sequential znode, `path` is its prefix, which must be unique.
-  /// create_once() and send_write() call this function themselves, and deleting the znode has the same effect.
-  void disown(std::string path, std::int64_t creates = std::numeric_limits<std::int64_t>::max());
   /// Creates a parent znode and its ancestors for the next request. If that request still fails with `no_node`, call
   /// why_missing(). The ancestors are persistent whatever the mode, unless they are at or below the machine's path.
   void make_directory(std::string_view directory, const directory_options& how);
@@ -165,21 +158,25 @@ class settled_machine : public machine {
 
   // ---- Writes that are applied at most once ----
   //
-  // After a lost reply, these functions recognize their own write as idempotent.hpp describes. If other clients have
-  // made that impossible, the error has outcome::unknown. A write to a persistent znode outlives the session. After
+  // After a lost reply, these functions recognize their own write by its UUID, or by the session of an ephemeral znode. If other
+  // clients have made that impossible, the error has outcome::unknown. A write to a persistent znode outlives the session. After
   // on_cancel(), only deletions are retried, and other writes that were not applied fail with `cancelled`.
   //
+  // If a write lacks the UUID that its function requires, nothing is sent, and the call fails with `invalid_state`.
+  //
   // The servers may apply a lost attempt after its retry. The client deletes an ephemeral znode that comes about in this
-  // way. Persistent creates and deletions have the limits that idempotent.hpp states.
+  // way. A bare create or deletion of a persistent znode has no condition that could stop such an attempt, so use
+  // commit_once() if other clients delete that znode, or create it again.
 
-  /// Creates a znode at most once, as idempotent_create() does.
+  /// Creates a znode, and finds out after a lost reply whether it was created.
   ///
-  /// The name of a sequential znode, or the data of a persistent one, must be unique, so include uuid() in it. If the
-  /// machine leaves its state before the reply arrives, the znode is deleted again. `parents` says how to create
-  /// missing parents; without it, the request fails with `no_node`.
+  /// The name or the data of a persistent znode must contain the latest uuid(), and a sequential znode needs it in its name. An
+  /// ephemeral znode only has to differ from those that other machines of this client create. If the machine leaves its
+  /// state before the reply arrives, the znode is deleted again. `parents` says how to create missing parents; without it,
+  /// the request fails with `no_node`.
   void create_once(create_node what, on_answer<create_node> then,
                    std::optional<directory_options> parents = std::nullopt);
-  /// Sets a znode's data at most once, provided that it has not changed since `seen`, as idempotent_set() does.
+  /// Sets a znode's data at most once, provided that it has not changed since `seen`. The data must contain the latest uuid().
   void set_once(std::string path, std::string data, const stat_t& seen, on_answer<set_data> then);
   /// Deletes a znode, provided that its data has not changed since `seen`. The deletion continues if the machine leaves
   /// its state. `no_node` with outcome::unknown means that the znode is gone, possibly because of this request.
@@ -191,9 +188,8 @@ class settled_machine : public machine {
   /// marker disappears with its session, in which case the result is `session_lost` with outcome::unknown.
   ///
   /// **Put the latest uuid() into the marker's name or data.** The marker alone then proves that the transaction was
-  /// applied. Without it, another client may have written the same marker, so a lost reply counts as a success only if
-  /// every znode that the transaction writes still shows that write. Otherwise the outcome is unknown. As with
-  /// create_once(), only a UUID can distinguish the transaction from an identical one of another client.
+  /// applied. Only an ephemeral marker of this session may lack it. A lost reply then counts as a success only if every
+  /// znode that the transaction writes still shows that write, and otherwise the outcome is unknown.
   void commit_once(transaction writes, on_answer<commit> then, const stat_t& seen = {});
   /// Returns true if the servers may still receive a lost attempt of the latest commit_once(). If that transaction creates its
   /// marker, and changes no version that it checks, only the marker stops that attempt, so keep it until the session ends.
@@ -240,8 +236,8 @@ class settled_machine : public machine {
   [[nodiscard]] bool has_concluded() const noexcept { return concluded_; }
   /// Returns the first error passed to blame(), if any.
   [[nodiscard]] std::optional<error> blamed() const;
-  /// Makes a later timeout or cancellation report outcome::unknown. set_once(), remove_once() and commit_once() call
-  /// this function.
+  /// Makes a later timeout or cancellation report outcome::unknown, and also any failure after a send_write() has lost its
+  /// reply. set_once(), remove_once() and commit_once() call this function.
   void may_have_written() noexcept { has_written_ = true; }
 
   // ---- Helpers ----
@@ -281,6 +277,8 @@ class settled_machine : public machine {
     bool unanswered = false;
     bool held_back = false;  ///< Not sent yet, because the preceding write is being resolved.
     std::shared_ptr<const void> watch_owner = nullptr;
+    std::unique_ptr<late_copy> rule =
+        nullptr;  ///< Set for a write whose version has to be raised if its reply is lost.
   };
   /// The ephemeral znodes of a write whose outcome is open.
   struct open_create {
@@ -293,6 +291,19 @@ class settled_machine : public machine {
     bool may_be_in_use = false;  ///< The znodes may outlive the machine.
   };
   using awaited_by_tag = std::map<tag, awaited>;
+
+  template <typename Operation>
+  [[nodiscard]] static operation as_read(Operation what) {
+    static_assert(
+        std::is_convertible_v<Operation, read_operation>,
+        "zkrecipes: ask(), ask_behind() and ask_lasting() take only reads; send a write with send_write(), and "
+        "use read_operation for a read that is chosen at run time");
+    if constexpr (std::is_same_v<Operation, read_operation>) {
+      return std::visit([](auto& read) { return operation(std::move(read)); }, what);
+    } else {
+      return operation(std::move(what));
+    }
+  }
 
   [[nodiscard]] std::optional<std::weak_ptr<const void>> owner_of_watch(tag which) override;
   void dispatch(const event& what);
@@ -312,6 +323,13 @@ class settled_machine : public machine {
   awaited& send_fence(tag flight, std::string path);
   awaited& send_with_rule(operation&& what, late_copy&& rule, callback&& then, callback&& in_doubt);
   void carry_out(tag flight, const late_copy& rule, const callback& in_doubt);
+  void raise_until_answered(const late_copy& rule, const std::function<void()>& then, lasting how_long);
+  void stop_copy(const late_copy& rule, const std::function<void()>& then = {});
+  void keep_only_rule(awaited& write);
+  void stop_unanswered_copies();
+  /// Tells the client that the machine will not use the ephemeral znode that this number of lost creates of `path` may still
+  /// make. The client then deletes that znode within about one session timeout. For a sequential znode, `path` is its prefix.
+  void disown(std::string path, std::int64_t creates);
   open_create* note_creates(tag flight, const operation& what);
   void note_lost_attempt(const awaited& one);
   void resolve_creates(tag which, const awaited& one, const result<reply_value>& value);
@@ -340,7 +358,9 @@ class settled_machine : public machine {
   std::unique_ptr<error> problem_;
   tag last_tag_ = 0;
   std::uint32_t discarding_ = 0;
-  std::uint32_t giving_back_ = 0;                // How many of the discarded znodes belong to a grant.
+  std::uint32_t giving_back_ = 0;      // How many of the discarded znodes belong to a grant.
+  std::uint32_t stopping_copies_ = 0;  // How many rules are raising a version.
+  std::uint32_t states_entered_ = 0;
   mutable std::array<char, 37> last_uuid_ = {};  // The latest result of uuid(), with a terminating zero.
   life life_ = life::idle;
   late_commit late_commit_ = late_commit::none;
@@ -354,6 +374,7 @@ class settled_machine : public machine {
   bool gave_up_ = false;
   bool concluded_ = false;
   bool has_written_ = false;
+  bool has_lost_write_ = false;  // A send_write() has lost its reply.
 };
 
 }  // namespace zkr::recipes

@@ -29,7 +29,7 @@ void queue_machine::begin() {
   create_sequential(join_path(settings_.path, name), &queue_machine::on_created);
   if (skips_first_listing_) return;
   // The server handles a session's requests in order, so this listing shows our znode without a second round trip.
-  ask_behind(operation(list_children{settings_.path}),
+  ask_behind(read_operation(list_children{settings_.path}),
              [this](settled<reply_value> children) { on_listed(sorted(children)); });
 }
 
@@ -104,7 +104,7 @@ void queue_machine::list_if_waiting() {
 /// Sends a listing, or shares one that another contender of this client has in flight. Without sharing, thousands of
 /// long listings could delay the lease renewals on the same connection.
 void queue_machine::request_listing(listing_for use, const shared_listing* outdated) {
-  const auto send = [this, use](operation what, on_answer<operation> then) {
+  const auto send = [this, use](read_operation what, on_answer<read_operation> then) {
     if (use == listing_for::position) return ask(std::move(what), std::move(then));
     ask_lasting(std::move(what), std::move(then));  // A holder may change its state meanwhile, as in a downgrade.
   };

@@ -190,7 +190,7 @@ class queue_machine : public settled_machine {
   [[nodiscard]] bool watches_second() const noexcept { return ahead_.has_second() && !settings_.list_when_woken; }
   [[nodiscard]] std::string_view watched() const { return watches_second() ? ahead_.second() : ahead_.predecessor(); }
   void wait_for(std::span<const std::string_view> ahead, bool predecessor_is_first);
-  [[nodiscard]] operation watch_on(std::string_view name) const;
+  [[nodiscard]] read_operation watch_on(std::string_view name) const;
   void set_watch();
   void on_watch_set(settled<reply_value> found);
   void on_watch_fired(watch_event_type change);

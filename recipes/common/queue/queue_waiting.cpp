@@ -36,9 +36,10 @@ void queue_machine::wait_for(std::span<const std::string_view> ahead, bool prede
 }
 
 /// `exists` needs no permission, but it leaves a useless watch on a missing znode, so it is not the first choice.
-operation queue_machine::watch_on(std::string_view name) const {
+read_operation queue_machine::watch_on(std::string_view name) const {
   auto path = join_path(settings_.path, name);
-  return use_exists_ ? operation(check_exists{std::move(path), true}) : operation(read_node{std::move(path), true});
+  if (use_exists_) return check_exists{std::move(path), true};
+  return read_node{std::move(path), true};
 }
 
 void queue_machine::set_watch() {

@@ -228,17 +228,21 @@ void start_registration(const operations& client, registration_settings settings
   if (settings.path == "/")
     return done(error(errc::invalid_path, recipe, "/", "path: the root znode always exists and cannot be registered"));
   if (client.session().state == session_state::closed) return done(error(errc::closed, recipe, settings.path));
+  const bool is_persistent = settings.mode == create_mode::persistent;
   auto keeper =
       std::make_shared<registration_keeper>(client, std::move(settings), std::move(judge), std::move(on_present));
   // Weakly: the keeper has this until it is ready, and the driver has the keeper.
-  auto answer = [weak = std::weak_ptr(keeper), recipe, path = keeper->path(),
+  auto answer = [weak = std::weak_ptr(keeper), recipe, is_persistent, path = keeper->path(),
                  done = std::move(done)](const result<void>& outcome) mutable {
     const auto kept = weak.lock();
     if (outcome && kept) return done(registration(kept));
     if (kept) kept->remove(nullptr);
-    const auto why = outcome ? error(errc::closed, recipe, path) : outcome.error();
+    auto why = outcome ? error(errc::closed, recipe, path) : outcome.error();
     const bool of_the_wait = why.path().empty();
-    done(of_the_wait ? error(why.code(), recipe, path, why.detail()) : why);
+    if (of_the_wait) why = error(why.code(), recipe, path, why.detail());
+    // The call may have overwritten a znode that existed before, and a closed client cannot delete a new one.
+    if (is_persistent && (of_the_wait || why.code() == errc::closed)) why.set_sent(zkr::outcome::unknown);
+    done(std::move(why));
   };
   limit(client, recipe, std::move(answer), wait, [keeper](handler<void> ready) { keeper->begin(std::move(ready)); });
 }
@@ -248,21 +252,6 @@ void start_registration(const operations& client, registration_settings settings
 namespace zkr {
 
 using recipes::registration_keeper;
-
-namespace {
-
-/// A change of the znode continues after the caller has stopped waiting for it.
-handler<void> noting_unknown_outcome(handler<void> done) {
-  return [done = std::move(done)](const result<void>& end) mutable {
-    if (!done) return;
-    if (end || (end.error().code() != errc::timed_out && end.error().code() != errc::cancelled)) return done(end);
-    auto why = end.error();
-    why.set_sent(outcome::unknown);
-    done(std::move(why));
-  };
-}
-
-}  // namespace
 
 std::string_view to_string(presence what) noexcept {
   switch (what) {
@@ -302,20 +291,19 @@ registration_status registration::status() const {
 result<void> registration::set_data(std::string data, call_options wait) {
   if (!keeper_) return error(errc::closed, "set_data");
   return recipes::block_on<void>(keeper_->client(), "set_data", [&](handler<void> done) {
-    recipes::limit(keeper_->client(), "set_data", noting_unknown_outcome(std::move(done)), wait,
-                   [keeper = keeper_, data = std::move(data)](handler<void> stored) mutable {
-                     keeper->set_data(std::move(data), std::move(stored));
-                   });
+    recipes::limit_write(keeper_->client(), "set_data", std::move(done), wait,
+                         [keeper = keeper_, data = std::move(data)](handler<void> stored) mutable {
+                           keeper->set_data(std::move(data), std::move(stored));
+                         });
   });
 }
 
 void registration::async_set_data(std::string data, handler<void> done, call_options wait) {
   if (!keeper_) return done(error(errc::closed, "set_data"));
-  recipes::limit(keeper_->client(), "set_data",
-                 recipes::on_handlers(keeper_->client(), noting_unknown_outcome(std::move(done))), wait,
-                 [keeper = keeper_, data = std::move(data)](handler<void> stored) mutable {
-                   keeper->set_data(std::move(data), std::move(stored));
-                 });
+  recipes::limit_write(keeper_->client(), "set_data", recipes::on_handlers(keeper_->client(), std::move(done)), wait,
+                       [keeper = keeper_, data = std::move(data)](handler<void> stored) mutable {
+                         keeper->set_data(std::move(data), std::move(stored));
+                       });
 }
 
 subscription registration::observe(unique_function<void(const registration_status&)> handler) {
@@ -325,16 +313,15 @@ subscription registration::observe(unique_function<void(const registration_statu
 result<void> registration::remove(call_options wait) {
   if (!keeper_) return error(errc::closed, "remove");
   return recipes::block_on<void>(keeper_->client(), "remove", [&](handler<void> done) {
-    recipes::limit(keeper_->client(), "remove", noting_unknown_outcome(std::move(done)), wait,
-                   [keeper = keeper_](handler<void> gone) { keeper->remove(std::move(gone)); });
+    recipes::limit_write(keeper_->client(), "remove", std::move(done), wait,
+                         [keeper = keeper_](handler<void> gone) { keeper->remove(std::move(gone)); });
   });
 }
 
 void registration::async_remove(handler<void> done, call_options wait) {
   if (!keeper_) return done(error(errc::closed, "remove"));
-  recipes::limit(keeper_->client(), "remove",
-                 recipes::on_handlers(keeper_->client(), noting_unknown_outcome(std::move(done))), wait,
-                 [keeper = keeper_](handler<void> gone) { keeper->remove(std::move(gone)); });
+  recipes::limit_write(keeper_->client(), "remove", recipes::on_handlers(keeper_->client(), std::move(done)), wait,
+                       [keeper = keeper_](handler<void> gone) { keeper->remove(std::move(gone)); });
 }
 
 }  // namespace zkr

@@ -97,7 +97,7 @@ void registration_machine::look() {
   made_parents_ = false;
   if (!node_.guarded())
     return ask(read_node{path(), true}, &registration_machine::on_looked, &registration_machine::on_change);
-  ask<operation>(read_node{settings_.generation_path}, &registration_machine::on_generation);
+  ask<read_operation>(read_node{settings_.generation_path}, &registration_machine::on_generation);
   read_behind();
 }
 
@@ -106,7 +106,7 @@ void registration_machine::settle() {
   made_parents_ = false;
   fence_off();
   if (node_.guarded())
-    ask_behind<operation>(read_node{settings_.generation_path}, &registration_machine::on_generation);
+    ask_behind<read_operation>(read_node{settings_.generation_path}, &registration_machine::on_generation);
   read_behind();
 }
 
@@ -159,7 +159,7 @@ void registration_machine::make_parents() {
   };
   send_write(create_node{settings_.generation_path, "0", {.acl = settings_.parent_acl}},
              late_copy::accepted("It can only recreate a deleted generation znode, as any broker would."), on_created);
-  ask_behind<operation>(read_node{settings_.generation_path}, &registration_machine::on_generation);
+  ask_behind<read_operation>(read_node{settings_.generation_path}, &registration_machine::on_generation);
   read_behind();
 }
 
@@ -353,7 +353,7 @@ void registration_machine::examine() {
   removing_ = true;
   fence_off();
   if (node_.guarded())
-    ask_behind<operation>(check_exists{settings_.generation_path}, &registration_machine::on_generation);
+    ask_behind<read_operation>(check_exists{settings_.generation_path}, &registration_machine::on_generation);
   ask_behind(check_exists{path()}, [this](settled<stat_t> found) {
     if (!found && !found.is(errc::no_node)) return rest(found.error());
     if (!found || (node_.persistent() && found->czxid != node_.czxid())) return end();

@@ -154,7 +154,7 @@ bool contender::rewrite() {
   return true;
 }
 
-// A closing client first waits for accepted work, such as a guaranteed_remove().
+// A closing client first waits for accepted work, such as a checkpoint.
 void contender::hurry() {
   if (acquiring_) due_ = std::min(due_, end_of(client_options().close_timeout / 2));
 }

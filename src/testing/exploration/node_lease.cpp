@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "kit/background_removal.hpp"
 #include "recipes/common/queue/queue_machine.hpp"
 #include "testing/exploration/subjects.hpp"
-#include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -22,7 +22,7 @@ class home_made_election final : public recipes::queue_machine {
       : queue_machine({.recipe = "home_made", .path = home_made_path, .id = id, .markers = {home_made_pattern}}) {}
 
  private:
-  void on_turn() override { succeed({.what = 1, .text = own_->path, .number = own_->czxid}); }
+  void on_turn() override { succeed({.what = 1, .text = own_->path}); }
 };
 
 void elect_and_lease(const operations& client, const std::string& id, handler<grant> done, const std::stop_token& stop,
@@ -35,7 +35,7 @@ void elect_and_lease(const operations& client, const std::string& id, handler<gr
     if (!first) return done(std::move(first).error());
     auto leased = [=, own = *first, done = std::move(done)](result<grant> lease) mutable {
       if (lease) return done(std::move(lease));
-      guaranteed_remove(client, own.text, {.czxid = own.number});
+      zkr::detail::remove_in_background(client, own.text);
       if (lease.error().code() == errc::closed || stop.stop_requested() || recipes::clock_now(client) >= deadline)
         return done(std::move(lease));
       elect_and_lease(client, id, std::move(done), stop, deadline);

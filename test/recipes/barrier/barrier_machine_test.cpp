@@ -11,9 +11,13 @@ namespace {
 struct BarrierMachine : ::testing::Test {
   machine_script m{std::make_unique<barrier_machine>("/b")};
   const lines look = {"read /b watch"};
+  const lines first_look = {"fence /b", "read /b watch"};
   const lines passed = {"emit 1 0 ''", "finish"};
 
-  void looking() { EXPECT_EQ(m.tell(start{}), look); }
+  void looking() {
+    EXPECT_EQ(m.tell(start{}), first_look);
+    EXPECT_EQ(m.answer("fence", reply_value{}), lines{});
+  }
   void waiting() {
     looking();
     EXPECT_EQ(m.answer("read", node{}), lines{});
@@ -52,7 +56,7 @@ TEST_F(BarrierMachine, waiting_a_reconnect_changes_nothing) {
 TEST_F(BarrierMachine, any_session_over_looks_in_the_next) {
   waiting();
   EXPECT_EQ(m.tell(session_over{}), lines{});
-  EXPECT_EQ(m.begin_session(0x52), look);
+  EXPECT_EQ(m.begin_session(0x52), first_look);
 }
 
 TEST_F(BarrierMachine, any_cancel_and_shut_down_end) {

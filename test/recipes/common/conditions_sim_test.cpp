@@ -2,7 +2,6 @@
 
 #include "sim/one_client.hpp"
 #include "support/code_of.hpp"
-#include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
@@ -55,18 +54,6 @@ TEST_F(conditions, a_deletion_is_applied_only_at_its_version) {
       EXPECT_EQ(create("/n").has_value(), actual == expected);
     }
   }
-}
-
-TEST_F(conditions, idempotent_writes_that_have_seen_minus_one_do_not_overwrite_a_later_write) {
-  const auto seen = at_version(-1);
-  const auto write = [&](const char* data) {
-    return wait<stat_t>([&](auto done) { async_idempotent_set(zk, "/n", data, seen, std::move(done)); });
-  };
-  EXPECT_EQ(write("first").value().version, 0);
-  EXPECT_EQ(code_of(write("second")), errc::bad_version);
-  EXPECT_EQ(code_of(wait<removal>([&](auto done) { async_idempotent_remove(zk, "/n", seen, std::move(done)); })),
-            errc::bad_version);
-  EXPECT_EQ(get("/n").value().data, "first");
 }
 
 TEST_F(conditions, a_guard_rejects_a_write_to_a_recreated_znode_with_the_same_version) {

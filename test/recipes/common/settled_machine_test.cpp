@@ -14,7 +14,7 @@ class puppet final : public settled_machine {
   using settled_machine::ask, settled_machine::ask_behind, settled_machine::fence_off, settled_machine::end;
   using settled_machine::commit_once, settled_machine::uuid;
   using settled_machine::create_once, settled_machine::set_once, settled_machine::remove_once;
-  using settled_machine::send_write, settled_machine::enter;
+  using settled_machine::send_write, settled_machine::enter, settled_machine::may_have_written;
 
   auto decides() {
     return [this](auto answer) { answer ? succeed() : fail(answer.error()); };
@@ -95,8 +95,8 @@ TEST_F(settled_writes, a_create_that_cannot_be_undone_is_reported) {
 }
 
 TEST_F(settled_writes, a_set_and_a_deletion_stay_conditional_at_the_version_that_means_any) {
-  EXPECT_EQ(begin([](puppet& it) { it.set_once("/n", "x", stat_of(0, 9, -1), it.decides()); }),
-            lines{"commit [set /n 'x' -1, check /n 0]"});
+  EXPECT_EQ(begin([](puppet& it) { it.set_once("/n", it.uuid(), stat_of(0, 9, -1), it.decides()); }),
+            lines{"commit [set /n 'u1' -1, check /n 0]"});
   EXPECT_EQ(m.answer("commit", committed{{"", stat_of(0, 9, 0, 10)}, {}}), done);
   EXPECT_EQ(begin([](puppet& it) { it.remove_once("/n", stat_of(0, 9, -1), it.decides()); }),
             lines{"commit [set /n '' -1, remove /n 0]"});
@@ -110,27 +110,27 @@ TEST_F(settled_writes, a_persistent_create_is_unknown_where_the_client_closes) {
 
 TEST_F(settled_writes, reads_behind_a_write_stay_behind_it_in_the_next_session) {
   begin([](puppet& it) {
-    it.create_once({"/n", "mine", {}}, {});
+    it.create_once({"/n", it.uuid(), {}}, {});
     it.ask_behind(list_children{"/"}, it.decides());
   });
   EXPECT_EQ(next_session(), (lines{"fence /n", "read /n", "list /"}));
   EXPECT_EQ(m.tell(reply{2, names({})}), lines{}) << "the first list";
-  EXPECT_EQ(shows("mine", stat_of(0, 9)), lines{});
+  EXPECT_EQ(shows("u1", stat_of(0, 9)), lines{});
   EXPECT_EQ(m.answer("list", names({"n"})), done);
 }
 
 TEST_F(settled_writes, a_lost_set_is_recognised_by_the_next_version_and_its_data) {
   const auto found = [this](const std::string& data, const stat_t& stat) {
-    begin([](puppet& it) { it.set_once("/n", "new", stat_of(0, 9, 3, 20), it.decides()); });
+    begin([](puppet& it) { it.set_once("/n", it.uuid(), stat_of(0, 9, 3, 20), it.decides()); });
     EXPECT_EQ(m.lose("set"), reads);
     return shows(data, stat);
   };
-  EXPECT_EQ(found("old", stat_of(0, 9, 3, 20)), lines{"set /n 'new' 3"});
+  EXPECT_EQ(found("old", stat_of(0, 9, 3, 20)), lines{"set /n 'u1' 3"});
   EXPECT_EQ(m.tell(cancel{}), failed("cancelled?"));
-  EXPECT_EQ(found("new", stat_of(0, 9, 4, 21)), done);
+  EXPECT_EQ(found("u1", stat_of(0, 9, 4, 21)), done);
   EXPECT_EQ(found("another's", stat_of(0, 9, 4, 21)), failed("bad_version"));
-  EXPECT_EQ(found("new", stat_of(0, 9, 5, 22)), failed("bad_version?"));
-  EXPECT_EQ(found("new", stat_of(0, 30, 4, 34)), failed("no_node?"));
+  EXPECT_EQ(found("u1", stat_of(0, 9, 5, 22)), failed("bad_version?"));
+  EXPECT_EQ(found("u1", stat_of(0, 30, 4, 34)), failed("no_node?"));
 }
 
 TEST_F(settled_writes, the_end_waits_for_a_removal) {
@@ -144,10 +144,9 @@ TEST_F(settled_writes, the_end_waits_for_a_removal) {
 }
 
 TEST_F(settled_writes, a_transaction_with_a_persistent_receipt_outlasts_the_session) {
-  begin([](puppet& it) { it.commit_once(transaction().set("/n", "1").create("/r"), it.decides()); });
+  begin([](puppet& it) { it.commit_once(transaction().set("/n", "1").create("/r", it.uuid()), it.decides()); });
   EXPECT_EQ(next_session(), (lines{"fence /n", "read /r"}));
-  EXPECT_EQ(m.answer("read", node{"", stat_of(0, 9)}), lines{"read /n"});
-  EXPECT_EQ(m.answer("read", node{"1", stat_of(0, 5, 1, 9)}), done);
+  EXPECT_EQ(m.answer("read", node{"u1", stat_of(0, 9)}), done);
 }
 
 TEST_F(settled_writes, a_fence_that_is_refused_settles_nothing) {
@@ -169,6 +168,24 @@ TEST_F(settled_writes, a_read_behind_a_fence_of_a_dead_session_is_not_told) {
 TEST_F(settled_writes, wrong_use_ends_the_program_with_what_was_expected) {
   EXPECT_DEATH(begin([](puppet& it) { it.ask_behind(read_node{"/n"}, {}); }), "expected follows_a_request");
   EXPECT_DEATH(begin([](puppet& it) { it.commit_once(transaction().remove("/n"), {}); }), "ends_with_a_receipt");
+}
+
+TEST_F(settled_writes, a_write_that_only_its_data_could_identify_is_rejected) {
+  EXPECT_THROW(begin([](puppet& it) { it.create_once({"/n", "mine", {}}, {}); }), std::logic_error);
+  EXPECT_THROW(begin([](puppet& it) {
+                 it.create_once({"/n-", it.uuid(), {.mode = create_mode::persistent_sequential}}, {});
+               }),
+               std::logic_error);
+  EXPECT_THROW(begin([](puppet& it) { it.set_once("/n", "4", stat_of(0, 9), {}); }), std::logic_error);
+  EXPECT_THROW(begin([](puppet& it) { it.commit_once(transaction().set("/n", "4").create("/r"), {}); }),
+               std::logic_error);
+}
+
+TEST_F(settled_writes, a_sequential_znode_of_another_session_is_not_taken_for_a_lost_create) {
+  begin([](puppet& it) { it.create_once({"/n-", "", {.mode = create_mode::ephemeral_sequential}}, it.decides()); });
+  m.lose("create");
+  m.answer("list", names({"n-0000000001"}));
+  EXPECT_EQ(m.answer("exists", stat_of(others, 9)), failed("connection_loss?"));
 }
 
 // ---- send_write ----
@@ -212,17 +229,77 @@ TEST_F(ruled_writes, a_new_name_deletes_the_old_one) {
 }
 
 TEST_F(ruled_writes, a_rule_that_allows_no_retry_ends_a_machine_that_does_not_resolve_the_write) {
-  begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::end_machine(), it.decides(), reads_again(it)); });
-  EXPECT_EQ(m.lose("remove"), failed("connection_loss?"));
-  begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::raise_version("/n", 0), it.decides()); });
+  begin([](puppet& it) { it.send_write(remove_node{"/n", 0}, late_copy::raise_version("/n", 0), it.decides()); });
   m.lose("remove");
   EXPECT_EQ(m.answer("read", errc::no_node), failed("connection_loss?"));
 }
 
 TEST_F(ruled_writes, a_write_that_its_retry_stops_is_sent_again) {
-  begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::stopped_by_retry(), it.decides()); });
+  begin([](puppet& it) { it.send_write(remove_node{"/n"}, late_copy::use_new_name("/n"), it.decides()); });
   EXPECT_EQ(m.lose("remove"), lines{"remove /n -1"});
   EXPECT_EQ(m.answer("remove", reply_value{}), done);
+}
+
+TEST_F(ruled_writes, a_rule_that_does_not_match_its_write_is_rejected) {
+  EXPECT_THROW(begin([](puppet& it) {
+                 it.send_write(remove_node{"/n", 0}, late_copy::raise_version("/v", 0), {});
+               }),
+               std::logic_error);
+  EXPECT_THROW(begin([](puppet& it) { it.send_write(claim(), late_copy::raise_version("/v", 4), {}); }),
+               std::logic_error);
+  EXPECT_THROW(begin([](puppet& it) { it.send_write(claim(), late_copy::use_new_name("/v"), {}); }), std::logic_error);
+  EXPECT_THROW(begin([](puppet& it) {
+                 it.send_write(create_node{"/n", "", {}}, late_copy::use_new_name("/n"), {});
+               }),
+               std::logic_error);
+}
+
+TEST_F(ruled_writes, a_timeout_raises_the_version_at_once_and_the_end_waits_for_that) {
+  begin([](puppet& it) { it.send_write(claim(), late_copy::raise_version("/v", 3), it.decides(), reads_again(it)); });
+  EXPECT_EQ(m.tell(cancel{}), lines{"read /v"});
+  EXPECT_EQ(m.answer("read /v", node{"data", stat_of(0, 5, 3)}), lines{"commit [set /v 'data' 3]"});
+  EXPECT_EQ(m.lose("commit [set"), lines{"read /v"});
+  EXPECT_EQ(m.answer("read /v", node{"data", stat_of(0, 5, 4)}), cancelled);
+}
+
+TEST_F(ruled_writes, a_timeout_does_not_interrupt_a_rule_but_drops_what_follows_it) {
+  begin([](puppet& it) { it.send_write(claim(), late_copy::raise_version("/v", 3), it.decides(), reads_again(it)); });
+  m.lose("commit");
+  EXPECT_EQ(m.tell(cancel{}), lines{});
+  EXPECT_EQ(m.answer("read /v", node{"data", stat_of(0, 5, 3)}), lines{"commit [set /v 'data' 3]"});
+  EXPECT_EQ(m.answer("commit [set", committed{}), cancelled);
+}
+
+TEST_F(ruled_writes, a_rule_ends_with_the_session_or_the_client) {
+  const auto sends = [](puppet& it) { it.send_write(claim(), late_copy::raise_version("/v", 3), {}); };
+  begin(sends);
+  m.tell(cancel{});
+  EXPECT_EQ(m.tell(session_over{}), cancelled);
+  begin(sends);
+  EXPECT_EQ(m.tell(shut_down{}), failed("closed"));
+}
+
+TEST_F(ruled_writes, a_write_of_an_earlier_state_is_not_repeated_and_raises_the_version_only_if_its_reply_is_lost) {
+  const auto moves_on = [](puppet& it) {
+    it.send_write(claim(), late_copy::raise_version("/v", 3), it.decides(), reads_again(it));
+    it.enter("next");
+  };
+  begin(moves_on);
+  EXPECT_EQ(m.answer("commit", errc::throttled), lines{});
+  EXPECT_EQ(m.tell(cancel{}), cancelled);
+  begin(moves_on);
+  EXPECT_EQ(m.lose("commit"), lines{"read /v"});
+  EXPECT_EQ(m.answer("read /v", node{"data", stat_of(0, 5, 3)}), lines{"commit [set /v 'data' 3]"});
+  EXPECT_EQ(m.answer("commit [set", committed{}), lines{});
+}
+
+TEST_F(ruled_writes, a_rejected_retry_does_not_deny_the_lost_attempt) {
+  begin([](puppet& it) {
+    it.may_have_written();
+    it.send_write(remove_node{"/n"}, late_copy::use_new_name("/n"), it.decides());
+  });
+  m.lose("remove");
+  EXPECT_EQ(m.answer("remove", errc::no_node), failed("no_node?"));
 }
 
 TEST_F(ruled_writes, a_stopped_create_is_disowned_once_if_it_is_missing) {
@@ -301,7 +378,7 @@ TEST_F(ruled_writes, the_znodes_of_an_abandoned_commit_once_are_disowned_only_by
   begin([](puppet& it) {
     it.commit_once(claim().writes, it.decides());
     it.enter("removing");
-    it.send_write(commit{transaction().remove("/guard").remove("/n")}, late_copy::stopped_by_retry(), {});
+    it.send_write(commit{transaction().remove("/guard").remove("/n")}, late_copy::use_new_name("/guard"), {});
   });
   m.answer("commit [remove", errc::no_node);
   EXPECT_EQ(m.disowned, both);

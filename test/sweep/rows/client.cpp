@@ -169,54 +169,22 @@ operation commit() {
           .errors = {errc::connection_loss}};
 }
 
-operation create_once(const std::string& variant, const std::string& path, create_mode mode) {
-  const auto clean_up = [](party& p, const created& made) {
-    if (made.stat.ephemeral_owner != 0) p.client.async_remove(made.path, any_version, {});
+/// Creates an ephemeral znode, and deletes it again.
+operation create_ephemeral() {
+  const auto start = [](party& p) {
+    const auto clean_up = [&p](created& made) { p.client.async_remove(made.path, any_version, {}); };
+    p.client.async_create("/n/c", p.token(), {.mode = create_mode::ephemeral}, p.done<created>(clean_up), p.wait);
   };
-  return {.name = "idempotent.idempotent_create/" + variant,
+  return {.name = "operations.create",
           .prepare = [](party& p) { p.world.erase("/n/c"); },
-          .start =
-              [=](party& p) {
-                async_idempotent_create(p.client, path, p.token(), {.mode = mode},
-                                        p.done<created>([&p, clean_up](created& made) { clean_up(p, made); }), p.wait);
-              },
-          .applied = own_children,
-          .errors = {errc::node_exists}};
-}
-
-operation set_once() {
-  return {.name = "idempotent.idempotent_set",
-          .prepare = see_child,
-          .start =
-              [](party& p) {
-                async_idempotent_set(p.client, "/n/c", p.token(), p.get<stat_t>(), p.done<stat_t>(), p.wait);
-              },
-          .applied = own_children,
-          .errors = {errc::bad_version, errc::no_node}};
-}
-
-operation remove_once() {
-  return {
-      .name = "idempotent.idempotent_remove",
-      .prepare = see_child,
-      .start = [](party& p) { async_idempotent_remove(p.client, "/n/c", p.get<stat_t>(), p.done<removal>(), p.wait); },
-      .applied = child_is_gone,
-      .errors = {errc::bad_version}};
+          .start = start,
+          .applied = own_children};
 }
 
 operation commit_once() {
   return {.name = "idempotent.idempotent_commit",
           .start = [](party& p) { async_idempotent_commit(p.client, two_writes(p), {}, p.done<results>(), p.wait); },
           .applied = own_children};
-}
-
-operation remove_in_background() {
-  const auto start = [](party& p) {
-    guaranteed_remove(p.client, "/n/c", p.get<stat_t>());
-    p.eventually("the znode is gone", [&p] { return child_is_gone(p); });
-    p.succeed();
-  };
-  return {.name = "idempotent.guaranteed_remove", .prepare = see_child, .start = start, .is_stored = child_is_gone};
 }
 
 // ---- Trees ----
@@ -284,9 +252,6 @@ table client_rows() {
   const auto set = set_znode("/n");
   const auto set_child = set_znode("/n/c");
   const auto create = create_znode("/n/c");
-  const auto persistent = create_once("persistent", "/n/c", create_mode::persistent);
-  const auto ephemeral = create_once("ephemeral", "/n/c", create_mode::ephemeral);
-  const auto sequential = create_once("sequential", "/n/s-", create_mode::persistent_sequential);
   return {
       {on, create, {create}},
       {on, set, {set}},
@@ -300,20 +265,14 @@ table client_rows() {
       {on, {"operations.sync", {}, of_client::sync}, {set}},
       {on, {"operations.get_acl", {}, get_acl}, {set_acl()}},
       {on, {"operations.count_below", {}, count_below}, {create}},
-      {on, {"operations.ephemerals", {}, ephemerals}, {ephemeral}},
+      {on, {"operations.ephemerals", {}, ephemerals}, {create_ephemeral()}},
       {on, {"operations.who_am_i", {}, who_am_i}, {set}},
       {on, {"operations.add_auth", create_secret, add_auth}, {set}},
       {on, {"operations.watch", {}, watch}, {set}},
       {on, {"operations.watch_children", {}, watch_children}, {create}},
       {on, {"watch_stream.next", {}, of_client::next}, {set}},
       {on, of_client::close(), {of_client::lock()}},
-      {on, persistent, {persistent}},
-      {on, ephemeral, {ephemeral}},
-      {on, sequential, {sequential}},
-      {on, set_once(), {set_once(), set_child}},
-      {on, remove_once(), {set_child}},
       {on, commit_once(), {commit_once()}},
-      {on, remove_in_background(), {set_child}},
       {on, make_path(), {make_path()}},
       {on, create_deep(), {create_deep()}},
       {on, erase_tree(), {create_znode("/n/t/u/new")}},

@@ -137,6 +137,7 @@ void try_both(party& p) {
 operation release_both(const operation& acquire) {
   auto made = named("held_locks.release", release({}, acquire));
   made.start = [](party& p) { p.get<held_locks>().async_release(p.done(), p.wait); };
+  made.applied = made.achieved;
   return made;
 }
 

@@ -159,8 +159,10 @@ operation leave() {
           .prepare =
               [](party& p) {
                 p.run({"double_barrier.enter", {}, [](party& self) { enter_with(self, 1); }});
+                p.target = p.get<barrier_member>().path();
               },
           .start = [](party& p) { p.get<barrier_member>().async_leave(p.done(), p.wait); },
+          .applied = [](party& p) { return !p.world.exists(p.target); },
           .achieved = [](party& p) { return p.world.count_below("/v", "<") == 0; }};
 }
 

@@ -14,7 +14,7 @@ struct waiter {
   std::optional<time_point> set = std::nullopt;  ///< When it began to set the barrier that it waits behind next.
   bool busy = false;
   bool lifts = false;
-  time_point lifted = {};  ///< When its last lift may have come true, at the latest.
+  time_point lifted = {};  ///< When its last lift ended.
   bool passed = false;
 };
 
@@ -22,12 +22,11 @@ struct waiter {
 /// there: he passes only after somebody has lifted it.
 class barrier_work final : public exploration_work {
  public:
-  barrier_work(const simulation& world, const exploration_schedule& in)
-      : world_(world), late_(3 * in.session_timeout) {}
+  barrier_work(const simulation& world, const exploration_schedule& /*in*/) : world_(world) {}
 
   void join(const work_place& at) override { go_on(all_.join(at), {}); }
   void left(std::size_t who) override {
-    lifted_ = std::max({lifted_, all_[who].lifted, all_[who].lifts ? world_.now() + late_ : time_point()});
+    lifted_ = std::max({lifted_, all_[who].lifted, all_[who].lifts ? world_.now() : time_point()});
   }
 
   bool act(std::size_t who, const step& what, const call_options& wait) override {
@@ -85,15 +84,13 @@ class barrier_work final : public exploration_work {
     one.lifts = true;
     auto done = one.at.call<void>("lift", [this, &one](const result<void>& how) {
       one.lifts = false;
-      const bool may_be_late = !how && how.error().outcome() == outcome::unknown;
-      one.lifted = world_.now() + (may_be_late ? late_ : duration::zero());
+      one.lifted = world_.now();
       if (!how) failed(how.error(), {errc::connection_loss, errc::session_moved});
     });
     one.gate.async_lift(std::move(done), wait);
   }
 
   const simulation& world_;
-  const duration late_;  ///< What was sent comes true by then, or never.
   crew<waiter> all_;
   time_point lifted_{};  ///< By those who have left, at the latest.
 };
@@ -102,7 +99,7 @@ class barrier_work final : public exploration_work {
 
 exploration_subject barrier_subject() {
   return {.name = "barrier",
-          .own_nodes = {"/gate/"},
+          .own_nodes = {"/gate/", "/_guard_"},
           .work = begin_work<barrier_work>,
           .rare_events = common_events(),
           .trees = {"/gate"}};

@@ -1,4 +1,4 @@
-// double_barrier HOSTS COUNT: starts and finishes together with COUNT - 1 other processes that run this program.
+// double_barrier HOSTS COUNT ID: starts and finishes together with COUNT - 1 other processes that have other IDs.
 #include <chrono>
 #include <iostream>
 #include <zkrecipes/recipes/double_barrier.hpp>
@@ -6,14 +6,14 @@
 using namespace std::chrono_literals;
 
 int main(int argc, char** argv) try {
-  if (argc != 3) {
-    std::cerr << "usage: double_barrier HOST:PORT[,HOST:PORT...] COUNT\n";
+  if (argc != 4) {
+    std::cerr << "usage: double_barrier HOST:PORT[,HOST:PORT...] COUNT ID\n";
     return 2;
   }
 
   auto client = zkr::client::connect({.hosts = argv[1]}).value();
   // sample
-  zkr::double_barrier round(client, {.path = "/example-round", .member_count = std::stoi(argv[2])});
+  zkr::double_barrier round(client, {.path = "/example-round", .member_count = std::stoi(argv[2]), .id = argv[3]});
 
   zkr::barrier_member inside = round.enter({.timeout = 1min}).value();  // waits until all members have entered
   std::cout << "all are in" << std::endl;

@@ -183,6 +183,23 @@ std::string to_json(const broker_info& broker, const incarnation& of) {
   return dump(all);
 }
 
+std::string with_defaults(std::string data, const std::string& host, std::int64_t timestamp) {
+  const auto broker = parse_broker(data);
+  if (!broker) return data;
+  const auto lacks_host = [](const broker_endpoint& one) { return one.host.empty(); };
+  if (broker->timestamp != 0 && std::ranges::none_of(broker->endpoints, lacks_host)) return data;
+  auto all = json::parse(data);  // It may have fields that broker_info lacks.
+  if (broker->timestamp == 0) all["timestamp"] = std::to_string(timestamp);
+  if (const auto top = all.find("host"); top != all.end() && top->is_string() && text(all, "host").empty()) *top = host;
+  for (std::size_t i = 0; i < broker->endpoints.size(); ++i) {
+    auto one = broker->endpoints[i];
+    if (!lacks_host(one)) continue;
+    one.host = host;
+    all["endpoints"][i] = endpoint_text(one);
+  }
+  return dump(all);
+}
+
 std::string with_incarnation(std::string data, const incarnation& of) {
   const auto broker = parse_broker(data);
   if (!broker || parse_incarnation(data)) return data;

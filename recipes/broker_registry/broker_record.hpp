@@ -27,6 +27,8 @@ struct incarnation {
 
 /// Kafka's JSON, with the record under "zkrecipes"; Kafka passes over what it does not know.
 [[nodiscard]] std::string to_json(const broker_info& broker, const incarnation& of);
+/// Fills in the empty hosts and the missing timestamp of a broker's JSON document. Returns any other data unchanged.
+[[nodiscard]] std::string with_defaults(std::string data, const std::string& host, std::int64_t timestamp);
 /// Adds that record to a broker's JSON document that lacks it. Returns any other data unchanged.
 [[nodiscard]] std::string with_incarnation(std::string data, const incarnation& of);
 /// Unset where there is no such record.

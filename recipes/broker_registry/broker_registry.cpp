@@ -12,6 +12,7 @@
 #include "recipes/common/cache/member_watch.hpp"
 #include "recipes/common/registration/endpoints.hpp"
 #include "recipes/common/registration/registration_keeper.hpp"
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -104,8 +105,10 @@ void begin(const operations& client, const broker_registry_options& options, std
     now.session_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(client.session().timeout);
     return now;
   };
+  const auto registered_at = info.timestamp;
   auto record = [ours_now, info = std::move(info)] { return recipes::to_json(info, ours_now()); };
-  auto complete = [client, path, ours_now](std::string data) {
+  auto complete = [client, path, ours_now, registered_at](std::string data) {
+    data = recipes::with_defaults(std::move(data), recipes::this_host_name(), registered_at);
     if (const auto changed = parse_broker(data))
       recipes::report_endpoint(client, broker_recipe, path, recipes::unusable_endpoint(*changed));
     return recipes::with_incarnation(std::move(data), ours_now());
@@ -139,8 +142,8 @@ void begin(const operations& client, const broker_registry_options& options, std
       std::move(done), wait, std::move(on_present));
 }
 
-/// Those of the members that are brokers, in the order of their numbers.
-std::vector<broker> brokers_of(const operations& client, const member_list& members) {
+/// Lists the members that are brokers, in the order of their IDs. `invalid` gets an error for each of the others.
+broker_list list_of(const std::string& directory, const member_list& members, std::vector<error>& invalid) {
   std::vector<broker> all;
   for (const auto& one : members.members) {
     broker found;
@@ -149,7 +152,7 @@ std::vector<broker> brokers_of(const operations& client, const member_list& memb
     auto info = parse_broker(one.data);
     if (problem != std::errc() || stop != end || !info) {
       const auto why = info ? std::string("the znode's name is not a numeric broker ID") : info.error().detail();
-      recipes::report_problem(client, error(errc::data_inconsistency, broker_recipe, one.id, why));
+      invalid.emplace_back(errc::data_inconsistency, broker_recipe, join_path(directory, one.id), why);
       continue;
     }
     found.epoch = one.czxid;
@@ -157,17 +160,25 @@ std::vector<broker> brokers_of(const operations& client, const member_list& memb
     all.push_back(std::move(found));
   }
   std::sort(all.begin(), all.end(), [](const broker& a, const broker& b) { return a.id < b.id; });
+  auto problem = recipes::nothing_parsed(members, all.size(), broker_recipe, directory, "broker");
+  return {std::move(all), members.freshness, members.problem ? members.problem : problem};
+}
+
+broker_list reported_list_of(const operations& client, const std::string& directory, const member_list& members) {
+  std::vector<error> invalid;
+  auto all = list_of(directory, members, invalid);
+  for (const auto& one : invalid) recipes::report_problem(client, one);
   return all;
 }
 
-broker_list list_of(const operations& client, const member_list& members) {
-  return {brokers_of(client, members), members.freshness, members.problem};
-}
-
-result<std::vector<broker>> listing_of(const operations& client, const result<member_list>& members) {
+result<std::vector<broker>> listing_of(const operations& client, const std::string& directory,
+                                       const result<member_list>& members) {
   if (!members) return members.error();
   if (auto readable = recipes::check_readable(client, *members); !readable) return std::move(readable).error();
-  return brokers_of(client, *members);
+  auto all = reported_list_of(client, directory, *members).brokers;
+  if (auto why = recipes::nothing_parsed(*members, all.size(), broker_recipe, directory, "broker"))
+    return *std::move(why);
+  return all;
 }
 
 }  // namespace
@@ -187,22 +198,24 @@ void broker_registry::async_register_broker(std::int32_t id, const broker_info& 
 }
 
 result<std::vector<broker>> broker_registry::brokers(call_options wait) {
-  return listing_of(client_, recipes::read_members(client_, ids_of(options_), recipes::unreadable_members::left_out,
-                                                   std::move(wait)));
+  return listing_of(
+      client_, ids_of(options_),
+      recipes::read_members(client_, ids_of(options_), recipes::unreadable_members::left_out, std::move(wait)));
 }
 
 void broker_registry::async_brokers(handler<std::vector<broker>> done, call_options wait) {
-  handler<member_list> parse = [client = client_, done = std::move(done)](const result<member_list>& members) mutable {
-    done(listing_of(client, members));
+  handler<member_list> parse = [client = client_, ids = ids_of(options_),
+                                done = std::move(done)](const result<member_list>& members) mutable {
+    done(listing_of(client, ids, members));
   };
   recipes::read_members(client_, ids_of(options_), recipes::unreadable_members::left_out,
                         recipes::on_handlers(client_, std::move(parse)), std::move(wait));
 }
 
 broker_view broker_registry::observe(unique_function<void(const broker_change&)> handler) {
-  auto reported = [client = client_, handler = std::move(handler),
+  auto reported = [client = client_, ids = ids_of(options_), handler = std::move(handler),
                    before = std::vector<broker>()](const member_change& change) mutable {
-    broker_change now{{}, list_of(client, change.now)};
+    broker_change now{{}, reported_list_of(client, ids, change.now)};
     recipes::for_each_difference(before, now.now.brokers, &broker::id, &broker::epoch, &broker::info,
                                  [&](member_event_type what, const broker& who) {
                                    now.events.push_back({what, who});
@@ -212,12 +225,15 @@ broker_view broker_registry::observe(unique_function<void(const broker_change&)>
   };
   auto watch = std::make_shared<recipes::member_watch>(client_, ids_of(options_), std::move(reported),
                                                        recipes::unreadable_members::left_out);
-  return {client_, detail::with_share(detail::owners_of(client_), member_view{std::move(watch), {}})};
+  return {ids_of(options_), detail::with_share(detail::owners_of(client_), member_view{std::move(watch), {}})};
 }
 
-broker_view::broker_view(operations client, member_view members) noexcept
-    : client_(std::move(client)), members_(std::move(members)) {}
+broker_view::broker_view(std::string directory, member_view members) noexcept
+    : directory_(std::move(directory)), members_(std::move(members)) {}
 
-broker_list broker_view::brokers() const { return list_of(client_, members_.members()); }
+broker_list broker_view::brokers() const {
+  std::vector<error> invalid;  // The view reports these when its list changes.
+  return list_of(directory_, members_.members(), invalid);
+}
 
 }  // namespace zkr

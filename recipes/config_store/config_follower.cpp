@@ -40,7 +40,8 @@ config_follower::config_follower(operations client, operations steps, config_sto
 std::optional<error> config_follower::why_refused() const {
   if (auto valid = check_path(options_.path); !valid) return std::move(valid).error();
   if (options_.path == "/") return invalid("path: the root znode cannot be a configuration store");
-  if (options_.history < 1 || options_.history > config_limits::most_history) return invalid("history: 1 to 1000");
+  if (options_.history && (*options_.history < 1 || *options_.history > config_limits::most_history))
+    return invalid("history: 1 to 1000");
   if (options_.part_bytes < config_limits::least_part_bytes || options_.part_bytes > config_limits::most_part_bytes) {
     return invalid("part_bytes: 64 to 786432");
   }

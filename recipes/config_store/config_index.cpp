@@ -61,12 +61,6 @@ std::optional<std::uint64_t> parse_hexadecimal(std::string_view text) {
   return number;
 }
 
-std::uint64_t checksum_of(std::string_view bytes) noexcept {
-  std::uint64_t sum = 0xCBF29CE484222325;
-  for (const char one : bytes) sum = (sum ^ static_cast<unsigned char>(one)) * 0x100000001B3;
-  return sum;
-}
-
 std::string to_text(const config_entry& one) {
   return std::to_string(one.generation) + ' ' + one.uuid + ' ' + std::to_string(one.parts) + ' ' +
          std::to_string(one.bytes) + ' ' + hexadecimal(one.checksum) + ' ' + std::to_string(one.published_ms);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "recipes/common/checksum.hpp"
 #include "zkrecipes/recipes/config_store.hpp"
 
 // What stands in a store's node, and what the nodes below it are called. recipes/config_store/PROTOCOL.md
@@ -16,6 +17,7 @@ struct config_limits {
   static constexpr std::size_t most_part_bytes = 786'432;  ///< With path and ACL it fits into a frame of 1 MiB.
   static constexpr std::size_t most_bytes = std::size_t{64} << 20U;
   static constexpr std::size_t most_parts = most_bytes / least_part_bytes;
+  static constexpr std::size_t least_default_history = 10;
   static constexpr std::size_t most_history = 1000;
 };
 
@@ -51,8 +53,6 @@ struct config_index {
 [[nodiscard]] config_index with_next(const config_index& seen, std::int64_t seen_mtime_ms, config_entry next,
                                      std::size_t keep);
 
-/// FNV-1a, 64 bits: it is to find accidents. No change of a single byte escapes it.
-[[nodiscard]] std::uint64_t checksum_of(std::string_view bytes) noexcept;
 [[nodiscard]] std::string hexadecimal(std::uint64_t number);
 [[nodiscard]] std::optional<std::uint64_t> parse_hexadecimal(std::string_view text);
 /// The words between single blanks; "" for what stands between two.

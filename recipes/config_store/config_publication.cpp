@@ -1,8 +1,11 @@
 #include "recipes/config_store/config_publication.hpp"
 
+#include <algorithm>
+
 #include "kit/acl_inheritance.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/config_store/index_recovery.hpp"
+#include "recipes/config_store/load_machine.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -110,7 +113,9 @@ void config_publication::on_unread(const error& why) {
 void config_publication::on_index(const node& index) {
   auto known = std::exchange(index_, {});
   const bool is_unchanged = std::exchange(stat_, index.stat).mzxid == index.stat.mzxid;
-  if (auto all = intact_index(index)) return on_history(*std::move(all));
+  auto intact = intact_index(index);
+  is_intact_ = intact.has_value();
+  if (intact) return on_history(*std::move(intact));
   // A second recovery could take the pieces of this repair's first attempt for a generation.
   if (is_unchanged && known.current() != 0) return on_history(std::move(known));
   auto recovered = [self = shared_from_this()](result<config_index> all) {
@@ -213,14 +218,53 @@ void config_publication::on_current(config_content current) {
   load(std::get<std::uint64_t>(what_), &config_publication::offer);
 }
 
+std::size_t config_publication::history_length() const {
+  return of_->options().history.value_or(
+      std::clamp(index_.entries.size(), config_limits::least_default_history, config_limits::most_history));
+}
+
 void config_publication::offer(config_content next) {
   for (const auto& [key, value] : next) {
     if (!is_config_key(key)) return end(failure(errc::invalid_argument, no_config_key));
   }
-  const auto text = format_config(next);
-  if (text.size() > config_limits::most_bytes)
+  if (format_config(next).size() > config_limits::most_bytes)
     return end(failure(errc::too_large, "the configuration is larger than the limit of 64 MiB"));
   if (auto good = of_->check(next); !good) return end(std::move(good).error());
+  const bool keeps_history = index_.entries.size() <= history_length();
+  if (is_intact_ && index_.current() != 0 && keeps_history && next == current_) return skip_unless_damaged();
+  switch_to(std::move(next));
+}
+
+/// The current content may come from this store's snapshot, which does not show that a piece was deleted or overwritten.
+void config_publication::skip_unless_damaged() {
+  handler<config_content> loaded = [self = shared_from_this()](const result<config_content>& stored) {
+    if (self->over_) return;
+    if (stored && *stored == self->current_) return self->skip_unless_outdated();
+    self->switch_to(self->current_);
+  };
+  load_generation(of_->client(), path(), index_.entries.front(), on_handlers(of_->client(), std::move(loaded)),
+                  step_options());
+}
+
+/// No write checks the index's version here, and the index may have come from a lagging server.
+void config_publication::skip_unless_outdated() {
+  handler<node> on_read = [self = shared_from_this()](const result<node>& index) {
+    if (self->over_) return;
+    if (!index) return self->on_unread(index.error());
+    if (index->stat.mzxid != self->stat_.mzxid) return self->read_index();
+    const auto& entry = self->index_.entries.front();
+    self->of_->show_published(
+        {self->stat_.czxid, entry, std::make_shared<const config_content>(std::move(self->current_))});
+    self->end(config_published{entry.generation, {}});
+  };
+  const auto found = std::make_shared<node>();
+  run_machine(of_->client(), std::make_unique<fenced_read_machine>(path(), found),
+              handler<node>(on_handlers(of_->client(), std::move(on_read))), step_options(),
+              [found](const verdict&) { return *found; });
+}
+
+void config_publication::switch_to(config_content next) {
+  const auto text = format_config(next);
   progress_ = std::make_shared<publish_progress>();
   offering_ = true;
   const auto& options = of_->options();
@@ -228,7 +272,7 @@ void config_publication::offer(config_content next) {
                                                                     .seen = index_,
                                                                     .seen_stat = stat_,
                                                                     .parts = cut(text, options.part_bytes),
-                                                                    .history = options.history,
+                                                                    .history = history_length(),
                                                                     .acl = acl_},
                                                    progress_, keep_open(of_->client()));
   auto offered = [self = shared_from_this(), next = std::move(next)](const result<void>& how) mutable {

@@ -39,7 +39,11 @@ class config_publication : public std::enable_shared_from_this<config_publicatio
   [[nodiscard]] bool needs_content(next_step then) const;
   void on_damaged(next_step then, const std::string& how);
   [[nodiscard]] bool goes_on_after(errc problem);
+  [[nodiscard]] std::size_t history_length() const;
   void offer(config_content next);
+  void skip_unless_damaged();
+  void skip_unless_outdated();
+  void switch_to(config_content next);
   void on_offered(config_content next, std::optional<error> failed);
   void end(result<config_published> how);
   void finish(const result<void>& why);
@@ -58,7 +62,8 @@ class config_publication : public std::enable_shared_from_this<config_publicatio
 
   config_index index_;  // of this attempt, as all below
   stat_t stat_;
-  acl_list acl_;  // of the new generation
+  bool is_intact_ = false;  // The index was parsed, and not recovered from the pieces.
+  acl_list acl_;            // of the new generation
   config_content current_;
   std::shared_ptr<publish_progress> progress_;
   bool offering_ = false;                   // the machine is at work

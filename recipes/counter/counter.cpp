@@ -35,24 +35,42 @@ versioned_node_settings settings_of(counter_options options) {
   return all;
 }
 
-error not_a_number(const std::string& path) {
-  return error(errc::data_inconsistency, recipe, path, "the znode's data is not a number in the counter's format");
+/// Gives the number in a counter's znode.
+struct counter_reader {
+  std::string path;
+  std::string initial;
+  counter_format format;
+
+  result<std::int64_t> operator()(const node& seen) const {
+    if (seen.data.empty() && seen.stat.version != 0) {
+      return error(errc::data_inconsistency, recipe, path,
+                   "another client has emptied the znode, so its number is lost; give it a number with set()");
+    }
+    // A znode that was created beforehand, for example for its ACL, is a new counter.
+    if (const auto number = from_node_data(seen.data.empty() ? initial : seen.data, format)) return *number;
+    return error(errc::data_inconsistency, recipe, path,
+                 "the znode's data is not a number in the counter's format; give all clients the same format");
+  }
+};
+
+counter_reader reader_of(const versioned_node& on, counter_format format) {
+  return {on.settings().path, on.settings().initial, format};
 }
 
 error bad_count(const std::string& path) {
   return error(errc::invalid_argument, recipe, path, "count: must be at least 1");
 }
 
-versioned_node::change in_terms_of_nodes(const std::string& path, counter_format format, step how) {
+versioned_node::change in_terms_of_nodes(counter_reader read, step how) {
   using change = result<std::optional<std::string>>;
-  return [path, format, how = std::move(how)](const node& seen) mutable -> change {
-    const auto now = from_node_data(seen.data, format);
-    if (!now) return not_a_number(path);
+  return [read = std::move(read), how = std::move(how)](const node& seen) mutable -> change {
+    const auto now = read(seen);
+    if (!now.has_value()) return now.error();
     const auto next = how(*now);
     if (!next.has_value()) return next.error();
     if (!*next) return change(std::nullopt);
-    auto data = to_node_data(**next, format);
-    if (!data) return does_not_fit(path);
+    auto data = to_node_data(**next, read.format);
+    if (!data) return does_not_fit(read.path);
     return change(std::move(data));
   };
 }
@@ -70,9 +88,16 @@ step plus(std::int64_t delta, const std::string& path) {
   };
 }
 
-/// It writes even if the number seems to be right, because the read may have come from a lagging server.
-step become(std::int64_t value) {
-  return [value](std::int64_t) { return next_number(std::optional(value)); };
+/// It writes even if the number seems to be right, because the read may have come from a lagging server. It also repairs
+/// an emptied znode, but it does not overwrite data in another format.
+versioned_node::change become(counter_reader read, std::int64_t value) {
+  using change = result<std::optional<std::string>>;
+  return [read = std::move(read), value](const node& seen) -> change {
+    if (const auto now = read(seen); !now.has_value() && !seen.data.empty()) return now.error();
+    auto data = to_node_data(value, read.format);
+    if (!data) return does_not_fit(read.path);
+    return change(std::move(data));
+  };
 }
 
 /// `met` says of the last attempt whether the number was `expected`.
@@ -84,12 +109,12 @@ step exchange(std::int64_t expected, std::int64_t next, std::shared_ptr<bool> me
 }
 
 /// The number in a node whose data a step has seen or made.
-auto number_in(counter_format format) {
-  return [format](const node& of) { return from_node_data(of.data, format).value_or(0); };
+auto number_in(counter_reader read) {
+  return [read = std::move(read)](const node& of) { return read(of).value_or(0); };
 }
 
-auto block_before(counter_format format, std::int64_t count) {
-  return [format, count](const node& of) { return id_block{number_in(format)(of) - count, count}; };
+auto block_before(counter_reader read, std::int64_t count) {
+  return [number = number_in(std::move(read)), count](const node& of) { return id_block{number(of) - count, count}; };
 }
 
 result<void> without_value(const result<node>& answer) { return answer ? result<void>() : answer.error(); }
@@ -104,13 +129,12 @@ handler<node> in_terms_of(handler<T> done, Value value) {
 
 result<node> run(versioned_node& on, counter_format format, step how, call_options wait,
                  when_unknown policy = when_unknown::fail) {
-  return on.update(in_terms_of_nodes(on.settings().path, format, std::move(how)), policy, std::move(wait));
+  return on.update(in_terms_of_nodes(reader_of(on, format), std::move(how)), policy, std::move(wait));
 }
 
 void start(versioned_node& on, counter_format format, step how, handler<node> done, call_options wait,
            when_unknown policy = when_unknown::fail) {
-  on.async_update(in_terms_of_nodes(on.settings().path, format, std::move(how)), policy, std::move(done),
-                  std::move(wait));
+  on.async_update(in_terms_of_nodes(reader_of(on, format), std::move(how)), policy, std::move(done), std::move(wait));
 }
 
 /// A mismatch is decided by a read alone, so the server has to catch up first. The read follows in the same round trip.
@@ -127,28 +151,30 @@ counter::counter(operations client, counter_options options)
       node_(std::make_shared<versioned_node>(std::move(client), settings_of(std::move(options)))) {}
 
 result<std::int64_t> counter::get(call_options wait) {
-  return run(*recipes::node_of(node_), format_, stay(), std::move(wait)).transform(number_in(format_));
+  return run(*recipes::node_of(node_), format_, stay(), std::move(wait))
+      .transform(number_in(reader_of(*recipes::node_of(node_), format_)));
 }
 
 void counter::async_get(handler<std::int64_t> done, call_options wait) {
-  start(*recipes::node_of(node_), format_, stay(), in_terms_of(std::move(done), number_in(format_)), std::move(wait));
+  start(*recipes::node_of(node_), format_, stay(),
+        in_terms_of(std::move(done), number_in(reader_of(*recipes::node_of(node_), format_))), std::move(wait));
 }
 
 result<std::int64_t> counter::add(std::int64_t delta, call_options wait) {
   return run(*recipes::node_of(node_), format_, plus(delta, recipes::node_of(node_)->settings().path), std::move(wait))
-      .transform(number_in(format_));
+      .transform(number_in(reader_of(*recipes::node_of(node_), format_)));
 }
 
 void counter::async_add(std::int64_t delta, handler<std::int64_t> done, call_options wait) {
   start(*recipes::node_of(node_), format_, plus(delta, recipes::node_of(node_)->settings().path),
-        in_terms_of(std::move(done), number_in(format_)), std::move(wait));
+        in_terms_of(std::move(done), number_in(reader_of(*recipes::node_of(node_), format_))), std::move(wait));
 }
 
 result<id_block> counter::allocate(std::int64_t count, call_options wait) {
   const auto& path = recipes::node_of(node_)->settings().path;
   if (count < 1) return bad_count(path);
   return run(*recipes::node_of(node_), format_, plus(count, path), std::move(wait), when_unknown::write_again)
-      .transform(block_before(format_, count));
+      .transform(block_before(reader_of(*recipes::node_of(node_), format_), count));
 }
 
 void counter::async_allocate(std::int64_t count, handler<id_block> done, call_options wait) {
@@ -157,16 +183,19 @@ void counter::async_allocate(std::int64_t count, handler<id_block> done, call_op
     return recipes::run_handler(client_, [done = std::move(done), path]() mutable { done(bad_count(path)); });
   }
   start(*recipes::node_of(node_), format_, plus(count, path),
-        in_terms_of(std::move(done), block_before(format_, count)), std::move(wait), when_unknown::write_again);
+        in_terms_of(std::move(done), block_before(reader_of(*recipes::node_of(node_), format_), count)),
+        std::move(wait), when_unknown::write_again);
 }
 
 result<void> counter::set(std::int64_t value, call_options wait) {
-  return without_value(run(*recipes::node_of(node_), format_, become(value), std::move(wait)));
+  auto& on = *recipes::node_of(node_);
+  return without_value(on.update(become(reader_of(on, format_), value), when_unknown::fail, std::move(wait)));
 }
 
 void counter::async_set(std::int64_t value, handler<void> done, call_options wait) {
   auto answer = [done = std::move(done)](const result<node>& got) mutable { done(without_value(got)); };
-  start(*recipes::node_of(node_), format_, become(value), std::move(answer), std::move(wait));
+  auto& on = *recipes::node_of(node_);
+  on.async_update(become(reader_of(on, format_), value), when_unknown::fail, std::move(answer), std::move(wait));
 }
 
 result<bool> counter::compare_and_set(std::int64_t expected, std::int64_t next, call_options wait) {
@@ -184,16 +213,14 @@ void counter::async_compare_and_set(std::int64_t expected, std::int64_t next, ha
 }
 
 subscription counter::watch(unique_function<void(const counter_change&)> handler) {
-  auto watching = client_.watch(recipes::node_of(node_)->settings().path,
-                                [format = format_, path = recipes::node_of(node_)->settings().path,
-                                 handler = std::move(handler)](const node_change& now) mutable {
-                                  counter_change change{.value = std::nullopt, .problem = now.problem};
-                                  if (now.node) {
-                                    change.value = from_node_data(now.node->data, format);
-                                    if (!change.value) change.problem = not_a_number(path);
-                                  }
-                                  handler(change);
-                                });
+  const auto& on = *recipes::node_of(node_);
+  auto report = [read = reader_of(on, format_), handler = std::move(handler)](const node_change& now) mutable {
+    if (!now.node) return handler({.value = std::nullopt, .problem = now.problem});
+    const auto number = read(*now.node);
+    if (!number.has_value()) return handler({.value = std::nullopt, .problem = number.error()});
+    handler({.value = *number, .problem = now.problem});
+  };
+  auto watching = client_.watch(on.settings().path, std::move(report));
   return detail::with_share(client_share_, std::move(watching));
 }
 

@@ -26,11 +26,21 @@ std::optional<std::int64_t> from_big_endian(std::string_view bytes) {
   return static_cast<T>(number);
 }
 
+/// Whether the bytes could be a decimal number. As an int64, such bytes exceed 6 * 10^17, and fewer than one value in
+/// 10^9 has them. The rule would not do for an int32, because a counter does reach "0000", which is 808,464,432.
+bool looks_decimal(std::string_view bytes) {
+  return bytes.find_first_not_of("0123456789+-. \t\r\n") == std::string_view::npos;
+}
+
 }  // namespace
 
 std::optional<std::string> to_node_data(std::int64_t number, counter_format format) {
   switch (format) {
-    case counter_format::int64: return to_big_endian(number);
+    case counter_format::int64: {
+      auto bytes = to_big_endian(number);
+      if (looks_decimal(bytes)) return std::nullopt;  // No client of this library could read it again.
+      return bytes;
+    }
     case counter_format::int32: {
       using limits = std::numeric_limits<std::int32_t>;
       if (number < limits::min() || number > limits::max()) return std::nullopt;
@@ -42,9 +52,8 @@ std::optional<std::string> to_node_data(std::int64_t number, counter_format form
 }
 
 std::optional<std::int64_t> from_node_data(std::string_view data, counter_format format) {
-  if (data.empty()) return 0;
   switch (format) {
-    case counter_format::int64: return from_big_endian<std::int64_t>(data);
+    case counter_format::int64: return looks_decimal(data) ? std::nullopt : from_big_endian<std::int64_t>(data);
     case counter_format::int32: return from_big_endian<std::int32_t>(data);
     case counter_format::text: return integer_in<std::int64_t>(data);
   }

@@ -16,7 +16,13 @@ using recipes::member_node;
 std::optional<error> refuse(const operations& client, const double_barrier_options& options) {
   if (auto valid = check_path(options.path); !valid) return std::move(valid).error();
   if (options.member_count < 1) {
-    return error(errc::invalid_argument, "double_barrier", options.path, "member_count: must be at least 1");
+    return error(errc::invalid_argument, "double_barrier", options.path,
+                 "member_count: must be at least 1, but is " + std::to_string(options.member_count) +
+                     "; set it to the number of members");
+  }
+  if (options.id.empty()) {
+    return error(errc::invalid_argument, "double_barrier", options.path,
+                 "id: must not be empty; give each member its own ID, which it keeps when it restarts");
   }
   if (client.session().state == session_state::closed) return error(errc::closed, "double_barrier", options.path);
   return std::nullopt;

@@ -1,17 +1,42 @@
 #include "recipes/double_barrier/enter_machine.hpp"
 
-#include <algorithm>
+#include <fmt/format.h>
 
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "recipes/common/checksum.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::recipes {
 namespace {
 
-constexpr std::size_t most_check_bytes = 900'000;  // of the 1 MiB that a request may have: some 9,000 members
-constexpr std::size_t bytes_beside_path = 60;      // of a check: its header, the length and version, and a UUID
+constexpr std::size_t most_check_bytes = 900'000;  // of the 1 MiB that a request may have: some 8,000 members
+constexpr std::size_t bytes_beside_path = 84;      // of a check: its header, the length and version, and a name
+constexpr std::string_view member_ending = "-member";
+constexpr std::size_t id_digits = 16;
+
+/// Returns what the names of one member's znodes have in common. Other clients' names say nothing about that.
+std::string_view identity_in(std::string_view name) {
+  const auto length = std::min(name.size(), id_digits + member_ending.size());
+  return name.ends_with(member_ending) ? name.substr(name.size() - length) : name;
+}
+
+/// Whether member_name() has made this name. Such a znode is ephemeral.
+bool has_identity(std::string_view name) { return identity_in(name).size() < name.size(); }
 
 }  // namespace
+
+std::string member_name(std::string_view uuid, std::string_view id) {
+  return fmt::format("{}-{:0{}x}{}", uuid, checksum_of(id), id_digits, member_ending);
+}
+
+error persistent_child(const std::string& path) {
+  return error(errc::data_inconsistency, "double_barrier", path,
+               "this znode is persistent, but would count as a member; delete it, or use another path for the barrier");
+}
 
 enter_machine::enter_machine(double_barrier_options options, std::shared_ptr<member_node> own)
     : settled_machine("double_barrier", options.path), options_(std::move(options)), own_(std::move(own)) {}
@@ -19,13 +44,14 @@ enter_machine::enter_machine(double_barrier_options options, std::shared_ptr<mem
 void enter_machine::begin() {
   // The server may not know yet that a former session is over: its node would count as another member's.
   if (!own_->path.empty()) discard(own_->path);
-  own_->path = join_path(path(), uuid());
+  own_->path = join_path(path(), member_name(uuid(), options_.id));
   create();
 }
 
 void enter_machine::create() {
   enter("joining");
-  is_in_ = waiting_ = false;
+  is_in_ = waiting_ = was_opened_ = false;
+  look_again_ = true;
   create_once({own_->path, options_.id, {.mode = create_mode::ephemeral, .acl = options_.acl}},
               &enter_machine::on_created,
               directory_options{.mode = create_mode::container, .acl = options_.parent_acl});
@@ -45,12 +71,12 @@ void enter_machine::on_created(settled<created> made) {
 void enter_machine::look() {
   enter("looking");
   waiting_ = false;
-  ask(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_change);
+  ask(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_ready_change);
   ask_behind(list_children{path()}, &enter_machine::on_listed);
 }
 
 void enter_machine::look_behind() {
-  ask_behind(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_change);
+  ask_behind(check_exists{ready_path(), true}, &enter_machine::on_ready, &enter_machine::on_ready_change);
   ask_behind(list_children{path()}, &enter_machine::on_listed);
 }
 
@@ -58,6 +84,14 @@ void enter_machine::on_ready(settled<stat_t> ready) {
   if (!ready && !ready.is(errc::no_node)) return give_up(ready.error());
   ready_ = ready ? std::optional(*ready) : std::nullopt;
   look_again_ = false;
+}
+
+/// Curator's members may delete `ready` before our next look, so the event has to count. It does not after a loss of the
+/// connection, because a restore can bring back an earlier `ready`.
+void enter_machine::on_ready_change(watch_event_type what) {
+  const bool was_written = what == watch_event_type::created || what == watch_event_type::data_changed;
+  was_opened_ = was_opened_ || (was_written && !look_again_);
+  on_change();
 }
 
 void enter_machine::on_change() {
@@ -73,11 +107,54 @@ void enter_machine::on_listed(settled<child_list> children) {
   std::erase(members, ready_name);
   const auto own = std::find(members.begin(), members.end(), node_name(own_->path));
   if (own == members.end()) return begin();
-  if (ready_ && ready_->mzxid > own_->stat.czxid) return succeed();
-  if (members.size() >= static_cast<std::size_t>(options_.member_count)) return open(members);
+  if (was_opened_ || (ready_ && ready_->mzxid > own_->stat.czxid)) return succeed();
   members.erase(own);
+  const auto counted = one_per_id(members);
+  if (counted.size() >= static_cast<std::size_t>(options_.member_count)) return examine(counted);
+  report_same_id(members);
   if (ready_ && !members.empty()) return judge(members);
   wait();
+}
+
+/// Returns our own name, and one name for each other member. The znode of a crashed process stays until its session expires.
+std::vector<std::string> enter_machine::one_per_id(const std::vector<std::string>& others) const {
+  const auto own = node_name(own_->path);
+  std::vector<std::string> counted{std::string(own)};
+  std::set seen{identity_in(own)};
+  for (const auto& name : others) {
+    if (seen.insert(identity_in(name)).second) counted.push_back(name);
+  }
+  return counted;
+}
+
+/// Two living members with one ID would otherwise wait without an explanation.
+void enter_machine::report_same_id(const std::vector<std::string>& others) {
+  const auto is_ours = [own = identity_in(node_name(own_->path))](const std::string& name) {
+    return identity_in(name) == own;
+  };
+  if (std::none_of(others.begin(), others.end(), is_ours) || std::exchange(has_reported_, true)) return;
+  report(own_error(errc::node_exists,
+                   "another member's znode has the same id, so the two count as one; unless this member has just "
+                   "restarted, give each member its own id"));
+}
+
+/// A listing does not show which children are persistent.
+void enter_machine::examine(const std::vector<std::string>& members) {
+  go_on("examining");
+  unjudged_ = 0;
+  const auto counted = std::make_shared<const std::vector<std::string>>(members);
+  for (const auto& name : members) {
+    if (has_identity(name)) continue;
+    ++unjudged_;
+    const auto child = join_path(path(), name);
+    ask(check_exists{child}, [this, child, counted](settled<stat_t> found) {
+      if (found.is(errc::no_node)) return look();
+      if (!found) return give_up(found.error());
+      if (found->ephemeral_owner == 0) return refuse_child(child);
+      if (--unjudged_ == 0) open(*counted);
+    });
+  }
+  if (unjudged_ == 0) open(members);
 }
 
 void enter_machine::wait() {
@@ -94,11 +171,15 @@ void enter_machine::wait() {
 void enter_machine::judge(const std::vector<std::string>& others) {
   go_on("judging");
   unjudged_ = others.size();
-  for (const auto& name : others) ask(check_exists{join_path(path(), name)}, &enter_machine::on_other);
+  for (const auto& name : others) {
+    const auto child = join_path(path(), name);
+    ask(check_exists{child}, [this, child](settled<stat_t> other) { on_other(child, other); });
+  }
 }
 
 /// Somebody who was in when ready was written says that its round goes on.
-void enter_machine::on_other(settled<stat_t> other) {
+void enter_machine::on_other(const std::string& child, settled<stat_t> other) {
+  if (other && other->ephemeral_owner == 0) return refuse_child(child);
   if (other && other->czxid < ready_->mzxid) return succeed();
   if (!other && !other.is(errc::no_node)) return give_up(other.error());
   if (--unjudged_ == 0) wait();
@@ -107,7 +188,7 @@ void enter_machine::on_other(settled<stat_t> other) {
 /// A ready of a former round is written, which makes it younger than all who are in. Only where enough are in at that very
 /// moment: some of those listed may have left since, and others, who came meanwhile, would take it for theirs.
 void enter_machine::open(const std::vector<std::string>& members) {
-  enter("opening");
+  go_on("opening");  // The watch stays, because another member may open the barrier and leave meanwhile.
   const auto checks_in_a_request = most_check_bytes / (options_.path.size() + bytes_beside_path);
   auto least = std::min(static_cast<std::size_t>(options_.member_count), checks_in_a_request);
   transaction writes;
@@ -136,6 +217,11 @@ void enter_machine::on_opened(settled<committed> opened) {
 
 void enter_machine::give_up(const error& why) {
   blame(own_error(why));
+  on_cancel();
+}
+
+void enter_machine::refuse_child(const std::string& child) {
+  blame(persistent_child(child));
   on_cancel();
 }
 

@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "zkrecipes/recipes/double_barrier.hpp"
@@ -12,6 +13,11 @@ namespace zkr::recipes {
 
 /// The name of the node that says that all are in.
 inline constexpr const char* ready_name = "ready";
+
+/// Returns the name of a member's znode. All znodes of one `id` have the same suffix.
+[[nodiscard]] std::string member_name(std::string_view uuid, std::string_view id);
+/// Returns the error for a child of the barrier that is not ephemeral.
+[[nodiscard]] error persistent_child(const std::string& path);
 
 /// A member's node.
 struct member_node {
@@ -29,29 +35,37 @@ class enter_machine final : public settled_machine {
  private:
   void begin() override;
   void on_cancel() override;
+  void on_suspended() override { look_again_ = true; }
   void on_reconnected() override { on_change(); }  // no watch reports what a restore has changed
 
   void on_created(settled<created> made);
   void on_ready(settled<stat_t> ready);
+  void on_ready_change(watch_event_type what);
   void on_change();
   void on_listed(settled<child_list> children);
   void on_opened(settled<committed> opened);
-  void on_other(settled<stat_t> other);
+  void on_other(const std::string& child, settled<stat_t> other);
 
   void create();
   void look();
   void look_behind();
   void judge(const std::vector<std::string>& others);
+  [[nodiscard]] std::vector<std::string> one_per_id(const std::vector<std::string>& others) const;
+  void report_same_id(const std::vector<std::string>& others);
+  void examine(const std::vector<std::string>& members);
   void open(const std::vector<std::string>& members);
   void wait();
   void give_up(const error& why);
+  void refuse_child(const std::string& child);
   [[nodiscard]] std::string ready_path() const;
 
   const double_barrier_options options_;
   const std::shared_ptr<member_node> own_;
-  bool is_in_ = false;           // our node may be there, and it is for this class to remove it
-  bool waiting_ = false;         // for the watches alone
-  bool look_again_ = false;      // something has changed since the last look
+  bool is_in_ = false;       // our node may be there, and it is for this class to remove it
+  bool waiting_ = false;     // for the watches alone
+  bool look_again_ = false;  // something has changed since the last look
+  bool was_opened_ = false;  // An event has shown that ready was written after our znode.
+  bool has_reported_ = false;
   std::optional<stat_t> ready_;  // as the last look saw it
   std::size_t unjudged_ = 0;     // other members
 };

@@ -67,9 +67,10 @@ void leave_machine::watch(const std::string& name) {
     look_again_ = true;
     go_on_when_answered();
   };
-  const auto watched = [this, changed](settled<node> found) {
+  const auto watched = [this, changed, name](settled<node> found) {
     if (found.is(errc::no_node)) return changed();
-    if (!found) fail(own_error(found.error()));
+    if (!found) return fail(own_error(found.error()));
+    if (found->stat.ephemeral_owner == 0) fail(persistent_child(join_path(directory_, name)));
   };
   ask(read_node{join_path(directory_, name), true}, watched, changed);
 }

@@ -45,10 +45,12 @@ void node_cache::async_start(handler<void> done, call_options wait) {
 
 node_snapshot node_cache::snapshot() const { return as_node(*recipes::hub_of(hub_)->snapshot()); }
 
-result<void> node_cache::refresh(call_options wait) { return wait_for(recipes::everything_committed, std::move(wait)); }
+result<void> node_cache::refresh(call_options wait) {
+  return recipes::refresh_cache(recipes::hub_of(hub_), std::move(wait));
+}
 
 void node_cache::async_refresh(handler<void> done, call_options wait) {
-  async_wait_for(recipes::everything_committed, std::move(done), std::move(wait));
+  recipes::async_refresh_cache(recipes::hub_of(hub_), std::move(done), std::move(wait));
 }
 
 result<void> node_cache::wait_for(std::int64_t zxid, call_options wait) {

@@ -35,6 +35,15 @@ void skip_paused_firings(job_history& history, const job_schedule& schedule, job
   resume.scheduled = *last;
 }
 
+/// Returns the entry that skip_paused_firings() has added for this request, if any.
+std::optional<job_record> missed_by(const job_history& history, const job_record& request) {
+  if (request.action != job_action::resume) return std::nullopt;
+  for (const auto& one : history.records) {
+    if (one.outcome == job_outcome::missed && one.started == request.started && one.id == request.id) return one;
+  }
+  return std::nullopt;
+}
+
 /// Leaves the history as it is if the request is rejected or already in effect.
 result<void> add_action(job_history& history, job_record request, bool may_be_written) {
   const auto& records = history.records;
@@ -111,6 +120,7 @@ void request_action(const operations& client, const scheduled_job_options& optio
     job_record request;
     result<void> verdict = {};
     bool has_tried = false;
+    std::optional<job_record> missed = std::nullopt;  // The entry that a `resume` has added.
   };
   const auto state = std::make_shared<progress>(progress{{.id = options.id.substr(0, longest_job_id),
                                                           .outcome = job_outcome::registered,
@@ -134,10 +144,13 @@ void request_action(const operations& client, const scheduled_job_options& optio
   job_update_machine::settings update{
       .path = options.path, .fence = {}, .read_clock = read_clock, .change = [state](job_history history) {
         state->verdict = add_action(history, state->request, std::exchange(state->has_tried, true));
+        state->missed = missed_by(history, state->request);
         return history;
       }};
-  handler<void> then = [state, path = options.path, done = std::move(done)](const result<void>& stored) mutable {
+  handler<void> then = [client, state, path = options.path,
+                        done = std::move(done)](const result<void>& stored) mutable {
     if (!stored && stored.error().code() != errc::no_node) return done(stored);
+    if (stored && state->missed) report_problem(client, missed_error(path, *state->missed));
     if (stored && state->verdict) return done({});
     const auto& why = stored ? state->verdict.error() : stored.error();
     done(error(why.code(), "scheduled_job", path,

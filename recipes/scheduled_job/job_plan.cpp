@@ -165,6 +165,7 @@ class job_planner {
     if (!first || *first > last) return;
     add(job_outcome::missed, job_status::missed, schedule_.latest_at(last).value_or(*first));
     records().front().first_missed = *first;
+    plan_.missed.push_back(records().front());
   }
 
   // ---- job_schedule::once_per() ----
@@ -311,6 +312,14 @@ class job_planner {
 
 job_plan plan_job(job_history history, const scheduled_job_options& options, const job_moment& at) {
   return job_planner(std::move(history), options, at).plan();
+}
+
+error missed_error(const std::string& job, const job_record& entry) {
+  const auto last = job_time_text(entry.scheduled);
+  const auto firings = entry.first_missed == entry.scheduled
+                           ? fmt::format("the firing of {} was", last)
+                           : fmt::format("the firings from {} to {} were", job_time_text(entry.first_missed), last);
+  return error(errc::cancelled, "scheduled_job", job, firings + " given up without a successful run; see zkr history");
 }
 
 std::optional<job_time> closed_until(const job_history& history, const job_schedule& schedule) {

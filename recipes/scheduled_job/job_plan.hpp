@@ -30,9 +30,13 @@ struct job_plan {
   std::chrono::milliseconds sleep = {};    ///< If nothing is due, the time until the next firing or retry.
   clock_verdict verdict = {};              ///< It has a text only if the options let the job choose a clock.
   std::vector<std::string> warnings = {};  ///< What else the operator should know.
+  std::vector<job_record> missed = {};     ///< The entries for missed firings that this plan adds to the history.
 };
 
 [[nodiscard]] job_plan plan_job(job_history history, const scheduled_job_options& options, const job_moment& at);
+
+/// Returns the background error for an entry with job_outcome::missed. The host that stores the entry reports it.
+[[nodiscard]] error missed_error(const std::string& job, const job_record& entry);
 
 /// Returns the instant up to which all firings are closed, or nothing if the history has no entry that counts.
 [[nodiscard]] std::optional<job_time> closed_until(const job_history& history, const job_schedule& schedule);

@@ -164,6 +164,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
     if (stored) {
       report_clocks();
       for (auto& one : plan_.warnings) warn(std::move(one));
+      for (const auto& one : plan_.missed) report_problem(client_, missed_error(options_.path, one));
       if (plan_.attempt > 0 && held.held() && !is_closing()) return hand_out(std::move(held));
     }
     if (plan_.attempt > 0 && held.held()) withdraw_run(std::exchange(held, {}));

@@ -24,6 +24,7 @@ class instance_reader {
 
   /// Returns the instances in the order of `nodes`, without those that cannot be read. It is thread-safe.
   [[nodiscard]] std::vector<discovered_instance> read(const member_list& nodes);
+  [[nodiscard]] const std::string& directory() const noexcept { return directory_; }
 
  private:
   struct known {

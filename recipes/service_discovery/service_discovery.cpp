@@ -8,6 +8,7 @@
 #include "recipes/common/registration/endpoints.hpp"
 #include "recipes/common/registration/plain_registration.hpp"
 #include "recipes/service_discovery/instance_reader.hpp"
+#include "recipes/service_discovery/service_json.hpp"
 #include "recipes/service_discovery/service_watch.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/ownership.hpp"
@@ -65,10 +66,11 @@ result<persistent_node_options> node_of(const operations& client, const service_
                                  .parent_acl = options.parent_acl};
 }
 
-/// Registers the instance's znode, and checks its endpoint now and at each change.
-void start_instance(const operations& client, const persistent_node_options& node, handler<registration> done,
-                    const call_options& wait) {
-  auto checked = [client, path = node.path](std::string data) {
+/// Registers the instance's znode, and completes and checks its data now and at each change.
+void start_instance(const operations& client, const persistent_node_options& node, const service_instance& first,
+                    handler<registration> done, const call_options& wait) {
+  auto checked = [client, path = node.path, first](std::string data) {
+    data = recipes::with_defaults(std::move(data), first);
     if (const auto instance = parse_service_instance(data))
       recipes::report_endpoint(client, discovery_recipe, path, recipes::unusable_endpoint(*instance));
     return data;
@@ -94,7 +96,10 @@ result<instance_vector> instances_of(const operations& client, const std::string
                                      const result<member_list>& found) {
   if (!found) return found.error();
   if (auto readable = recipes::check_readable(client, *found); !readable) return std::move(readable).error();
-  return recipes::instance_reader(client, directory).read(*found);
+  auto all = recipes::instance_reader(client, directory).read(*found);
+  if (auto why = recipes::nothing_parsed(*found, all.size(), discovery_recipe, directory, "instance"))
+    return *std::move(why);
+  return all;
 }
 
 result<discovered_instance> one_of(const std::string& directory, const std::string& id, result<node> found) {
@@ -161,7 +166,7 @@ result<service_registration> service_discovery::register_service(service_instanc
   auto node = node_of(client_, options_, instance);
   if (!node) return std::move(node).error();
   auto kept = recipes::block_on<registration>(client_, recipes::node_recipe, [&](handler<registration> done) {
-    start_instance(client_, *node, std::move(done), wait);
+    start_instance(client_, *node, instance, std::move(done), wait);
   });
   return registered(std::move(kept), std::move(instance));
 }
@@ -170,11 +175,10 @@ void service_discovery::async_register_service(service_instance instance, handle
                                                call_options wait) {
   auto node = node_of(client_, options_, instance);
   if (!node) return recipes::on_handlers(client_, std::move(done))(std::move(node).error());
-  handler<registration> started = [instance = std::move(instance),
-                                   done = std::move(done)](result<registration> kept) mutable {
+  handler<registration> started = [instance, done = std::move(done)](result<registration> kept) mutable {
     done(registered(std::move(kept), std::move(instance)));
   };
-  start_instance(client_, *node, recipes::on_handlers(client_, std::move(started)), wait);
+  start_instance(client_, *node, instance, recipes::on_handlers(client_, std::move(started)), wait);
 }
 
 result<name_vector> service_discovery::services(call_options wait) {

@@ -1,3 +1,5 @@
+#include "recipes/service_discovery/service_json.hpp"
+
 #include <fmt/format.h>
 
 #include <array>
@@ -7,7 +9,6 @@
 #include <utility>
 
 #include "core/ascii.hpp"
-#include "zkrecipes/recipes/service_instance.hpp"
 
 namespace zkr {
 namespace {
@@ -211,6 +212,23 @@ result<service_instance> parse_service_instance(std::string_view text) {
   if (!take_uri_spec(*all, found.uri_spec)) return no_instance("uriSpec is invalid");
   if (!take_enabled(*all, found.enabled)) return no_instance("enabled must be true or false");
   return found;
+}
+
+std::string recipes::with_defaults(std::string data, const service_instance& registered) {
+  auto all = parse(data, deepest + 1);
+  if (!all || !all->is_object()) return data;
+  bool has_changed = false;
+  const auto fill = [&](const char* name, const ordered_json& unset, const ordered_json& value) {
+    if (const auto* given = present(*all, name); given != nullptr && *given != unset) return;
+    (*all)[name] = value;
+    has_changed = true;
+  };
+  fill("id", "", registered.id);
+  fill("address", "", registered.address);
+  fill("registrationTimeUTC", 0, registered.registration_time);
+  if (!has_changed) return data;
+  auto text = as_text(*all);
+  return parse_service_instance(text) ? std::move(text) : std::move(data);
 }
 
 std::string service_uri(const service_instance& of) {

@@ -9,7 +9,10 @@ namespace zkr::recipes {
 namespace {
 
 service_list list_of(instance_reader& reader, const member_list& members) {
-  return {reader.read(members), members.freshness, members.problem};
+  service_list all{reader.read(members), members.freshness, members.problem};
+  if (!all.problem)
+    all.problem = nothing_parsed(members, all.instances.size(), service_recipe, reader.directory(), "instance");
+  return all;
 }
 
 /// Tells `handler` of instances what is told of members.

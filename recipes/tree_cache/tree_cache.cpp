@@ -61,10 +61,12 @@ void tree_cache::async_start(handler<void> done, call_options wait) {
 
 snapshot_ptr<tree_snapshot> tree_cache::snapshot() const { return recipes::hub_of(hub_)->snapshot(); }
 
-result<void> tree_cache::refresh(call_options wait) { return wait_for(recipes::everything_committed, std::move(wait)); }
+result<void> tree_cache::refresh(call_options wait) {
+  return recipes::refresh_cache(recipes::hub_of(hub_), std::move(wait));
+}
 
 void tree_cache::async_refresh(handler<void> done, call_options wait) {
-  async_wait_for(recipes::everything_committed, std::move(done), std::move(wait));
+  recipes::async_refresh_cache(recipes::hub_of(hub_), std::move(done), std::move(wait));
 }
 
 result<void> tree_cache::wait_for(std::int64_t zxid, call_options wait) {

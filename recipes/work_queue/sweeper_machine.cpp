@@ -141,17 +141,23 @@ class sweeper_machine final : public task_machine {
     const failed_claim first{orphans_.back(), why, leader_ms(), worker_path_};
     const auto bytes_each = setup_->remove_bytes + setup_->create_bytes + 2 * why.reason.size();
     transaction writes;
+    std::vector<entry> dead;
     for (auto left = most_sharing(bytes_each, most_orphans_at_once); left > 0 && !orphans_.empty(); --left) {
       add_failure(writes, at(), options(), orphans_.back(), why, first.now_ms);
+      if (is_final(orphans_.back().task, why, options())) dead.push_back(orphans_.back().task);
       orphans_.pop_back();
     }
     send_write(commit{std::move(writes)}, late_copy::use_new_name(at().taken + '/' + first.name.text()),
-               [this, first](settled<committed> results) {
-                 if (results) return step_done();
+               [this, first, dead](settled<committed> results) {
+                 if (results) {
+                   for (const auto& task : dead) report_dead_letter(task);
+                   return step_done();
+                 }
                  if (results.is(errc::quota_exceeded)) return release_alone(first);
                  if (!results.is(errc::no_node) || results.error().failed_operation().value_or(1) % 2 != 0) {
                    return restart(damaged_unless_rejected(results.error()));
                  }
+                 for (const auto& task : dead) report_if_dead_letter(task, [] {});
                  orphans_.clear();  // a claim is gone, possibly through this transaction, whose reply was lost
                  workers_changed_ = true;
                  step_done();

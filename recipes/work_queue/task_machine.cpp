@@ -53,13 +53,36 @@ void task_machine::store_failure(const failed_claim& one, const on_failure_store
   writes.remove(claim);
   writes.create(next.path, with_data ? next.data : std::string(), next.options);
   const auto on_written = [this, one, then, has_data = with_data && !next.data.empty()](settled<committed> results) {
-    if (results || (results.is(errc::no_node) && results.error().failed_operation() == 0U)) return then({}, true);
+    if (results) return on_failure_written(one, then);
+    if (results.is(errc::no_node) && results.error().failed_operation() == 0U) {
+      if (!is_final(one.name.task, one.why, options())) return then({}, true);
+      return report_if_dead_letter(one.name.task, [then] { then({}, true); });
+    }
     if (!results.is(errc::quota_exceeded)) return then(results.error(), false);
     if (has_data) return store_failure(one, then, false);  // no limit of bytes rejects an empty znode
     return_to_head(one, then);
   };
   // No claim's name is used twice, so the deletion of the claim stops every earlier attempt.
   send_write(commit{std::move(writes)}, late_copy::use_new_name(claim), on_written);
+}
+
+void task_machine::on_failure_written(const failed_claim& one, const on_failure_stored& then) {
+  if (is_final(one.name.task, one.why, options())) report_dead_letter(one.name.task);
+  then({}, true);
+}
+
+// The path is the directory's, so that the limit on printed errors applies to all dead letters of a queue together.
+void task_machine::report_dead_letter(const entry& task) {
+  report(error(errc::cancelled, recipe, at().dead,
+               "task " + std::to_string(task.id) + " has become a dead letter in attempt " +
+                   std::to_string(task.attempts) + "; zkr queue status --dead shows why"));
+}
+
+void task_machine::report_if_dead_letter(const entry& task, const std::function<void()>& then) {
+  ask(check_exists{at().dead_letter(task.id)}, [this, task, then](settled<stat_t> found) {
+    if (found) report_dead_letter(task);
+    then();
+  });
 }
 
 // A server compares each create with the usage from before the transaction, so the claim has to go in an earlier one.
@@ -96,7 +119,9 @@ void task_machine::move_from_head(const failed_claim& one, const node& before, c
   writes.create(next.path, next.data, next.options);
   send_write(
       commit{std::move(writes)}, late_copy::accepted("It needs an unchanged head, and then does what was meant."),
-      [this, one, then](settled<committed> results) { results ? then({}, true) : then(returned_to_head(one), true); },
+      [this, one, then](settled<committed> results) {
+        results ? on_failure_written(one, then) : then(returned_to_head(one), true);
+      },
       [this, one, then] { then(returned_to_head(one).set_sent(outcome::unknown), true); });
 }
 

@@ -67,6 +67,10 @@ class task_machine : public settled_machine {
   using on_failure_stored = std::function<void(const std::optional<error>&, bool)>;
   /// Replaces a claim by a delayed task or a dead letter. If a quota forbids that, the task returns to the head.
   void store_failure(const failed_claim& one, const on_failure_stored& then, bool with_data = true);
+  /// Reports that this client has made a task a dead letter.
+  void report_dead_letter(const entry& task);
+  /// The same for a write that has found its claim gone, which an attempt with a lost reply may have caused.
+  void report_if_dead_letter(const entry& task, const std::function<void()>& then);
 
   /// Identifies the current connection, or returns 0 if there is none.
   [[nodiscard]] std::uint64_t connection() const;
@@ -84,6 +88,7 @@ class task_machine : public settled_machine {
   const std::shared_ptr<const queue_setup> setup_;
 
  private:
+  void on_failure_written(const failed_claim& one, const on_failure_stored& then);
   void return_to_head(const failed_claim& one, const on_failure_stored& then);
   void move_from_head(const failed_claim& one, const node& before, const on_failure_stored& then);
   [[nodiscard]] error returned_to_head(const failed_claim& one) const;

@@ -134,10 +134,10 @@ class examples(tool_test):
             self.assertEqual(self.run_example("counter", self.servers), (0, f"ids {first} to {first + 9}\n", ""))
 
     def test_double_barrier(self):
-        one = self.start(str(FOLDER / "example_double_barrier"), self.servers, "2")
+        one = self.start(str(FOLDER / "example_double_barrier"), self.servers, "2", "a")
         wait_until(lambda: self.zkr("ls", "/example-round").stdout, "the first member")
         self.assertEqual(one.out(), "")
-        other = self.start(str(FOLDER / "example_double_barrier"), self.servers, "2")
+        other = self.start(str(FOLDER / "example_double_barrier"), self.servers, "2", "b")
         for member in (one, other):
             self.assertEqual((member.wait(), member.out(), member.err()), (0, "all are in\nall have left\n", ""))
         self.assertEqual(self.succeeds("ls", "/example-round"), "")

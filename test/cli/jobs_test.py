@@ -172,6 +172,13 @@ class schedules(tool_test):
         self.fails(1, "the job is not done", *line)
         self.assertIn("a successful run has been due since", self.check()[1])
 
+    def test_firing_that_this_call_gives_up_is_named_once(self):
+        line = ("lock", "/job", "--schedule", "CRON_TZ=UTC 0 0 29 feb *", "--attempts", "1", "-c", "exit 3")
+        self.assertEqual(self.zkr(*line).returncode, 3)
+        run = self.zkr(*line)
+        self.assertEqual((run.returncode, run.stderr.count(b"the firing of")), (1, 1), run.stderr)
+        self.assertIn(b"was given up", run.stderr)
+
     def test_firing_that_another_host_has_given_up_is_not_done(self):
         schedule = "CRON_TZ=UTC 0 0 29 feb *"
         self.elect("/job", schedule, "--start-within", "100000h", "--attempts", "1", "--", "false", verb="cron")

@@ -434,6 +434,7 @@ class programs(tool_test):
         run = self.zkr("queue", "work", "/q", "--until-empty", "--attempts", "1", "--", "sh", "-c", "exit 127")
         self.assertEqual(run.returncode, 0)
         self.assertIn(b"attempt 1: the command exited with status 127; it becomes a dead letter", run.stderr)
+        self.assertEqual(run.stderr.count(b"a dead letter"), 1)
 
 
 class servers(tool_test):

@@ -438,7 +438,7 @@ TEST_F(asio_recipes, their_functions_take_a_token_where_they_have_a_handler) {
   const multi_lock both = multi_lock(zk).add(mutex_options{.path = "/1"}).add(mutex_options{.path = "/2"});
   counter number(zk, {.path = "/number"});
   membership group(zk, {.path = "/group"});
-  double_barrier alone(zk, {.path = "/round"});
+  double_barrier alone(zk, {.path = "/round", .member_count = 1, .id = "a"});
   const auto story = [&]() -> asio::awaitable<void> {
     const auto leaders = co_await (async(queue, &leader_election::async_campaign)(use_awaitable) &&
                                    async(claim, &claim_election::async_campaign)(use_awaitable));

@@ -105,7 +105,8 @@ TEST_F(forked_child, ends_its_copies_without_a_trace) {
   std::optional kept = persistent_node(zk, {.path = "/kept"}).start({.timeout = 10s}).value();
   std::optional cache = node_cache(zk, {.path = "/kept"});
   ASSERT_TRUE(cache->start({.timeout = 10s}));
-  std::optional inside = double_barrier(zk, {.path = "/round", .member_count = 1}).enter({.timeout = 10s}).value();
+  std::optional inside =
+      double_barrier(zk, {.path = "/round", .member_count = 1, .id = "a"}).enter({.timeout = 10s}).value();
   ASSERT_TRUE(eventually([&] { return reports == 1; }));
   EXPECT_EQ(in_child([&] {
               watching.reset();

@@ -3,6 +3,8 @@
 //   wait PATH                         waits at a barrier
 //   set PATH, lift PATH               a barrier
 //   rounds PATH COUNT ROUNDS JOURNAL  goes through double barriers PATH-0, PATH-1, ...
+#include <unistd.h>
+
 #include <chrono>
 #include <fstream>
 #include <iostream>
@@ -31,7 +33,8 @@ void go_through(const zkr::client& client, const std::string& path, int count, i
     return begun == count;
   };
   for (int i = 0; i < rounds; ++i) {
-    zkr::double_barrier barrier(client, {.path = path + "-" + std::to_string(i), .member_count = count});
+    zkr::double_barrier barrier(
+        client, {.path = path + "-" + std::to_string(i), .member_count = count, .id = std::to_string(getpid())});
     write("come", i);
     auto inside = barrier.enter({.timeout = 2min}).value();
     write("begin", i);

@@ -199,7 +199,7 @@ TEST_F(last_owner, may_be_a_handler_of_a_moved_client_that_a_result_keeps_open) 
     return service_discovery(client_keeping(kept), {.base_path = "/services"}).register_service({.name = "s"}).value();
   });
   expect_safe_assignment("barrier_member", [&](const owner& kept) {
-    return double_barrier(client_keeping(kept), {.path = new_path()}).enter().value();
+    return double_barrier(client_keeping(kept), {.path = new_path(), .member_count = 1, .id = "a"}).enter().value();
   });
   expect_safe_assignment("node_cache",
                          [&](const owner& kept) { return node_cache(client_keeping(kept), {.path = "/"}); });
@@ -248,8 +248,8 @@ TEST_F(assignment, shows_the_previous_client_to_its_last_handlers) {
 
 TEST_F(assignment, ends_the_previous_value_although_the_source_lives_on) {
   auto zk = connect();
-  auto member = double_barrier(zk, {.path = "/a"}).enter().value();
-  auto other = double_barrier(zk, {.path = "/b"}).enter().value();
+  auto member = double_barrier(zk, {.path = "/a", .member_count = 1, .id = "a"}).enter().value();
+  auto other = double_barrier(zk, {.path = "/b", .member_count = 1, .id = "a"}).enter().value();
   const auto first = member.path();
   member = std::move(other);
   EXPECT_TRUE(eventually([&] { return !zk.get(first).has_value(); }));

@@ -95,9 +95,12 @@ const subject subjects[] = {
      [](client& zk, const std::string& path) { return code_of(barrier(zk, {.path = path + "/one"}).lift(soon())); }},
     {"double_barrier",
      [](client& zk, const std::string& path, const acl_list& with) {
-       return keep(double_barrier(zk, {.path = path, .acl = with, .parent_acl = with}).enter());
+       return keep(
+           double_barrier(zk, {.path = path, .member_count = 1, .id = "a", .acl = with, .parent_acl = with}).enter());
      },
-     [](client& zk, const std::string& path) { return code_of(double_barrier(zk, {.path = path}).enter(soon())); }},
+     [](client& zk, const std::string& path) {
+       return code_of(double_barrier(zk, {.path = path, .member_count = 1, .id = "b"}).enter(soon()));
+     }},
     {"membership",
      [](client& zk, const std::string& path, const acl_list& with) {
        return keep(membership(zk, {.path = path, .acl = with, .parent_acl = with}).join("me"));

@@ -78,16 +78,15 @@ TEST_F(given_up_session, is_ended_also_where_none_is_to_follow) {
 }
 
 TEST_F(given_up_session, does_not_count_as_another_member_of_a_double_barrier) {
-  const double_barrier_options of_two{.path = "/round", .member_count = 2};
   std::optional<errc> first;
-  double_barrier(zk, of_two)
+  double_barrier(zk, {.path = "/round", .member_count = 2, .id = "first"})
       .async_enter([&](result<barrier_member> in) { first = in ? errc::ok : in.error().code(); }, {.timeout = 1s});
   world.run_for(500ms);
   ASSERT_EQ(world.nodes("/round/").size(), 1U);
   wait_until_given_up();
   EXPECT_EQ(first, errc::timed_out);
   std::optional<errc> second;
-  double_barrier(zk, of_two)
+  double_barrier(zk, {.path = "/round", .member_count = 2, .id = "second"})
       .async_enter([&](result<barrier_member> in) { second = in ? errc::ok : in.error().code(); }, {.timeout = 30s});
   world.start_server(0);
   world.run_for(20s);

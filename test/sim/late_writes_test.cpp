@@ -279,7 +279,7 @@ TEST_F(late_copy, of_a_registration_is_deleted_if_it_follows_a_deletion_whose_re
 TEST_F(late_copy, of_a_barriers_member_is_deleted_if_it_follows_a_deletion_whose_reply_was_lost) {
   others_commit(transaction().create("/barrier"));
   hold();
-  double_barrier round(zk, {.path = "/barrier", .member_count = 1});
+  double_barrier round(zk, {.path = "/barrier", .member_count = 1, .id = "a"});
   auto member = await<barrier_member>([&](auto done) { round.async_enter(std::move(done)); }).value();
   const auto own = member.path();
   world.drop_replies(process, true);

@@ -109,7 +109,10 @@ class other_client {
       (void)client_->set(one.path, one.data, one.stat.version, limit());
       if (!publishes || one.data.empty()) continue;
       zkr::config_store store(*client_, {.path = one.path});
-      if (store.history(limit())) (void)store.publish({}, {}, limit());
+      // Unchanged content gets no new generation, so a key comes and goes.
+      if (!store.history(limit())) continue;
+      (void)store.publish({{"other.client", "1"}}, {}, limit());
+      (void)store.publish({{"other.client", std::nullopt}}, {}, limit());
     }
   }
 

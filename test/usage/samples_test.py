@@ -40,7 +40,7 @@ ARGUMENTS = {
     "examples/broker_registry.cpp": ["7"],
     "examples/brokers.cpp": ["register", "7", "9092"],
     "examples/cluster.cpp": ["broker", "7", "9092"],
-    "examples/double_barrier.cpp": ["1"],
+    "examples/double_barrier.cpp": ["1", "a"],
     "examples/fenced_writer.cpp": ["100"],
     "examples/membership.cpp": ["a"],
     "examples/primary.cpp": ["a"],

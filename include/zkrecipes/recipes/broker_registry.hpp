@@ -91,7 +91,7 @@ struct broker_list {
   std::vector<broker> brokers;                           ///< The brokers, sorted by ID.
   zkr::freshness freshness = zkr::freshness::suspended;  ///< Whether the list is up to date.
   /// Why the list is stale, if the reason is not a lost connection. A fresh list has a problem only if it is empty because
-  /// no broker can be read. Unreadable brokers are left out, and reported to the observer or on standard error.
+  /// no broker can be read or parsed. Unreadable brokers are left out, and reported to the observer or on standard error.
   std::optional<error> problem = std::nullopt;
 };
 
@@ -110,7 +110,7 @@ class [[nodiscard]] broker_view {
   /// Creates an empty view.
   broker_view() noexcept = default;
   /// Wraps a view of the broker znodes. The library calls this constructor; applications do not need it.
-  broker_view(operations client, member_view members) noexcept;
+  broker_view(std::string directory, member_view members) noexcept;
 
   /// Returns the cached list without contacting the server.
   [[nodiscard]] broker_list brokers() const;
@@ -118,7 +118,7 @@ class [[nodiscard]] broker_view {
   [[nodiscard]] bool valid() const noexcept { return members_.valid(); }
 
  private:
-  operations client_;
+  std::string directory_;
   member_view members_;
 };
 
@@ -165,6 +165,9 @@ class broker_registry {
   /// The same rules apply if another broker takes the ID after this one has lost its session; the registration then
   /// changes to presence::ended. So if two running brokers have the same ID, exactly one stays registered.
   ///
+  /// To change the information later, pass to_json() of it to registration::set_data(). An empty host stands for this
+  /// host's name there too, and a timestamp of 0 for that of the registration.
+  ///
   /// @param id The broker ID, 0 or greater.
   /// @param info The endpoints and other information to publish. An endpoint that no client can connect to, such as
   ///   0.0.0.0 or port 0, is published, and reported to observer::on_background_error().
@@ -184,6 +187,8 @@ class broker_registry {
                              call_options wait = {});
 
   /// Reads the registered brokers, sorted by ID. Timeouts and errors are those of membership::members().
+  ///
+  /// Invalid znodes are reported and left out. If no znode is valid, the call fails with `data_inconsistency`.
   ///
   /// If there are brokers and this client may read none of them, the call fails with `no_auth`. If it may read only some,
   /// the call returns those, and reports the problem to the client's observer, or on standard error if there is none.

@@ -59,8 +59,9 @@ struct config_generation {
 
 /// The result of publishing a configuration.
 struct config_published {
-  std::uint64_t generation = 0;            ///< The number of the new generation.
-  std::vector<config_difference> changes;  ///< The differences from the previous generation.
+  /// The generation that has the content. It is a new one, unless the current one had that content already.
+  std::uint64_t generation = 0;
+  std::vector<config_difference> changes;  ///< What this call has changed.
 };
 
 /// An immutable snapshot of a config_store.
@@ -102,9 +103,9 @@ struct keep_the_pointer_in_a_variable<config_view> {
 struct config_store_options {
   /// The store's znode. The first publication creates it, and creates missing parents as persistent znodes.
   std::string path;
-  /// How many generations to keep, including the current one, from 1 to 1000. Each publication applies the value of its
-  /// own publisher.
-  std::size_t history = 10;
+  /// How many generations to keep, including the current one, from 1 to 1000. If it is unset, a publication keeps as
+  /// many as the store has, and at least 10. Only a publisher that sets it can shorten the history.
+  std::optional<std::size_t> history = std::nullopt;
   /// An optional function that checks a configuration.
   ///
   /// This store does not publish a configuration that the function rejects. If another client publishes one,
@@ -131,7 +132,7 @@ struct config_store_options {
 
 /// A versioned configuration that is published and read atomically.
 ///
-/// Each publication creates a new *generation*, numbered from 1, of up to 64 MiB. The content is written next to the
+/// Each change creates a new *generation*, numbered from 1, of up to 64 MiB. The content is written next to the
 /// earlier generations, and then one transaction switches the store's znode to it. Readers watch that znode, so they
 /// never see a mixture of generations, and go back only if the servers do. They may skip generations that follow each other
 /// quickly, but never the latest.
@@ -191,6 +192,9 @@ class config_store {
 
   /// Applies changes to the current configuration and publishes the result as a new generation. You do not need to call
   /// start() first.
+  ///
+  /// If the current generation has the resulting content already, the call writes nothing and returns that generation.
+  /// The exceptions are a damaged store, and a history that is longer than config_store_options::history.
   ///
   /// After a lost reply, the function determines whether the publication succeeded, even in a new session, so it never
   /// publishes twice.

@@ -30,7 +30,8 @@ struct counter_options {
   /// The znode that holds the number. Every function except `watch()` creates it if it is missing. Missing parents are
   /// created as persistent znodes.
   std::string path;
-  std::int64_t initial = 0;                       ///< The value of a newly created counter. It must fit the format.
+  /// The value of a new counter, also if its znode was created beforehand without data. It must fit the format.
+  std::int64_t initial = 0;
   counter_format format = counter_format::int64;  ///< The encoding. All clients of a counter must use the same one.
   /// ACL for the counter's znode and the marker znodes under it. It must give this client the read, write, create and
   /// delete permissions. If it is empty, client_options::default_acl is used.
@@ -60,7 +61,7 @@ struct counter_change {
 /// it was applied, using marker znodes as shared_value does. The outcome is unknown only if the wait or the session
 /// ends before that is resolved.
 ///
-/// An empty znode counts as 0. An update that would overflow the format is rejected. See docs/recipes/counter.md.
+/// A znode that another client has emptied has no number until you call set(). An update that would overflow the format is rejected. See docs/recipes/counter.md.
 ///
 /// @par Thread safety
 /// All member functions are thread-safe. Copies share their marker znodes.
@@ -74,7 +75,7 @@ class counter {
   ///
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @par Errors
-  /// - `data_inconsistency`: the znode's data is not a number in this format.
+  /// - `data_inconsistency`: the znode's data is not a number in this format, or another client has emptied it.
   /// - `invalid_argument`: counter_options::initial does not fit the format.
   /// - `timed_out`, `cancelled`, `session_lost`, `closed`, `invalid_path`, or an error from the server such as
   ///   `no_auth`.
@@ -112,7 +113,7 @@ class counter {
   /// Asynchronous form of allocate(). `done` runs on the client's executor.
   void async_allocate(std::int64_t count, handler<id_block> done, call_options wait = {});
 
-  /// Sets the counter to `value`, regardless of its current value.
+  /// Sets the counter to `value`, regardless of its current value. This also repairs a znode that was emptied.
   ///
   /// @par Errors
   /// The errors of add().

@@ -17,9 +17,12 @@ namespace zkr {
 struct double_barrier_options {
   /// The parent znode of the members. If it is missing, it is created as a container, and its ancestors as persistent znodes.
   std::string path;
-  /// How many members must enter before any of them proceeds. It must be at least 1, and the same for all members.
-  int member_count = 1;
-  std::string id = {};  ///< The data of this member's znode. Any client with the read permission can see it.
+  /// How many members must enter before any of them proceeds. You must set it to at least 1, and to the same number for
+  /// all members.
+  int member_count = 0;
+  /// The member's name, which must not be empty. Members with the same ID count once, so give each member its own ID, and
+  /// keep it across restarts. It is the data of the member's znode, so any client with the read permission can see it.
+  std::string id;
   /// ACL for the members' znodes and the `ready` znode. It must give all members the read and write permissions. If
   /// it is empty, client_options::default_acl is used.
   acl_list acl = {};
@@ -60,6 +63,7 @@ class [[nodiscard]] barrier_member {
   /// - `ownership_lost`: leave() was already called, or the session ended or the znode was deleted before this call.
   ///   The others have not waited for this member.
   /// - `session_lost`: the session ended during the call. This member has left, but others may still be inside.
+  /// - `data_inconsistency`: the barrier has a persistent child other than `ready`, which would never leave.
   /// - `closed`, `no_auth`.
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
@@ -81,12 +85,12 @@ class [[nodiscard]] barrier_member {
 
 /// Lets a fixed number of processes start a computation together and finish it together.
 ///
-/// The layout is that of Curator's `DistributedDoubleBarrier`: an ephemeral znode named by a UUID for each member, and
+/// The layout is that of Curator's `DistributedDoubleBarrier`: an ephemeral znode with a unique name for each member, and
 /// a `ready` znode once all have entered. A `ready` znode left over from a round whose members all crashed is
 /// recognized as stale and lets no member through. See docs/recipes/double_barrier.md.
 ///
 /// @par Thread safety
-/// All member functions are thread-safe. Each call of enter() is a separate member.
+/// All member functions are thread-safe. Concurrent calls of enter() have the same ID, and so count as one member.
 class double_barrier {
  public:
   /// Creates a handle for the barrier. The constructor does not contact the server.
@@ -103,7 +107,8 @@ class double_barrier {
   /// @par Errors
   /// - `timed_out`, `cancelled`: the member's znode is deleted in the background.
   /// - `no_auth` or another error from the server: the server rejected a request. No znode is left behind.
-  /// - `closed`, `invalid_path`, or `invalid_argument` for an invalid `member_count`.
+  /// - `data_inconsistency`: the barrier has a persistent child other than `ready`, which would count as a member.
+  /// - `closed`, `invalid_path`, or `invalid_argument` if `member_count` or `id` is missing.
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
   /// The call blocks for at most `wait.timeout` plus 100 ms.

@@ -80,8 +80,8 @@ class node_cache {
   /// Until start() is called, its `problem` is `invalid_state`.
   [[nodiscard]] node_snapshot snapshot() const;
 
-  /// Waits until the snapshot contains every change that any client committed before this call. It sends one request,
-  /// which a quorum must acknowledge.
+  /// Waits until the snapshot contains every change that any client committed before this call. It sends one request
+  /// that a quorum must acknowledge, and then reads the znode again.
   ///
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @par Errors
@@ -92,7 +92,8 @@ class node_cache {
   /// Asynchronous form of refresh(). `done` runs on the client's executor.
   void async_refresh(handler<void> done, call_options wait = {});
   /// Like refresh(), but waits only for the changes up to `zxid`, such as the stat_t::mzxid of your own write or a
-  /// fencing token. It sends no request if the snapshot is already that new.
+  /// fencing token. It sends no request if the snapshot is already that new, and otherwise one. It relies on events, so it
+  /// misses a write that happened while this client had no permission to read the znode.
   result<void> wait_for(std::int64_t zxid, call_options wait = {});
   /// Asynchronous form of wait_for(). `done` runs on the client's executor.
   void async_wait_for(std::int64_t zxid, handler<void> done, call_options wait = {});

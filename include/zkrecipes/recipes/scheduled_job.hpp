@@ -23,6 +23,7 @@ struct started_run;
 }
 
 /// What a job does about firings that passed while no host could run it. Those that it does not run are recorded as missed.
+/// The host that records them reports `cancelled` to observer::on_background_error().
 enum class missed_firings {
   skip,        ///< Run a firing only if its first attempt starts within scheduled_job_options::start_within.
   run_latest,  ///< Run the latest firing, however late it is.

@@ -110,7 +110,7 @@ class service_discovery {
   void async_services(handler<std::vector<std::string>> done, call_options wait = {});
 
   /// Reads all instances of a service, including disabled ones. Invalid znodes are reported and left out, as in a
-  /// service_list. Timeouts and errors are those of membership::members().
+  /// service_list. If no znode is valid, the call fails with `data_inconsistency`. Timeouts and other errors are those of membership::members().
   ///
   /// If there are instances and this client may read none of them, the call fails with `no_auth`. If it may read only some,
   /// the call returns those, and reports the problem to the client's observer, or on standard error if there is none.

@@ -48,7 +48,7 @@ struct service_list {
   std::vector<discovered_instance> instances;  ///< All instances, including disabled ones, sorted by znode name.
   zkr::freshness freshness = zkr::freshness::suspended;  ///< Whether the list is up to date.
   /// Why the list is stale, if the reason is not a lost connection. A fresh list has a problem only if it is empty because
-  /// no instance can be read. Unreadable instances are left out, and reported to the observer or on standard error.
+  /// no instance can be read or parsed. Unreadable instances are left out, and reported to the observer or on standard error.
   std::optional<error> problem = std::nullopt;
 };
 

@@ -156,6 +156,7 @@ struct dead_letter {
 };
 
 /// A bounded queue of tasks. Each task is attempted until one worker finishes it, or until it becomes a dead letter.
+/// The client that makes a task a dead letter reports `cancelled` to observer::on_background_error().
 ///
 /// The queue is not a message broker: all tasks are in the memory of every server. See docs/recipes/work_queue.md.
 ///

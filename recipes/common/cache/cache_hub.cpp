@@ -90,6 +90,14 @@ void cache_hub::start(handler<void> done, call_options wait) {
 }
 
 void cache_hub::wait_for(std::int64_t zxid, handler<void> done, call_options wait) {
+  catch_up(zxid, waits_for::settled, std::move(done), std::move(wait));
+}
+
+void cache_hub::refresh(handler<void> done, call_options wait) {
+  catch_up(std::numeric_limits<std::int64_t>::max(), waits_for::compared, std::move(done), std::move(wait));
+}
+
+void cache_hub::catch_up(std::int64_t zxid, waits_for what, handler<void> done, call_options wait) {
   if (current_.inherited()) return done(error(errc::closed, settings_.recipe, settings_.path));
   std::unique_lock lock(mutex_);
   const bool has_started = started_;
@@ -103,13 +111,14 @@ void cache_hub::wait_for(std::int64_t zxid, handler<void> done, call_options wai
   if (!wait.timeout) wait.timeout = default_timeout;
   // All notices of what was committed before the fence come before its answer, in the same session; so the machine shows all
   // of that when the wave that is open then is complete.
-  limit(client_, settings_.recipe, std::move(done), wait, [self = shared_from_this(), wait](handler<void> answer) {
-    auto fenced = [self, answer = std::move(answer)](result<void> how) mutable {
-      if (!how) return answer(std::move(how));
-      self->await(waits_for::settled, std::move(answer));
-    };
-    run_machine(self->client_, std::make_unique<fence_machine>(self->settings_.path), std::move(fenced), wait);
-  });
+  limit(client_, settings_.recipe, std::move(done), wait,
+        [self = shared_from_this(), what, wait](handler<void> answer) {
+          auto fenced = [self, what, answer = std::move(answer)](result<void> how) mutable {
+            if (!how) return answer(std::move(how));
+            self->await(what, std::move(answer));
+          };
+          run_machine(self->client_, std::make_unique<fence_machine>(self->settings_.path), std::move(fenced), wait);
+        });
 }
 
 std::shared_ptr<const tree_snapshot> cache_hub::snapshot() const {
@@ -141,6 +150,7 @@ subscription cache_hub::observe(snapshot_handler handler) {
 
 std::optional<result<void>> cache_hub::verdict(waits_for what, read_waves::number wave) const {
   if (ended_) return result<void>(error(ended_->code(), settings_.recipe, settings_.path, ended_->detail()));
+  if (what == waits_for::compared) return std::nullopt;
   const auto now = current();
   const bool there = what == waits_for::settled ? view_->settled || view_->reached.wave >= wave : has_loaded(*now);
   if (!there) return std::nullopt;
@@ -151,15 +161,27 @@ std::optional<result<void>> cache_hub::verdict(waits_for what, read_waves::numbe
 void cache_hub::await(waits_for what, handler<void> done) {
   std::optional<result<void>> now;
   {
-    const std::scoped_lock lock(mutex_);
+    std::unique_lock lock(mutex_);
     const auto wave = what == waits_for::settled ? view_->open_wave : 0;
     now = verdict(what, wave);
     if (!now) {
       waiting_.push_back({what, wave, std::move(done)});
+      const auto runs = what == waits_for::compared ? driver_.lock() : nullptr;
+      lock.unlock();
+      if (runs) runs->tell(cache_machine::compare_all{});
       return;
     }
   }
   done(*std::move(now));
+}
+
+void cache_hub::on_comparing() {
+  const std::scoped_lock lock(mutex_);
+  for (auto& one : waiting_) {
+    if (one.what != waits_for::compared) continue;
+    one.what = waits_for::settled;
+    one.wave = view_->open_wave;
+  }
 }
 
 void cache_hub::publish() {
@@ -199,6 +221,7 @@ void cache_hub::on_begin(const std::weak_ptr<driver>& runs) {
 
 void cache_hub::on_emit(const emit& what) {
   if (what.what == cache_machine::emit_changed) return publish();
+  if (what.what == cache_machine::emit_comparing) return on_comparing();
   if (what.what != emit_failed) return;
   const std::scoped_lock lock(mutex_);
   if (!ended_) ended_ = what.problem;
@@ -248,6 +271,15 @@ result<void> wait_for_cache(const std::shared_ptr<cache_hub>& hub, std::int64_t 
 void async_wait_for_cache(const std::shared_ptr<cache_hub>& hub, std::int64_t zxid, handler<void> done,
                           call_options wait) {
   hub->wait_for(zxid, for_user(*hub, std::move(done)), std::move(wait));
+}
+
+result<void> refresh_cache(const std::shared_ptr<cache_hub>& hub, call_options wait) {
+  return block_on<void>(hub->client(), "refresh",
+                        [&](handler<void> done) { hub->refresh(std::move(done), std::move(wait)); });
+}
+
+void async_refresh_cache(const std::shared_ptr<cache_hub>& hub, handler<void> done, call_options wait) {
+  hub->refresh(for_user(*hub, std::move(done)), std::move(wait));
 }
 
 }  // namespace zkr::recipes

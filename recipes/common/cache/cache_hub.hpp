@@ -29,6 +29,8 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   void when_fresh(handler<void> done) { await(waits_for::fresh, std::move(done)); }
   /// @param done  on the thread on which it happens.
   void wait_for(std::int64_t zxid, handler<void> done, call_options wait);
+  /// Like wait_for(), for everything that is committed. It also finds the changes that no event has reported.
+  void refresh(handler<void> done, call_options wait);
   /// Ends the cache; waits for nothing.
   void stop() noexcept;
   [[nodiscard]] subscription observe(snapshot_handler handler);
@@ -47,7 +49,8 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   class observation;
   enum class waits_for {
     fresh,
-    settled,  ///< Asked on the client's inner strand only.
+    settled,   ///< Asked on the client's inner strand only.
+    compared,  ///< Likewise. It turns into `settled` when the machine begins a comparison.
   };
   struct waiting {
     waits_for what;
@@ -55,7 +58,9 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
     handler<void> done;
   };
 
+  void catch_up(std::int64_t zxid, waits_for what, handler<void> done, call_options wait);
   void await(waits_for what, handler<void> done);
+  void on_comparing();
   /// What a wait comes to by now; unset: go on waiting.
   [[nodiscard]] std::optional<result<void>> verdict(waits_for what, read_waves::number wave) const;
   void publish();
@@ -91,7 +96,7 @@ void async_start_cache(const std::shared_ptr<cache_hub>& hub, handler<void> done
 result<void> wait_for_cache(const std::shared_ptr<cache_hub>& hub, std::int64_t zxid, call_options wait);
 void async_wait_for_cache(const std::shared_ptr<cache_hub>& hub, std::int64_t zxid, handler<void> done,
                           call_options wait);
-/// More than any transaction has.
-inline constexpr std::int64_t everything_committed = std::numeric_limits<std::int64_t>::max();
+result<void> refresh_cache(const std::shared_ptr<cache_hub>& hub, call_options wait);
+void async_refresh_cache(const std::shared_ptr<cache_hub>& hub, handler<void> done, call_options wait);
 
 }  // namespace zkr::recipes

@@ -67,10 +67,29 @@ void cache_machine::on(const event& what, context&, actions& out) {
   } else if (std::holds_alternative<shut_down>(what)) {
     return end(error(errc::closed, settings_.recipe, settings_.path), out);
   }
+  proceed(out);
+}
+
+void cache_machine::on_message(const std::any& what, context&, actions& out) {
+  wants_comparison_ = wants_comparison_ || std::any_cast<compare_all>(&what) != nullptr;
+  cause_ = waves_.open();
+  proceed(out);
+}
+
+void cache_machine::proceed(actions& out) {
   if (stage_ == stage::ended) return;
   keep_member_watch();
+  // One comparison runs at a time, so callers that give up and ask again cannot fill the queue.
+  const bool compares = wants_comparison_ && stage_ == stage::following && connected_ && comparisons_ == 0;
+  if (compares) {
+    wants_comparison_ = false;
+    doubts_watches_ = true;
+    cause_ = waves_.open();
+    compare(settings_.path);
+  }
   pump(out);
   show(out);
+  if (compares) out.emplace_back(emit{.what = emit_comparing});
 }
 
 // ---- sessions and connections ---------------------------------------------------------------------------------------
@@ -109,7 +128,9 @@ void cache_machine::follow(actions& out) {
   asked_.clear();  // A late listing would start a second comparison of everything below it.
   waves_.restart();
   cause_ = waves_.open();
-  batches_ = root_lists_ = 0;
+  batches_ = root_lists_ = comparisons_ = 0;
+  additions_.clear();
+  doubts_watches_ = false;
   watch_stands_ = watch_by_ != cache_watch::whole_tree;
   if (!watch_stands_) {
     out.emplace_back(request{watch_ = ++last_tag_, check_exists{.path = settings_.path, .whole_tree = true}});
@@ -172,9 +193,22 @@ void cache_machine::want(kind what, std::string path, reach how) {
     if (!is_new && queued->second <= cause_) return;
   }
   if (what == kind::list && is_root(path)) ++root_lists_;
-  waves_.add(cause_, display_.seen());
-  wanted_.push_back({.what = what, .path = std::move(path), .how = how, .wave = cause_});
+  // A recursive watch reports each new znode by itself.
+  const bool may_add = what == kind::list ? watch_by_ != cache_watch::whole_tree || how == reach::everything
+                                          : what == kind::read && known_.find(path) == nullptr;
+  enqueue({.what = what, .path = std::move(path), .how = how, .may_add = may_add});
 }
+
+void cache_machine::enqueue(question next) {
+  next.wave = cause_;
+  if (next.may_add) ++additions_[cause_];
+  if (next.how == reach::everything) ++comparisons_;
+  waves_.add(cause_, display_.seen());
+  wanted_.push_back(std::move(next));
+}
+
+/// A deletion must not overtake the creation of the znode's replacement, so it queues behind the reads of new znodes.
+void cache_machine::confirm_deletion(std::string path) { enqueue({.path = std::move(path), .confirms = true}); }
 
 /// The watch on which a request has counted fired meanwhile. The retry sets its own, or that could happen for ever.
 void cache_machine::retry(const question& asked) {
@@ -246,12 +280,19 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   display_.replied();
   waves_.answered(cause_ = asked.wave);
   if (asked.ends_batch) --batches_;
+  if (asked.how == reach::everything) --comparisons_;
+  if (asked.may_add && --additions_.at(asked.wave) == 0) additions_.erase(asked.wave);
   if (asked.what == kind::read && !answer.value && answer.value.error().code() == errc::no_node) sizes_.add(0);
   if (asked.what == kind::list && is_root(asked.path)) --root_lists_;
   const bool asks_whether = asked.what == kind::exists || asked.what == kind::bare;
   const bool leaves_watch = answer.value || (asks_whether && answer.value.error().code() == errc::no_node);
   auto& watches = watches_by(asked.what);
   if (asked.watch && leaves_watch) watches[asked.path] = answer.tag;
+  if (shows_lost_watch(asked, answer)) {
+    of_nodes_.erase(asked.path);
+    of_children_.erase(asked.path);
+    return compare(asked.path);
+  }
   if (!answer.value) return on_failure(asked, answer.value.error(), out);
   if (watch_by_ == cache_watch::one_shots && !watches.contains(asked.path)) return retry(asked);
   switch (asked.what) {
@@ -263,8 +304,22 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   }
 }
 
+/// Whether a comparison has found a change that a pending one-shot watch should have reported. The server uses up such a
+/// watch without an event if the client may not read the znode at that moment.
+bool cache_machine::shows_lost_watch(const question& asked, const reply& answer) const {
+  if (!doubts_watches_ || watch_by_ != cache_watch::one_shots || asked.how != reach::everything || asked.watch)
+    return false;
+  const auto* const here = known_.find(asked.path);
+  if (!answer.value) return here != nullptr && answer.value.error().code() == errc::no_node;
+  if (here == nullptr) return true;
+  const auto& before = here->node->stat;
+  if (asked.what == kind::read) return !same_data(before, settled<node>(answer.value)->stat);
+  const auto now = settled<child_list>(answer.value)->stat;
+  return !same_data(before, now) || before.pzxid != now.pzxid;
+}
+
 void cache_machine::on_failure(const question& asked, const error& why, actions& out) {
-  if (why.code() == errc::no_node) return on_gone(asked.path);
+  if (why.code() == errc::no_node) return on_missing(asked);
   switch (classify(why)) {
     case trouble::over:  // session_over or shut_down follows
       connected_ = false;
@@ -283,7 +338,7 @@ void cache_machine::on_read(const question& asked, const node& now, actions& out
   refused_.erase(asked.path);
   if (!take(asked.path, now)) return;
   if (known_.size() > settings_.max_nodes) return end_too_large(out);
-  if (now.stat.num_children == 0) known_.keep_children(asked.path, {});
+  if (now.stat.num_children == 0) keep_children(asked.path, {});
   if (depth_of(asked.path) == settings_.max_depth) return;
   const bool nothing_to_list = now.stat.num_children == 0 && watch_by_ != cache_watch::one_shots;
   const bool all_are_known = same && asked.how == reach::itself;
@@ -309,7 +364,6 @@ void cache_machine::on_listed(const question& asked, const child_list& now, acti
   });
   if (names.size() >= settings_.max_nodes) return end_too_large(out);
   std::sort(names.begin(), names.end());
-  known_.keep_children(asked.path, names);
   if (settings_.members) {  // No other event reports that an unreadable member has left.
     std::erase_if(refused_, [&](const auto& one) {
       return !std::binary_search(names.begin(), names.end(), node_name(one.first));
@@ -325,6 +379,22 @@ void cache_machine::on_listed(const question& asked, const child_list& now, acti
     }
   });
   if (asked.how == reach::everything && watch_by_ == cache_watch::whole_tree) take_turns(wanted_.size() - queued);
+  keep_children(asked.path, std::move(names));
+}
+
+/// Drops the other children, unless their replacements may be among the znodes that are still being read.
+void cache_machine::keep_children(const std::string& path, std::vector<std::string> sorted_names) {
+  const auto listed = static_cast<std::ptrdiff_t>(sorted_names.size());
+  if (!additions_.empty()) {
+    for (const auto& child : known_.find(path)->children) {
+      if (!child->node || std::binary_search(sorted_names.begin(), sorted_names.begin() + listed, child->name))
+        continue;
+      confirm_deletion(join_path(path, child->name));
+      sorted_names.push_back(child->name);
+    }
+  }
+  std::inplace_merge(sorted_names.begin(), sorted_names.begin() + listed, sorted_names.end());
+  known_.keep_children(path, sorted_names);
 }
 
 void cache_machine::on_exists(const question& asked, const stat_t& now) {
@@ -349,6 +419,14 @@ void cache_machine::on_refused(const question& asked, const error& why, actions&
   if (!is_root(asked.path)) take(asked.path, {});
 }
 
+/// A confirmation waits only for the additions of its own wave and earlier ones, so steady creations cannot hold it up.
+void cache_machine::on_missing(const question& asked) {
+  const bool may_be_replaced = !additions_.empty() && (!asked.confirms || additions_.begin()->first <= asked.wave);
+  if (may_be_replaced && !is_root(asked.path) && known_.find(asked.path) != nullptr)
+    return confirm_deletion(asked.path);
+  on_gone(asked.path);
+}
+
 void cache_machine::on_gone(const std::string& path) {
   forget(path);
   if (is_root(path) && watch_by_ == cache_watch::one_shots && !of_nodes_.contains(path)) want(kind::exists, path);
@@ -359,14 +437,16 @@ void cache_machine::on_gone(const std::string& path) {
 void cache_machine::on_watch(const watch_fired& fired) {
   if (stage_ != stage::following) return;
   const bool of_tree = fired.tag == watch_ && depth_of(fired.path) <= settings_.max_depth;
-  if (!of_tree && !take_off(of_nodes_, fired) && !take_off(of_children_, fired)) return;
+  const bool of_node = of_tree || take_off(of_nodes_, fired);
+  if (!of_node && !take_off(of_children_, fired)) return;
   switch (fired.type) {
     case watch_event_type::children_changed: return want(kind::list, fired.path, reach::children);
     case watch_event_type::removed:
-      if (of_tree && may_be_misnamed(fired.path)) {
-        want(kind::read, fired.path);
-      } else {
+      // ClickHouse Keeper names the root of a recursive watch instead of the deleted znode, so the root needs the read too.
+      if (known_.find(fired.path) == nullptr || (is_root(fired.path) && !of_tree)) {
         on_gone(fired.path);
+      } else if (of_node) {  // Otherwise its data watch fires too.
+        confirm_deletion(fired.path);
       }
       break;
     default: want(kind::read, fired.path);
@@ -375,13 +455,6 @@ void cache_machine::on_watch(const watch_fired& fired) {
   if (of_tree && fired.type != watch_event_type::data_changed && !is_root(fired.path)) {
     want(kind::read, std::string(parent_path(fired.path)));
   }
-}
-
-/// Whether the deletion that a recursive watch reports for this path may be that of a descendant. ClickHouse Keeper names
-/// the root of the watch, which may also be another cache's root inside this tree.
-bool cache_machine::may_be_misnamed(const std::string& path) const {
-  const auto* const here = known_.find(path);
-  return here != nullptr && (is_root(path) || !here->children.empty());
 }
 
 void cache_machine::arm_round(actions& out) {

@@ -42,6 +42,10 @@ struct cache_settings {
 class cache_machine final : public machine {
  public:
   static constexpr int emit_changed = cache_display::emit_changed;
+  /// The comparison that a `compare_all` has asked for has begun, in a wave that is not later than the open one.
+  static constexpr int emit_comparing = 2;
+  /// The message that asks the machine to compare every znode with the server.
+  struct compare_all {};
   static constexpr std::size_t most_unshown_replies = cache_display::most_unshown_replies;
   /// How often refused nodes are asked for again, and, by one watch, some others looked at: nothing tells when an ACL
   /// changes, or of a change while a node could not be read.
@@ -56,6 +60,7 @@ class cache_machine final : public machine {
   cache_machine(cache_settings settings, std::shared_ptr<cache_view> view);
 
   void on(const event& what, context& with, actions& out) override;
+  void on_message(const std::any& what, context& with, actions& out) override;
   [[nodiscard]] bool restarts_reads() const noexcept override { return true; }
 
  private:
@@ -74,6 +79,8 @@ class cache_machine final : public machine {
     reach how = reach::itself;
     bool watch = false;       ///< Leaves a one-shot watch, for none waits there.
     bool ends_batch = false;  ///< It is the last request of its step.
+    bool may_add = false;     ///< It may bring a znode that the cache does not know yet.
+    bool confirms = false;    ///< It follows a sign that the znode was deleted.
     std::uint32_t postpones =
         0;  ///< When it is sent, so many of the following questions move to the back of the queue.
     read_waves::number wave = 0;
@@ -87,16 +94,21 @@ class cache_machine final : public machine {
   void on_exists(const question& asked, const stat_t& now);
   void on_failure(const question& asked, const error& why, actions& out);
   void on_refused(const question& asked, const error& why, actions& out);
+  void on_missing(const question& asked);
   void on_gone(const std::string& path);
   void on_watch(const watch_fired& fired);
   void on_round(actions& out);
 
+  void proceed(actions& out);
   void end_session();
   void fence(actions& out);
   void follow(actions& out);
   void keep_member_watch();
   void compare(const std::string& path);
   void want(kind what, std::string path, reach how = reach::itself);
+  void enqueue(question next);
+  void confirm_deletion(std::string path);
+  void keep_children(const std::string& path, std::vector<std::string> sorted_names);
   void retry(const question& asked);
   void take_turns(std::size_t siblings);
   void pump(actions& out);
@@ -114,7 +126,7 @@ class cache_machine final : public machine {
   [[nodiscard]] std::size_t window() const;
   [[nodiscard]] bool listed_with(const std::string& path) const;
   [[nodiscard]] bool needs_member_watch() const;
-  [[nodiscard]] bool may_be_misnamed(const std::string& path) const;
+  [[nodiscard]] bool shows_lost_watch(const question& asked, const reply& answer) const;
 
   const cache_settings settings_;
   cache_watch watch_by_;  ///< One-shots, too, where there is nothing else.
@@ -139,6 +151,10 @@ class cache_machine final : public machine {
   read_waves::number cause_ = 0;  ///< The wave of the event or reply that is being handled.
   std::size_t batches_ = 0;       ///< In flight.
   std::size_t root_lists_ = 0;    ///< Queued or in flight.
+  std::size_t comparisons_ = 0;   ///< Questions with reach::everything that are queued or in flight.
+  std::map<read_waves::number, std::size_t> additions_;  ///< Likewise those with `may_add`, by wave.
+  bool wants_comparison_ = false;
+  bool doubts_watches_ = false;  ///< A comparison was asked for since the client last set all watches again.
   bool skipped_round_ = false;
   std::unordered_map<tag, question> asked_;
   size_estimate sizes_;

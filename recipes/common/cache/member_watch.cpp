@@ -85,6 +85,14 @@ result<void> check_readable(const operations& client, const member_list& all) {
   return {};
 }
 
+std::optional<error> nothing_parsed(const member_list& all, std::size_t parsed, std::string_view recipe,
+                                    const std::string& directory, std::string_view what) {
+  if (parsed != 0 || all.members.empty()) return std::nullopt;
+  return error(errc::data_inconsistency, recipe, directory,
+               "neither the child " + all.members.front().id + " nor any other is a valid " + std::string(what) +
+                   "; check the path, and the format that the registering processes write");
+}
+
 std::vector<member_event> differences(const std::vector<member>& before, const std::vector<member>& now) {
   std::vector<member_event> all;
   const auto content = [](const member& of) { return std::tie(of.mzxid, of.data); };

@@ -30,6 +30,10 @@ void report_unreadable(const operations& client, const member_list& all);
 /// For a call that leaves unreadable members out. Fails if no member can be read, and otherwise calls report_unreadable().
 [[nodiscard]] result<void> check_readable(const operations& client, const member_list& all);
 
+/// Returns the error for a list that has members, if none of them could be parsed. `what` names one of them.
+[[nodiscard]] std::optional<error> nothing_parsed(const member_list& all, std::size_t parsed, std::string_view recipe,
+                                                  const std::string& directory, std::string_view what);
+
 /// What has changed from one list to the next. Both in the order of their ids.
 [[nodiscard]] std::vector<member_event> differences(const std::vector<member>& before, const std::vector<member>& now);
 

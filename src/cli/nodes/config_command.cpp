@@ -49,7 +49,6 @@ struct arguments {
   config_store::expectation expected;
   std::size_t history = 0;  // 0: --history was not given
   bool json = false;
-  bool publishes = false;
   acl_list acl;
 
   [[nodiscard]] config_form form() const { return json ? config_form::json_text : config_form::lines; }
@@ -126,30 +125,6 @@ int report(const result<config_published>& how, const arguments& given) {
                                  fmt::format("generation {} of {} is the current one", how->generation, given.path));
 }
 
-/// The number of generations to keep. Only --history makes the history shorter.
-result<std::size_t> history_length(client& connection, const arguments& given, const call_options& wait) {
-  if (given.history != 0) return given.history;
-  const auto usual = config_store_options().history;
-  if (!given.publishes) return usual;
-  const auto kept = read_config_history(connection, given.path, wait);
-  if (!kept) return kept.error();
-  return std::max(kept->generations.size(), usual);
-}
-
-/// Publishes with `publish`, unless the content that `has_it` looks for is current already.
-template <typename Condition, typename Publish>
-int publish_if_changed(config_store& store, const arguments& asked, const call_options& wait, Condition has_it,
-                       Publish publish) {
-  const auto kept = store.history(wait);
-  if (kept && !kept->empty() && (asked.history == 0 || kept->size() <= asked.history)) {
-    const std::uint64_t current = kept->front().number;
-    const auto held = store.content(current, wait);
-    if (asked.expected.value_or(current) == current && held && has_it(*held))
-      return print_changes(current, {}, asked.form());
-  }
-  return report(publish(), asked);
-}
-
 /// Connects and runs `what` with the store. @return the tool's exit status.
 template <typename Action>
 int with_store(const connection_settings& with, const arguments& given, Action what) {
@@ -157,13 +132,12 @@ int with_store(const connection_settings& with, const arguments& given, Action w
   if (!connected) return exit_status::failure;
   const int acl_status = check_acl(*connected, given.acl, {.directory = given.path, .relied_on = {given.path}});
   if (acl_status != exit_status::ok) return acl_status;
-  const auto length = history_length(*connected, given, wait_of(with));
-  if (!length) return complain(length.error());
+  const auto length = given.history == 0 ? std::nullopt : std::optional(given.history);
   const auto part_bytes =
       std::min(config_store_options().part_bytes, (make_client_options(with).max_request_bytes + 1) / 2);
   config_store store(
       *connected,
-      {.path = given.path, .history = *length, .part_bytes = part_bytes, .acl = given.acl, .parent_acl = given.acl});
+      {.path = given.path, .history = length, .part_bytes = part_bytes, .acl = given.acl, .parent_acl = given.acl});
   return what(store, given, wait_of(with));
 }
 
@@ -191,7 +165,6 @@ CLI::App* add_publication(CLI::App& config, const char* name, const char* meanin
           "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
           "Repeat the option for more entries (default: the ACL of PATH, or\n"
           "world:anyone:cdrwa if PATH does not exist yet)");
-  given->publishes = true;
   return action;
 }
 
@@ -233,14 +206,7 @@ void add_set(CLI::App& config, command_line& line) {
     }
     if (changes.empty()) return say_usage("set: nothing to change; give KEY=VALUE or --remove KEY");
     return with_store(line.with, *given, [&](config_store& store, const arguments& asked, const call_options& wait) {
-      const auto has_it = [&changes](const config_content& held) {
-        return std::all_of(changes.begin(), changes.end(), [&held](const auto& change) {
-          const auto found = held.find(change.first);
-          return found == held.end() ? !change.second : change.second == found->second;
-        });
-      };
-      return publish_if_changed(store, asked, wait, has_it,
-                                [&] { return store.publish(std::move(changes), asked.expected, wait); });
+      return report(store.publish(std::move(changes), asked.expected, wait), asked);
     });
   });
 }
@@ -277,9 +243,7 @@ void add_publish(CLI::App& config, command_line& line) {
     auto content = read_config_file(*given);
     if (!content) return exit_status::failure;
     return with_store(line.with, *given, [&](config_store& store, const arguments& asked, const call_options& wait) {
-      return publish_if_changed(
-          store, asked, wait, [&](const config_content& held) { return held == *content; },
-          [&] { return store.replace(*std::move(content), asked.expected, wait); });
+      return report(store.replace(*std::move(content), asked.expected, wait), asked);
     });
   });
 }
@@ -293,12 +257,7 @@ void add_rollback(CLI::App& config, command_line& line) {
       ->required()
       ->type_name("");
   runs(*action, line, given, [](config_store& store, const arguments& asked, const call_options& wait) {
-    const auto has_it = [&](const config_content& held) {
-      const auto earlier = store.content(asked.generation, wait);
-      return earlier && *earlier == held;
-    };
-    return publish_if_changed(store, asked, wait, has_it,
-                              [&] { return store.rollback(asked.generation, asked.expected, wait); });
+    return report(store.rollback(asked.generation, asked.expected, wait), asked);
   });
 }
 

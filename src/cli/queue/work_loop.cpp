@@ -179,7 +179,10 @@ class work_loop final : public command_loop {
   }
 
   void on_background_error(const error& problem) override {
-    command_loop::on_background_error(problem);
+    // on_given_up() says that of this worker's own task.
+    const bool is_own_dead_letter = storing_ && problem.code() == errc::cancelled &&
+                                    problem.detail().starts_with(fmt::format("task {} ", attempt_->task.id()));
+    if (!is_own_dead_letter) command_loop::on_background_error(problem);
     if (storing_ && problem.code() == errc::no_auth) storing_->request_stop();  // the library would retry for ever
   }
 

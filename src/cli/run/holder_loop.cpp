@@ -131,6 +131,7 @@ class holder_loop final : public command_loop {
   event_printer printer_;
   std::optional<term> term_;
   bool has_begun_ = false;
+  bool has_warned_of_missed_ = false;
   std::map<std::string, int> stranger_checks_;  ///< How many znodes of each pattern have been checked.
   watchdog health_;
   std::optional<health_check> check_;
@@ -247,6 +248,7 @@ bool holder_loop::release() {
 }
 
 void holder_loop::on_background_error(const error& problem) {
+  if (problem.code() == errc::cancelled && problem.path() == settings_.path) has_warned_of_missed_ = true;
   // Other children, such as nested locks or kazoo's readers, are harmless, and cron would mail a line for each of them.
   const bool is_other_child =
       problem.code() == errc::data_inconsistency && problem.path().starts_with(settings_.path + '/');
@@ -385,8 +387,9 @@ void holder_loop::report_not_due() {
   // A host with other options may have given the firing up.
   const bool was_missed = !runs->empty() && runs->front().outcome == job_outcome::missed;
   if (const auto failure = last_failure(*runs); failure && (settings_.may_give_up || was_missed)) {
-    print_message("the job is not done: {}; --attempts, --retry-delay or --missed{} allows no run now",
-                  printable(*failure), settings_.may_give_up ? "" : " of another host");
+    print_message("the job is not done: {}--attempts, --retry-delay or --missed{} allows no run now",
+                  was_missed && has_warned_of_missed_ ? "" : printable(*failure) + "; ",
+                  settings_.may_give_up ? "" : " of another host");
     status_ = exit_status::failure;
     return;
   }

@@ -196,7 +196,7 @@ bool follower::has_hidden_znodes() {
   const auto count = [this] { return from_.session.count_below(from_.path).value_or(0); };
   // Ordinary creations and deletions rarely make the count too high both before and after the refresh.
   const auto before = count();
-  return exceeds_cache(before) && cache_.refresh() && exceeds_cache(std::min(before, count())) &&
+  return exceeds_cache(before) && cache_.wait_for(INT64_MAX) && exceeds_cache(std::min(before, count())) &&
          code_of(list_tree(from_.session, from_.settings.timeout, from_.path, if_unreadable::fail)) == errc::no_auth;
 }
 
@@ -221,7 +221,7 @@ result<std::string> follower::catch_up() {
   const bool follows_outage = trusted_ && source_connection != source_connection_;
   // The cache may not have noticed the outage yet. A refresh that follows a failed check would report itself as news.
   if (follows_outage && !is_suspended() && now->state == freshness::fresh && !now->problem) {
-    const auto refreshed = cache_.refresh();
+    const auto refreshed = cache_.wait_for(INT64_MAX);
     is_to_be_repeated_ = !refreshed;
     if (!refreshed) return refreshed.error();
     now = cache_.snapshot();

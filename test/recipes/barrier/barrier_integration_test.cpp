@@ -22,7 +22,10 @@ struct Barriers : with_any_server {
   const std::string path = folder + "/deep/barrier";
 
   [[nodiscard]] zkr::barrier barrier(const operations& on) const { return {on, {.path = path}}; }
+  /// Without an ID, each object is another member.
   [[nodiscard]] zkr::double_barrier round(const operations& on, int members, std::string id = "") const {
+    static std::atomic<int> made = 0;
+    if (id.empty()) id = std::to_string(++made);
     return {on, {.path = path, .member_count = members, .id = std::move(id)}};
   }
   std::vector<std::string> nodes() {
@@ -76,7 +79,7 @@ TEST_F(Barriers, acls_of_barriers_are_those_of_the_options) {
   EXPECT_EQ(one.get_acl(path).value(), mine);
   EXPECT_EQ(one.get_acl(folder + "/deep").value(), parents);
   const auto directory = folder + "/other/round";
-  zkr::double_barrier alone(one, {.path = directory, .acl = mine, .parent_acl = parents});
+  zkr::double_barrier alone(one, {.path = directory, .member_count = 1, .id = "a", .acl = mine, .parent_acl = parents});
   const auto inside = alone.enter({.timeout = 30s}).value();
   EXPECT_EQ(one.get_acl(inside.path()).value(), mine);
   EXPECT_EQ(one.get_acl(directory + "/ready").value(), mine);
@@ -91,7 +94,8 @@ TEST_F(Barriers, a_barrier_that_may_not_be_read_is_not_waited_for) {
 TEST_F(Barriers, lays_its_nodes_out_as_curators_double_barrier_does) {
   auto inside = round(one, 1, "me").enter({.timeout = 30s}).value();
   EXPECT_THAT(inside.path(),
-              ::testing::MatchesRegex(path + "/[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}"));
+              ::testing::MatchesRegex(
+                  path + "/[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}-[0-9a-f]{16}-member"));
   const auto own = one.get(inside.path()).value();
   EXPECT_EQ(own.data, "me");
   EXPECT_EQ(own.stat.ephemeral_owner, one.session().id);
@@ -188,7 +192,8 @@ TEST_F(Barriers, callbacks_may_not_block_and_bad_input_is_refused) {
   EXPECT_THAT(codes.get_future().get(), ::testing::Each(errc::would_deadlock));
   EXPECT_TRUE(inside.leave({.timeout = 30s})) << "it is inside still";
   EXPECT_EQ(code_of(round(one, 0).enter()), errc::invalid_argument);
-  EXPECT_EQ(code_of(zkr::double_barrier(one, {.path = "bad"}).enter()), errc::invalid_path);
+  EXPECT_EQ(code_of(zkr::double_barrier(one, {.path = "bad", .member_count = 1, .id = "a"}).enter()),
+            errc::invalid_path);
   EXPECT_EQ(code_of(zkr::barrier(one, {.path = "bad"}).wait()), errc::invalid_path);
   EXPECT_EQ(code_of(zkr::barrier({}, {.path = "/b"}).wait()), errc::closed);
   one.close();

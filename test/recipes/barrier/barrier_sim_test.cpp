@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/one_client.hpp"
+#include "support/code_of.hpp"
 #include "zkrecipes/recipes/barrier.hpp"
 #include "zkrecipes/recipes/double_barrier.hpp"
 
@@ -15,8 +16,8 @@ constexpr duration session_timeout = 4s;
 struct barrier_client : one_client {
   simulation::process& other_process = world.add_process();
   client other = other_process.connect({.session_timeout = session_timeout}).value();
-  double_barrier pair{zk, {.path = "/b", .member_count = 2}};
-  double_barrier pair_of_other{other, {.path = "/b", .member_count = 2}};
+  double_barrier pair{zk, {.path = "/b", .member_count = 2, .id = "ours"}};
+  double_barrier pair_of_other{other, {.path = "/b", .member_count = 2, .id = "theirs"}};
 
   barrier_client() {
     EXPECT_TRUE(world.run_until([&] { return other.session().state == session_state::connected; }));
@@ -90,13 +91,12 @@ TEST(DoubleBarrierInSimulation, a_ready_that_all_members_left_by_dying_lets_nobo
 
 TEST(DoubleBarrierInSimulation, who_has_counted_members_that_have_left_lets_nobody_in) {
   barrier_client at;
-  const double_barrier_options of_three{.path = "/b", .member_count = 3};
   auto& slow_process = at.world.add_process();
   auto slow = slow_process.connect({.session_timeout = session_timeout}).value();
   ASSERT_TRUE(at.world.run_until([&] { return slow.session().state == session_state::connected; }));
   std::vector<std::string> entered;
   const auto enter = [&](const client& who, std::string name, call_options wait) {
-    double_barrier(who, of_three)
+    double_barrier(who, {.path = "/b", .member_count = 3, .id = name})
         .async_enter(
             [&entered, name](const result<barrier_member>& in) {
               if (in) entered.push_back(name);
@@ -144,6 +144,77 @@ TEST(DoubleBarrierInSimulation, one_who_sees_ready_when_the_others_have_left_beg
   at.world.run_for(500ms);
   at.process.resume();
   ASSERT_TRUE(at.world.run_until([&] { return ours.has_value(); }));
+  EXPECT_TRUE(*ours);
+}
+
+errc enter_within_a_second(barrier_client& at, const client& who, const double_barrier_options& options) {
+  return code_of(at.wait<barrier_member>(
+      [&](auto done) { double_barrier(who, options).async_enter(std::move(done), {.timeout = 1s}); }));
+}
+
+TEST(DoubleBarrierInSimulation, needs_a_member_count_and_an_id) {
+  barrier_client at;
+  EXPECT_EQ(enter_within_a_second(at, at.zk, {.path = "/b", .id = "a"}), errc::invalid_argument);
+  EXPECT_EQ(enter_within_a_second(at, at.zk, {.path = "/b", .member_count = 1, .id = ""}), errc::invalid_argument);
+  EXPECT_THAT(at.world.nodes("/b"), ::testing::IsEmpty());
+}
+
+TEST(DoubleBarrierInSimulation, a_restarted_member_counts_once_for_itself_and_for_the_others) {
+  barrier_client at;
+  auto& crashing = at.world.add_process();
+  const auto before = crashing.connect({.session_timeout = 10s}).value();
+  const double_barrier_options restarted{.path = "/b", .member_count = 3, .id = "restarted"};
+  double_barrier(before, restarted).async_enter({});
+  at.world.run_for(100ms);
+  crashing.crash();
+  std::optional<result<barrier_member>> again;
+  double_barrier(at.zk, restarted).async_enter([&](result<barrier_member> in) { again.emplace(std::move(in)); });
+  at.world.run_for(100ms);
+  ASSERT_EQ(at.world.nodes("/b/").size(), 2U);
+  EXPECT_EQ(enter_within_a_second(at, at.other, {.path = "/b", .member_count = 3, .id = "second"}), errc::timed_out);
+  ASSERT_FALSE(again);
+  double_barrier(at.other, {.path = "/b", .member_count = 3, .id = "second"}).async_enter({});
+  EXPECT_EQ(enter_within_a_second(at, at.other, {.path = "/b", .member_count = 3, .id = "third"}), errc::ok);
+  EXPECT_TRUE(at.world.run_until([&] { return again.has_value(); }, 1s));
+}
+
+// Curator writes the host's address into each member's znode.
+TEST(DoubleBarrierInSimulation, members_of_other_clients_count_each_even_with_equal_data) {
+  barrier_client at;
+  ASSERT_TRUE(at.create("/b"));
+  for (const char* path : {"/b/10000000-0000-4000-8000-000000000000", "/b/20000000-0000-4000-8000-000000000000"})
+    ASSERT_TRUE(at.create(path, "10.0.0.1", {.mode = create_mode::ephemeral}));
+  EXPECT_EQ(enter_within_a_second(at, at.other, {.path = "/b", .member_count = 3, .id = "10.0.0.1"}), errc::ok);
+}
+
+TEST(DoubleBarrierInSimulation, a_persistent_child_is_an_error_and_no_member) {
+  barrier_client at;
+  ASSERT_TRUE(at.create("/b"));
+  ASSERT_TRUE(at.create("/b/input"));
+  EXPECT_EQ(enter_within_a_second(at, at.zk, {.path = "/b", .member_count = 2, .id = "a"}), errc::data_inconsistency);
+  ASSERT_TRUE(at.create("/b/ready"));
+  EXPECT_EQ(enter_within_a_second(at, at.zk, {.path = "/b", .member_count = 3, .id = "a"}), errc::data_inconsistency)
+      << "it is older than ready, like a member of a round in progress";
+  EXPECT_THAT(at.world.nodes("/b/"), ::testing::ElementsAre("/b/input", "/b/ready"));
+}
+
+TEST(DoubleBarrierInSimulation, leave_does_not_wait_for_a_persistent_child) {
+  barrier_client at;
+  double_barrier alone(at.zk, {.path = "/b", .member_count = 1, .id = "a"});
+  auto inside = at.wait<barrier_member>([&](auto done) { alone.async_enter(std::move(done)); }).value();
+  ASSERT_TRUE(at.create("/b/output"));
+  const auto left = at.wait<void>([&](auto done) { inside.async_leave(std::move(done), {.timeout = 1s}); });
+  EXPECT_EQ(code_of(left), errc::data_inconsistency);
+}
+
+TEST(DoubleBarrierInSimulation, opens_although_a_member_of_curator_has_deleted_ready_at_once) {
+  barrier_client at;
+  std::optional<result<barrier_member>> ours;
+  at.pair.async_enter([&](result<barrier_member> in) { ours.emplace(std::move(in)); });
+  at.world.run_for(100ms);
+  at.other.async_create("/b/curator", "", {.mode = create_mode::ephemeral}, {});
+  at.other.async_commit(transaction().create("/b/ready").remove("/b/curator").remove("/b/ready"), {});
+  ASSERT_TRUE(at.world.run_until([&] { return ours.has_value(); }, 1s));
   EXPECT_TRUE(*ours);
 }
 

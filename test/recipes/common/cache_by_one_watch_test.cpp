@@ -82,7 +82,8 @@ TEST_F(cache_by_one_watch_test, follows_children_that_come_and_go) {
   EXPECT_EQ(m.answer("read /t", at(1, 1, 4, 3)), (lines{"emit 1 4 'fresh'"}));
   EXPECT_THAT(shown(), ElementsAre("/t", "/t/a", "/t/b", "/t/c!"));
   const auto before = view->shown.root;
-  EXPECT_EQ(m.fire("exists", watch_event_type::removed, "/t/a"), (lines{"read /t"}));
+  EXPECT_EQ(m.fire("exists", watch_event_type::removed, "/t/a"), (lines{"read /t/a", "read /t"}));
+  EXPECT_EQ(m.answer("read /t/a", errc::no_node), lines{});
   EXPECT_EQ(before->children.size(), 3U) << "what was shown stays";
   EXPECT_EQ(m.answer("read /t", at(1, 1, 5, 2)), (lines{"emit 1 5 'fresh'"}));
   EXPECT_THAT(shown(), ElementsAre("/t", "/t/b", "/t/c!"));
@@ -225,6 +226,30 @@ TEST_F(cache_by_one_watch_test, ends_where_there_are_more_nodes_than_it_may_foll
   known();
   m.fire("exists", watch_event_type::created, "/t/c");
   EXPECT_EQ(m.answer("read /t/c", leaf(4)), (lines{"emit failed too_large", "finish"}));
+}
+
+TEST_F(cache_by_one_watch_test, keeps_a_deleted_znode_until_its_replacement_is_read) {
+  known();
+  m.fire("exists", watch_event_type::data_changed, "/t/a");
+  m.fire("exists", watch_event_type::created, "/t/c");
+  EXPECT_EQ(m.answer("read /t/a", errc::no_node), lines{"read /t/a"}) << "this read is ahead of the replacement's";
+  m.answer("read /t/c", leaf(4));
+  m.answer("read /t", at(1, 1, 5, 2));
+  m.answer("read /t/a", errc::no_node);
+  EXPECT_THAT(shown(), ElementsAre("/t", "/t/b", "/t/c"));
+}
+
+TEST_F(cache_by_one_watch_test, runs_one_comparison_for_all_that_ask_during_another) {
+  known();
+  const lines compares{"read /t", "list /t", "emit 3 0 ''"};
+  EXPECT_EQ(m.message(cache_machine::compare_all{}), compares);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(m.message(cache_machine::compare_all{}), lines{});
+  for (const bool is_last : {false, true}) {
+    m.answer("read /t", root);
+    m.answer("list /t", listed({"a", "b"}, root));
+    m.answer("read /t/a", leaf(2));
+    EXPECT_EQ(m.answer("read /t/b", leaf(3)), is_last ? lines{"emit 1 3 'fresh'"} : compares);
+  }
 }
 
 }  // namespace cache_by_one_watch_test

@@ -247,7 +247,8 @@ TEST_F(CacheMachine, drops_a_child_that_is_gone_with_all_below_it_before_its_par
   m.answer("read /t/a/x", of("x", changed(6)));
   m.answer("list /t/a/x", names({}, changed(6)));
   ASSERT_NE(view->shown.find("/t/a/x"), nullptr);
-  EXPECT_EQ(m.fire("read /t/a watch", watch_event_type::removed), (lines{"emit 1 6 'fresh'"}));
+  EXPECT_EQ(m.fire("read /t/a watch", watch_event_type::removed), (lines{"read /t/a watch"}));
+  EXPECT_EQ(m.answer("read /t/a", errc::no_node), (lines{"emit 1 6 'fresh'"}));
   EXPECT_THAT(flat(view->shown), ElementsAre("/t=t", "/t/b=b"));
 }
 
@@ -255,6 +256,7 @@ TEST_F(CacheMachine, lists_a_child_anew_that_was_made_again) {
   known_tree();
   m.fire("read /t/a", watch_event_type::removed);
   EXPECT_EQ(m.fire("list /t/a", watch_event_type::removed), lines{});
+  m.answer("read /t/a", errc::no_node);
   EXPECT_EQ(m.fire("list /t watch", watch_event_type::children_changed), (lines{"list /t watch"}));
   EXPECT_EQ(m.answer("list /t watch", names({"a", "b"}, changed(1, 1, 7))), (lines{"read /t/a watch"}));
   EXPECT_EQ(m.answer("read /t/a", of("a2", changed(7))), (lines{"list /t/a watch"}));

@@ -40,7 +40,7 @@ TEST_F(recipes_in_places, no_recipe_writes_into_the_root_for_want_of_a_path) {
   EXPECT_EQ(code_of(service_discovery(one, {}).instances("shop")), refused);
   EXPECT_EQ(code_of(barrier(one, {}).set()), refused);
   EXPECT_EQ(code_of(barrier(one, {}).wait()), refused);
-  EXPECT_EQ(code_of(double_barrier(one, {.path = {}, .member_count = 1}).enter()), refused);
+  EXPECT_EQ(code_of(double_barrier(one, {.path = {}, .member_count = 1, .id = "a"}).enter()), refused);
   EXPECT_EQ(code_of(counter(one, {}).add(1)), refused);
   EXPECT_EQ(code_of(shared_value(one, {}).set("a")), refused);
   EXPECT_EQ(code_of(change_notifications(one, {}).publish("a")), refused);

@@ -103,7 +103,7 @@ std::vector<recipe_subject> recipes() {
       ZKRECIPES_RECIPE(config_store, config_store_options{"/r"}, async_replace({}, {}, done)),
       ZKRECIPES_RECIPE(int_value, int_options(), async_start(done)),
       ZKRECIPES_RECIPE(counter, counter_options{"/r"}, async_add(1, done)),
-      ZKRECIPES_RECIPE(double_barrier, double_barrier_options{"/r"}, async_enter(done)),
+      ZKRECIPES_RECIPE(double_barrier, (double_barrier_options{"/r", 1, "a"}), async_enter(done)),
       ZKRECIPES_RECIPE(leader_election, leader_election_options{"/r"}, async_campaign(done)),
       ZKRECIPES_RECIPE(membership, membership_options{"/r"}, async_join("a", "", done)),
       ZKRECIPES_RECIPE(mutex, mutex_options{"/r"}, async_acquire(done)),

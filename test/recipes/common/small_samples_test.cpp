@@ -152,7 +152,7 @@ TEST_F(SmallSamples, double_barrier) {
   const auto work = [&] { ++worked; };
 
   // sample double_barrier
-  zkr::double_barrier round(client, {.path = "/app/round", .member_count = 1});
+  zkr::double_barrier round(client, {.path = "/app/round", .member_count = 1, .id = "worker-1"});
 
   auto inside = round.enter({.timeout = 1min});  // until all are in
   if (inside) {

@@ -194,6 +194,62 @@ TEST_P(unreadable_znodes, are_reported_and_leave_the_others_usable) {
 INSTANTIATE_TEST_SUITE_P(each_reader, unreadable_znodes, ::testing::ValuesIn(all_readers()),
                          [](const auto& of) { return of.param.name; });
 
+TEST(invalid_registrations, are_reported_and_a_list_without_a_valid_one_is_an_error) {
+  struct reports final : observer {
+    void on_background_error(const error& problem) override { paths += problem.path() + ' '; }
+    std::string paths;
+  };
+  for (const auto& kind : all_readers()) {
+    if (!kind.data.starts_with('{')) continue;
+    SCOPED_TRACE(kind.name);
+    scene at(server_compatibility::apache_3_9);
+    const auto said = std::make_shared<reports>();
+    at.zk = at.world.add_process().connect({.observer = said}).value();
+    at.create("/brokers");
+    at.create(directory);
+    if (kind.name != "service_provider") {
+      EXPECT_FALSE(kind.read(at).problem) << "an empty list is no error";
+    }
+    at.create(directory + "/0", "host:9092");
+    EXPECT_EQ(kind.read(at).problem.value_or(error(errc::closed)).code(), errc::data_inconsistency);
+    said->paths.clear();
+    at.create(directory + "/1", kind.data);
+    const auto seen = kind.read(at);
+    EXPECT_EQ(seen.entries, 1U);
+    EXPECT_FALSE(seen.problem);
+    EXPECT_EQ(said->paths, directory + "/0 ");
+  }
+}
+
+TEST(updated_registrations, get_the_defaults_of_a_registration) {
+  scene at(server_compatibility::apache_3_9);
+  const auto update = [&](registration& kept, std::string json) {
+    json.insert(1, R"("custom":7,)");
+    at.world.run_for(1s);
+    EXPECT_TRUE(wait_for<void>(at.world, [&](auto done) { kept.async_set_data(json, std::move(done)); }));
+    auto stored = at.world.find(kept.path()).value_or(node()).data;
+    EXPECT_THAT(stored, HasSubstr(R"("custom":7)"));
+    return stored;
+  };
+  broker_info info{.endpoints = {{.port = 9092}, {"SSL", "named", 9093, "SSL"}}};
+  auto as_broker = wait_for<registration>(at.world, [&](auto done) {
+                     broker_registry(at.zk).async_register_broker(1, info, std::move(done));
+                   }).value();
+  auto expected = parse_broker(at.world.find(as_broker.path()).value_or(node()).data).value();
+  expected.rack = info.rack = "r2";
+  const auto stored = update(as_broker, to_json(info));
+  EXPECT_EQ(parse_broker(stored).value(), expected);
+  EXPECT_THAT(stored, ::testing::Not(HasSubstr(R"("host":"")")));
+
+  service_instance instance{.name = "shop", .port = 80};
+  auto as_service = wait_for<service_registration>(at.world, [&](auto done) {
+                      services_of(at).async_register_service(instance, std::move(done));
+                    }).value();
+  auto changed = as_service.instance();
+  changed.port = instance.port = 81;
+  EXPECT_EQ(parse_service_instance(update(as_service, to_json(instance).value())).value(), changed);
+}
+
 TEST(unreadable_member, is_the_problem_of_a_view_only_while_it_is_there_and_unreadable) {
   for (const auto servers : both_servers) {
     scene at(servers);

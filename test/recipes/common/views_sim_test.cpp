@@ -333,6 +333,41 @@ TEST(busy_caches, have_every_change_up_to_as_of_and_every_change_that_refresh_ha
   }
 }
 
+TEST(busy_caches, show_a_replaced_znode_or_its_replacement) {
+  for (std::uint64_t seed = 0; seed < 3 * load_seeds(); ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    distant_world world(seed);
+    auto zk = world.add_process().connect().value();
+    auto other = world.add_process().connect().value();
+    other.async_commit(transaction().create("/t").create("/t/a").create("/t/b").create("/t/load").create("/t/a/0"), {});
+    world.run_for(2s);
+    tree_cache cache(zk, {.path = "/t"});
+    int gaps = 0;
+    const auto watching = cache.observe([&](const tree_snapshot& now) {
+      if (now.state == freshness::fresh)
+        gaps += now.find("/t/a")->children.empty() && now.find("/t/b")->children.empty();
+    });
+    wait_for<void>(world, [&](auto done) { cache.async_start(std::move(done)); }).value();
+    std::string current = "/t/a/0";
+    for (int i = 1; i <= 24; ++i) {
+      const auto next = (i % 4 < 2 ? "/t/a/" : "/t/b/") + std::to_string(i);
+      other.async_set(current, "", any_version, {});
+      world.run_for(world.round_trip * (i % 5) / 5);
+      other.async_commit(
+          i % 3 == 0 ? transaction().remove(current).create(next) : transaction().create(next).remove(current), {});
+      current = next;
+      for (int write = 0; write < 18; ++write) {
+        other.async_set("/t/load", "", any_version, {});
+        world.run_for(world.round_trip / 3);
+      }
+    }
+    EXPECT_EQ(gaps, 0);
+    world.run_for(2s);
+    const auto now = cache.snapshot();
+    EXPECT_EQ(now->find("/t/a")->children.size() + now->find("/t/b")->children.size(), 1U);
+  }
+}
+
 TEST(election_observers, name_only_candidates_that_lead) {
   distant_world world(0);
   std::list<client> clients;
@@ -364,13 +399,15 @@ TEST(config_publishers, go_back_from_their_own_generation_if_the_servers_do) {
   distant_world world(0);
   auto zk = world.add_process().connect().value();
   config_store store(zk, {.path = "/c"});
-  const auto replace = [&] {
-    wait_for<config_published>(world, [&](auto done) { store.async_replace({}, {}, std::move(done)); }).value();
+  const auto replace = [&](const std::string& value) {
+    wait_for<config_published>(world, [&](auto done) {
+      store.async_replace({{"k", value}}, {}, std::move(done));
+    }).value();
   };
   store.async_start({});
-  replace();
+  replace("1");
   const auto snapshot = world.take_snapshot();
-  replace();
+  replace("2");
   world.restore_snapshot(snapshot);
   world.run_for(10s);
   const auto now = store.snapshot();

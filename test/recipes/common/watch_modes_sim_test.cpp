@@ -114,6 +114,33 @@ TEST_P(watch_modes, child_watches_work_after_a_tree_cache_of_the_same_path_has_e
   EXPECT_EQ(contents_of(*std::shared_ptr(shallow.snapshot())), stored("/p"));
 }
 
+TEST_P(watch_modes, refresh_finds_what_was_changed_while_it_was_unreadable_and_the_cache_follows_it_afterwards) {
+  for (const char* path : {"/p", "/p/a", "/p/d", "/p/d/old"}) create(path, "old");
+  tree_cache whole(reader, {.path = "/p"});
+  tree_cache shallow(reader, {.path = "/p", .max_depth = 2});
+  node_cache single(reader, {.path = "/p/a"});
+  ASSERT_TRUE(start(whole) && start(shallow) && start(single));
+  const auto expect_current = [&] {
+    EXPECT_EQ(contents_of(*std::shared_ptr(whole.snapshot())), stored("/p"));
+    EXPECT_EQ(contents_of(*std::shared_ptr(shallow.snapshot())), stored("/p"));
+    const auto now = single.snapshot();
+    EXPECT_EQ(now.node->data, stored("/p").at("/p/a"));
+  };
+  for (const char* path : {"/p/a", "/p/d", "/p/d/old"}) hide(path);
+  set("/p/a", "new");
+  remove("/p/d/old");
+  create("/p/d/new");
+  for (const char* path : {"/p/a", "/p/d"}) writer.async_set_acl(path, open_acl(), any_version, {});
+  world.run_for(promptly);
+  ASSERT_TRUE(refresh(whole) && refresh(shallow));
+  ASSERT_TRUE(wait_for<void>(world, [&](auto done) { single.async_refresh(std::move(done)); }));
+  expect_current();
+  set("/p/a", "newer");
+  create("/p/d/newer");
+  world.run_for(promptly);
+  expect_current();
+}
+
 TEST_P(watch_modes, a_cache_that_ends_leaves_no_recursive_watch_on_the_server) {
   std::optional<tree_cache> cache(std::in_place, reader, tree_cache_options{.path = "/p"});
   ASSERT_TRUE(start(*cache));

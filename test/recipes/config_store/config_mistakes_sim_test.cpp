@@ -166,7 +166,8 @@ TEST_F(mistaken_store, gives_its_acl_to_a_new_generation_unless_the_publisher_na
   ASSERT_EQ(world.nodes("/c/data-").size(), 2U);
   for (const auto& piece : world.nodes("/c/data-")) EXPECT_EQ(acl_of(piece), guarded);
   store = config_store(zk, {.path = "/c", .history = 1, .acl = open_acl()});
-  publish_up_to(1);
+  ASSERT_TRUE(replace(2));
+  world.run_for(1s);
   EXPECT_EQ(acl_of(world.nodes("/c/data-").at(0)), open_acl());
 }
 
@@ -189,6 +190,88 @@ TEST_F(mistaken_store, can_be_replaced_after_a_change_of_password_has_locked_its
   EXPECT_THAT(rollback(1).error().message(), HasSubstr("change the ACL of the whole tree"));
   ASSERT_TRUE(replace(2));
   EXPECT_EQ(content(2).value(), numbered(2));
+}
+
+TEST_F(mistaken_store, has_its_history_shortened_only_by_a_publisher_that_sets_the_length) {
+  store = config_store(zk, {.path = "/c", .history = 100});
+  publish_up_to(15);
+  store = config_store(zk, {.path = "/c"});
+  ASSERT_TRUE(replace(16));
+  EXPECT_EQ(history().value().size(), 15U);
+  overwrite("");
+  world.run_for(1s);
+  ASSERT_TRUE(replace(17));
+  EXPECT_GE(history().value().size(), 15U) << "a repair keeps it too";
+  store = config_store(zk, {.path = "/c", .history = 2});
+  EXPECT_EQ(replace(17).value().generation, 18U) << "the content is the same, but the history is too long";
+  EXPECT_THAT(history().value(), ElementsAre(18, 17));
+}
+
+TEST_F(mistaken_store, keeps_ten_generations_by_default) {
+  store = config_store(zk, {.path = "/c"});
+  publish_up_to(12);
+  EXPECT_EQ(history().value().size(), 10U);
+}
+
+TEST_F(mistaken_store, gets_no_generation_for_unchanged_content) {
+  publish_up_to(2);
+  ASSERT_EQ(rollback(1).value().generation, 3U);
+  store = config_store(zk, {.path = "/c"});
+  const auto publish = [&](config_store::expectation expected) {
+    return wait_for<config_published>(world, [&](auto done) {
+      store.async_publish({{"absent", std::nullopt}}, expected, std::move(done));
+    });
+  };
+  for (const auto& same : {replace(1), rollback(1), publish({}), publish(3)}) {
+    EXPECT_EQ(same.value().generation, 3U);
+    EXPECT_TRUE(same.value().changes.empty());
+  }
+  EXPECT_EQ(code_of(publish(2)), errc::bad_version);
+  EXPECT_THAT(history().value(), ElementsAre(3, 2, 1));
+  const auto now = store.snapshot();
+  EXPECT_EQ(*now->content, numbered(1));
+}
+
+TEST_F(mistaken_store, gets_a_first_generation_without_keys) {
+  const auto first =
+      wait_for<config_published>(world, [&](auto done) { store.async_replace({}, {}, std::move(done)); });
+  EXPECT_EQ(first.value().generation, 1U);
+}
+
+TEST_F(mistaken_store, is_repaired_by_the_content_that_it_had) {
+  publish_up_to(1);
+  zk.async_remove(world.nodes("/c/data-").at(0), any_version, {});
+  EXPECT_EQ(replace(1).value().generation, 2U) << "the snapshot still has the content";
+  EXPECT_EQ(content(2).value(), numbered(1));
+  overwrite("k=1");
+  EXPECT_EQ(replace(1).value().generation, 3U);
+  EXPECT_EQ(code_of(history()), errc::ok);
+}
+
+TEST(config_publisher, does_not_let_a_lagging_server_decide_that_nothing_changes) {
+  simulation world({.seed = 3, .servers = 3});
+  ASSERT_TRUE(world.run_until([&] { return world.leader().has_value(); }));
+  const auto leader = world.leader().value_or(0);
+  const auto follower = (leader + 1) % 3;
+  const auto connect_to = [&](std::size_t server) {
+    auto& process = world.add_process();
+    process.use_servers({server});
+    return process.connect().value();
+  };
+  const auto near = connect_to(leader);
+  const auto far = connect_to(follower);
+  const auto replace = [&](const client& on, std::uint64_t number) {
+    config_store store(on, {.path = "/c"});
+    return wait_for<config_published>(world,
+                                      [&](auto done) { store.async_replace(numbered(number), {}, std::move(done)); })
+        .value()
+        .generation;
+  };
+  ASSERT_EQ(replace(near, 1), 1U);
+  world.run_for(2s);
+  world.lag_server(follower, 300ms);
+  ASSERT_EQ(replace(near, 2), 2U);
+  EXPECT_EQ(replace(far, 1), 3U);
 }
 
 TEST(acl_of_a_generation, replaces_hidden_entries_only_if_the_readers_stay_the_same) {

@@ -17,7 +17,7 @@ TEST(CounterText, numbers_come_back_in_every_format) {
       ASSERT_TRUE(data);
       EXPECT_EQ(from_node_data(*data, format), number);
     }
-    EXPECT_EQ(from_node_data("", format), 0) << "as Curator's DistributedAtomicLong has it";
+    EXPECT_FALSE(from_node_data("", format));
   }
   for (const auto number : {least, largest}) {
     EXPECT_EQ(from_node_data(*to_node_data(number, counter_format::int64), counter_format::int64), number);
@@ -45,6 +45,19 @@ TEST(CounterText, sums_do_not_overflow) {
   EXPECT_EQ(sum(largest - 1, 1), largest);
   EXPECT_FALSE(sum(largest, 1));
   EXPECT_FALSE(sum(least, -1));
+}
+
+TEST(CounterText, a_decimal_number_of_eight_bytes_is_no_int64) {
+  for (const auto* text : {"10000000", "-1000000", "1000000\n", "     100", "100000.0", "100000\r\n"})
+    EXPECT_FALSE(from_node_data(text, counter_format::int64)) << text;
+  EXPECT_FALSE(to_node_data(0x3130303030303030, counter_format::int64)) << "it could not be read again";
+}
+
+TEST(CounterText, binary_numbers_may_contain_digits) {
+  EXPECT_EQ(from_node_data("0000", counter_format::int32), 808'464'432);
+  EXPECT_EQ(to_node_data(808'464'432, counter_format::int32), "0000");
+  EXPECT_EQ(from_node_data(std::string(1, '\0') + "0000000", counter_format::int64), 0x30303030303030);
+  EXPECT_EQ(from_node_data("0000000A", counter_format::int64), 0x3030303030303041);
 }
 
 }  // namespace

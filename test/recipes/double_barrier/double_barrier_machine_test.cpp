@@ -10,12 +10,15 @@ namespace {
 
 // ---- entering -------------------------------------------------------------------------------------------------------
 
+// What follows the UUID in the name of the member "me".
+#define ME "-08a95f07b55050a7-member"
+
 struct EnterMachine : ::testing::Test {
-  const lines joining_lines = {"create /b/u1 ephemeral 'me'", "exists /b/ready watch", "list /b"};
+  const lines joining_lines = {"create /b/u1" ME " ephemeral 'me'", "exists /b/ready watch", "list /b"};
   const lines look = {"exists /b/ready watch", "list /b"};
   const lines settled_look = {"fence /b", "exists /b/ready watch", "list /b"};
-  const lines settle = {"fence /b", "read /b/u1", "exists /b/ready watch", "list /b"};
-  const lines watch_own = {"read /b/u1 watch"};
+  const lines settle = {"fence /b", "read /b/u1" ME, "exists /b/ready watch", "list /b"};
+  const lines watch_own = {"read /b/u1" ME " watch"};
   const lines entered = {"emit 1 0 ''", "finish"};
 
   std::shared_ptr<member_node> own = std::make_shared<member_node>();
@@ -30,24 +33,26 @@ struct EnterMachine : ::testing::Test {
   /// Our node is there, with czxid 70.
   void looking() {
     joining();
-    EXPECT_EQ(m.answer("create", created{"/b/u1", stat_of(ours, 70)}), lines{});
+    EXPECT_EQ(m.answer("create", created{"/b/u1" ME, stat_of(ours, 70)}), lines{});
   }
   void waiting() {
     looking();
     EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-    EXPECT_EQ(m.answer("list", names({"u1", "a"})), watch_own);
+    EXPECT_EQ(m.answer("list", names({"u1" ME, "a"})), watch_own);
   }
   void opening() {
     looking();
     EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-    EXPECT_EQ(m.answer("list", names({"u1", "a", "b"})),
-              lines{"commit [check /b/u1 -1, check /b/a -1, check /b/b -1, create /b/ready persistent '']"});
+    EXPECT_EQ(m.answer("list", names({"u1" ME, "a", "b"})), (lines{"exists /b/a", "exists /b/b"}));
+    EXPECT_EQ(m.answer("exists /b/a", stat_of(0x99, 60)), lines{});
+    EXPECT_EQ(m.answer("exists /b/b", stat_of(0x99, 61)),
+              lines{"commit [check /b/u1" ME " -1, check /b/a -1, check /b/b -1, create /b/ready persistent '']"});
   }
   /// There is a ready that is older than we are, and one other member.
   void judging() {
     looking();
     EXPECT_EQ(m.answer("exists /b/ready", stat_of(0, 50)), lines{});
-    EXPECT_EQ(m.answer("list", names({"ready", "u1", "a"})), lines{"exists /b/a"});
+    EXPECT_EQ(m.answer("list", names({"ready", "u1" ME, "a"})), lines{"exists /b/a"});
   }
 };
 
@@ -55,7 +60,7 @@ TEST_F(EnterMachine, idle_start_creates_and_looks_in_one_flight) { joining(); }
 
 TEST_F(EnterMachine, idle_takes_acls_from_the_options) {
   m.restart(make("/b", {{perms::all, "digest", "user"}}, {{perms::all, "digest", "parent"}}));
-  EXPECT_EQ(m.tell(start{}).front(), "create /b/u1 ephemeral 'me' acl user");
+  EXPECT_EQ(m.tell(start{}).front(), "create /b/u1" ME " ephemeral 'me' acl user");
   EXPECT_EQ(m.answer("create", errc::no_node).front(), "create /b container '' acl parent");
 }
 
@@ -68,7 +73,7 @@ TEST_F(EnterMachine, idle_cancel_and_shut_down_end) {
 TEST_F(EnterMachine, joining_without_a_directory_makes_it) {
   joining();
   EXPECT_EQ(m.answer("create", errc::no_node),
-            (lines{"create /b container ''", "create /b/u1 ephemeral 'me'", "exists /b/ready watch", "list /b"}));
+            (lines{"create /b container ''", "create /b/u1" ME " ephemeral 'me'", "exists /b/ready watch", "list /b"}));
 }
 
 TEST_F(EnterMachine, joining_refused_ends) {
@@ -80,13 +85,13 @@ TEST_F(EnterMachine, joining_unknown_settles) {
   joining();
   EXPECT_EQ(m.lose("create"), settle);
   EXPECT_EQ(m.answer("fence", reply_value{}), lines{});
-  EXPECT_EQ(m.answer("read /b/u1", errc::no_node), joining_lines) << "it was not applied";
+  EXPECT_EQ(m.answer("read /b/u1" ME, errc::no_node), joining_lines) << "it was not applied";
   EXPECT_EQ(m.lose("create"), settle);
   EXPECT_EQ(m.answer("fence", errc::connection_loss), settle);
   EXPECT_EQ(m.answer("fence", reply_value{}), lines{});
-  EXPECT_EQ(m.answer("read /b/u1", node{"me", stat_of(ours, 70)}), lines{});
+  EXPECT_EQ(m.answer("read /b/u1" ME, node{"me", stat_of(ours, 70)}), lines{});
   EXPECT_EQ(m.answer("exists /b/ready", stat_of(0, 71)), lines{});
-  EXPECT_EQ(m.answer("list", names({"u1", "ready"})), entered);
+  EXPECT_EQ(m.answer("list", names({"u1" ME, "ready"})), entered);
   EXPECT_EQ(own->stat.czxid, 70);
 }
 
@@ -98,13 +103,13 @@ TEST_F(EnterMachine, joining_again_creates_again) {
 TEST_F(EnterMachine, joining_cancel_waits_for_the_create) {
   joining();
   EXPECT_EQ(m.tell(cancel{}), lines{});
-  EXPECT_EQ(m.answer("create", created{"/b/u1", stat_of(ours, 70)}), lines{"remove /b/u1 0"});
+  EXPECT_EQ(m.answer("create", created{"/b/u1" ME, stat_of(ours, 70)}), lines{"remove /b/u1" ME " 0"});
   EXPECT_EQ(m.answer("remove", reply_value{}), (lines{"emit failed cancelled", "finish"}));
   m.restart(make());
   joining();
   m.tell(cancel{});
-  EXPECT_EQ(m.lose("create"), (lines{"fence /b", "read /b/u1"})) << "it may be there";
-  EXPECT_EQ(m.answer("read", node{"me", stat_of(ours, 70)}), lines{"remove /b/u1 0"});
+  EXPECT_EQ(m.lose("create"), (lines{"fence /b", "read /b/u1" ME})) << "it may be there";
+  EXPECT_EQ(m.answer("read", node{"me", stat_of(ours, 70)}), lines{"remove /b/u1" ME " 0"});
   m.restart(make());
   joining();
   m.tell(cancel{});
@@ -114,13 +119,13 @@ TEST_F(EnterMachine, joining_cancel_waits_for_the_create) {
 TEST_F(EnterMachine, looking_a_ready_younger_than_we_enters_whatever_the_count) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", stat_of(0, 80)), lines{});
-  EXPECT_EQ(m.answer("list", names({"u1", "ready"})), entered) << "the others may have left already";
+  EXPECT_EQ(m.answer("list", names({"u1" ME, "ready"})), entered) << "the others may have left already";
 }
 
 TEST_F(EnterMachine, looking_an_old_ready_that_was_written_since_enters) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", stat_of(0, 50, 1, 80)), lines{});
-  EXPECT_EQ(m.answer("list", names({"u1", "ready"})), entered);
+  EXPECT_EQ(m.answer("list", names({"u1" ME, "ready"})), entered);
 }
 
 TEST_F(EnterMachine, looking_too_few_waits) { waiting(); }
@@ -130,15 +135,19 @@ TEST_F(EnterMachine, looking_enough_opens) { opening(); }
 TEST_F(EnterMachine, looking_ready_does_not_count_as_a_member) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("list", names({"u1", "a", "ready"})), watch_own)
+  EXPECT_EQ(m.answer("list", names({"u1" ME, "a", "ready"})), watch_own)
       << "it was made in between, and the watch says so";
 }
 
 TEST_F(EnterMachine, looking_enough_with_a_forgotten_ready_writes_it) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", stat_of(0, 50, 4)), lines{});
-  EXPECT_EQ(m.answer("list", names({"ready", "u1", "a", "b", "c"})),
-            lines{"commit [check /b/u1 -1, check /b/a -1, check /b/b -1, set /b/ready '' 4]"})
+  EXPECT_EQ(m.answer("list", names({"ready", "u1" ME, "a", "b", "c"})),
+            (lines{"exists /b/a", "exists /b/b", "exists /b/c"}));
+  m.answer("exists /b/a", stat_of(0x99, 60));
+  m.answer("exists /b/b", stat_of(0x99, 61));
+  EXPECT_EQ(m.answer("exists /b/c", stat_of(0x99, 62)),
+            lines{"commit [check /b/u1" ME " -1, check /b/a -1, check /b/b -1, set /b/ready '' 4]"})
       << "enough of them have to be in still";
   EXPECT_EQ(m.answer("commit", std::vector<transaction_result>(4)), entered);
 }
@@ -146,7 +155,7 @@ TEST_F(EnterMachine, looking_enough_with_a_forgotten_ready_writes_it) {
 TEST_F(EnterMachine, looking_alone_with_a_forgotten_ready_waits) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", stat_of(0, 50)), lines{});
-  EXPECT_EQ(m.answer("list", names({"ready", "u1"})), watch_own);
+  EXPECT_EQ(m.answer("list", names({"ready", "u1" ME})), watch_own);
   EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::removed), look);
 }
 
@@ -156,23 +165,23 @@ TEST_F(EnterMachine, looking_own_node_gone_joins_again_under_a_new_name) {
   };
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("list", names({"a"})), joins_again("/b/u1", "/b/u2"));
-  EXPECT_EQ(m.answer("create", created{"/b/u2", stat_of(ours, 75)}), lines{});
+  EXPECT_EQ(m.answer("list", names({"a"})), joins_again("/b/u1" ME, "/b/u2" ME));
+  EXPECT_EQ(m.answer("create", created{"/b/u2" ME, stat_of(ours, 75)}), lines{});
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.answer("list", errc::no_node), joins_again("/b/u2", "/b/u3")) << "the directory too";
+  EXPECT_EQ(m.answer("list", errc::no_node), joins_again("/b/u2" ME, "/b/u3" ME)) << "the directory too";
 }
 
 TEST_F(EnterMachine, looking_a_ready_that_changes_meanwhile_is_looked_at_again) {
   looking();
   EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
   EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::created), lines{});
-  EXPECT_EQ(m.answer("list", names({"u1", "a"})), look);
+  EXPECT_EQ(m.answer("list", names({"u1" ME, "a"})), look);
 }
 
 TEST_F(EnterMachine, looking_again_and_refused) {
   looking();
   EXPECT_EQ(m.answer("list", errc::connection_loss), look);
-  EXPECT_EQ(m.answer("list", errc::no_auth), lines{"remove /b/u1 -1"});
+  EXPECT_EQ(m.answer("list", errc::no_auth), lines{"remove /b/u1" ME " -1"});
   EXPECT_EQ(m.answer("remove", reply_value{}), (lines{"emit failed no_auth", "finish"}));
 }
 
@@ -216,7 +225,7 @@ TEST_F(EnterMachine, opening_unknown_looks_behind_a_fence) {
 
 TEST_F(EnterMachine, opening_refused_ends) {
   opening();
-  EXPECT_EQ(m.answer("commit", errc::no_auth), lines{"remove /b/u1 -1"});
+  EXPECT_EQ(m.answer("commit", errc::no_auth), lines{"remove /b/u1" ME " -1"});
   EXPECT_EQ(m.answer("remove", reply_value{}), (lines{"emit failed no_auth", "finish"}));
 }
 
@@ -227,11 +236,11 @@ TEST_F(EnterMachine, waiting_a_change_of_ready_looks) {
 
 TEST_F(EnterMachine, waiting_looks_after_the_loss_of_its_znode_and_after_a_reconnect) {
   waiting();
-  EXPECT_EQ(m.answer("read /b/u1", errc::no_node), look);
+  EXPECT_EQ(m.answer("read /b/u1" ME, errc::no_node), look);
   m.restart(make());
   waiting();
-  EXPECT_EQ(m.answer("read /b/u1", node{"me", stat_of(ours, 70)}), lines{});
-  EXPECT_EQ(m.fire("read /b/u1", watch_event_type::removed), look);
+  EXPECT_EQ(m.answer("read /b/u1" ME, node{"me", stat_of(ours, 70)}), lines{});
+  EXPECT_EQ(m.fire("read /b/u1" ME, watch_event_type::removed), look);
   m.restart(make());
   waiting();
   EXPECT_EQ(m.tell(reconnected{}), look);
@@ -239,8 +248,8 @@ TEST_F(EnterMachine, waiting_looks_after_the_loss_of_its_znode_and_after_a_recon
 
 TEST_F(EnterMachine, waiting_cancel_removes_the_node) {
   waiting();
-  EXPECT_EQ(m.tell(cancel{errc::timed_out}), lines{"remove /b/u1 -1"});
-  EXPECT_EQ(m.lose("remove"), lines{"remove /b/u1 -1"});
+  EXPECT_EQ(m.tell(cancel{errc::timed_out}), lines{"remove /b/u1" ME " -1"});
+  EXPECT_EQ(m.lose("remove"), lines{"remove /b/u1" ME " -1"});
   EXPECT_EQ(m.answer("remove", errc::no_node), (lines{"emit failed timed_out", "finish"}));
 }
 
@@ -248,7 +257,7 @@ TEST_F(EnterMachine, any_session_over_joins_anew_and_takes_the_former_node_away)
   waiting();
   EXPECT_EQ(m.tell(session_over{}), lines{});
   EXPECT_EQ(m.begin_session(0x52),
-            (lines{"remove /b/u1 -1", "create /b/u2 ephemeral 'me'", "exists /b/ready watch", "list /b"}));
+            (lines{"remove /b/u1" ME " -1", "create /b/u2" ME " ephemeral 'me'", "exists /b/ready watch", "list /b"}));
 }
 
 TEST_F(EnterMachine, any_session_over_after_a_cancel_ends) {
@@ -261,6 +270,48 @@ TEST_F(EnterMachine, any_shut_down_ends_at_once) {
   waiting();
   EXPECT_EQ(m.tell(shut_down{}), (lines{"emit failed closed", "finish"}));
 }
+
+TEST_F(EnterMachine, looking_enough_members_of_this_library_open_without_a_further_read) {
+  looking();
+  m.answer("exists /b/ready", errc::no_node);
+  EXPECT_THAT(m.answer("list", names({"u1" ME, member_name("v", "a"), member_name("w", "b")})),
+              ::testing::ElementsAre(::testing::StartsWith("commit")));
+}
+
+TEST_F(EnterMachine, looking_a_znode_with_our_id_does_not_count_and_is_reported_once) {
+  const auto all = names({"u1" ME, "old" ME, "a"});
+  looking();
+  m.answer("exists /b/ready", errc::no_node);
+  EXPECT_EQ(m.answer("list", all), (lines{"emit report node_exists", watch_own.front()}));
+  EXPECT_EQ(m.tell(reconnected{}), look);
+  m.answer("exists /b/ready", errc::no_node);
+  EXPECT_EQ(m.answer("list", all), watch_own);
+}
+
+TEST_F(EnterMachine, examining_a_member_that_has_gone_looks_again) {
+  looking();
+  m.answer("exists /b/ready", errc::no_node);
+  m.answer("list", names({"u1" ME, "a", "b"}));
+  EXPECT_EQ(m.answer("exists /b/a", errc::no_node), look);
+}
+
+TEST_F(EnterMachine, opening_enters_if_another_member_has_opened_and_left_meanwhile) {
+  opening();
+  EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::created), lines{});
+  EXPECT_EQ(m.answer("commit", errc::no_node), look);
+  m.answer("exists /b/ready", errc::no_node);
+  EXPECT_EQ(m.answer("list", names({"u1" ME})), entered);
+}
+
+TEST_F(EnterMachine, waiting_does_not_trust_an_event_for_ready_after_a_lost_connection) {
+  waiting();
+  m.tell(suspended{});
+  EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::created), look);
+  m.answer("exists /b/ready", stat_of(0, 50));
+  EXPECT_EQ(m.answer("list", names({"u1" ME, "ready"})), watch_own) << "a restore has brought it back";
+}
+
+#undef ME
 
 // ---- leaving --------------------------------------------------------------------------------------------------------
 
@@ -285,7 +336,7 @@ struct LeaveMachine : ::testing::Test {
   /// Neither lowest nor highest; our node is gone.
   void waiting() {
     EXPECT_EQ(begins_and_sees({"m", "ready", "z", "a"}), (lines{"read /b/a watch", "remove /b/m -1"}));
-    EXPECT_EQ(m.answer("read", node{}), lines{});
+    EXPECT_EQ(m.answer("read", node{{}, stat_of(0x99, 60)}), lines{});
     EXPECT_EQ(m.answer("remove", reply_value{}), lines{});
   }
 };
@@ -304,7 +355,7 @@ TEST_F(LeaveMachine, looking_not_the_lowest_goes_and_waits_for_the_lowest) { wai
 
 TEST_F(LeaveMachine, looking_the_lowest_waits_for_the_highest) {
   EXPECT_EQ(begins_and_sees({"z", "m", "n", "ready"}), lines{"read /b/z watch"});
-  EXPECT_EQ(m.answer("read", node{}), lines{});
+  EXPECT_EQ(m.answer("read", node{{}, stat_of(0x99, 60)}), lines{});
   EXPECT_EQ(m.fire("read", watch_event_type::removed), look);
   EXPECT_EQ(looks_and_sees({"m", "n", "ready"}), lines{"read /b/n watch"});
 }

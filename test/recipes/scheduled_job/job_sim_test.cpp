@@ -66,6 +66,45 @@ class steered_job : public simulated_job {
   }
 };
 
+class reporting_job : public steered_job {
+ public:
+  struct reports final : observer {
+    void on_background_error(const error& problem) override { all.push_back(problem.message()); }
+    std::vector<std::string> all;
+  };
+  reporting_job() { zk = world.add_process().connect({.observer = said}).value(); }
+  void run_with(int status) {
+    auto run = started();
+    ASSERT_TRUE(finish(run, status).has_value());
+  }
+  const std::shared_ptr<reports> said = std::make_shared<reports>();
+};
+
+TEST_F(reporting_job, reports_dropped_firings_once) {
+  options.missed = missed_firings::run_latest;
+  run_with(0);
+  EXPECT_THAT(said->all, ::testing::IsEmpty());
+  world.run_for(30min);
+  run_with(0);
+  EXPECT_FALSE(started().valid());
+  EXPECT_THAT(said->all, ::testing::ElementsAre(::testing::HasSubstr("the firings from ")));
+}
+
+TEST_F(reporting_job, reports_a_firing_without_attempts_left_once) {
+  run_with(1);
+  for (int call = 0; call < 2; ++call) EXPECT_FALSE(started().valid());
+  EXPECT_THAT(said->all, ::testing::ElementsAre(::testing::HasSubstr("was given up")));
+}
+
+TEST_F(reporting_job, reports_the_open_firing_that_a_resume_gives_up) {
+  options.max_attempts = 2;
+  run_with(1);
+  EXPECT_EQ(ask(&scheduled_job::async_pause), errc::ok);
+  world.run_for(30min);
+  for (int call = 0; call < 2; ++call) EXPECT_EQ(ask(&scheduled_job::async_resume), errc::ok);
+  EXPECT_THAT(said->all, ::testing::ElementsAre(::testing::HasSubstr("was given up")));
+}
+
 TEST_F(steered_job, a_retry_wakes_a_sleeping_host_and_runs_the_firing_once_more) {
   EXPECT_EQ(ask(&scheduled_job::async_retry), errc::no_node);
   auto first = started();

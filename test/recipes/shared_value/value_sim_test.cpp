@@ -4,6 +4,7 @@
 
 #include "sim/one_client.hpp"
 #include "sim/wait_for.hpp"
+#include "support/code_of.hpp"
 #include "zkrecipes/recipes/counter.hpp"
 #include "zkrecipes/recipes/shared_value.hpp"
 
@@ -186,6 +187,36 @@ TEST(CounterInSimulation, concurrent_additions_of_one_object_run_in_order_and_sk
   ASSERT_EQ(sums.size(), 500U);
   EXPECT_TRUE(std::ranges::is_sorted(sums));
   EXPECT_EQ(sums.back(), 500);
+}
+
+TEST(CounterInSimulation, starts_at_initial_in_a_znode_that_was_created_beforehand_whatever_is_lost) {
+  at_every_step<value_client>([](value_client& at, auto fault) {
+    ASSERT_TRUE(at.create("/ids"));
+    counter ids(at.zk, {.path = "/ids", .initial = 500});
+    EXPECT_EQ(at.wait<std::int64_t>([&](auto done) { ids.async_get(std::move(done)); }).value(), 500);
+    fault();
+    EXPECT_EQ(at.wait<id_block>([&](auto done) { ids.async_allocate(10, std::move(done)); }).value().first, 500);
+  });
+}
+
+TEST(CounterInSimulation, has_no_number_in_an_emptied_znode_until_it_is_set) {
+  value_client at;
+  ASSERT_TRUE(at.create("/ids"));
+  counter ids(at.zk, {.path = "/ids", .initial = 500});
+  counter_change seen;
+  const auto watching = ids.watch([&](const counter_change& now) { seen = now; });
+  const auto allocate = [&] { return at.wait<id_block>([&](auto done) { ids.async_allocate(10, std::move(done)); }); };
+  const auto set = [&] { return at.wait<void>([&](auto done) { ids.async_set(900, std::move(done)); }); };
+  at.world.run_for(1s);
+  EXPECT_EQ(seen.value, 500);
+  ASSERT_TRUE(at.set("/ids", ""));
+  EXPECT_EQ(code_of(allocate()), errc::data_inconsistency);
+  at.world.run_for(1s);
+  EXPECT_TRUE(seen.problem && !seen.value);
+  EXPECT_EQ(code_of(set()), errc::ok);
+  EXPECT_EQ(allocate().value().first, 900);
+  ASSERT_TRUE(at.set("/ids", "10000000"));
+  EXPECT_EQ(code_of(set()), errc::data_inconsistency) << "other clients use another format";
 }
 
 }  // namespace value_sim_test

@@ -415,5 +415,35 @@ TEST(unreceived_tasks, a_take_without_a_handler_costs_no_attempt) {
   EXPECT_EQ(at.take(at.queue).attempt(), 1);
 }
 
+TEST(dead_letters, are_reported_once_by_the_worker_that_fails_the_task_whatever_is_lost) {
+  for (int fault = 0; fault < 3; ++fault) {
+    site at({.path = "/q", .max_attempts = 2});
+    auto& process = at.world.add_process();
+    work_queue own(at.clients.emplace_back(process.connect({.observer = at.problems}).value()), at.options);
+    ASSERT_TRUE(at.put(at.queue, 1).has_value());
+    ASSERT_TRUE(at.fail(at.take(own)));
+    auto last = at.take(own);
+    at.world.run_for(100ms);
+    EXPECT_THAT(at.problems->all, IsEmpty());
+    if (fault == 1) at.world.lose_next_request(process);
+    if (fault == 2) at.world.lose_next_reply(process);
+    ASSERT_TRUE(at.fail(std::move(last)));
+    at.world.run_for(5s);
+    EXPECT_THAT(at.problems->all, ::testing::ElementsAre(HasSubstr("task 1 has become a dead letter in attempt 2")));
+  }
+}
+
+TEST(dead_letters, of_a_crashed_worker_are_reported_by_the_worker_that_stores_them) {
+  site at({.path = "/q", .max_attempts = 1});
+  auto& crashing = at.world.add_process();
+  work_queue doomed(at.clients.emplace_back(crashing.connect({.session_timeout = 4s}).value()), at.options);
+  ASSERT_TRUE(at.put(at.queue, 1).has_value());
+  const auto held = at.take(doomed);
+  crashing.crash();
+  at.queue.async_take([](const result<claimed_task>& /*none*/) {}, {.timeout = 20s});
+  at.world.run_for(30s);
+  EXPECT_THAT(at.problems->all, ::testing::ElementsAre(HasSubstr("task 1 has become a dead letter in attempt 1")));
+}
+
 }  // namespace
 }  // namespace zkr::testing::of_queues_in_hardship

@@ -144,10 +144,13 @@ void publish(party& p) {
   store_of(p).async_publish({{p.token(), "1"}, {"z", std::string(64, 'z')}}, {}, publishes(p), p.wait);
 }
 void replace(party& p) { store_of(p).async_replace({{p.token(), "1"}}, {}, publishes(p), p.wait); }
-void roll_back(party& p) { store_of(p).async_rollback(1, {}, publishes(p), p.wait); }
+/// Each call has a generation of its own, because a rollback to the current content publishes nothing.
+void roll_back(party& p) {
+  store_of(p).async_rollback(static_cast<std::uint64_t>(p.index) + 1, {}, publishes(p), p.wait);
+}
 
-void publish_two_generations(scene& world) {
-  for (const auto* value : {"first", "second"}) {
+void publish_generations(scene& world, std::initializer_list<const char*> values) {
+  for (const auto* value : values) {
     world.who("x").run({.name = "config_store.replace", .start = [value](party& x) {
                           store_of(x).async_replace({{"key", value}}, {}, publishes(x));
                         }});
@@ -174,7 +177,7 @@ operation rollback() {
               [](party& p) {
                 const auto all = generations(p.world);
                 return static_cast<int>(std::count_if(all.begin(), all.end() - p.number, [&](const std::string& line) {
-                  return text_of(p.world, line) == "key=first\n";
+                  return text_of(p.world, line) == "key=" + std::to_string(p.index) + "\n";
                 }));
               }};
 }
@@ -251,7 +254,16 @@ table cache_rows() {
   using namespace of_caches;
   const recipe on{.remains = {leaf, "/elsewhere", "/changes/change_*", "/changes-receipts"},
                   .set_up = [](scene& world) { world.ensure(leaf, "old"); }};
-  const recipe store{{"/store/data-*"}, publish_two_generations, expect_no_orphans};
+  const recipe store{{"/store/data-*"},
+                     [](scene& world) {
+                       publish_generations(world, {"first", "second"});
+                     },
+                     expect_no_orphans};
+  const recipe with_history{{"/store/data-*"},
+                            [](scene& world) {
+                              publish_generations(world, {"0", "1", "2", "3", "last"});
+                            },
+                            expect_no_orphans};
   const operation publication{"config_store.publish", {}, publish, own_publications};
   table all = {
       {on, {"config_value.start", {}, start_value}, {set_znode(leaf)}},
@@ -259,7 +271,7 @@ table cache_rows() {
 
       {store, publication, {publication}},
       {store, {"config_store.replace", {}, of_caches::replace, own_publications}, {publication}},
-      {store, rollback(), {publication}},
+      {with_history, rollback(), {publication}},
       {store, {"config_store.start", {}, start_store}, {publication}},
       {store, {"config_store.observe", {}, observe_store}, {publication}},
       {store, {"config_store.history", {}, history}, {publication}},

@@ -167,7 +167,7 @@ class config_store_work final : public exploration_work {
     const auto name = contents_[to];
     ++copies_[name];
     auto done = one.at.call<config_published>("rollback", [this, &one, name](const result<config_published>& how) {
-      if (!how && how.error().outcome() == outcome::not_applied) --copies_[name];
+      if (how ? how->changes.empty() : how.error().outcome() == outcome::not_applied) --copies_[name];
       answered(one, name, how);
     });
     one.store.async_rollback(to, {}, std::move(done), wait);

@@ -12,7 +12,7 @@ const std::string directory = "/b";
 
 struct walker {
   walker(const work_place& where, int members)
-      : at(where), round(at.client, {.path = directory, .member_count = members}) {}
+      : at(where), round(at.client, {.path = directory, .member_count = members, .id = std::to_string(at.number)}) {}
 
   work_place at;
   double_barrier round;

@@ -30,6 +30,10 @@ maxClientCnxns=0
 admin.enableServer=false
 4lw.commands.whitelist=*
 """
+BUNDLED_OPTIONS = {"tickTime": "--tick-time={}ms", "maxSessionTimeout": "--max-session-timeout={}ms", "clientPort": "--port={}",
+                   "clientPortAddress": "--address={}", "maxClientCnxns": "--max-client-connections={}",
+                   "4lw.commands.whitelist": "--four-letter-words={}", "secureClientPort": "--tls-port={}",
+                   "ssl.keyStore.location": "--tls-certificate={}", "ssl.clientAuth": "--tls-client-auth={}"}
 
 
 def session(port: int, timeout: float = PATIENCE_S) -> socket.socket | None:
@@ -155,14 +159,15 @@ def check_installed(apache: bool = True, programs: str = "bench_load") -> None:
 def bundled(data: str | None = None, more: str = "") -> Iterator[server]:
     """The bundled server; with a folder for its data it is durable. `more`: further lines of zoo.cfg."""
     port = free_port()
-    with tempfile.NamedTemporaryFile("w", suffix=".cfg") as config:
-        config.write(CONFIGURATION.format(port=port) + more + (f"dataDir={data}\n" if data else ""))
-        config.flush()
-        running = server("bundled", [BUILD / "zkr", "server", config.name], port)
-        try:
-            yield running
-        finally:
-            running.end()
+    settings = dict(line.split("=", 1) for line in (CONFIGURATION.format(port=port) + more).splitlines())
+    del settings["admin.enableServer"]
+    # A server with a zoo.cfg needs a data directory, so the settings become options.
+    words = [BUNDLED_OPTIONS[key].format(value) for key, value in settings.items()] + ([f"--data={data}"] if data else [])
+    running = server("bundled", [BUILD / "zkr", "server", *words], port)
+    try:
+        yield running
+    finally:
+        running.end()
 
 
 @contextlib.contextmanager

@@ -25,7 +25,12 @@ x-zoo-cfg: &zoo-cfg
   ZOO_4LW_COMMANDS_WHITELIST: ruok,srvr,stat,mntr,isro,conf,cons,dump,hash,wchp
   ZOO_ADMINSERVER_ENABLED: "false"
   ZOO_AUTOPURGE_PURGEINTERVAL: 1
-  ZOO_CFG_EXTRA: extendedTypesEnabled=true maxSessionTimeout=40000
+  # If you add sslQuorum=true, locks are safe only with the last two settings.
+  ZOO_CFG_EXTRA: >-
+    extendedTypesEnabled=true
+    maxSessionTimeout=40000
+    leader.closeSocketAsync=true
+    learner.closeSocketAsync=true
 
 services:
   zoo1:

@@ -12,6 +12,8 @@ x-fast: &fast
       leaderConnectDelayDuringRetryMs=50
       fastleader.minNotificationInterval=25
       snapCount=10000
+      leader.closeSocketAsync=true
+      learner.closeSocketAsync=true
     JVMFLAGS: >-
       -XX:+UnlockExperimentalVMOptions -XX:+UseZGC -XX:+PerfDisableSharedMem
       -Dzookeeper.fastleader.maxNotificationInterval=1000

@@ -70,7 +70,8 @@ END
 # Makes the tests use the ZooKeeper from `scripts/setup --apache`, unless ZKRECIPES_ZOOKEEPER names another one.
 choose_zookeeper() {
   if [[ -z ${ZKRECIPES_ZOOKEEPER-} && -d $root/build/zookeeper/lib ]]; then export ZKRECIPES_ZOOKEEPER=$root/build/zookeeper; fi
-  if [[ ${ZKRECIPES_ZOOKEEPER:-system} != system && -d $ZKRECIPES_ZOOKEEPER ]]; then ZKRECIPES_ZOOKEEPER=$(realpath "$ZKRECIPES_ZOOKEEPER"); fi
+  export ZKRECIPES_ZOOKEEPER=${ZKRECIPES_ZOOKEEPER:-system} # `zkr ensemble` runs Debian's release only on request
+  if [[ $ZKRECIPES_ZOOKEEPER != system && -d $ZKRECIPES_ZOOKEEPER ]]; then ZKRECIPES_ZOOKEEPER=$(realpath "$ZKRECIPES_ZOOKEEPER"); fi
   local version
   version=$(PYTHONPATH=$root/test/support python3 -B -c 'import servers; print(servers.apache_version())') || return
   say "the tests use Apache ZooKeeper $version (${ZKRECIPES_ZOOKEEPER:-system})"

@@ -28,7 +28,7 @@ from typing import Any
 PATIENCE_S = 120
 EVENTS = ("granted", "token", "ended", "participants")  # Only Curator's candidate prints `token`, for a test.
 # The user's own settings must not redirect or change the clients.
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ZKR_")}
+ENVIRONMENT = {"ZKRECIPES_ZOOKEEPER": "system"} | {name: value for name, value in os.environ.items() if not name.startswith("ZKR_")}
 CURATOR = [f"/usr/share/java/{name}.jar" for name in (
     "curator-recipes", "curator-framework", "curator-client", "guava", "zookeeper", "zookeeper-jute", "slf4j-api", "slf4j-nop")]
 

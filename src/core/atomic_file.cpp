@@ -65,7 +65,7 @@ std::optional<file_failure> atomic_file::open_like_target() {
   options_.suffix.clear();
   struct ::stat old {};
   const bool exists = ::stat(target_.c_str(), &old) == 0;
-  const mode_t mode = exists ? 0600 : 0666;
+  const mode_t mode = exists ? 0600 : 0660;
   file_ = descriptor(::open(directory_of(target_).c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, mode));
   if (!file_ || ::access(proc_name(file_).c_str(), F_OK) != 0) {  // commit() needs /proc to give the file a name
     std::string name = random_name_beside(target_);

@@ -19,7 +19,7 @@ struct atomic_file_options {
   bool owner_only = true;
   file_sync sync = file_sync::file_and_directory;
   /// Gives the file the mode, owner, group and POSIX ACL of the file that it replaces, as far as the process may. A new
-  /// file gets the mode 0666 minus the umask. `suffix` and `owner_only` are ignored: the temporary file is unique, and if
+  /// file gets the mode 0660 minus the umask. `suffix` and `owner_only` are ignored: the temporary file is unique, and if
   /// the file system allows it, has no name until the commit, so that a killed process leaves nothing behind.
   bool keep_permissions = false;
 };

@@ -9,7 +9,9 @@
 #include <map>
 #include <sstream>
 
+#include "core/ascii.hpp"
 #include "core/atomic_file.hpp"
+#include "core/private_directory.hpp"
 #include "core/whole_file.hpp"
 #include "ensemble/lost_member.hpp"
 #include "server/config/properties.hpp"
@@ -145,7 +147,10 @@ std::string configuration(const ensemble_plan& plan, std::size_t which, const fs
   text +=
       "# TLS with certificates on both sides, for clients (which needs Netty) and between the servers.\n"
       "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n"
-      "sslQuorum=true\n";
+      "sslQuorum=true\n"
+      "# Closing a TLS connection to a stalled server can block the leader, which can give a lock two holders.\n"
+      "leader.closeSocketAsync=true\n"
+      "learner.closeSocketAsync=true\n";
   for (const std::string prefix : {"ssl.", "ssl.quorum."}) {
     text += backend::format_property(prefix + "keyStore.location", plan.key_store.string()) + "\n";
     text += backend::format_property(prefix + "trustStore.location", plan.trust_store.string()) + "\n";
@@ -173,9 +178,10 @@ result<void> write_ensemble(const fs::path& folder, const ensemble_plan& plan) {
     if (fs::exists(place(i), bad)) return failed(place(i), "already exists");
   }
   for (std::size_t i = 0; i < plan.members.size(); ++i) {
-    fs::create_directories(place(i) / "data", bad);
+    bad = detail::make_private_directory(place(i) / "data");
     const bool written = !bad && write_file(place(i) / "zoo.cfg", configuration(plan, i, place(i))) &&
-                         write_file(place(i) / "data" / "myid", fmt::format("{}\n", i + 1));
+                         write_file(place(i) / "data" / "myid", fmt::format("{}\n", i + 1)) &&
+                         write_file(place(i) / "data" / "initialize", "");
     if (written) continue;
     std::error_code ignored;
     for (std::size_t made = 0; made <= i; ++made) fs::remove_all(place(made), ignored);
@@ -250,6 +256,34 @@ bool ensemble_member::has_data() const {
   return holds(data_) || (!data_log_.empty() && holds(data_log_));
 }
 
+bool ensemble_member::has_snapshot() const {
+  std::error_code none;
+  for (fs::directory_iterator one(data_ / "version-2", none); !none && one != fs::end(one); one.increment(none)) {
+    if (one->path().filename().string().starts_with("snapshot.")) return true;
+  }
+  return false;
+}
+
+result<void> ensemble_member::prepare_directories() const {
+  // Apache ZooKeeper would create directories that every user can read.
+  const bool creates = detail::ascii_lower(config_.value("datadir.autocreate")) != "false";
+  for (const fs::path& directory : {data_, data_log_}) {
+    if (!creates || directory.empty()) continue;
+    if (const auto bad = detail::make_private_directory(directory / "version-2"))
+      return failed(directory, bad.message());
+  }
+  std::error_code ignored;
+  // A server that has started without a vote has written the epoch -1. It rejects that once it has a snapshot.
+  for (const char* name : {"currentEpoch", "acceptedEpoch"}) {
+    if (const auto file = data_ / "version-2" / name; first_word(file) == "-1") fs::remove(file, ignored);
+  }
+  // Apache ZooKeeper looks for the file `initialize` in dataLogDir, if it has one.
+  if (data_log_.empty() || !fs::exists(initialize_file(), ignored)) return {};
+  fs::remove(initialize_file(), ignored);
+  const auto moved = data_log_ / initialize_file().filename();
+  return write_file(moved, "") ? result<void>() : result<void>(failed(moved, "cannot write the file"));
+}
+
 bool ensemble_member::lost() const {
   const auto missing = [](const fs::path& file) { return !file.empty() && !fs::exists(file); };
   return missing(folder_ / "zoo.cfg") || missing(data_) || missing(config_.dynamic_file());
@@ -264,9 +298,7 @@ result<void> ensemble_member::restore() const {
   if (!dynamic_file.empty() && config_.dynamic_text.empty()) {
     return failed(dynamic_file, "is missing, and no other server on this host has a copy; restore it");
   }
-  std::error_code bad;
-  fs::create_directories(data_, bad);
-  if (bad) return failed(data_, bad.message());
+  if (const auto bad = detail::make_private_directory(data_)) return failed(data_, bad.message());
   const auto write = [](const fs::path& file, std::string_view text) -> result<void> {
     if (file.empty() || text_of(file) == text) return {};
     // zoo.cfg may contain passwords, so only its owner may read it.
@@ -320,6 +352,13 @@ result<std::vector<ensemble_member>> open_ensemble(const fs::path& folder) {
     if (!one) return std::move(one).error();
     members.push_back(*std::move(one));
   }
+  auto remote = newest.quorum.servers;
+  std::erase_if(remote, [&members](const published_server& server) {
+    return !server.votes || std::any_of(members.begin(), members.end(), [&server](const ensemble_member& one) {
+      return id_of(one.config(), one.number()) == server.id;
+    });
+  });
+  for (auto& one : members) one.remote_voters_ = remote;
   return members;
 }
 

@@ -45,7 +45,7 @@ inline constexpr std::chrono::milliseconds shortest_untuned_tick{200};
 /// Only the time after which a silent server is dropped shrinks with the tick.
 [[nodiscard]] ensemble_plan plan_for_tick(std::chrono::milliseconds tick);
 
-/// Makes the members' folders in `folder`: member-1/zoo.cfg, member-1/data/myid and so on.
+/// Makes the members' folders in `folder`: member-1/zoo.cfg, member-1/data/myid, member-1/data/initialize and so on.
 ///
 /// @par Errors  io_error: they cannot be written, or one is there already; nothing new is left there then.
 [[nodiscard]] result<void> write_ensemble(const std::filesystem::path& folder, const ensemble_plan& plan);
@@ -81,6 +81,14 @@ class ensemble_member {
   [[nodiscard]] std::size_t voters() const noexcept { return voters_; }
   /// Whether its folders hold transactions. An empty member that was started has an empty snapshot.
   [[nodiscard]] bool has_data() const;
+  /// The voters whose directories are not on this host.
+  [[nodiscard]] const std::vector<published_server>& remote_voters() const noexcept { return remote_voters_; }
+  /// Whether `start()` tells Apache ZooKeeper not to vote without data. That is necessary if the data of some voters cannot
+  /// be seen from here. The file data/initialize allows the vote once, and the server then deletes it.
+  [[nodiscard]] bool needs_data_to_vote() const noexcept { return votes_ && !remote_voters_.empty(); }
+  /// Whether it has any snapshot. A server writes one as soon as it may vote.
+  [[nodiscard]] bool has_snapshot() const;
+  [[nodiscard]] std::filesystem::path initialize_file() const { return data_ / "initialize"; }
   /// Whether its data directory or one of its configuration files is missing.
   [[nodiscard]] bool lost() const;
   /// Recreates the configuration files and data/myid, but no data.
@@ -107,6 +115,10 @@ class ensemble_member {
 
  private:
   explicit ensemble_member(std::filesystem::path folder) : folder_(std::move(folder)) {}
+  friend result<std::vector<ensemble_member>> open_ensemble(const std::filesystem::path& folder);
+
+  /// Gets the data directories ready for the server's start.
+  [[nodiscard]] result<void> prepare_directories() const;
 
   std::filesystem::path folder_;
   member_config config_;
@@ -119,6 +131,7 @@ class ensemble_member {
   std::filesystem::path data_log_;  ///< dataLogDir; empty: the same.
   bool votes_ = true;
   std::size_t voters_ = 0;
+  std::vector<published_server> remote_voters_;
 };
 
 /// The members whose folders are in `folder`, in the order of their numbers; also those of this machine whose folders are

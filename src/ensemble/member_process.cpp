@@ -15,6 +15,7 @@
 #include <sstream>
 #include <thread>
 
+#include "core/ascii.hpp"
 #include "core/atomic_file.hpp"
 #include "core/descriptor.hpp"
 #include "core/process_info.hpp"
@@ -94,11 +95,18 @@ result<void> terminate_server(const fs::path& folder, std::optional<pid_t> pid, 
   return still_running(" 10s after SIGKILL; check its disk");
 }
 
-std::vector<std::string> member_flags(const member_config& config) {
+std::vector<std::string> member_flags(const ensemble_member& member) {
+  const member_config& config = member.config();
   std::vector<std::string> flags{
       // A server that comes back is noticed within a second, and not after up to a minute.
       "-Dzookeeper.fastleader.maxNotificationInterval=1000", "-Dorg.slf4j.simpleLogger.showDateTime=true",
       "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd'T'HH:mm:ss.SSSXXX"};
+  if (member.needs_data_to_vote()) flags.emplace_back("-Dzookeeper.db.autocreate=false");
+  const auto is_on = [&config](const char* key) { return detail::ascii_lower(config.value(key)) == "true"; };
+  if (is_on("sslQuorum") || is_on("portUnification")) {  // Not every zoo.cfg with TLS has these two settings.
+    flags.insert(flags.end(),
+                 {"-Dzookeeper.leader.closeSocketAsync=true", "-Dzookeeper.learner.closeSocketAsync=true"});
+  }
   // Apache's start script knows this variable too.
   const char* const variable = std::getenv("JVMFLAGS");
   std::istringstream words(variable == nullptr ? "" : variable);
@@ -137,7 +145,8 @@ std::optional<pid_t> ensemble_member::process() const {
 result<void> ensemble_member::start(const apache_installation& with) const {
   const folder_lock alone(folder_);
   if (process()) return {};
-  const auto started = with.start(std::string(member_class), folder_ / "zoo.cfg", member_flags(config_), log(), space_);
+  if (auto prepared = prepare_directories(); !prepared) return prepared;
+  const auto started = with.start(std::string(member_class), folder_ / "zoo.cfg", member_flags(*this), log(), space_);
   if (!started) return started.error();
   const pid_t pid = *started;
   const auto facts = detail::read_process(pid);

@@ -248,7 +248,9 @@ void listener::bound_input() {
     const auto largest = std::max_element(links_.begin(), links_.end(), [](const auto& a, const auto& b) {
       return a.second->input.size() < b.second->input.size();
     });
-    drop(largest->first);
+    const connection_id id = largest->first;
+    server_.give_up(id, "partly received requests are too large for the server's input buffer");
+    drop(id);
   }
 }
 

@@ -73,6 +73,7 @@ processor_options to_processor(const server_options& options, sasl_secrets users
   to.require_sasl = options.require_sasl;
   to.x509 = options.tls && options.certificates != client_certificates::ignored;
   to.compat = to_backend(options.compatibility);
+  to.forgets_at_restart = options.data_dir.empty();
   return to;
 }
 
@@ -82,7 +83,8 @@ listener_options to_listener(const server_options& options, const store* disk) {
   to.max_connections = options.max_connections;
   to.max_frame_bytes = options.max_frame_bytes;
   to.handshake_timeout = options.handshake_timeout;
-  to.four_letter_words = options.four_letter_words;
+  to.four_letter_words =
+      options.require_sasl ? without_revealing_wildcard(options.four_letter_words) : options.four_letter_words;
   if (disk != nullptr) {
     to.data_dir = disk->folder().snapshots();
     to.data_log_dir = disk->folder().logs();

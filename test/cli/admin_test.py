@@ -11,6 +11,7 @@ import shutil
 import socket
 import struct
 import subprocess
+import tempfile
 import threading
 import time
 import unittest
@@ -51,6 +52,9 @@ MEMBERS = {
     "wchp": ("watches_by_path", "path_to_session_ids"),
     "zabstate": ("zabstate", "voting zabstate"),
 }
+
+SUPER = "digest super:secret"
+SUPER_DIGEST = "super:" + base64.b64encode(hashlib.sha1(b"super:secret").digest()).decode()
 
 SAMPLE = re.compile(r'([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{le="([^"]+)"\})? (-?[0-9.e+-]+)')
 
@@ -211,16 +215,17 @@ class commands(admin_test):
 
 class all_data(admin_test):
     def test_moves_from_one_server_to_another(self):
-        self.serve("--admin", "0")
+        self.serve("--admin", "0", "--super-digest", SUPER_DIGEST)
         for number in range(3):
             self.succeeds("create", f"/large-{number}", data=b"x" * 1_000_000)
-        request = urllib.request.Request(f"{self.url}/snapshot", headers={"Authorization": "digest me:secret"})
+        request = urllib.request.Request(f"{self.url}/snapshot", headers={"Authorization": SUPER})
         with urllib.request.urlopen(request, timeout=30 * FACTOR) as answer:
             saved = answer.read()
             self.assertEqual(int(answer.headers["snapshot_size"]), len(saved))
             self.assertRegex(answer.headers["last_zxid"], "^0x[0-9a-f]+$")
         self.serve("--admin", "0", "--data", str(self.folder / "data"))
         self.succeeds("create", "/former")
+        self.succeeds("acl", "set", "/", "ip:127.0.0.1:cdrwa")
         status, said = self.get(f"{self.url}/restore", "POST", saved, "ip")
         self.assertEqual((status, json.loads(said)["error"]), (200, None), said)
         self.assertEqual(self.succeeds("ls", "/"), "large-0\nlarge-1\nlarge-2\nzookeeper\n")
@@ -419,7 +424,7 @@ class loading(admin_test):
 class settings(admin_test):
     def config(self, text):
         path = self.folder / "zoo.cfg"
-        path.write_text(text, encoding="ascii")
+        path.write_text(f"dataDir={tempfile.mkdtemp(dir=self.folder)}\n{text}", encoding="ascii")
         return str(path)
 
     def test_off_unless_asked_for(self):

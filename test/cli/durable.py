@@ -3,6 +3,7 @@
 import signal
 import socket
 import struct
+import zlib
 
 from tool import FACTOR, TOOL, background, wait_until
 
@@ -93,6 +94,16 @@ def write_until_the_end(address, prefix, acknowledged):
             one.create(xid, f"{prefix}-{xid}")
     except OSError:
         one.close()
+
+
+def renumber(restored, zxid):
+    """Turns the output of `zkr data restore`, which has a higher zxid, into a server's snapshot at `zxid`. Returns its path."""
+    snapshot, = restored.glob("version-2/snapshot.*")
+    content = snapshot.read_bytes()
+    # The file ends with the zxid, 12 bytes for the digest, the checksum, and 5 bytes for the seal.
+    sealed = content[:-33] + struct.pack(">q", zxid) + content[-25:-13]
+    snapshot.write_bytes(sealed + struct.pack(">q", zlib.adler32(sealed)) + content[-5:])
+    return snapshot.rename(snapshot.with_suffix(f".{zxid:x}"))
 
 
 class durable_server:

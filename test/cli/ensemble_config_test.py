@@ -85,6 +85,7 @@ class files(local_ensemble):
         self.init("--tls")
         keys = {path: path.read_text() for path in self.folder.glob("tls/*") if "PRIVATE KEY" in path.read_text()}
         self.assertEqual([path.stat().st_mode & 0o777 for path in keys], [0o600] * 3)
+        self.assertIn("\nleader.closeSocketAsync=true\nlearner.closeSocketAsync=true\n", (self.folder / "member-1/zoo.cfg").read_text())
         self.assertEqual(self.listed(), [1, 2, 3])
         self.assertEqual(self.ensemble("init", "3", "--tls").returncode, 1)
         self.assertEqual({path: path.read_text() for path in keys}, keys)

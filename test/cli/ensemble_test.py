@@ -14,6 +14,9 @@ from pathlib import Path
 
 from tool import FACTOR, TICK_MS, TOOL, signal, tool_test, wait_until
 
+# Several voters run Debian's release only on request.
+os.environ["ZKRECIPES_ZOOKEEPER"] = os.environ.get("ZKRECIPES_ZOOKEEPER") or "system"
+
 
 def free_ports(count):
     """The first of `count` ports in a row that are free. Connections of others are given none of these by the system: it
@@ -126,7 +129,8 @@ class files(ensemble_test):
         self.assertEqual(self.ensemble("init", "3", "--tick-time", "50ms").returncode, 0)
         text = (self.folder / "member-1/zoo.cfg").read_text()
         composed = (Path(__file__).resolve().parents[2] / "compose/fast.yml").read_text().split("EXTRA: >-")[1].split("JVMFLAGS")[0]
-        for line in ("tickTime=50", "initLimit=400", "syncLimit=4", "maxSessionTimeout=40000", *composed.split()):
+        for line in ("tickTime=50", "initLimit=400", "syncLimit=4", "maxSessionTimeout=40000",
+                     *(line for line in composed.split() if "closeSocketAsync" not in line)):
             self.assertIn(f"\n{line}\n", text)
 
     def test_what_is_there_stays(self):

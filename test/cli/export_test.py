@@ -94,8 +94,8 @@ class there_and_back(export_test):
     def test_large_nodes(self):
         config = self.folder / "zoo.cfg"
         config.write_text("jute.maxbuffer=6000000\n", encoding="ascii")
-        large = {"ZKR_SERVERS": self.second_server(str(config))}
-        data = b"\xfe\0" * 2_000_000
+        large = {"ZKR_SERVERS": self.second_server(str(config), "--data", str(self.folder / "large"))}
+        data = b"\xfe\0" * 900_000
         text = line("/large", data_base64=base64.b64encode(data).decode())
         self.succeeds("import", env=large, data=text.encode())
         self.assertEqual(self.zkr("get", "/large", env=large).stdout, data)

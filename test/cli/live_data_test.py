@@ -17,7 +17,7 @@ import unittest
 from pathlib import Path
 
 import apache
-from durable import durable_server
+from durable import durable_server, renumber
 from live_model import set_data
 from node_requests import create, multi
 from tool import FACTOR, PLAIN, TOOL, wait_until
@@ -179,7 +179,7 @@ class live_directory(unittest.TestCase):
         self.write_a_log("/a")
         self.data("restore", "--to", "2", "-o", self.top / "restored")
         self.folder = self.top / "restored"
-        return self.folder / "version-2/snapshot.2"
+        return renumber(self.folder, 2)
 
     def test_a_directory_without_logs_may_be_complete(self):
         self.use_restored_directory().with_name("currentEpoch").write_text("0")
@@ -228,8 +228,7 @@ class live_directory(unittest.TestCase):
             self.write_a_log(f"/{name}")
         logs = sorted(self.folder.glob("version-2/log.*"), key=lambda one: int(one.suffix[1:], 16))
         self.data("restore", "--to", f"0x{logs[-1].suffix[1:]}", "-o", self.top / "restored")
-        for snapshot in self.top.glob("restored/version-2/snapshot.*"):
-            shutil.copy(snapshot, self.folder / "version-2")
+        shutil.copy(renumber(self.top / "restored", int(logs[-1].suffix[1:], 16)), self.folder / "version-2")
         self.assertIn('"/c"', self.data("export"))
         logs[-1].unlink()
         for one in self.folder.glob("version-2/*"):

@@ -163,7 +163,7 @@ class logs(tool_test):
     def test_settings_are_read_again(self):
         file = self.folder / "zoo.cfg"
         file.write_text("tickTime=100\nmaxClientCnxns=1\nsnapCount=100\nclientPort=0\n", "ascii")
-        self.serve(str(file), "--max-session-timeout", "60s")
+        self.serve(str(file), "--max-session-timeout", "60s", "--data", str(self.folder / "data"))
         dialled = self.dial()
         greet(dialled)
         self.assertEqual(received(self.dial()), b"")

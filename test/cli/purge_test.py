@@ -139,6 +139,8 @@ class at_start(data_test):
         for log in files_in(self.data, "log")[-3:]:
             log.unlink()
         self.before = files_in(self.data)
+        self.assertEqual(self.serve(PURGE).wait(), 1)
+        (self.data / "version-2/zkrecipes-has-logs").unlink()
         server = self.serve(PURGE)
         self.stop(server)
         self.assert_nothing_was_deleted()
@@ -312,14 +314,15 @@ class logs_elsewhere(data_test):
         self.write_history(1)
         self.succeeds("data", "restore", self.data, "--to", "2", "-o", self.folder / "restored")
         self.data = self.folder / "restored"
-        return self.data / "version-2/snapshot.2"
+        return files_in(self.data)[0]
 
-    def assert_everyone_warns(self, expected_status=1):
+    def assert_everyone_warns(self):
         for verb, *words in (["check"], ["dump"], ["export"], ["log"], ["restore", "--to", "2099-01-01T00:00:00Z", "-o", self.folder / "new"]):
             status, _, said = self.says("data", verb, self.data, *words)
-            self.assertEqual(status, 1 if verb == "restore" else expected_status, said)  # It always needs a log.
+            self.assertEqual(status, 1, said)
             self.assertIn("pass it with --data-log", said)
         before = files_in(self.data)
+        (self.data / "version-2/zkrecipes-has-logs").unlink(missing_ok=True)  # as in a directory of Apache ZooKeeper
         server = self.serve(PURGE)
         self.stop(server)
         self.assertIn("logs_may_be_missing", self.warned(server))
@@ -343,12 +346,12 @@ class logs_elsewhere(data_test):
         self.write_history(5, f"dataLogDir={self.folder}/logs")
         self.assert_everyone_warns()
 
-    def test_a_snapshot_that_records_no_zxid_may_be_a_complete_download(self):
+    def test_a_snapshot_that_records_no_zxid_is_exported_only_on_request(self):
         snapshot = self.restore()
         digest_and_seal = 8 + 4 + 8 + 8 + 5
         snapshot.write_bytes(snapshot.read_bytes()[:-digest_and_seal])
-        self.assertIn('"/0"', self.says("data", "export", self.data)[1])
-        self.assert_everyone_warns(expected_status=0)
+        self.assertIn('"/0"', self.says("data", "export", self.data, "--allow-incomplete")[1])
+        self.assert_everyone_warns()
 
     @unittest.skipUnless(apache.WANTED and apache.INSTALLED, "only with scripts/test --apache")
     def test_apache_has_run_on_a_restored_directory(self):
@@ -359,7 +362,7 @@ class logs_elsewhere(data_test):
         self.write(self.enterContext(contextlib.closing(connection(f"127.0.0.1:{server.port}"))))
         server.kill()
         self.assertIn(f'"{self.written[-1]}"', self.succeeds("data", "export", self.data, "--data-log", self.folder / "logs"))
-        self.assert_everyone_warns(expected_status=0)
+        self.assert_everyone_warns()
 
 
 if __name__ == "__main__":

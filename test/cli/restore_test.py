@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 from data_test import files_of, zkr
-from durable import connection, durable_server, string
+from durable import connection, durable_server, renumber, string
 from tool import TOOL, background, wait_until
 
 SET_DATA = 5
@@ -153,7 +153,7 @@ class several_snapshots(restore_test):
 
     def test_a_time_that_only_a_snapshot_covers(self):
         late = "2099-01-01T00:00:00Z"
-        newest, = self.restore(late)[0].glob("version-2/snapshot.*")
+        newest = renumber(self.restore(late)[0], self.log()[-1]["zxid"])
         for older in self.snapshots()[1:]:
             older.unlink()
         newest = newest.rename(self.data / "version-2/snapshot.100000000")
@@ -190,7 +190,7 @@ class fuzzy_snapshot(restore_test):
         server.kill()
         expected = zkr("data", "dump", str(self.data), "--data").stdout
         last = self.log()[-1]["zxid"]
-        snapshot, = self.restore(hex(last))[0].glob("version-2/snapshot.*")
+        snapshot = renumber(self.restore(hex(last))[0], last)
         for start in range(1, last):
             snapshot = snapshot.rename(self.data / f"version-2/snapshot.{start:x}")
             self.assertEqual(zkr("data", "dump", str(self.data), "--data").stdout, expected, start)

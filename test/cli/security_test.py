@@ -78,7 +78,7 @@ class security(tool_test):
         config = self.folder / "zoo.cfg"
         config.write_text(f"secureClientPort=0\nssl.keyStore.location={self.file('server.pem')}\nssl.clientAuth=none\n"
                           f"zkrecipes.saslUsers={self.file('users')}\n", encoding="utf-8")
-        server = self.start(TOOL, "server", str(config))
+        server = self.start(TOOL, "server", str(config), "--data", self.file("data"))
         said = wait_until(lambda: server.out().endswith("\n") and server.out(), "its address")
         self.assertRegex(said, r"^listening on 127\.0\.0\.1:\d+, by TLS\n$")
         defaults = self.folder / "defaults"

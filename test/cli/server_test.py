@@ -5,7 +5,9 @@ import base64
 import hashlib
 import socket
 import struct
+import tempfile
 import unittest
+from pathlib import Path
 
 from tool import FACTOR, TOOL, log_lines, tool_test, wait_until, warnings
 
@@ -33,6 +35,8 @@ class config_test(tool_test):
 
     def serve(self, *words):
         """Starts a server on a free port. @return (host, port)."""
+        if any(word.endswith(".cfg") and "dataDir" not in Path(word).read_text("utf-8") for word in words):
+            words = (*words, "--data", tempfile.mkdtemp(dir=self.folder))
         server = self.start(TOOL, "server", *words, "--port", "0")
         line = wait_until(lambda: server.out().endswith("\n") and server.out(), "the server's address")
         host, port = line.split()[-1].rsplit(":", 1)
@@ -165,7 +169,7 @@ class printing(config_test):
         self.fails(2, "--container-check-interval", "server", "--container-check-interval", "0s")
 
     def test_unneeded_keys_are_named_once(self):
-        server = self.start(TOOL, "server", self.config(SAMPLE), "--port", "0")
+        server = self.start(TOOL, "server", self.config(SAMPLE), "--port", "0", "--data", self.folder / "data")
         wait_until(server.out, "the server's address")
         (unneeded,) = (line for line in log_lines(server.err()) if line["event"] == "keys_not_needed")
         self.assertEqual(unneeded["keys"], '"initLimit, syncLimit"')

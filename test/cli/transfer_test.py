@@ -530,7 +530,7 @@ class live_applications(transfer_test):
     def test_a_server_without_ttl_znodes_needs_no_doubt(self):
         config = self.folder / "zoo.cfg"
         config.write_text("extendedTypesEnabled=false\nclientPortAddress=127.0.0.1\n", "ascii")
-        _, address = self.second_server(str(config))
+        _, address = self.second_server(str(config), "--data", str(self.folder / "second"))
         self.env["ZKR_SERVERS"] = address
         self.client(address).write({"/a": znode(b"new"), "/b": znode(b"old"), "/b/child": znode(b"old")})
         self.succeeds("cp", "/a", "/b/child", "--replace")

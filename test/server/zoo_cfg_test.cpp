@@ -224,7 +224,7 @@ TEST(zoo_cfg, tls_is_as_apaches_keys_have_it_or_refused) {
   EXPECT_EQ(made.tls_port, 2281);
   EXPECT_TRUE(made.only_tls);
   EXPECT_FALSE(checked(good + "clientPort=2181").second.only_tls);
-  EXPECT_FALSE(checked("ssl.keyStore.location=/me.jks").second.tls) << "of no use without a port";
+  EXPECT_NE(checked("ssl.keyStore.location=/me.jks").first.find("there is no TLS port"), std::string::npos);
   for (const auto& [line, why] : {std::pair{"secureClientPort=1", "needs a certificate"},
                                   {"secureClientPort=1\nssl.keyStore.location=/me.jks", "PEM only"},
                                   {"secureClientPort=1\nssl.keyStore.location=/me.pem", "without a trust store"}}) {

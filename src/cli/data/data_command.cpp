@@ -92,10 +92,13 @@ int check(const folder_request& asked) {
     text += "a server would find no data and start with an empty tree\n";
   } else {
     const auto& start = *report->start;
-    text += fmt::format("a server would load {} and {} transactions, up to {}: {} sessions, {} nodes\n",
-                        name_of({0, start.snapshot}), start.transactions, hex(report->state.last_zxid()),
-                        report->state.sessions().size(), report->state.nodes().size());
-    if (const std::string warning = start.warning(); !warning.empty()) text += warning + '\n';
+    if (const auto servable = check_servable(at.folder(), start, report->state); !servable) {
+      text += fmt::format("a server would refuse to start: {}\n", printable(servable.error().message()));
+    } else {
+      text += fmt::format("a server would load {} and {} transactions, up to {}: {} sessions, {} nodes\n",
+                          name_of({0, start.snapshot}), start.transactions, hex(report->state.last_zxid()),
+                          report->state.sessions().size(), report->state.nodes().size());
+    }
     for (const std::string& note : start.notes) text += fmt::format("it would report: {}\n", printable(note));
   }
   if (const int printed = print_raw(text); printed != exit_status::ok) return printed;

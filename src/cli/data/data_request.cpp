@@ -51,9 +51,9 @@ looked_at::looked_at(const folder_request& asked)
     : files_(backend::make_posix_file_system()),
       folder_(backend::data_folder::at(*files_, asked.data_dir, asked.log_dir)),
       first_times_(read_times()),
-      lacks_logs_(backend::lacks_logs(folder_)) {
+      lacks_logs_(backend::may_lack_logs(folder_)) {
   // The files cannot show that there was no later write, for which a server would have created a log.
-  if (backend::may_lack_logs(folder_)) {
+  if (lacks_logs_) {
     print_message(
         "data: warning: {} has no transaction log, so changes after the newest snapshot may be missing; if the server "
         "has a dataLogDir, pass it with --data-log",

@@ -39,7 +39,7 @@ class looked_at {
   }
   /// Prints what an operator should know about a loaded state on standard error.
   static void print_notes(const backend::recovered& loaded);
-  /// Whether the directory has no log although a server has used it. The constructor warns of that.
+  /// Whether the directory has no log although a server may have used it. The constructor warns of that.
   [[nodiscard]] bool lacks_logs() const noexcept { return lacks_logs_; }
   /// Whether `loaded` is the server's last state, as far as the files show. It warns if the logs end before the snapshot.
   [[nodiscard]] bool is_complete(const backend::recovered& loaded) const;

@@ -1,6 +1,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -76,6 +77,32 @@ std::optional<std::int64_t> find_moment(const backend::data_folder& in, std::int
   return search.found->zxid;
 }
 
+/// Loads the state after `zxid`. If the files hold no exact state there, --allow-incomplete accepts their last state.
+result<backend::recovered> load_requested(const backend::data_folder& in, std::int64_t zxid,
+                                          const folder_request& asked, backend::database& into) {
+  auto exact = backend::load_moment(in, zxid, into);
+  if (exact || !asked.allow_incomplete) return exact;
+  auto last = backend::foresee(in, into);
+  if (last && last->incomplete_until && into.last_zxid() == zxid) return last;
+  return exact;
+}
+
+/// Returns a zxid above all that the source's server has given out, so that fencing tokens keep rising.
+/// @param known  The highest zxid in the restored state.
+result<std::int64_t> zxid_after_restore(const backend::data_folder& source, std::int64_t known) {
+  // The server may still be running, or may have run since the files were copied.
+  constexpr std::int64_t unseen_transactions = 100'000'000;
+  constexpr std::int64_t counter_bits = 0xffff'ffff;
+  const auto logs = backend::visit_log(source, [](const backend::transaction&) {});
+  if (!logs) return logs.error();
+  const auto snapshots = source.list_snapshots();
+  if (!snapshots) return snapshots.error();
+  for (const auto& one : *logs) known = std::max({known, one.file.zxid, one.last_zxid});
+  for (const auto& one : *snapshots) known = std::max(known, one.zxid);
+  // A new epoch would contradict the acceptedEpoch of a restored ensemble.
+  return known + std::min(unseen_transactions, (known | counter_bits) - known);
+}
+
 /// The subdirectory of the output in which a restore writes its snapshot.
 constexpr const char* unfinished_restore = "/unfinished-restore";
 
@@ -144,13 +171,17 @@ int restore_folder(const folder_request& asked) {
   if (!zxid) zxid = find_moment(at.folder(), *time_ms);
   if (!zxid) return exit_status::failure;
   backend::database state;
-  const auto loaded = backend::load_moment(at.folder(), *zxid, state);
+  const auto loaded = load_requested(at.folder(), *zxid, asked, state);
   if (!loaded) return complain(loaded.error());
   if (const auto warning = loaded->warning(); !warning.empty()) {
     for (const auto& note : loaded->notes) print_message("data: warning: {}", printable(note));
     print_message("data: warning: {}", warning);
   }
   if (const int status = require_complete(loaded->warning().empty(), asked); status != exit_status::ok) return status;
+  const auto raised = zxid_after_restore(at.folder(), loaded->incomplete_until.value_or(*zxid));
+  if (!raised) return complain(raised.error());
+  // The sessions stay, because their clients may still have leases.
+  state.restore_zxid(*raised);
   if (const int status = write_restored(state, asked.output); status != exit_status::ok) return status;
   return print_after_change(
       fmt::format("{} has the state after transaction {}: {} sessions, {} nodes\n", printable(asked.output), hex(*zxid),

@@ -14,6 +14,7 @@ void examine_lease_premises(const check_context& context, diagnosis& found) {
   const auto ms = [](duration span) { return std::chrono::duration<double, std::milli>(span).count(); };
   std::set<double> ticks;
   std::set<double> negotiated;
+  bool uses_tls = false;
   for (const auto& one : context.servers) {
     const auto setting = [&one](std::string_view name) { return value_of(one.configuration, name); };
     if (one.state.status.role == testing::member_role::follower && value_of(one.figures, "zk_synced_observers") > 0) {
@@ -22,6 +23,10 @@ void examine_lease_premises(const check_context& context, diagnosis& found) {
           "remove observerMasterPort from the observers' zoo.cfg, or leave these observers out of the connection "
           "strings of programs that use locks or elections");
     }
+    // No reply shows sslQuorum or closeSocketAsync, so TLS for clients stands in for TLS between the servers.
+    const bool replicates = one.state.serves() && one.state.status.role != testing::member_role::standalone;
+    const bool is_apache = one.state.status.version.starts_with("3.");
+    if (replicates && is_apache && (one.server.tls != nullptr || setting("secureClientPort") > 0)) uses_tls = true;
     const auto tick = setting("tickTime");
     if (!tick || one.state.status.role == testing::member_role::standalone) continue;
     ticks.insert(*tick);
@@ -37,6 +42,14 @@ void examine_lease_premises(const check_context& context, diagnosis& found) {
       found.add(one.server.name, "its tickTime is longer than the client option tick_time says, so locks are unsafe",
                 fmt::format("use tick_time={}ms, or remove that option", *tick));
     }
+  }
+  if (uses_tls) {
+    found.warn(
+        "ensemble",
+        "if the servers use TLS with each other (sslQuorum), one stalled follower can block the leader and give a "
+        "lock two holders, unless they have two settings that they do not report",
+        "make sure that every zoo.cfg has leader.closeSocketAsync=true and learner.closeSocketAsync=true; zkr "
+        "ensemble start sets both");
   }
   if (ticks.size() > 1) {
     found.add(

@@ -1,16 +1,27 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "cli/common/http.hpp"
 #include "cli/serve/server_ports.hpp"
+#include "server/admin/four_letter_words.hpp"
 
 namespace zkr::cli {
 namespace {
 
+/// Whether a command's reply names znodes or sessions.
+bool is_revealing(std::string_view name) {
+  return std::ranges::count(backend::revealing_words, name) != 0 || name == "connections" || name == "watches" ||
+         name == "watches_by_path";
+}
+
 struct admin_port {
-  admin_port(server& of, backend::admin_settings options, std::string configured)
-      : zookeeper(of), where(std::move(options)), configuration(std::move(configured)) {}
+  admin_port(server& of, backend::admin_settings options, std::string configured, std::function<bool()> sasl)
+      : zookeeper(of),
+        where(std::move(options)),
+        configuration(std::move(configured)),
+        requires_sasl(std::move(sasl)) {}
 
   http_answer answer(const http_request& from) {
     const std::string& root = where.command_url;
@@ -23,6 +34,9 @@ struct admin_port {
     if (name.empty()) {
       return refuse(404, fmt::format("not found; this port serves {} and /metrics", root));
     }
+    if (is_revealing(name) && requires_sasl()) {
+      if (auto refused = refusal(from, name)) return *std::move(refused);
+    }
     return {.body = command(name, from)};
   }
 
@@ -34,16 +48,21 @@ struct admin_port {
   static bool is_restore(const std::string& name) { return name == "restore" || name == "rest"; }
 
   // All data, for those only who have every right on the root; with Apache's words.
-  std::optional<http_answer> refusal(const http_request& from, const char* command) const {
-    const auto refused = [command](int status, const char* why) {
+  std::optional<http_answer> refusal(const http_request& from, const std::string& command) const {
+    const auto refused = [&command](int status, const char* why) {
       http_answer made = say(nlohmann::ordered_json{{"command", command}, {"error", why}});
       made.status = status;
       return made;
     };
+    if (command == "snapshot" && !where.allows_snapshot) return refused(503, "admin.snapshot.enabled is false");
+    if (command == "restore" && !where.allows_restore) return refused(503, "admin.restore.enabled is false");
     if (from.authorization.empty()) return refused(401, "Auth info is missing for the command");
     switch (zookeeper.may_do_all(from.authorization, from.address)) {
       case errc::ok: return std::nullopt;
-      case errc::no_auth: return refused(403, "Not authorized");
+      case errc::no_auth:
+        return refused(403,
+                       "Not authorized; the caller must be the superuser (--super-digest), or have all permissions on "
+                       "the root znode through entries of its ACL other than world:anyone");
       default: return refused(401, "Not authenticated");
     }
   }
@@ -90,13 +109,15 @@ struct admin_port {
   server& zookeeper;
   const backend::admin_settings where;
   const std::string configuration;
+  const std::function<bool()> requires_sasl;
   std::unique_ptr<http_server> http;
 };
 
 }  // namespace
 
-result<server_port> open_admin_port(server& of, const backend::admin_settings& where, std::string configuration) {
-  auto state = std::make_shared<admin_port>(of, where, std::move(configuration));
+result<server_port> open_admin_port(server& of, const backend::admin_settings& where, std::string configuration,
+                                    std::function<bool()> requires_sasl) {
+  auto state = std::make_shared<admin_port>(of, where, std::move(configuration), std::move(requires_sasl));
   auto http = open_http(
       where.address, where.port, [at = state.get()](const http_request& from) { return at->answer(from); },
       [at = state.get()](const http_request& from) { return at->refusal_of_large(from); });

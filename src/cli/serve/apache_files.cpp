@@ -57,4 +57,13 @@ std::string apache_problem_with_myid(const std::filesystem::path& file) {
   });
 }
 
+std::string problem_with_directory(std::string_view key, const std::string& value) {
+  const bool has_comment =
+      value.starts_with('#') || value.find(" #") != std::string::npos || value.find("\t#") != std::string::npos;
+  if (std::error_code ignored; !has_comment || std::filesystem::exists(value, ignored)) return {};
+  return fmt::format(
+      "{}: the text from # on would be a part of the name of a new directory, '{}'; put a comment on a line of its own",
+      key, value);
+}
+
 }  // namespace zkr::cli

@@ -33,13 +33,17 @@ using testing::member_status;
 constexpr const char* ensemble_footer =
     R"(The servers need java on the PATH. Each server has its own directory, such as member-1. It contains the
 configuration (zoo.cfg, which you can edit), the data (data/) and the log (log). A server keeps its installation of
-Apache ZooKeeper until you give --zookeeper again.
+Apache ZooKeeper until you give --zookeeper again. Releases before 3.9.4 can lose committed writes, so several
+voters run such a release only if you name it, as with --zookeeper system.
+
+If some voters are on other hosts, a server without data does not vote, except at its first start after init.
+If too few voters are running for a quorum, start says so, and does not wait for service.
 
 Examples:
   zkr ensemble init 3               create the files for three servers in the current directory
   zkr ensemble init 3 --tls         the same, with certificates and TLS for clients and between the servers
   zkr ensemble init 3 --zookeeper /opt/apache-zookeeper-3.9.4-bin
-  zkr ensemble start                start the servers in the background, and wait until they are serving
+  zkr ensemble start                start the servers in the background
   zkr ensemble status               show the role and the lag of each server
   zkr ensemble stop --member 2      stop server 2; zkr ensemble start restarts it)";
 
@@ -256,15 +260,15 @@ void add_ensemble_command(CLI::App& app, command_line& line) {
     add_integer(*action, "--member", asked->member, 1, 255, "Act only on server K (default: all servers)")
         ->type_name("K");
   };
-  auto* starting =
-      add_action(*ensemble, "start", "Start the servers in the background, and wait until they are serving", asked);
+  auto* starting = add_action(*ensemble, "start",
+                              "Start the servers, and wait until they are serving if a quorum can be reached", asked);
   one_member(starting);
   for (auto* action : {making, starting}) {
     action
         ->add_option("--zookeeper", asked->installation,
                      "Apache ZooKeeper to run from now on: the directory of an unpacked binary release, a\n"
                      "classpath, or `system` for Debian's package (default: the server's last choice, or\n"
-                     "else the variable ZKRECIPES_ZOOKEEPER, or else system)")
+                     "else the variable ZKRECIPES_ZOOKEEPER, or else system if it is safe)")
         ->type_name("WHERE");
   }
   line.on(starting, [&line, asked] { return start(line.with, *asked); });

@@ -40,6 +40,12 @@ std::string problem_with_files_of(const ensemble_member& one) {
     return fmt::format("{} was moved or copied, but its dataDir is still {}; correct the paths in each zoo.cfg",
                        one.directory().string(), data.string());
   }
+  for (const char* key : {"dataDir", "dataLogDir"}) {
+    const std::string commented = problem_with_directory(key, one.config().value(key));
+    // The name of the ensemble's own directory may contain a number sign.
+    if (problem.empty() && !commented.empty() && one.directory().string().find('#') == std::string::npos)
+      return fmt::format("{}/zoo.cfg: {}", one.directory().string(), commented);
+  }
   return problem.empty() && !data.empty() ? apache_problem_with_myid(data / "myid") : problem;
 }
 
@@ -79,7 +85,7 @@ class starter {
         if (started_.contains(one)) return give_up("a server has exited", answers);
         if (const int tried = try_to_start(*one, answers); tried != exit_status::ok) return tried;
       }
-      if (all_run && are_up(answers)) return print_after_change(member_table(answers), "the servers are running");
+      if (all_run && are_up(answers)) return print_after_change(report(answers), "the servers are running");
       if (std::chrono::steady_clock::now() > until_)
         return give_up("timed out waiting for all servers to start serving", answers);
       std::this_thread::sleep_for(std::chrono::milliseconds(100));
@@ -148,21 +154,60 @@ class starter {
     return running;
   }
 
-  /// Whether all that run serve; without a majority of them nobody can, and it is enough that they answer.
-  [[nodiscard]] bool are_up(const std::vector<member_status>& answers) const {
+  [[nodiscard]] const std::vector<testing::published_server>& remote_voters() const {
+    return members_.front().remote_voters();
+  }
+
+  /// Whether all servers that run are serving. If no quorum can be reached, none can serve, so it is enough that they answer.
+  [[nodiscard]] bool are_up(const std::vector<member_status>& answers) {
     const auto running = of_running(answers);
-    if (count([](const auto& one) { return one.votes() && member_runs(one); }) >= majority()) {
-      const auto together = testing::judge(running);
-      const bool hides_leader = count([](const auto& one) { return one.config().value("leaderServes") == "no"; }) > 0;
-      return together.complete(running.size()) ||
-             (hides_leader && !together.leader && together.serving > 0 && together.serving + 1 == running.size());
+    const auto together = testing::judge(running);
+    const auto voters = count([](const auto& one) { return one.votes() && member_runs(one); });
+    const bool hides_leader = count([](const auto& one) { return one.config().value("leaderServes") == "no"; }) > 0;
+    const bool only_leader_is_silent = hides_leader && !together.leader && together.serving + 1 == running.size();
+    if (remote_voters().empty() && voters >= majority())
+      return together.complete(running.size()) || (only_leader_is_silent && together.serving > 0);
+    if (std::ranges::count(running, member_role::unreachable, &member_status::role) > 0) return false;
+    if (remote_voters().empty() || together.serving == running.size()) return true;
+    expects_service_ = expects_service_ || voters >= majority() || reaches_quorum(remote_voters(), majority() - voters);
+    return !expects_service_ || (only_leader_is_silent && leads_here());
+  }
+
+  /// Whether a server on this host listens on its quorum port. With leaderServes=no, a leader does not tell its role.
+  [[nodiscard]] bool leads_here() const {
+    auto local = members_.front().config().quorum.servers;
+    std::erase_if(local, [this](const auto& one) {
+      return std::ranges::count(remote_voters(), one.id, &testing::published_server::id) > 0;
+    });
+    return reaches_quorum(local, local.size() + 1);
+  }
+
+  /// The table of the servers on this host, and what is known of the quorum.
+  [[nodiscard]] std::string report(const std::vector<member_status>& answers) const {
+    if (remote_voters().empty()) return member_table(answers);
+    const auto serving = testing::judge(answers).serving;
+    std::string text = member_rows(answers, member_lags(answers));
+    if (serving > 0) {
+      text += fmt::format("quorum: {} of {} on this host serving; {} on other hosts\n", serving,
+                          counted(answers.size(), "server"), counted(remote_voters().size(), "voter"));
+    } else if (expects_service_) {
+      text += "a quorum of the voters is running, but no server on this host is serving\n";
+    } else {
+      text += fmt::format("no quorum yet: {} of the {} voters must be running and reachable from this host\n",
+                          majority(), members_.front().voters());
     }
-    return std::none_of(running.begin(), running.end(),
-                        [](const auto& one) { return one.role == member_role::unreachable; });
+    for (const auto* one : meant_) {
+      if (!one->needs_data_to_vote() || !member_runs(*one) || one->has_snapshot()) continue;
+      text += fmt::format(
+          "member {} has no data, so it does not vote, and waits until the other servers have a leader. Only if the "
+          "whole ensemble is new, stop the member, create the empty file {}, and start it again\n",
+          one->number(), printable(one->initialize_file().string()));
+    }
+    return text;
   }
 
   int give_up(const char* why, const std::vector<member_status>& answers) const {
-    print_raw(member_table(answers));
+    print_raw(report(answers));
     return exit_with(exit_status::failure, "ensemble: {}; see {}/member-*/log", why, printable(folder_));
   }
 
@@ -173,6 +218,7 @@ class starter {
   member_releases releases_;
   std::vector<const ensemble_member*> meant_;      ///< Those with data first.
   std::set<const ensemble_member*> started_ = {};  ///< By us: if such a one ends, that is a failure.
+  bool expects_service_ = false;                   ///< A quorum with voters on other hosts was found.
 };
 
 }  // namespace

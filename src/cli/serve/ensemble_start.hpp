@@ -10,11 +10,12 @@
 
 namespace zkr::cli {
 
-/// Starts the members of `folder`, those with data first, and waits until all that run serve, if they are a majority. A
-/// member whose folder is gone gets it back.
+/// Starts the members of `folder`, those with data first, and waits until all that run serve, if a quorum can be reached.
+/// A member whose folder is gone gets it back.
 ///
 /// Members without data never are a majority while others have data, and never decide on a leader where those with data
-/// can: they might elect one that lacks what others know, and those would throw it away.
+/// can: they might elect one that lacks what others know, and those would throw it away. If there are voters on other
+/// hosts, a member without data does not vote at all; see `ensemble_member::needs_data_to_vote`.
 ///
 /// @param only  the number of the one that is meant; 0: all.
 /// @param installation  The value of --zookeeper, or empty.

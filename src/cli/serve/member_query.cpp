@@ -1,7 +1,12 @@
 #include "cli/serve/member_query.hpp"
 
 #include <fmt/format.h>
+#include <netdb.h>
+#include <poll.h>
+#include <sys/socket.h>
 
+#include <cerrno>
+#include <future>
 #include <memory>
 #include <string>
 
@@ -9,6 +14,8 @@
 #include "cli/common/identity.hpp"
 #include "cli/common/text.hpp"
 #include "core/ascii.hpp"
+#include "core/descriptor.hpp"
+#include "ensemble/host_lookup.hpp"
 #include "ensemble/member_answer.hpp"
 
 namespace zkr::cli {
@@ -37,7 +44,41 @@ std::optional<tls_options> tls_for_member(const testing::member_config& config, 
   return tls;
 }
 
+/// Connects to a port, and sends nothing.
+bool accepts_connections(const std::string& host, std::uint16_t port) {
+  constexpr int patience_ms = 2000;
+  const auto until = deadline_after(boot_clock::now(), std::chrono::milliseconds(patience_ms));
+  for (const std::string& address : testing::host_lookup(host).get(until).addresses) {
+    addrinfo hints{};
+    hints.ai_socktype = SOCK_STREAM;
+    hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+    addrinfo* raw = nullptr;
+    if (::getaddrinfo(address.c_str(), std::to_string(port).c_str(), &hints, &raw) != 0) continue;
+    const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> where(raw, &freeaddrinfo);
+    const detail::descriptor link(::socket(where->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    if (!link || (::connect(link.get(), where->ai_addr, where->ai_addrlen) != 0 && errno != EINPROGRESS)) continue;
+    pollfd polled{link.get(), POLLOUT, 0};
+    if (::poll(&polled, 1, patience_ms) == 1 && polled.revents == POLLOUT) return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+bool reaches_quorum(const std::vector<testing::published_server>& remote, std::size_t needed) {
+  std::vector<std::future<bool>> leads;
+  std::vector<std::future<bool>> runs;
+  for (const auto& one : remote) {
+    leads.push_back(std::async(std::launch::async, accepts_connections, one.quorum.host, one.quorum.port));
+    runs.push_back(std::async(std::launch::async, accepts_connections, one.quorum.host, one.election_port));
+  }
+  const auto count = [](std::vector<std::future<bool>>& answers) {
+    std::size_t positive = 0;
+    for (auto& one : answers) positive += one.get() ? 1U : 0U;
+    return positive;
+  };
+  return count(leads) > 0 || count(runs) >= needed;
+}
 
 std::optional<member_query> member_query::prepare(const std::vector<testing::ensemble_member>& members,
                                                   const connection_settings& with, duration timeout) {

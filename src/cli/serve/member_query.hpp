@@ -26,4 +26,8 @@ class member_query {
   duration timeout_{};
 };
 
+/// Whether a quorum can be reached from this host: one of the `remote` voters leads, or `needed` of them are running.
+/// Their client ports are unknown, so it connects to their other ports. Only a leader listens on its quorum port.
+[[nodiscard]] bool reaches_quorum(const std::vector<testing::published_server>& remote, std::size_t needed);
+
 }  // namespace zkr::cli

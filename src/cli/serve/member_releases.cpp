@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <cstdlib>
+
 #include "cli/common/text.hpp"
 #include "core/ascii.hpp"
 #include "core/atomic_file.hpp"
@@ -57,7 +59,18 @@ result<member_releases::release*> member_releases::release_of(const ensemble_mem
     if (!version) return version.error();
     by_name_.emplace(found->name(), release{*found, *version});
   }
-  return &by_name_.at(found->name());
+  release& chosen = by_name_.at(found->name());
+  const char* const variable = std::getenv("ZKRECIPES_ZOOKEEPER");
+  const bool is_default = name->empty() && (variable == nullptr || *variable == '\0');
+  if (is_default && one.voters() > 1 && testing::can_lose_committed_writes(chosen.version)) {
+    return error(
+        errc::invalid_state, "ensemble", {},
+        fmt::format("the system's Apache ZooKeeper {} can lose committed writes if it has several voters. Unpack "
+                    "the binary release 3.9.4 or later from https://zookeeper.apache.org/releases.html, and "
+                    "give its directory with --zookeeper DIR. To accept the risk, give --zookeeper system",
+                    chosen.version));
+  }
+  return &chosen;
 }
 
 result<void> member_releases::check(const ensemble_member& one, const std::vector<ensemble_member>& all) {

@@ -16,6 +16,7 @@ class member_releases {
   explicit member_releases(std::string named) : named_(std::move(named)) {}
 
   /// Checks that the member can run its installation, and changes nothing. A member without a file follows the others.
+  /// Several voters cannot run a release that loses writes unless the user has chosen it.
   [[nodiscard]] result<void> check(const testing::ensemble_member& one,
                                    const std::vector<testing::ensemble_member>& all);
   /// Starts the member and writes its two files. It warns on standard error of a downgrade, and of a release that

@@ -28,7 +28,8 @@ constexpr const char* server_footer =
     R"(The server prints "listening on ADDRESS:PORT" and runs until it receives SIGTERM or SIGINT. By default it keeps
 its data in memory only. With --data, it stores the data on disk, in the file formats of Apache ZooKeeper.
 CONFIG is a zoo.cfg file in the format of Apache ZooKeeper. Command-line options override its settings.
-With CONFIG, two defaults follow Apache ZooKeeper: a tick is 3s, and old snapshots are not deleted.
+With CONFIG, the server follows Apache ZooKeeper: it needs dataDir (or --data), a tick is 3s by default, and old
+snapshots are not deleted by default.
 On SIGHUP the server reloads CONFIG. Changes to limits, quota enforcement and users take effect immediately, and
 the log lists the changes that need a restart. Without CONFIG, or if CONFIG is standard input or a pipe, SIGHUP reloads
 only the --sasl-users file.
@@ -108,8 +109,11 @@ int serve(const backend::configuration& from, const server_request& asked) {
   if (options.tls && !options.only_tls) says += fmt::format("listening by TLS on port {}\n", started->secure_port());
   auto faults = asked.faults ? open_fault_port(*started) : server_port();
   if (!faults) return exit_with(exit_status::failure, "server: {}", printable(faults.error().message()));
-  auto admin =
-      from.settings().admin.on() ? open_admin_port(*started, from.settings().admin, from.print()) : server_port();
+  settings_in_force in_force(from);
+  const auto requires_sasl = [&in_force] { return in_force.requires_sasl(); };
+  auto admin = from.settings().admin.on()
+                   ? open_admin_port(*started, from.settings().admin, from.print(), requires_sasl)
+                   : server_port();
   if (!admin) {
     return exit_with(exit_status::failure, "server: {}; see --admin and admin.serverPort",
                      printable(admin.error().message()));
@@ -118,7 +122,6 @@ int serve(const backend::configuration& from, const server_request& asked) {
   const auto printed = print_raw(says);
   if (printed != exit_status::ok) return printed;
   backend::event_log log(detail::write_log_line, asked.log_from);
-  settings_in_force in_force(from);
   accept_ctrl_c();
   const int signal = wait_for_stop_signal(awaited, [&] { in_force.reload(asked, *started, log); });
   if (!started->failure())
@@ -198,15 +201,26 @@ class setting_options {
 
 constexpr int largest = 0x7fff'ffff;
 
-void warn_of_unused_options(const command_line& line, const CLI::App& command) {
+/// Returns a message if an option suggests a protection that the server would not have.
+std::string problem_with_options(const command_line& line, const CLI::App& command) {
   const auto has = [&command](const char* option) { return command.count(option) != 0; };
-  line.warn_of_no_effect(
-      {"--tls", "--cacert", "--cert", "--key", "--login", "--kerberos", "--auth", "--session-timeout"},
-      "on a server; see zkr server --help");
-  if (has("CONFIG") || has("--print-config")) return;
-  if (!has("--tls-port"))
-    line.warn_of_no_effect({"--tls-certificate", "--tls-clients", "--tls-client-auth"}, "without --tls-port");
-  if (!has("--data")) line.warn_of_no_effect({"--snap-count", "--snapshots-kept"}, "without --data");
+  for (const char* option : {"--tls", "--cacert", "--cert", "--key"}) {
+    if (line.is_typed(option))
+      return fmt::format("{} is an option of clients; a server needs --tls-port and --tls-certificate for TLS", option);
+  }
+  for (const char* option : {"--login", "--kerberos", "--auth"}) {
+    if (line.is_typed(option))
+      return fmt::format(
+          "{} is an option of clients; a server needs --sasl-users and --require-sasl to demand a password", option);
+  }
+  if (has("CONFIG") || has("--print-config")) return {};
+  if (has("--tls-client-auth") && !has("--tls-port"))
+    return "--tls-client-auth needs --tls-port, without which the server accepts only plaintext connections";
+  for (const char* option : {"--snap-count", "--snapshots-kept"}) {
+    if (has(option) && !has("--data"))
+      return fmt::format("{} needs --data, without which the server stores nothing", option);
+  }
+  return {};
 }
 
 }  // namespace
@@ -255,7 +269,9 @@ void add_server_command(CLI::App& app, command_line& line) {
   add.number("--max-connections", "maxCnxns", "Maximum total number of connections (default: 0, which means no limit)",
              largest);
   allow_empty(add.text("--four-letter-words", "4lw.commands.whitelist",
-                       "Four-letter commands to allow, separated by commas (default: *, which allows all)", "WORDS"));
+                       "Four-letter commands to allow, separated by commas, or * for all (default: all,\n"
+                       "but with --require-sasl not cons, dump, wchc and wchp)",
+                       "WORDS"));
   add.span("--container-check-interval", "znode.container.checkIntervalMs",
            "How often to delete empty container znodes and expired TTL znodes (default: 1m)");
   add.number("--tls-port", "secureClientPort",
@@ -297,7 +313,8 @@ void add_server_command(CLI::App& app, command_line& line) {
   offer_values(command->get_option("--compat"), std::move(profiles));
   command->footer(server_footer);
   line.on(command, [&line, command, asked] {
-    warn_of_unused_options(line, *command);
+    if (const std::string problem = problem_with_options(line, *command); !problem.empty()) return usage(problem);
+    line.warn_of_no_effect({"--session-timeout"}, "on a server; see zkr server --help");
     return run(*asked);
   });
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -15,9 +16,10 @@ struct server_port {
 };
 
 /// Serves the commands of Apache's AdminServer, and metrics. As with Apache, any caller may read everything but znodes' data,
-/// and reset counters. `configuration` is the reply to the command initial_configuration.
+/// and reset counters. While `requires_sasl` returns true, the commands that name znodes or sessions need the same
+/// authorization as a snapshot. `configuration` is the reply to the command initial_configuration.
 [[nodiscard]] result<server_port> open_admin_port(server& of, const backend::admin_settings& where,
-                                                  std::string configuration);
+                                                  std::string configuration, std::function<bool()> requires_sasl);
 /// Lets tests inject faults, on a free port of 127.0.0.1. Every request needs a random token. See docs/client/testing.md.
 [[nodiscard]] result<server_port> open_fault_port(server& of);
 

@@ -1,5 +1,7 @@
 #include "cli/serve/server_request.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <filesystem>
@@ -7,6 +9,7 @@
 #include <sstream>
 
 #include "cli/common/read_file.hpp"
+#include "cli/serve/apache_files.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -58,6 +61,21 @@ void log_refusal(backend::event_log& log, const error& why) {
             {{"error", why.path() + (why.path().empty() ? "" : " ") + why.detail()}});
 }
 
+/// Returns a message if the server would not find its data again after a restart.
+std::string problem_with_storage(const backend::configuration& from, const server_request& asked) {
+  const server_options& options = from.settings().server;
+  if (asked.file.empty()) return {};
+  if (options.data_dir.empty() && !asked.print)
+    return asked.file + ": dataDir is not set, so a restart would lose all data; set it, or give --data";
+  for (const auto& [key, value] :
+       {std::pair("dataDir", options.data_dir), std::pair("dataLogDir", options.data_log_dir)}) {
+    const std::string origin = from.origin(key);
+    const std::string problem = origin.starts_with("--") ? "" : problem_with_directory(key, value);
+    if (!problem.empty()) return fmt::format("{}: {}", origin, problem);
+  }
+  return {};
+}
+
 }  // namespace
 
 result<backend::configuration> read_settings(const server_request& asked) {
@@ -83,12 +101,13 @@ result<backend::configuration> read_settings(const server_request& asked) {
     if (!bad.empty()) return wrong(std::move(bad));
   }
   bad = from.check();
+  if (bad.empty()) bad = problem_with_storage(from, asked);
   if (!bad.empty()) return wrong(std::move(bad));
   return from;
 }
 
 settings_in_force::settings_in_force(const backend::configuration& from)
-    : initial_(from.options()), lines_(by_key(from)) {}
+    : initial_(from.options()), lines_(by_key(from)), requires_sasl_(initial_.require_sasl) {}
 
 void settings_in_force::reload_users(server& running, backend::event_log& log) const {
   if (!can_be_reloaded(initial_.sasl_users_file)) {
@@ -105,6 +124,7 @@ void settings_in_force::reload(const server_request& asked, server& running, bac
   const auto now = read_settings(asked);
   const auto changed = now ? running.change(now->options()) : result<void>(now.error());
   if (!changed) return log_refusal(log, changed.error());
+  requires_sasl_ = now->settings().server.require_sasl;
   std::set<std::string> taken;
   std::set<std::string> later;
   const auto differ = [&](const auto& some, const auto& others) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <string>
 #include <vector>
@@ -35,12 +36,15 @@ class settings_in_force {
   /// Reloads the configuration file, and applies the settings that can change at run time. One log line lists the
   /// changes, or says why nothing has changed. Without a configuration file, only the file of SASL users is reloaded.
   void reload(const server_request& asked, server& running, backend::event_log& log);
+  /// This function is thread-safe.
+  [[nodiscard]] bool requires_sasl() const noexcept { return requires_sasl_; }
 
  private:
   void reload_users(server& running, backend::event_log& log) const;
 
   server_options initial_;
   std::map<std::string, std::string, std::less<>> lines_;  ///< Of a zoo.cfg, by their keys.
+  std::atomic<bool> requires_sasl_;
 };
 
 }  // namespace zkr::cli

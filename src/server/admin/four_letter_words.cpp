@@ -229,6 +229,14 @@ bool is_four_letter_word(std::string_view word) noexcept {
   return std::find(std::begin(known_words), std::end(known_words), word) != std::end(known_words);
 }
 
+std::vector<std::string> without_revealing_wildcard(std::vector<std::string> words) {
+  if (std::erase(words, "*") == 0) return words;
+  for (const std::string_view word : known_words) {
+    if (std::ranges::find(revealing_words, word) == revealing_words.end()) words.emplace_back(word);
+  }
+  return words;
+}
+
 // Apache's own scripts depend on srvr: no list leaves it out.
 bool word_list::allows(std::string_view word) const noexcept {
   if (word == "srvr") return true;

@@ -76,6 +76,12 @@ std::string path_to(text value, std::string& into) {
   return {};
 }
 
+std::string text_to(text value, std::string& into) {
+  into = value;
+  return {};
+}
+
+written unwritten(const settings& /*from*/) { return {}; }
 written number(std::int64_t value) { return std::to_string(value); }
 written flag(bool value) { return value ? "true" : "false"; }
 written unless_empty(const std::string& value) { return value.empty() ? written() : written(value); }
@@ -131,10 +137,12 @@ std::string read_words(settings& into, text value) {
     words.emplace_back(word);
   }
   into.server.four_letter_words = std::move(words);
+  into.words_named = true;
   return {};
 }
 
 written write_words(const settings& from) {
+  if (from.server.require_sasl && !from.words_named) return {};  // An asterisk in a file would allow more.
   std::string joined;
   for (const std::string& word : from.server.four_letter_words) joined.append(joined.empty() ? "" : ", ").append(word);
   return joined;
@@ -228,8 +236,18 @@ constexpr std::array rules{
     setting_rule{"ssl.trustStore.type", property, [](settings& s, text v) { return path_to(v, s.secure.trust_type); },
                  [](const settings& s) { return unless_empty(s.secure.trust_type); }},
     setting_rule{"ssl.clientAuth", property, read_client_auth, write_client_auth},
-    setting_rule{"ssl.crl", property, read_revocation, [](const settings&) { return written(); }},
-    setting_rule{"ssl.ocsp", property, read_revocation, [](const settings&) { return written(); }},
+    setting_rule{"ssl.crl", property, read_revocation, unwritten},
+    setting_rule{"ssl.ocsp", property, read_revocation, unwritten},
+    setting_rule{"ssl.ciphersuites", property, [](settings& s, text v) { return text_to(v, s.secure.cipher_suites); },
+                 unwritten},
+    setting_rule{"ssl.protocol", property, [](settings& s, text v) { return text_to(v, s.secure.protocol); },
+                 unwritten},
+    setting_rule{"ssl.enabledProtocols", property,
+                 [](settings& s, text v) { return text_to(v, s.secure.enabled_protocols); }, unwritten},
+    setting_rule{"ssl.authProvider", property, [](settings& s, text v) { return text_to(v, s.secure.auth_provider); },
+                 unwritten},
+    setting_rule{"ssl.clientHostnameVerification", property,
+                 [](settings& s, text v) { return flag_to(v, s.secure.checks_client_hosts); }, unwritten},
     setting_rule{"secureClientPortAddress", plain, [](settings& s, text v) { return address_to(v, s.secure.address); },
                  [](const settings& s) { return unless_empty(s.secure.address); }},
     setting_rule{"admin.enableServer", property, read_admin_enabled,
@@ -239,6 +257,12 @@ constexpr std::array rules{
                  [](const settings& s) { return written(s.admin.address); }},
     setting_rule{"admin.commandURL", property, read_command_url,
                  [](const settings& s) { return written(s.admin.command_url); }},
+    setting_rule{"admin.snapshot.enabled", property,
+                 [](settings& s, text v) { return flag_to(v, s.admin.allows_snapshot); },
+                 [](const settings& s) { return flag(s.admin.allows_snapshot); }},
+    setting_rule{"admin.restore.enabled", property,
+                 [](settings& s, text v) { return flag_to(v, s.admin.allows_restore); },
+                 [](const settings& s) { return flag(s.admin.allows_restore); }},
     setting_rule{"dataDir", plain, [](settings& s, text v) { return path_to(v, s.server.data_dir); },
                  [](const settings& s) { return unless_empty(s.server.data_dir); }},
     setting_rule{"dataLogDir", plain, [](settings& s, text v) { return path_to(v, s.server.data_log_dir); },
@@ -333,7 +357,7 @@ const setting_rule* find_rule(std::string_view key) noexcept {
 std::string_view spelling_of(std::string_view key) {
   const std::string wanted = detail::ascii_lower(without_java_prefix(key));
   const auto found = std::find_if(rules.begin(), rules.end(), [&wanted](const setting_rule& one) {
-    return detail::ascii_lower(one.key) == wanted;
+    return one.key.size() == wanted.size() && detail::ascii_lower(one.key) == wanted;
   });
   return found == rules.end() ? std::string_view() : found->key;
 }

@@ -16,11 +16,13 @@ struct admin_settings {
   std::uint16_t port = 8080;  ///< 0: a free one.
   std::string address = "127.0.0.1";
   std::string command_url = "/commands";
+  bool allows_snapshot = true;
+  bool allows_restore = true;
 
   [[nodiscard]] bool on() const noexcept { return enabled.value_or(port_named); }
 };
 
-/// TLS as Apache's keys ssl.* have it, and without effect where there is no port for it.
+/// The settings of TLS, from Apache's keys ssl.*.
 struct secure_settings {
   std::optional<std::uint16_t> port = {};
   std::string address = {};  ///< Empty: that of the port without TLS.
@@ -32,6 +34,12 @@ struct secure_settings {
   std::string trust_type = {};
   client_certificates certificates = client_certificates::demanded;
   bool revocation = false;  ///< Whether certificates that were taken back are to be refused.
+  // The server cannot apply these. They are kept so that it can refuse to run TLS without a requested restriction.
+  std::string cipher_suites = {};
+  std::string protocol = {};
+  std::string enabled_protocols = {};
+  std::string auth_provider = {};
+  bool checks_client_hosts = false;
 };
 
 /// All that a configuration can say: what the server takes as options, and what else Apache knows of files.
@@ -40,6 +48,7 @@ struct server_settings {
   admin_settings admin;
   secure_settings secure;
 
+  bool words_named = false;             ///< Whether the list of four-letter commands is not the default.
   bool make_folders = true;             ///< Where those for data are missing. Else the start is refused.
   std::int64_t pre_alloc_kib = 65'536;  ///< Understood, and without effect: logs are not allocated ahead.
   /// 0: old snapshots and logs stay for ever. Otherwise they go with each new snapshot, whatever the number.

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "core/whole_file.hpp"
+#include "server/admin/four_letter_words.hpp"
 #include "server/config/setting_rules.hpp"
 
 namespace zkr::backend {
@@ -53,8 +54,7 @@ std::string configuration::read(std::string_view text, std::string_view file) {
       continue;
     } else if (const std::string refused = refusal_of(one.key, one.value); !refused.empty()) {
       return fmt::format("{}: {}: {}", place, one.key, refused);
-    } else if (!is_unneeded(one.key)) {
-      const std::string_view meant = spelling_of(one.key);
+    } else if (const std::string_view meant = spelling_of(one.key); !meant.empty() || !is_unneeded(one.key)) {
       return fmt::format("{}: {}: unknown key{}{}", place, one.key, meant.empty() ? "" : "; the correct spelling is ",
                          meant);
     } else {
@@ -129,7 +129,7 @@ std::string configuration::take_client_port() {
 }
 
 void configuration::pass_over(const std::string& key) {
-  if (std::find(unneeded_.begin(), unneeded_.end(), key) == unneeded_.end()) unneeded_.push_back(key);
+  if (passed_over_.insert(key).second) unneeded_.push_back(key);
 }
 
 namespace {
@@ -153,7 +153,12 @@ std::string configuration::check_tls() const {
     return fmt::format("{}: {}: {}", origin(key), key, why);
   };
   constexpr const char* no_pem = "this server reads PEM only; convert the store with openssl pkcs12 or keytool";
-  if (!to.port) return {};
+  if (!to.port) {
+    if (to.key_store.empty() && to.trust_store.empty()) return {};
+    return bad(to.key_store.empty() ? "ssl.trustStore.location" : "ssl.keyStore.location",
+               "there is no TLS port, so the server would accept only plaintext connections; set secureClientPort or "
+               "--tls-port, or remove the certificates");
+  }
   if (to.key_store.empty()) return bad("secureClientPort", "TLS needs a certificate; set ssl.keyStore.location");
   if (!is_pem(to.key_store, to.key_type)) return bad("ssl.keyStore.location", no_pem);
   if (!is_pem(to.trust_store, to.trust_type)) return bad("ssl.trustStore.location", no_pem);
@@ -167,6 +172,19 @@ std::string configuration::check_tls() const {
                "this server listens on one address for both ports; use the same value as clientPortAddress");
   }
   if (to.revocation) return bad("ssl.crl", "this server does not support certificate revocation checks");
+  if (!to.cipher_suites.empty())
+    return bad("ssl.ciphersuites", "this server cannot restrict the default cipher suites of OpenSSL; remove the line");
+  const std::string& protocols = to.enabled_protocols.empty() ? to.protocol : to.enabled_protocols;
+  if (!protocols.empty() && protocols != "TLS" && protocols.find("TLSv1.2") == std::string::npos) {
+    return bad(to.enabled_protocols.empty() ? "ssl.protocol" : "ssl.enabledProtocols",
+               "this server accepts TLS 1.2 and 1.3, and cannot restrict them; allow TLSv1.2, or remove the line");
+  }
+  if (!to.auth_provider.empty() && to.auth_provider != "x509")
+    return bad("ssl.authProvider", "this server has only the provider x509; remove the line");
+  if (to.checks_client_hosts) {
+    return bad("ssl.clientHostnameVerification",
+               "this server does not compare a client's certificate with its host name; remove the line");
+  }
   return {};
 }
 
@@ -182,6 +200,9 @@ server_options configuration::options() const {
     made.only_tls = origin("clientPort") == "default";
     if (!secure.address.empty()) made.address = secure.address;
   }
+  // With require_sasl, the server's own asterisk leaves some commands out. One that the operator has written allows all.
+  if (settings_.words_named && made.require_sasl && std::ranges::count(made.four_letter_words, "*") != 0)
+    made.four_letter_words.insert(made.four_letter_words.end(), revealing_words.begin(), revealing_words.end());
   if (settings_.purge_interval == std::chrono::hours(0)) {
     made.snapshots_kept = std::numeric_limits<std::size_t>::max();
   } else {

@@ -2,6 +2,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -67,6 +68,7 @@ class configuration {
   std::string about_members_;  ///< The first key that makes sense with members only, with its place.
   std::map<std::string, std::string, std::less<>> origins_;
   std::vector<std::string> unneeded_;
+  std::set<std::string> passed_over_;  ///< The same keys, for searching.
   std::vector<std::string> ignored_;
 };
 

@@ -36,6 +36,7 @@ void processor::change(processor_options options) {
   options.server_number = options_.server_number;
   options.first_session_id = options_.first_session_id;
   options.x509 = options_.x509;
+  options.forgets_at_restart = options_.forgets_at_restart;
   options.compat = options_.compat;
   options_ = with_defaults(std::move(options));
 }
@@ -209,7 +210,10 @@ void processor::greet(connection& who, std::string_view frame, instant at) {
   // A client that has seen more than this server must not be served by it: it would see time run backwards.
   if (!asked) return give_up(who, "malformed handshake");
   ++statistics_.handshakes;
-  if (!profile_.keeper && asked->last_zxid_seen > who.sees->state.last_zxid()) {
+  // A holder from before a restart must learn at once that its session is gone, because its lock is free again.
+  const bool is_forgotten = options_.forgets_at_restart && asked->session_id != 0 &&
+                            asked->last_zxid_seen > state_.last_zxid() && sessions_.find(asked->session_id) == nullptr;
+  if (!profile_.keeper && !is_forgotten && asked->last_zxid_seen > who.sees->state.last_zxid()) {
     return give_up(who, "client has seen a newer zxid than this server has");
   }
 

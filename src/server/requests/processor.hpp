@@ -48,6 +48,8 @@ struct processor_options {
   std::size_t max_watches_per_connection = 1'000'000;     ///< A connection that sets more is closed.
   std::size_t max_output_bytes = std::size_t{64} << 20U;  ///< A connection for which more is waiting is closed.
   sequence_numbering numbering = {};  ///< If it is empty, a znode gets the count of its parent's creations.
+  /// The server is alone and has no data directory. A client that has seen more then comes from an earlier run.
+  bool forgets_at_restart = false;
 };
 
 /// What has happened since the start (or the last reset).

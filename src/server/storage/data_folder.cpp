@@ -74,6 +74,23 @@ std::string data_folder::log_path(std::int64_t zxid) const { return logs_ + "/" 
 
 std::string data_folder::lock_path() const { return snapshots_ + "/" + std::string(lock_name); }
 
+std::string data_folder::log_marker_path() const { return snapshots_ + "/" + std::string(log_marker_name); }
+
+bool data_folder::has_log_marker() const {
+  const auto names = files_->list(snapshots_);
+  return names && std::find(names->begin(), names->end(), log_marker_name) != names->end();
+}
+
+void data_folder::write_log_marker() const {
+  if (const auto made = files_->open(log_marker_path(), open_mode::create)) (void)files_->sync_directory(snapshots_);
+}
+
+result<void> data_folder::remove_log_marker() const {
+  if (!has_log_marker()) return {};
+  if (auto failed = files_->remove(log_marker_path()); !failed) return failed;
+  return files_->sync_directory(snapshots_);
+}
+
 result<std::vector<data_file>> data_folder::list(const std::string& directory, std::string_view kind) const {
   const auto names = files_->list(directory);
   if (!names) return names.error();

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "server/storage/file.hpp"
@@ -34,6 +35,15 @@ class data_folder {
   [[nodiscard]] std::string log_path(std::int64_t zxid) const;
   /// Of the file that a server locks, of ours at least.
   [[nodiscard]] std::string lock_path() const;
+
+  /// The log marker is an empty file beside the snapshots. It says that a log reaches the newest snapshot, so that a
+  /// server can tell missing logs from logs that were never written.
+  static constexpr std::string_view log_marker_name = "zkrecipes-has-logs";
+  [[nodiscard]] std::string log_marker_path() const;
+  [[nodiscard]] bool has_log_marker() const;
+  /// A failure, as on a full disk, must not stop the server. It only postpones the protection until the next call.
+  void write_log_marker() const;
+  result<void> remove_log_marker() const;
 
   /// By zxid, the smallest first. Files whose names say no zxid are not ours to look at.
   /// @par Errors  io_error: a kind of file stands in the other kind's folder.

@@ -65,7 +65,7 @@ class file_system {
   /// Replaces `to` where it exists.
   virtual result<void> rename(const std::string& from, const std::string& to) = 0;
   virtual result<void> remove(const std::string& path) = 0;
-  /// With its parents; nothing where it exists.
+  /// Creates the directory, closed to other users, and its parents. It does not change a directory that exists.
   virtual result<void> make_directory(const std::string& path) = 0;
   virtual result<void> sync_directory(const std::string& path) = 0;
   /// Names of the files in a directory, sorted.

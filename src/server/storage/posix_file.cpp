@@ -10,6 +10,7 @@
 
 #include "core/descriptor.hpp"
 #include "core/fork.hpp"
+#include "core/private_directory.hpp"
 #include "server/storage/file.hpp"
 
 namespace zkr::backend {
@@ -127,9 +128,7 @@ class posix_file_system final : public file_system {
   }
 
   result<void> make_directory(const std::string& path) override {
-    std::error_code failed;
-    std::filesystem::create_directories(path, failed);
-    if (failed) return failure("make directory", path, failed);
+    if (const auto failed = detail::make_private_directory(path)) return failure("make directory", path, failed);
     return {};
   }
 

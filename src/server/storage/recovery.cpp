@@ -291,29 +291,41 @@ result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file
   return read_snapshot(**opened, which.path, which.zxid, into, ends_early);
 }
 
-// A restore and a downloaded snapshot give a single file, which is complete without a log.
-// A new server starts with snapshot.0.
-bool lacks_logs(const data_folder& in) {
+bool may_lack_logs(const data_folder& in) {
   const auto snapshots = in.list_snapshots();
   const auto logs = in.list_logs();
   if (!snapshots || !logs || snapshots->empty() || !logs->empty()) return false;
   const auto count_files = [&in](const std::string& directory) {
     return in.files().list(directory).value_or(std::vector<std::string>()).size();
   };
+  // A restore and a downloaded snapshot give a single file, which is complete without a log.
+  // A new server starts with snapshot.0.
   if (snapshots->front().zxid == 0 || count_files(in.snapshots()) > 1) return true;
-  return in.logs() != in.snapshots() && count_files(in.logs()) > 0;
-}
-
-// A standalone Apache server adds no file to a restored directory. When it starts, it replaces the snapshot with one that
-// has the same name, but does not record its zxid. A download from a server that is idle since its start looks the same.
-bool may_lack_logs(const data_folder& in) {
-  if (lacks_logs(in)) return true;
-  const auto snapshots = in.list_snapshots();
-  const auto logs = in.list_logs();
-  if (!snapshots || !logs || snapshots->empty() || !logs->empty()) return false;
+  if (in.logs() != in.snapshots() && count_files(in.logs()) > 0) return true;
+  // A standalone Apache server adds no file to a restored directory. When it starts, it replaces the snapshot with one that
+  // has the same name, but does not record its zxid. A download from a server that is idle since its start looks the same.
   database state;
   const auto age = load_snapshot_file(in, snapshots->front(), state);
   return age && age->recorded.value_or(0) == 0;
+}
+
+result<void> check_servable(const data_folder& in, const recovered& loaded, const database& state) {
+  if (loaded.fresh) return {};
+  if ((!loaded.logged_until || loaded.logs_end_early()) && in.has_log_marker()) {
+    return error(
+        errc::io_error, "open", in.logs(),
+        "transaction logs are missing, so the server would lose acknowledged writes; mount their disk, or name "
+        "their directory with dataLogDir or --data-log. If they are lost, and you accept the older state of the "
+        "snapshot, delete " +
+            in.log_marker_path());
+  }
+  const std::string doubt = loaded.warning();
+  if (doubt.empty()) return {};
+  return error(
+      errc::io_error, "open", loaded.snapshot,
+      fmt::format("{}. Use another copy of the files. To accept this state, create a new directory from it: zkr "
+                  "data restore DIR --to {:#x} --allow-incomplete -o NEW_DIR",
+                  doubt, state.last_zxid()));
 }
 
 std::string node_without_acl(const database& in) {
@@ -325,6 +337,10 @@ std::string node_without_acl(const database& in) {
     if (path.empty() && in.acl_of(one) == missing_acl()) path = one.path;
   });
   return path;
+}
+
+bool recovered::logs_end_early() const noexcept {
+  return logged_until && !logs_reach_snapshot() && !starts_epoch(snapshot_zxid);
 }
 
 std::string recovered::warning() const {

@@ -31,6 +31,9 @@ struct recovered {
 
   /// Returns a warning if `incomplete_until` or `contradicts_digest` is set, and otherwise "".
   [[nodiscard]] std::string warning() const;
+  [[nodiscard]] bool logs_reach_snapshot() const noexcept { return logged_until >= snapshot_zxid; }
+  /// Whether there are logs, but they end before the snapshot. An election leaves a snapshot that no log has to reach.
+  [[nodiscard]] bool logs_end_early() const noexcept;
 };
 
 /// Tells whether a server may be writing to a folder. It may be slow, so it is called only for a file that is unfinished.
@@ -63,14 +66,17 @@ struct load_options {
 /// @par Errors  io_error: names the file and the place.
 result<recovered> load(const data_folder& from, database& into, load_options options = {});
 
+/// Fails if a server must not serve the state that `load` has found, because it lacks acknowledged writes or does not
+/// match the logs. The error tells the operator how to accept that state.
+result<void> check_servable(const data_folder& in, const recovered& loaded, const database& state);
+
 /// Reads a snapshot into an empty database. The result, the errors and `ends_early` are those of `read_snapshot`.
 result<snapshot_age> load_snapshot_file(const data_folder& from, const data_file& which, database& into,
                                         bool* ends_early = nullptr);
 
 /// Whether a server has used the directory, but it has no log. Either that server has had no write, or its logs are
-/// in another directory. The lock file counts as a sign of use, so a server must ask before it takes the lock.
-[[nodiscard]] bool lacks_logs(const data_folder& in);
-/// Like lacks_logs(), but also true if the files cannot show whether a server has used them. That justifies only a warning.
+/// in another directory. It is also true if the files cannot show whether a server has used them. The lock file counts as a
+/// sign of use, so a server must ask before it takes the lock.
 [[nodiscard]] bool may_lack_logs(const data_folder& in);
 
 /// A node whose access list stood in none of what was read; "": there is none.

@@ -20,10 +20,12 @@ std::string choices_for(const data_folder& in, const std::string& name) {
   return fmt::format(
       "a server saved its znodes in this file, because its data files were changed while it ran. Choose which data to "
       "serve. To continue with the saved znodes, run `find {0}{1} -maxdepth 1 '(' -name 'log.*' -o -name 'snapshot.*' "
-      "')' -exec mv -t \"$(mktemp -d {2})\" {{}} + && mv {3} {4}`. To use the other files instead, for example after a "
+      "-o -name {5} ')' -exec mv -t \"$(mktemp -d {2})\" {{}} + && mv {3} {4}`. To use the other files instead, for "
+      "example after a "
       "restore, run `rm {3}`",
       path_of(""), in.logs() == in.snapshots() ? "" : " " + shell_word(in.logs() + "/"), path_of("replaced-XXXXXX"),
-      path_of(name), path_of(snapshot.substr(0, snapshot.find('.', snapshot.find('.') + 1))));
+      path_of(name), path_of(snapshot.substr(0, snapshot.find('.', snapshot.find('.') + 1))),
+      data_folder::log_marker_name);
 }
 
 result<void> save_snapshot_as(const data_folder& to, const std::string& path, const database& state) {
@@ -76,6 +78,17 @@ result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid, bool*
 
 namespace {
 
+/// Leaves out the files whose names no server writes, such as an operator's snapshot.1f.before-upgrade.
+result<std::vector<data_file>> own_files(const data_folder& in, result<std::vector<data_file>> all) {
+  if (!all) return all;
+  std::erase_if(*all, [&in](const data_file& one) {
+    const std::string snapshot = in.snapshot_path(one.zxid);
+    return one.path != in.log_path(one.zxid) && one.path != snapshot && one.path != snapshot + ".gz" &&
+           one.path != snapshot + ".snappy";
+  });
+  return all;
+}
+
 // The oldest snapshot that is kept; none where there are not more.
 result<std::int64_t> oldest_kept(const data_folder& in, const std::vector<data_file>& snapshots, std::size_t keep) {
   for (auto one = snapshots.rbegin(); one != snapshots.rend(); ++one) {
@@ -90,9 +103,9 @@ result<std::int64_t> oldest_kept(const data_folder& in, const std::vector<data_f
 
 /// Removes the snapshots before `snapshot`, and the logs that end before `transaction`. Returns the number of files.
 result<std::size_t> remove_files_before(const data_folder& in, std::int64_t snapshot, std::int64_t transaction) {
-  const auto snapshots = in.list_snapshots();
+  const auto snapshots = own_files(in, in.list_snapshots());
   if (!snapshots) return snapshots.error();
-  const auto logs = in.list_logs();
+  const auto logs = own_files(in, in.list_logs());
   if (!logs) return logs.error();
   std::size_t removed = 0;
   for (const data_file& one : *snapshots) {
@@ -114,7 +127,7 @@ result<std::size_t> remove_files_before(const data_folder& in, std::int64_t snap
 }  // namespace
 
 result<void> remove_old_files(const data_folder& in, std::size_t keep, std::int64_t last) {
-  auto snapshots = in.list_snapshots();
+  auto snapshots = own_files(in, in.list_snapshots());
   if (!snapshots) return snapshots.error();
   std::erase_if(*snapshots, [last](const data_file& one) { return one.zxid > last; });
   const auto oldest = oldest_kept(in, *snapshots, keep);

@@ -26,7 +26,8 @@ result<std::vector<std::string>> check_snapshots_aside(const data_folder& in);
 /// @param has_loaded  If it is not null, it is set once the files have proved complete.
 result<void> snapshot_from_files(const data_folder& in, std::int64_t zxid, bool* has_loaded = nullptr);
 
-/// Removes snapshots but for the newest `keep`, and the logs that none of those needs.
+/// Removes snapshots but for the newest `keep`, and the logs that none of those needs. A file whose name no server
+/// writes, such as snapshot.1f.bak, stays and does not count.
 /// @param keep  > 0. Snapshots that are not complete do not count.
 /// @param last  The zxid of the snapshot that was just made or loaded. Files with a later name, such as a dated copy,
 ///              do not count either.

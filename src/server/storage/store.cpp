@@ -22,8 +22,6 @@ constexpr auto check_interval = std::chrono::seconds(1);
 constexpr disk_usage smallest_pile{.snapshots = 5, .bytes = 50'000'000};
 constexpr auto pile_warning_interval = std::chrono::hours(1);
 
-bool logs_reach_snapshot(const recovered& loaded) { return loaded.logged_until >= loaded.snapshot_zxid; }
-
 error replaced_lock(const std::string& directory) {
   return error(errc::io_error, "check", directory,
                "the directory or its lock file was deleted or replaced while the server used it");
@@ -43,10 +41,14 @@ result<std::unique_ptr<store>> store::open(std::unique_ptr<file_system> files, s
   if (!warnings) return warnings.error();
   auto report = opened->recover(into);
   if (!report) return std::move(report).error();
-  if (report->logged_until && !logs_reach_snapshot(*report) && !starts_epoch(report->snapshot_zxid))
-    opened->may_lack_logs_ = true;
+  if (auto failed = check_servable(opened->folder_, *report, into); !failed) return std::move(failed).error();
+  if (report->logs_end_early()) opened->may_lack_logs_ = true;
+  if (report->fresh) {
+    if (auto failed = opened->folder_.remove_log_marker(); !failed) return std::move(failed).error();
+  } else if (report->logs_reach_snapshot()) {
+    opened->folder_.write_log_marker();
+  }
   opened->report_ = *std::move(report);
-  if (auto warning = opened->report_.warning(); !warning.empty()) opened->report_.notes.push_back(std::move(warning));
   opened->report_.notes.insert(opened->report_.notes.end(), warnings->begin(), warnings->end());
   // A log alone says nothing: what it is to be applied to comes first.
   const bool saves = opened->report_.fresh || opened->report_.lacked_acls;
@@ -90,7 +92,7 @@ result<recovered> store::recover(database& into) const {
 
 // Only a snapshot that has loaded makes older files obsolete. If the state is in doubt, the operator may need them all.
 std::string store::purge_before(const recovered& loaded, const database& state) const {
-  if (!logs_reach_snapshot(loaded) || !loaded.warning().empty()) return {};
+  if (!loaded.logs_reach_snapshot() || !loaded.warning().empty()) return {};
   const auto purged = remove_old_files(folder_, options_.snapshots_kept, loaded.snapshot_zxid);
   if (!purged) return "old files could not be deleted: " + purged.error().message();
   // An operator who has asked for a longer history can lower that number, and must be the one to decide.
@@ -210,7 +212,14 @@ result<void> store::restart(const database& state) {
     return failed_ || waiting_bytes_ == 0;
   };
   while (!is_idle()) std::this_thread::sleep_for(std::chrono::microseconds(100));
-  if (auto failed = save_snapshot(folder_, state); !failed) return failed;
+  // No log reaches the new snapshot until the next write.
+  const bool had_marker = folder_.has_log_marker();
+  auto saved = folder_.remove_log_marker();
+  if (saved) saved = save_snapshot(folder_, state);
+  if (!saved) {
+    if (had_marker) folder_.write_log_marker();
+    return saved;
+  }
   needed_.add_snapshot(folder_.snapshot_path(state.last_zxid()), state.last_zxid());
   const std::lock_guard lock(mutex_);
   roll_ = true;
@@ -234,10 +243,12 @@ void store::write_log() {
       continue;
     }
     // The log writer notices a replacement only of the file that it has open.
-    if (!log_.is_open() && !locks_.back()->is_in_place()) return fail(replaced_lock(folder_.logs()), true);
+    const bool starts_log = !log_.is_open();
+    if (starts_log && !locks_.back()->is_in_place()) return fail(replaced_lock(folder_.logs()), true);
     if (auto failed = log_.append(now.entries, now.first); !failed) {
       return fail(failed.error(), log_.was_changed());
     }
+    if (starts_log && locks_.front()->is_in_place()) folder_.write_log_marker();
     needed_.add_log(log_.path(), log_.size(), now.last);
     waiting_bytes_ -= now.entries.size();
     {

@@ -47,7 +47,7 @@ class store final : public journal {
  public:
   /// Locks the folder and loads what it holds into `into`, which must be new. A folder without data gets its first
   /// snapshot.
-  /// @par Errors  io_error: names the file and, for damage, the place.
+  /// @par Errors  io_error: names the file and, for damage, the place. See also `check_servable`.
   static result<std::unique_ptr<store>> open(std::unique_ptr<file_system> files, store_options options, database& into);
   store(const store&) = delete;
   store& operator=(const store&) = delete;

@@ -34,11 +34,9 @@ result<std::string> checked_zone_name(const std::string& path, const std::string
   return unusable_zone(fmt::format("{} is named {}, but has the rules of another zone", path, name));
 }
 
-}  // namespace
-
-result<std::string> host_time_zone(const std::string& etc) {
+/// @param set  The value of `TZ`, or null.
+result<std::string> selected_zone(const char* set, const std::string& etc) {
   const auto local = etc + "/localtime";
-  const char* const set = std::getenv("TZ");
   const std::string path = set == nullptr ? local : std::string(set + (*set == ':' ? 1 : 0));
   if (path.empty()) return std::string("UTC");
   if (!path.starts_with('/')) return path;
@@ -49,6 +47,12 @@ result<std::string> host_time_zone(const std::string& etc) {
   if (path != local && !std::filesystem::is_regular_file(path, none)) return unusable_zone(path + " is not a file");
   return checked_zone_name(path, name);
 }
+
+}  // namespace
+
+result<std::string> host_time_zone(const std::string& etc) { return selected_zone(std::getenv("TZ"), etc); }
+
+result<std::string> system_time_zone() { return selected_zone(nullptr, "/etc"); }
 
 result<job_schedule> parse_local_schedule(std::string_view text, const std::string& zone) {
   constexpr std::string_view prefix = "CRON_TZ=";

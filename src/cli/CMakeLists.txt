@@ -27,7 +27,9 @@ target_sources(
     common/connection.cpp
     common/http.cpp
     common/identity.cpp
+    common/library_variables.cpp
     common/module.cpp
+    common/process_title.cpp
     common/read_file.cpp
     common/runnable.cpp
     common/server_clock.cpp
@@ -50,6 +52,7 @@ target_sources(
     run/kill_policy.cpp
     run/lent_terminal.cpp
     run/reaper_process.cpp
+    run/rival_check.cpp
     run/supervised_command.cpp
     run/supervising_child.cpp
     run/supervisor.cpp
@@ -76,6 +79,7 @@ target_sources(
     manual_command.cpp
     breaking/break_command.cpp
     breaking/break_runner.cpp
+    breaking/owner_check.cpp
     breaking/removal_check.cpp
     breaking/takeover.cpp
     breaking/tree_removal.cpp

@@ -25,7 +25,7 @@ constexpr std::string_view quota_advice = "zkr has no commands for quotas, which
 
 // The commands are in lower case.
 constexpr zkcli_word zkcli_words[] = {
-    {"", "addauth", "use --auth or ZKR_AUTH"},
+    {"", "addauth", "use ZKR_AUTH"},
     {"", "addwatch", "use 'zkr watch'"},
     {"", "close", "each call of zkr closes its own session"},
     {"", "connect", "use --servers or ZKR_SERVERS"},

@@ -12,6 +12,8 @@
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/identity.hpp"
+#include "cli/common/library_variables.hpp"
+#include "cli/common/process_title.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/defaults_file.hpp"
@@ -125,6 +127,7 @@ int run_tool(int argc, char** argv) {
   command_line line;
   line.signals = inherited_signals::take_over();
   std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
+  erase_credentials_from_title(argc, argv);
   hide_given_secrets(arguments);
 
   CLI::App app("Read and write ZooKeeper znodes, run commands under a lock or an election, and inspect or run servers.",
@@ -179,6 +182,7 @@ int run_tool(int argc, char** argv) {
   if (!problem_with_defaults.empty()) return usage_error(chosen_command(app), problem_with_defaults);
   note_parsed_options(app, line);
   if (const int ready = take_uri(line.with); ready != exit_status::ok) return ready;
+  if (const int ready = take_library_variables(line.with); ready != exit_status::ok) return ready;
   if (app.count("--login") == 0 && line.with.uri.empty())
     line.warn_of_no_effect({"--password-file"}, "without --login");
   if (const int ready = prepare_identity(line.with); ready != exit_status::ok) return ready;

@@ -263,6 +263,13 @@ result<client_options> options_in_servers_variable(const std::string& variable) 
 
 }  // namespace
 
+bool detail::is_client_option(std::string_view name) { return zkr::find(name) != nullptr; }
+
+const char* detail::set_client_option(client_options& of, std::string_view name, std::string_view value) {
+  const named_option* const known = zkr::find(name);
+  return known != nullptr ? known->set(of, value) : "is not a known option";
+}
+
 result<client_options> client_options::from_uri(std::string_view uri) {
   auto made = options_in_uri(uri);
   if (!made) return made;

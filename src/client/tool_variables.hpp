@@ -4,6 +4,10 @@
 #include <array>
 #include <string_view>
 
+namespace zkr {
+struct client_options;
+}
+
 namespace zkr::detail {
 
 /// The environment variables that the tool sets for the commands that it runs. The tool passes no others, and
@@ -22,5 +26,10 @@ inline constexpr auto passed_variables = std::to_array<std::string_view>(
   return is_passed_variable(name) || name == "ZKR_CONFIG" || name == "ZKR_PASSWORD" ||
          name.starts_with("ZKR_SOURCE_") || name.starts_with("ZKR_TARGET_");
 }
+
+/// Whether client_options::from_uri() knows an option with this name.
+[[nodiscard]] bool is_client_option(std::string_view name);
+/// Sets such an option, without validating the whole. @return what is wrong with the value, or null.
+[[nodiscard]] const char* set_client_option(client_options& of, std::string_view name, std::string_view value);
 
 }  // namespace zkr::detail

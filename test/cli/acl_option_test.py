@@ -101,7 +101,7 @@ class bundled(tool_test):
         self.fails(1, "the parent znode /app does not exist); use --parents", "create", "/app/x")
         self.succeeds("create", "-p", "/app/x", *PRIVATE, env=ANN)
         self.fails(1, "use --recursive", "rm", "/app", env=ANN)
-        self.fails(1, "use --auth", "get", "/app/x")
+        self.fails(1, "use ZKR_AUTH", "get", "/app/x")
 
     def test_without_the_option_znodes_are_open(self):
         self.hold("lock", "/app/x")

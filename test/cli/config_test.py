@@ -4,6 +4,7 @@
 import json
 import unittest
 
+from node_requests import overwrite
 from tool import TOOL, signal, tool_test, wait_until
 
 PATH = "/app/config"
@@ -112,21 +113,21 @@ class config_test(tool_test):
             self.fails(1, "the znode is not a configuration store", "config", words[0], PATH, *words[1:])
         self.assertEqual(self.succeeds("get", PATH), "hello")
 
-    def test_set_and_edit_warn_of_the_znodes_of_a_store(self):
+    def test_set_and_edit_refuse_the_znodes_of_a_store(self):
         self.publish("a=1\n")
         (piece,) = self.succeeds("ls", PATH).split()
         self.succeeds("create", f"{PATH}/notes")
         for other in ("/app", f"{PATH}/notes"):
             self.succeeds("set", other, "x")
         for words in (("edit", PATH), ("edit", f"{PATH}/{piece}"), ("set", f"{PATH}/{piece}", "a=2"), ("set", PATH, "a=2")):
-            run = self.zkr(*words, env={"VISUAL": "true"})
-            self.assertEqual(run.returncode, 0, words)
-            self.assertRegex(run.stderr.decode(), f"^zkr: warning: {words[1]} holds .* zkr config set {PATH} KEY=VALUE.*\n$")
+            said = self.fails(1, f"zkr config set {PATH} KEY=VALUE", *words, env={"VISUAL": "echo a=3 >"})
+            self.assertIn(f"zkr: {words[1]} holds ", said)
+        self.assertEqual(self.config("get"), "a=1\n")
 
     def test_a_repair_keeps_a_long_history(self):
         for number in range(12):
             self.config("set", f"a={number}", "--history", "12")
-        self.zkr("set", PATH, "")
+        overwrite(self.servers, PATH, "")
         self.fails(1, "roll back to a generation", "config", "set", PATH, "b=1")
         self.assertEqual(self.publish("a=new\n"), "generation 13\n~ a=new\n")
         self.assertEqual(self.config("history").count("\n"), 12)
@@ -138,7 +139,7 @@ class config_test(tool_test):
                 self.succeeds("config", "set", store, f"a={number}")
                 if number == 2:
                     self.succeeds("cp", store, f"/mirrored{store}")
-            self.zkr("set", store, damage)
+            overwrite(self.servers, store, damage)
             self.succeeds("cp", store, f"/copied{store}")
             self.assertEqual(self.zkr("import", "--under", "/imported", data=self.zkr("export", store).stdout).returncode, 0)
             self.assertEqual(self.zkr("mirror", store, f"/mirrored{store}").returncode, 0)

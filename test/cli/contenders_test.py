@@ -12,7 +12,7 @@ import unittest
 import urllib.request
 
 from durable import connection
-from node_requests import create
+from node_requests import create, delete_unasked
 from operators_test import operators_test, srvr
 from tool import FACTOR, TOOL, wait_until
 
@@ -207,7 +207,7 @@ class semaphores(contenders_test):
     def test_all_leases_of_a_waiting_acquisition_wait(self):
         first, = self.join(0)
         self.lease(1)
-        self.succeeds("rm", first)
+        delete_unasked(self.servers, first)
         self.join(2)
         self.lease(3)
         self.succeeds("create", "/unrelated")
@@ -217,7 +217,7 @@ class semaphores(contenders_test):
     def test_an_earlier_acquisition_of_the_same_session_holds(self):
         first, _ = self.join(0, 1)
         self.lease(2, 3)
-        self.succeeds("rm", first)
+        delete_unasked(self.servers, first)
         self.lease(4, 5)
         self.join(6)
         self.assertEqual(self.states(), ["holds", "holds", "waits", "waits", "waits"])

@@ -8,6 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from node_requests import delete_unasked
 from tool import FACTOR, SESSION_MS, TOOL, alive, boot_ns, signal, tool_test, wait_until
 
 CHECK_TERMS = Path(__file__).resolve().parents[2] / "scripts" / "check-terms"
@@ -282,7 +283,7 @@ class losses(elect_test):
 
     def test_node_removed(self):
         worker, pid, child = self.work()
-        self.succeeds("rm", (self.folder / "node").read_text().strip())
+        delete_unasked(self.servers, (self.folder / "node").read_text().strip())
         self.lost(worker, pid, child)
         self.assertEqual(worker.events()[-1]["reason"], "lost")
 
@@ -316,7 +317,7 @@ class losses(elect_test):
         node = (self.folder / "node").read_text().strip()
         for name in ["pid", "child", "node"]:
             (self.folder / name).unlink()
-        self.succeeds("rm", node)
+        delete_unasked(self.servers, node)
         wait_until(lambda: (self.folder / "pid").exists(), "the next command")
         self.assertFalse(alive(pid) or alive(child))
         first, second = worker.events("granted")

@@ -7,6 +7,7 @@ import pty
 import subprocess
 import unittest
 
+from node_requests import delete_unasked
 from tool import FACTOR, TOOL, signal, tool_test, wait_until
 
 
@@ -118,6 +119,18 @@ class schedules(tool_test):
     def check(self, *options):
         run = self.zkr("check", "--job", "/job", *options)
         return run.returncode, run.stdout.decode()
+
+    def test_a_zone_that_cron_ignores_is_named(self):
+        """The schedule fires in each minute of two hours of the system's zone."""
+        hour = int(subprocess.check_output(["date", "+%H"], env={"PATH": os.environ["PATH"]}))
+        there = int(subprocess.check_output(["date", "+%H"], env=os.environ | {"TZ": "Asia/Tokyo"}))
+        zone = "Asia/Tokyo" if 4 <= (there - hour) % 24 <= 20 else "America/Chicago"
+        words = ["--schedule", f"* {hour},{(hour + 1) % 24} * * *"]
+        for number, missed in enumerate(("latest", "skip")):
+            run = self.zkr("lock", f"/job{number}", *words, "--missed", missed, "--", "true", env={"TZ": zone})
+            self.assertRegex(run.stderr.decode(), f"TZ={zone}.*cron ignores TZ.*--time-zone")
+        self.succeeds("lock", "/named", *words, "--time-zone", zone, "--", "true", env={"TZ": zone})
+        self.succeeds("lock", "/always", "--schedule", "* * * * *", "--", "true", env={"TZ": zone})
 
     def test_crontab_line_runs_each_firing_once(self):
         self.assertEqual(self.check()[0], 3)
@@ -295,7 +308,7 @@ class outages(tool_test):
         job = self.elect("/e", "--restart", "--", "/bin/sh", "-c", f"echo >>{started}; exec sleep 600")
         wait_until(started.exists, "the command")
         for name in self.succeeds("ls", "/e").splitlines():
-            self.succeeds("rm", f"/e/{name}")
+            delete_unasked(self.servers, f"/e/{name}")
         wait_until(lambda: len(started.read_text("ascii")) == 2, "the next one")
         self.assertRegex(job.err(), r"^zkr: the leadership of /e was lost [^\n]*\n$")
 

@@ -1,8 +1,9 @@
 """Requests about nodes as (type, body) pairs for durable.connection, and a whole tree by them."""
 
+import contextlib
 import struct
 
-from durable import EVERYBODY, acl, string
+from durable import EVERYBODY, acl, connection, string
 
 CREATE, DELETE, SET_DATA, SET_ACL, GET_DATA, GET_ACL, GET_CHILDREN, CHECK = 1, 2, 5, 7, 4, 6, 8, 13
 MULTI, CREATE_CONTAINER, CREATE_TTL = 14, 19, 21
@@ -17,6 +18,22 @@ def create(path, data="", kind=CREATE, flags=0, who=None):
 def multi(operations):
     parts = [struct.pack(">ibi", kind, 0, -1) + body for kind, body in operations]
     return (MULTI, b"".join(parts) + struct.pack(">ibi", -1, 1, -1))
+
+
+def send(address, request):
+    with contextlib.closing(connection(address)) as session:
+        (code, _), = session.call_all([request])
+    assert code == 0, code
+
+
+def delete_unasked(address, path):
+    """Deletes a znode as zkCli does, even that of a holder."""
+    send(address, (DELETE, string(path) + struct.pack(">i", -1)))
+
+
+def overwrite(address, path, data):
+    """Sets the data of a znode as zkCli does, even that of a configuration store."""
+    send(address, (SET_DATA, string(path) + string(data) + struct.pack(">i", -1)))
 
 
 def everything(session):
@@ -41,4 +58,4 @@ def everything(session):
 
 
 __all__ = ["CHECK", "CREATE", "CREATE_CONTAINER", "CREATE_TTL", "DELETE", "GET_ACL", "GET_CHILDREN", "GET_DATA", "LISTED",
-           "MULTI", "SET_ACL", "SET_DATA", "create", "everything", "multi"]
+           "MULTI", "SET_ACL", "SET_DATA", "create", "delete_unasked", "everything", "multi", "overwrite"]

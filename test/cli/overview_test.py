@@ -8,7 +8,7 @@ import time
 import unittest
 
 from durable import connection
-from node_requests import create, multi
+from node_requests import create, multi, overwrite
 from prometheus_tools import ROOT, RULES, program, samples
 from tool import FACTOR, TOOL, signal, tool_test, wait_until
 
@@ -241,7 +241,7 @@ class verdicts(fleet_test):
     def test_the_advice_repairs_an_overwritten_configuration(self):
         for colour in ("green", "blue"):
             self.succeeds("config", "set", "/c", f"colour={colour}")
-        self.zkr("set", "/c", "colour=red")
+        overwrite(self.servers, "/c", "colour=red")
         self.assertRegex(self.zkr("overview").stdout.decode(), "was overwritten.*zkr config history /c.*zkr config rollback /c GENERATION")
         listed = self.zkr("config", "history", "/c")
         self.assertEqual((listed.returncode, re.findall(r"(?m)^\d+", listed.stdout.decode())), (1, ["2", "1"]))

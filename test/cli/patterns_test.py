@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""The tool beside another lock protocol: warnings, patterns and persistent paths. Usage: patterns_test.py ZKR"""
+"""The tool beside another lock protocol: refusals, patterns and persistent paths. Usage: patterns_test.py ZKR"""
 
 import json
 import unittest
 
 from contenders_test import contenders_test
+from node_requests import delete_unasked
 from servers import ask
 from tool import TOOL, signal, wait_until
 
@@ -20,7 +21,7 @@ class patterns(contenders_test):
     def findings(self, path):
         return [code for one in json.loads(self.zkr("overview", "--json", path).stdout)["recipes"] for code in one["findings"]]
 
-    def test_an_earlier_stranger_is_reported_once_with_the_pattern_that_waits_for_it(self):
+    def test_an_earlier_stranger_is_refused_with_the_pattern_that_waits_for_it(self):
         names = (("LOCKNODE", "LOCKNODE"), ("lock_request", "lock_request"), ("_c_12-9af-n_", "n_"), ("x-7205-", "-"), ("3fa__mine__", "__mine__"))
         for number, (mode, (name, pattern)) in enumerate(zip(MODES, names)):
             with self.subTest(mode):
@@ -28,19 +29,41 @@ class patterns(contenders_test):
                 self.succeeds("create", path)
                 strangers = self.create_all(self.session(), [f"{path}/{name}"] * 2)
                 unaware = self.hold(mode, path)
-                wait_until(unaware.out, "the command")
-                self.assertRegex(unaware.err(), rf"^zkr: warning: [^\n]*{strangers[0]}[^\n]*--extra-pattern {pattern} [^\n]*\n$")
+                self.assertEqual((unaware.wait(), unaware.out()), (1, ""))
+                self.assertRegex(unaware.err(), rf"^zkr: cannot use [^\n]*{path}/{name}\d+ [^\n]*--extra-pattern {pattern} [^\n]*\n$")
+                contender, = self.create_all(self.session(), [f"{path}/_c_0-lock-"])
                 self.assertIn("foreign_contender", self.findings(path))
                 self.assertIn(f"--extra-pattern {pattern} ", self.zkr("overview", path).stdout.decode())
-                unaware.send(signal.SIGTERM)
-                unaware.wait()
+                delete_unasked(self.servers, contender)
                 aware = self.hold(mode, path, "--extra-pattern", "other", "--extra-pattern", pattern)
                 wait_until(lambda: f"{path}/{name}" in ask(int(self.servers.split(":")[1]), "wchp"), "zkr to wait")
                 self.assertEqual(aware.out(), "")
                 for one in strangers:
-                    self.zkr("rm", one)
+                    delete_unasked(self.servers, one)
                 wait_until(aware.out, "the command")
                 self.assertNotIn("warning", aware.err())
+
+    def test_a_lock_and_a_semaphore_do_not_run_beside_each_other(self):
+        permit = ("lock", "--permits", "1")
+        pairs = [(permit, mode) for mode in MODES] + [(mode, permit) for mode in MODES[:3]]
+        for number, (first, second) in enumerate(pairs):
+            with self.subTest(first=first, second=second):
+                holder = self.hold(first, f"/l{number}")
+                wait_until(holder.out, "the holder")
+                rival = self.hold(second, f"/l{number}")
+                self.assertEqual((rival.wait(), rival.out()), (1, ""))
+                self.assertIn("give all processes --permits, or none", rival.err())
+                holder.send(signal.SIGTERM)
+                holder.wait()
+                wait_until(self.hold(second, f"/l{number}").out, "the command, once the other kind is gone")
+
+    def test_a_semaphore_does_not_run_beside_a_stranger(self):
+        self.succeeds("create", "/s")
+        self.create_all(self.session(), ["/s/LOCKNODE"])
+        self.fails(1, "/s/LOCKNODE", "lock", "/s", "--permits", "2", "--", "echo", "ran")
+
+    def test_a_lock_may_have_a_nested_lock_with_the_name_leases(self):
+        self.succeeds("lock", "/l/leases", "--", TOOL, "lock", "/l", "--", "true")
 
     def test_other_children_are_not_reported(self):
         session = self.session()
@@ -66,7 +89,7 @@ class patterns(contenders_test):
         self.assertEqual((queue(), self.findings("/e"), candidates["a"].events("granted")), (["host-1", "a", "b"], [], []))
         self.fails(1, "host-1", "handoff", "/e", "--to", "a")  # The stranger leads.
         self.assertIn("host-1 leads", self.succeeds("elect", "/e", "--observe", "--once"))
-        self.zkr("rm", stranger)
+        delete_unasked(self.servers, stranger)
         wait_until(lambda: candidates["a"].events("granted"), "the leader")
         self.assertEqual(self.zkr("lock", "/e", "--try", "--", "true").returncode, 110)
         self.assertIn("b leads", self.succeeds("handoff", "/e"))
@@ -110,11 +133,14 @@ class patterns(contenders_test):
         self.assertEqual(warning["about"], "/app/orders")
         self.assertIn("--temporary-path", warning["advice"])
 
-    def test_the_name_of_a_client_gets_a_hint(self):
+    def test_the_name_of_a_client_is_no_pattern(self):
         for verb, option, name, pattern in (("lock", "--own-pattern", "kazoo", "__lock__"), ("elect", "--extra-pattern", "Curator", "latch-")):
             run = self.zkr(verb, f"/{verb}", option, name, "--", "true")
-            self.assertEqual(run.returncode, 0)
-            self.assertRegex(run.stderr.decode(), f"^zkr: warning: {option} .*'{name}'.*{pattern}.*\n$")
+            self.assertEqual(run.returncode, 2)
+            self.assertRegex(run.stderr.decode(), f"^zkr: {option} .*'{name}'.*{pattern}.*\n$")
+
+    def test_an_exclusive_lock_cannot_have_several_permits(self):
+        self.fails(2, "--exclusive allows one holder", "lock", "/l", "-x", "--permits", "2", "--", "echo", "ran")
 
     def test_unusable_patterns_are_usage_errors(self):
         for verb, *words in (("lock", "n0"), ("elect", "a/b"), ("lock", "n_", "--shared"), ("lock", "n_", "--permits", "2"), ("elect", "n_", "--claim")):

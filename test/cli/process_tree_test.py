@@ -13,6 +13,7 @@ import sys
 import unittest
 from pathlib import Path
 
+from node_requests import delete_unasked
 from tool import FACTOR, LONG_SESSION_MS, SESSION_MS, TOOL, alive, boot_ns, tool_test, wait_until
 
 # Each worker leaves the command's process group in another way. All of them ignore SIGTERM.
@@ -83,9 +84,9 @@ class tree_test(tool_test):
         self.addCleanup(kill_through, os.pidfd_open(pid))
         return pid
 
-    def run_script(self, script, *options, session_ms=LONG_SESSION_MS):
-        """Runs the script under the tool. The command then waits for `finish()`, and exits with status 0."""
-        whole = f"cd {self.folder}; exec 9>busy; flock 9\n{script}\necho $$ >command.pid; read line <finish; exit 0"
+    def run_script(self, script, *options, session_ms=LONG_SESSION_MS, status=0):
+        """Runs the script under the tool. The command then waits for `finish()`, and exits with `status`."""
+        whole = f"cd {self.folder}; exec 9>busy; flock 9\n{script}\necho $$ >command.pid; read line <finish; exit {status}"
         holder = self.start(*self.tool, "--session-timeout", f"{session_ms}ms", self.verb, "/j/x", *options,
                             "--", "sh", "-c", whole, env=self.env)
         self.command = self.adopt("command")
@@ -130,8 +131,9 @@ class registering(tree_test):
     verb = "register"
 
     def test_command_exits(self):
-        holder = self.run_workers()
-        self.assert_handoff(holder, 0, self.finish)
+        status = 3 if self.verb == "lock" else 0  # After status 0, a lock waits for the workers.
+        holder = self.run_workers(status=status)
+        self.assert_handoff(holder, status, self.finish)
         self.assertRegex(holder.err(), r"^zkr: terminated the processes that the command left running: \d+ \([^\n]*\n$")
 
     def test_sigterm(self):
@@ -186,7 +188,7 @@ class locking(registering):
 
     def test_znode_deleted(self):
         holder = self.run_workers(session_ms=3 * SESSION_MS)
-        self.succeeds("rm", f"/j/x/{self.znodes()[0]}")
+        delete_unasked(self.servers, f"/j/x/{self.znodes()[0]}")
         self.assertEqual(holder.wait(), 111)
         self.assertFalse(self.busy())
 
@@ -224,7 +226,7 @@ class leftovers(tree_test):
     def test_job_of_setsid_runs_to_its_end_under_the_lock(self):
         holder = self.start_setsid("--once-per", "1h")
         contender = self.next_holder()
-        self.zkr("lock", "/other", "-c", "sleep 600 &")  # takes as long as the tool waits for leftovers
+        self.zkr("lock", "/other", "-c", "setsid sleep 600 &")  # takes as long as the tool waits for leftovers
         self.assertTrue(holder.running() and self.busy(), holder.err())
         self.finish()
         self.assertEqual((holder.wait(), holder.err(), contender.wait()), (7, "", 0))
@@ -234,8 +236,8 @@ class leftovers(tree_test):
         holder = self.start_setsid()
         self.assert_handoff(holder, 128 + signal.SIGTERM, lambda: holder.send(signal.SIGTERM))
 
-    def test_run_that_was_cut_off_is_not_recorded_in_silence(self):
-        holder = self.run_script("sleep 600 & echo $! >child.pid", "--once-per", "1h")
+    def test_run_whose_daemon_was_cut_off_is_not_recorded_in_silence(self):
+        holder = self.run_script("setsid sleep 600 & echo $! >child.pid", "--once-per", "1h")
         child = self.adopt("child")
         self.finish()
         self.assertEqual(holder.wait(), 0)
@@ -253,6 +255,71 @@ class leftovers(tree_test):
         os.kill(inner_tool, signal.SIGUSR1)
         self.assertEqual(holder.wait(), 0)
         self.assertEqual(holder.out().splitlines()[1:], ["SIGTERM from the parent"])
+
+
+class unfinished_work(tree_test):
+    """The command exits with status 0 while a child is still working."""
+
+    WORK = "sh -c 'echo $$ >work.pid; until [ -e go ]; do sleep 0.05; done; echo whole >out'"
+
+    def start_work(self, *options, wrapper="", **more):
+        holder = self.run_script(f"{wrapper} {self.WORK} &", *options, **more)
+        self.adopt("work")
+        self.finish()
+        wait_until(lambda: not os.path.exists(f"/proc/{self.command}"), "the end of the command")
+        return holder
+
+    def statuses(self):
+        return [run["status"] for run in json.loads(self.succeeds("history", "/j/x", "--json"))]
+
+    def assert_finishes(self, holder):
+        contender = self.next_holder()
+        wait_until(holder.err, "the message")
+        self.zkr("elect", "/other", "--", "sh", "-c", "sleep 600 &")  # takes as long as the tool waits for other leftovers
+        self.assertTrue(self.busy() and contender.running())
+        (self.folder / "go").touch()
+        self.assertEqual((contender.wait(), (self.folder / "out").read_text("ascii")), (0, "whole\n"))
+        self.assertRegex(holder.err(), r"^zkr: the command has exited; keeping the lock on /j/x until .*, such as \d+ \(\w+\)\n$")
+
+    def test_lock_is_kept_until_the_work_has_finished(self):
+        holder = self.start_work()
+        self.assert_finishes(holder)
+        self.assertEqual(holder.wait(), 0)
+
+    def test_cron_waits_for_work_in_another_process_group(self):
+        self.verb = "cron"
+        holder = self.start_work("@every 1s", wrapper="timeout 600")
+        self.verb = "lock"
+        self.assert_finishes(holder)
+
+    def test_signal_fails_the_run(self):
+        holder = self.start_work()
+        self.assert_handoff(holder, 128 + signal.SIGTERM, lambda: holder.send(signal.SIGTERM))
+
+    def test_break_fails_the_run(self):
+        holder = self.start_work("--once-per", "1h", session_ms=3 * SESSION_MS)
+        self.assertEqual(self.zkr("break", "/j/x").returncode, 0)
+        self.assertEqual(holder.wait(), 111)
+        self.assertFalse(self.busy())
+        self.assertNotIn(0, self.statuses())
+
+    def test_time_limit_fails_the_run(self):
+        holder = self.start_work("--once-per", "1h", "--time-limit", f"{3 * FACTOR}s", session_ms=3 * SESSION_MS)
+        self.assertEqual(holder.wait(), 124)
+        self.assertFalse(self.busy())
+
+    def test_failed_command_does_not_wait_for_its_helper(self):
+        self.assertEqual(self.start_work(status=3).wait(), 3)
+        self.assertFalse(self.busy())
+
+    def test_sidecar_does_not_keep_the_leadership(self):
+        self.verb = "elect"
+        self.assertEqual(self.start_work().wait(), 0)
+        self.assertFalse(self.busy())
+
+    def test_daemon_does_not_keep_the_lock(self):
+        self.assertEqual(self.start_work(wrapper="setsid").wait(), 0)
+        self.assertFalse(self.busy())
 
 
 class bystanders(tree_test):
@@ -282,7 +349,7 @@ class survivors(tree_test):
     tool = ("setpriv", "--bounding-set=-kill", "--inh-caps=-kill", TOOL)
     as_other_user = "setpriv --reuid=65534 sleep 600"
 
-    def run_survivor(self, *options, prefix="", suffix="& echo $! >survivor.pid", **more):
+    def run_survivor(self, *options, prefix="setsid ", suffix="& echo $! >survivor.pid", **more):
         holder = self.run_script(f"{prefix}{self.as_other_user} {suffix}", *options, **more)
         self.survivor = self.adopt("survivor")
         wait_until(lambda: Path(f"/proc/{self.survivor}/comm").read_text("ascii") == "sleep\n", "the change of user")
@@ -324,7 +391,7 @@ class survivors(tree_test):
         holder = self.run_survivor(session_ms=3 * SESSION_MS)
         self.finish()
         self.assert_reported(holder, "keeping the lock")
-        self.succeeds("rm", f"/j/x/{self.znodes()[0]}")
+        delete_unasked(self.servers, f"/j/x/{self.znodes()[0]}")
         self.assert_reported(holder, "may run at the same time as the next holder")
         os.kill(self.survivor, signal.SIGKILL)
         self.assertEqual(holder.wait(), 111)
@@ -332,7 +399,7 @@ class survivors(tree_test):
     def test_command_that_cannot_be_killed_is_not_restarted(self):
         holder = self.run_survivor("--events", "--restart", prefix="echo $$ | tee command.pid >survivor.pid; exec ", suffix="",
                                    session_ms=3 * SESSION_MS)
-        self.succeeds("rm", f"/j/x/{self.znodes()[0]}")
+        delete_unasked(self.servers, f"/j/x/{self.znodes()[0]}")
         self.assert_reported(holder, "may run at the same time as the next holder")
         self.assertEqual((len(holder.events("granted")), self.znodes()), (1, []))
 

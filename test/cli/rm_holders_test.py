@@ -264,15 +264,85 @@ class removing(tool_test):
         self.assertEqual(self.client.get("/app/data")[0], b"old")
         self.assertNotIn("zkr rm", self.zkr("who", "/app/mutex").stdout.decode())
 
-    def test_it_warns_of_holders_that_it_cannot_ask(self):
-        self.assertTrue(self.client.Lock("/app/kazoo", "python").acquire())
-        self.client.create("/app/private/_c_0-lock-", b"hidden", ephemeral=True, sequence=True, makepath=True)
-        self.client.set_acls("/app/private/_c_0-lock-0000000000", [make_acl("world", "anyone", read=True)])
-        self.client.create("/app/queue/workers/0", ephemeral=True, makepath=True)
-        said = self.remove()
-        self.assertIn("deleting /app/kazoo although python holds it: it is not a client of zkrecipes", said)
-        self.assertRegex(said, "deleting /app/private although hidden holds it: .*no_auth")
-        self.assertIn("deleting the ephemeral znode /app/queue/workers/0,", said)
+    def assert_refused(self, says, *words):
+        run = self.zkr("rm", *words)
+        self.assertEqual(run.returncode, 1, run.stderr)
+        self.assertRegex(run.stderr.decode(), says)
+        self.assertIsNotNone(self.client.exists(words[-1]))
+        self.assertEqual(self.client.get("/app/data")[0], b"old")
+
+    def test_a_holder_of_kazoo_keeps_the_tree(self):
+        lock = self.client.Lock("/app/kazoo", "python")
+        self.assertTrue(lock.acquire())
+        self.assert_refused("python still holds it: it is not a client of zkrecipes", "-r", "/app")
+        self.assertEqual(self.client.get_children("/app/kazoo"), [lock.node])
+        lock.release()
+        self.remove()
+
+    def test_a_holder_that_may_not_be_asked_keeps_the_tree(self):
+        holder = self.client.create("/app/private/_c_0-lock-", b"hidden", ephemeral=True, sequence=True, makepath=True)
+        self.seal(holder)
+        self.assert_refused("hidden still holds it: .*no_auth", "-r", "/app")
+
+    def test_a_stranger_in_the_queue_of_a_lock_keeps_the_tree(self):
+        stranger = self.client.create("/app/lock/LOCKNODE", ephemeral=True, sequence=True, makepath=True)
+        self.elect("/app/lock", "--extra-pattern", "LOCKNODE", "--", "true", verb="lock")
+        wait_until(lambda: len(self.client.get_children("/app/lock")) == 2, "the waiter")
+        for words in (stranger,), ("-r", stranger), ("-r", "/app"):
+            self.assert_refused("may hold the lock in this directory", *words)
+
+    def test_a_worker_keeps_the_tree_only_while_it_runs_a_task(self):
+        self.succeeds("queue", "put", "/app/q", "task")
+        worker = self.start(TOOL, "queue", "work", "/app/q", "--", "sh", "-c",
+                            f"echo up; until [ -e {self.folder}/go ]; do sleep 0.05; done", env=self.env)
+        wait_until(worker.out, "the task")
+        znode = "/app/q/workers/" + self.client.get_children("/app/q/workers")[0]
+        for words in (znode,), ("-r", "/app/q/workers"), ("-r", "/app"):
+            self.assert_refused("this worker is running task 1", *words)
+        (self.folder / "go").touch()
+        wait_until(lambda: not self.client.get_children("/app/q/taken"), "the end of the task")
+        self.remove()
+
+    def test_the_znode_of_a_partition_is_not_deleted_without_its_group(self):
+        member = self.elect("/app/group", "--count", "1", "--", "sh", "-c", "echo up; sleep 600", verb="shard")
+        wait_until(member.out, "the command")
+        for words in ("/app/group/owners/0",), ("-r", "/app/group/owners"):
+            self.assert_refused("a member owns this partition", *words)
+
+    def test_registered_services_do_not_keep_the_tree(self):
+        one, _ = (self.client.create(f"/app/members/{name}", ephemeral=True, sequence=True, makepath=True) for name in "ab")
+        self.succeeds("rm", one)
+        self.assertIn("deleting the ephemeral znode /app/members/b", self.remove())
+
+    def test_without_recursive_no_contender_is_deleted(self):
+        for words, count in (("lock",), 2), (("lock", "--permits", "1"), 1), (("elect",), 2), (("elect", "--claim"), 1):
+            with self.subTest(words):
+                path = "/app/" + "".join(words)
+                contenders = [self.elect(path, *words[1:], "--", "sh", "-c", "echo up; sleep 600", verb=words[0]) for _ in range(count)]
+                wait_until(lambda: any(one.out() for one in contenders), "the holder")
+                wait_until(lambda: len(self.succeeds("find", path, "--ephemeral").split()) == count, "the contenders")
+                for znode in self.succeeds("find", path, "--ephemeral").split():
+                    self.assert_refused("could allow two holders; use zkr rm -r", "-f", znode)
+
+    def test_other_paths_are_deleted_beside_a_holder(self):
+        holder, old = (self.client.create("/app/lock/_c_0-lock-", ephemeral=is_live, sequence=True, makepath=True) for is_live in (True, False))
+        self.assert_refused("could allow two holders", old, holder)
+        self.assertIsNone(self.client.exists(old))
+
+    def test_a_stuck_waiter_can_be_deleted_as_advised(self):
+        _, waiter = (self.client.create("/app/lock/_c_0-lock-", ephemeral=True, sequence=True, makepath=True) for _ in range(2))
+        self.assert_refused("use zkr rm -r", waiter)
+        self.assertEqual(self.zkr("rm", "-r", waiter).returncode, 0)
+        self.assertIsNone(self.client.exists(waiter))
+
+    def test_a_command_does_not_delete_its_own_lock_beside_a_waiter(self):
+        run = self.elect("/app/job", "-c", f"echo up; until [ -e {self.folder}/go ]; do sleep 0.05; done; '{TOOL}' rm -r /app", verb="lock")
+        wait_until(run.out, "the command")
+        self.client.create("/app/job/_c_0-lock-", b"next", ephemeral=True, sequence=True)
+        (self.folder / "go").touch()
+        self.assertEqual(run.wait(), 1)
+        self.assertIn("next would hold it at the same time", run.err())
+        self.assertEqual(self.client.get("/app/data")[0], b"old")
 
     def test_a_holder_that_does_not_respond_keeps_the_tree(self):
         self.client.create("/app/curator/_c_0-lock-", b"java", ephemeral=True, sequence=True, makepath=True)
@@ -374,7 +444,7 @@ class removing(tool_test):
         self.seal("/app/kazoo")
         run = self.zkr("rm", "-r", "/app")
         self.assertEqual(run.returncode, 1, run.stderr)
-        self.assertRegex(run.stderr.decode(), r"/app/kazoo/\w+: no_auth")
+        self.assertRegex(run.stderr.decode(), "/app/kazoo: .* cannot be asked")
         self.assert_whole()
 
     def test_a_holder_that_deletes_its_own_znode_needs_no_permission(self):

@@ -3,6 +3,7 @@
 
 import unittest
 
+from node_requests import delete_unasked
 from tool import LONG_SESSION_MS, SESSION_MS, signal, tool_test, wait_until
 
 SERVICE = ("--", "sleep", "1000")
@@ -47,7 +48,7 @@ class term_causes(tool_test):
     def test_a_deleted_znode(self):
         leaders = self.leaders(session_ms=2 * SESSION_MS)
         for path in leaders:
-            self.succeeds("rm", f"{path}/{self.succeeds('ls', path).strip()}")
+            delete_unasked(self.servers, f"{path}/{self.succeeds('ls', path).strip()}")
         self.assert_ends(leaders, "taken_away", "its znode was deleted")
 
     def test_a_failed_check(self):

@@ -9,11 +9,22 @@ import pty
 import select
 import signal
 import struct
+import sys
 import termios
 import time
 import unittest
 
 from tool import FACTOR, TOOL, alive, stopped, tool_test, wait_until
+
+# Like openssl, it catches the signals with which a process asks for the terminal, and gives up if it gets one.
+PROMPT = """
+import getpass, os, signal, sys
+for number in signal.SIGTTIN, signal.SIGTTOU:
+    signal.signal(number, lambda *_: os._exit(1))
+if sys.argv[1:]:
+    input()
+print(f"<{len(getpass.getpass())}>", file=sys.stderr)
+"""
 
 
 class terminal(tool_test):
@@ -111,6 +122,61 @@ class terminal(tool_test):
         (self.folder / name).write_text(text)
         return f"sh {self.folder / name}"
 
+    def prompt(self):
+        (self.folder / "prompt.py").write_text(PROMPT)
+        return f"{sys.executable} {self.folder / 'prompt.py'}"
+
+    def test_password_does_not_reach_the_shell(self):
+        for line in "{}", "{} </dev/null >/dev/null", "$Z lock /inner -- {}":
+            self.type(f"$Z lock /j -- {line.format(self.prompt())}; echo =$?\n")
+            self.shows("Password:")
+            self.type("hunter2\n")
+            self.assertNotIn("hunter2", self.shows("<7>") + self.shows("=0"))
+
+    def test_prompt_behind_a_pipe_keeps_the_terminal(self):
+        self.type(f"$Z lock /j -- yes | {self.prompt()} after-a-line\n")
+        self.shows("Password:")
+        self.type("hunter2\n")
+        self.assertNotIn("hunter2", self.shows("<7>"))
+
+    def test_interrupt_does_not_record_a_job_as_done(self):
+        job = self.script("job", "trap 'exit 0' INT TERM; echo ready; while :; do sleep 0.05; done")
+        self.type(f"$Z lock /j --once-per 24h -- {job}\n")
+        self.shows("ready")
+        self.type("\x03")
+        self.shows("$ ")
+        self.assertEqual(self.succeeds("lock", "/j", "--once-per", "24h", "--", "echo", "again"), "again\n")
+
+    def test_interrupt_reaches_the_calling_script_if_the_command_catches_it(self):
+        job = self.script("job", "trap 'exit 1' INT TERM; echo ready; while :; do sleep 0.05; done")
+        self.type(self.script("loop", f"trap 'echo interrupted; exit' INT; for n in 1 2; do $Z lock /j -- {job}; done") + "\n")
+        self.shows("ready")
+        self.type("\x03")
+        self.assertNotIn("ready", self.shows("interrupted"))
+
+    def test_interrupt_ends_the_wait_for_background_processes(self):
+        self.type("$Z lock /j -- sh -c 'sleep 600 &'\n")
+        self.shows("keeping the lock")
+        self.type("\x03")
+        self.shows("$ ")
+        self.type("echo =$?\n")
+        self.shows("=130")
+
+    def test_interrupt_reaches_the_job_of_setsid(self):
+        job = self.script("job", "trap 'echo caught; exit' INT; echo ready; while :; do sleep 0.05; done")
+        self.type(f"$Z lock /j -- setsid {job}\n")
+        self.shows("ready")
+        self.type("\x03")
+        self.shows("caught", again="\x03")
+
+    def test_child_has_time_to_clean_up_after_an_interrupt(self):
+        child = self.script("child", "trap '' TERM; trap 'sleep 2; echo clean; exit' INT; echo ready; while :; do sleep 0.05; done")
+        parent = "import os, signal, sys; signal.signal(2, signal.SIG_DFL); os.spawnvp(os.P_WAIT, \"sh\", sys.argv[1:])"
+        self.type(f"$Z lock /j -- {sys.executable} -c '{parent}' {child}\n")
+        self.shows("ready")
+        self.type("\x03")
+        self.shows("clean")
+
     def asker(self):
         """Reads from the terminal, prints the answer, and asks again once the file `go` exists."""
         return self.script("asker", f"""echo first? >&2; read x </dev/tty; echo "$x"; echo $$ >{self.folder}/pid
@@ -178,7 +244,7 @@ class terminal(tool_test):
                                              trap 'echo "<end>"; exit' USR2; echo "<$$>"; while :; do sleep 0.05; done""")
         for option, act, expected in (("", lambda tool: self.type("\x03"), "<INT>"),
                                       ("--stop-signal USR1", lambda tool: os.killpg(tool, signal.SIGTERM), "<USR1>")):
-            self.type(f"$Z lock /j {option} -- {counter}\n")
+            self.type(f"$Z lock /j {option} -- {counter} | (trap '' INT TERM; cat)\n")
             self.shows("<")
             command, tool = int(self.shows(">")), os.tcgetpgrp(self.screen)
             self.assertNotEqual(os.getpgid(command), tool)
@@ -256,7 +322,7 @@ class terminal(tool_test):
     def test_wrapper_that_has_never_had_the_terminal_is_resumed(self):
         wrappers = "su root", "/sbin/runuser -u root -- sh", "timeout 600 su root"
         for wrapper, resume, _ in itertools.product(wrappers, ("fg", "bg; wait %%"), range(2)):
-            self.type(f"$Z --session-timeout 60s lock /j -- {wrapper} -c 'echo re\"\"ady$$.; exec sleep 600'\n")
+            self.type(f"$Z --session-timeout 60s lock /j -- {wrapper} -c 'echo re\"\"ady$$.; exec sleep 600' > >(cat)\n")
             self.shows("ready")
             command = int(self.shows("."))
             self.type("\x1a")

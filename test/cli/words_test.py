@@ -40,14 +40,14 @@ class words_test(tool_test):
         self.env = {"ZKR_SERVERS": address, "ZKR_PASSWORD": "secret"}
         self.succeeds("--login", "ann", "create", "-p", "/app/--auth", "--acl", "sasl:ann:cdrwa")
         self.succeeds("--login", "ann", "acl", "set", "/app", "world:anyone:r")
-        ways = {"--auth, ZKR_AUTH or --login": [], "--auth or ZKR_AUTH": ["--auth", "digest:bob:secret"],
+        ways = {"ZKR_AUTH or --login": [], "ZKR_AUTH": ["--auth", "digest:bob:secret"],
                 "--login": ["--login", "bob"]}
         lines = ["get /app/--auth", "overview", "who /app", "export /app", "acl set -r /app world:anyone:r", "rm -r /app", "cp /app /copy"]
         for (advised, identity), line in itertools.product(ways.items(), lines):
             run = self.zkr(*identity, *line.split())
             said = (run.stdout + run.stderr).decode().replace("/--auth", "")
             self.assertEqual(said.count(f"use {advised} to authenticate as a user who has the permission"), 1, (line, said))
-            self.assertEqual(said.count("--auth"), advised.count("--auth"), (line, said))
+            self.assertEqual(said.count("--auth"), 0, (line, said))
 
     def test_an_observer_with_once_prints_the_leader_and_exits(self):
         self.assertEqual(self.succeeds("elect", "/p", "--observe", "--once"), "nobody leads\n")

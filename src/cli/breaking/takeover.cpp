@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <map>
 
+#include "cli/breaking/owner_check.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/recognition.hpp"
@@ -91,9 +92,10 @@ error cannot_hold_back(const std::string& lock, std::string_view znode) {
                            znode));
 }
 
-error still_held(const std::string& lock, const std::string& holder, std::string_view reason) {
+error still_held(const std::string& lock, const std::string& holder, std::string_view reason,
+                 errc code = errc::timed_out) {
   return error(
-      errc::timed_out, "break", std::string(without_leases(lock)),
+      code, "break", std::string(without_leases(lock)),
       fmt::format("{} still holds it: {}; stop that holder's process, and run the command again", holder, reason));
 }
 
@@ -113,6 +115,7 @@ result<bool> takeover::advance(const scanned_tree& tree) {
   has_acted_ = false;
   is_tree_small_ = tree.fits_one_transaction(znode_deleter::grouping::together);
   const auto& root = tree.znodes.front().path;
+  if (auto checked = owner_check(on_).check_tree(root, tree.ephemerals); !checked) return checked.error();
   // An election and a lock can share a directory. Each has its own queue there, with its own holders.
   std::map<std::string, std::set<std::string_view>> queues;
   for (const auto& [path, stat] : tree.ephemerals) {
@@ -153,8 +156,8 @@ void takeover::take_queues(const std::string& directory, const std::set<std::str
                            const std::string& root) {
   const auto children = in_time(on_.children(directory));
   if (!children && children.error().code() == errc::no_auth)
-    return give_up(directory, "a client",
-                   "its contenders could not be listed: " + printable(children.error().message()));
+    return refuse(errc::no_auth, directory, "a client",
+                  "its contenders could not be listed: " + printable(children.error().message()));
   // Without a listing, nothing says that the contenders may be deleted.
   has_acted_ = has_acted_ || (!children && children.error().code() != errc::no_node);
   if (!children) return;
@@ -411,9 +414,10 @@ void takeover::empty_group(const std::string& group) {
     return claim == claims->names.end() ? std::nullopt : std::optional(join_path(owners, *claim));
   };
   if (!find_owner() || failure_) return;
-  if (denied) return give_up(group, "a member", "it could not be asked: " + printable(denied->message()));
+  if (denied) return refuse(errc::no_auth, group, "a member", "it could not be asked: " + printable(denied->message()));
   if (given_up_.contains(join_path(group, "planner")))
-    return give_up(group, "a member", "the planner could not be stopped, so it assigns the partitions again");
+    return refuse(errc::invalid_state, group, "a member",
+                  "the planner could not be stopped, so it assigns the partitions again");
   has_acted_ = true;
   print_message("asking the members of {} to release their partitions; waiting until they do or their sessions expire",
                 printable(group));
@@ -432,20 +436,35 @@ void takeover::empty_group(const std::string& group) {
 
 bool takeover::can_ask(const std::string& lock, const std::string& holder) {
   if (failure_ || given_up_.contains(lock)) return false;
-  const auto is_in = [&holder](const char* variable) {
-    const char* const lines = std::getenv(variable);
-    return lines != nullptr && fmt::format("\n{}\n", lines).find('\n' + holder + '\n') != std::string::npos;
-  };
-  if (is_in("ZKR_NODE") || is_in("ZKR_OUTER_NODES")) {
-    give_up(lock, name_of(holder), "this command runs under that holder, and would be killed if it took the lock");
+  if (runs_under(holder)) {
+    leave_own_lock(lock, holder);
     return false;
   }
   if (lock == holder || has_protected_name(holder)) return true;
   if (const auto stat = in_time(on_.exists(holder));
       stat ? stat->ephemeral_owner == 0 : stat.error().code() == errc::no_node)
     return true;
-  give_up(lock, name_of(holder), "it is not a client of zkrecipes, so it cannot be asked");
+  refuse(errc::invalid_state, lock, name_of(holder), "it is not a client of zkrecipes, so it cannot be asked");
   return false;
+}
+
+/// This command would be killed if it took a lock under which it runs. So it deletes that lock only if no other process uses it.
+void takeover::leave_own_lock(const std::string& lock, const std::string& holder) {
+  const auto children = on_.children(lock);
+  if (!children) return fail(children.error());
+  for (const auto& name : children->names) {
+    const auto other = join_path(lock, name);
+    if (!may_be_contender(other) || runs_under(other)) continue;
+    return fail(error(errc::invalid_state, "break", std::string(without_leases(lock)),
+                      fmt::format("this command runs under that lock, and {} would hold it at the same time; run the "
+                                  "command outside the lock, or under a lock outside the tree",
+                                  name_of(other))));
+  }
+  given_up_.insert(lock);
+  print_message(
+      "warning: deleting {} although {} holds it: this command runs under that holder, and would be killed if it took "
+      "the lock. Another process can hold it at the same time, until that holder notices or is stopped",
+      printable(without_leases(lock)), name_of(holder));
 }
 
 void takeover::ask(const std::string& lock, detail::break_request request) {
@@ -475,16 +494,12 @@ void takeover::await_answers() {
     const auto& [lock, holder] = asked[i];
     if (outcomes[i]) continue;
     if (code_of(outcomes[i]) != errc::no_auth) return fail(outcomes[i].error());
-    give_up(lock, name_of(holder), "it could not be asked: " + printable(outcomes[i].error().message()));
+    return refuse(errc::no_auth, lock, name_of(holder),
+                  "it could not be asked: " + printable(outcomes[i].error().message()));
   }
-  // A client that waits for a permit does not respond while a holder that could not be asked keeps that permit.
-  const auto is_excused = [this](const std::string& lock) {
-    return given_up_.contains(lock) ||
-           (node_name(lock) == "locks" && given_up_.contains(join_path(parent_path(lock), "leases")));
-  };
   for (std::size_t i = 0; i < outcomes.size() && !stop_.stop_requested(); ++i) {
     const auto& [lock, holder] = asked[i];
-    if (outcomes[i] && *outcomes[i] == detail::break_result::unanswered && !is_excused(lock))
+    if (outcomes[i] && *outcomes[i] == detail::break_result::unanswered)
       return fail(still_held(lock, name_of(holder),
                              "its session is alive and has not responded, so it may be a client of Curator"));
   }
@@ -497,13 +512,8 @@ std::string takeover::name_of(const std::string& holder) {
   return holder_name(holder, found ? *found : node{});
 }
 
-void takeover::give_up(const std::string& lock, const std::string& name, std::string_view reason) {
-  if (failure_) return;  // Nothing will be deleted.
-  given_up_.insert(lock);
-  print_message(
-      "warning: deleting {} although {} holds it: {}. Another process can hold it at the same time, until that holder "
-      "notices or is stopped",
-      printable(without_leases(lock)), name, reason);
+void takeover::refuse(errc code, const std::string& lock, const std::string& name, std::string_view reason) {
+  fail(still_held(lock, name, reason, code));
 }
 
 void takeover::fail(error why) {
@@ -521,8 +531,8 @@ void takeover::warn_of_others(const scanned_tree& tree) {
   }
   if (others.empty() || std::exchange(has_warned_of_others_, true)) return;
   print_message(
-      "warning: deleting the ephemeral znode {}{}, whose owners cannot be asked. If they hold tasks or locks of "
-      "another kind, they go on working until they notice; stop them before you use the path again",
+      "warning: deleting the ephemeral znode {}{}, whose owners cannot be asked. If they hold locks of "
+      "an unknown kind, they go on working until they notice; stop them before you use the path again",
       printable(others.front()), others.size() == 1 ? "" : fmt::format(" and {} more", others.size() - 1));
 }
 

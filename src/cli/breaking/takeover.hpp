@@ -45,13 +45,14 @@ class takeover {
   /// Takes the next step for each lock in the tree, and waits for the holders that it asks.
   ///
   /// @return False if no step was due. The znodes of the scan may then be deleted.
-  /// @par Errors  timed_out: a holder has not responded. no_auth: this client may not keep others from taking a lock. Also the
-  ///              errors of requests. Nothing may be deleted after an error.
+  /// @par Errors  timed_out: a holder has not responded. no_auth: this client may not ask a holder, or keep others from taking
+  ///              a lock. invalid_state: a holder cannot be asked. Also the errors of requests.
+  ///              Nothing may be deleted after an error.
   [[nodiscard]] result<bool> advance(const scanned_tree& tree);
   /// Whether other clients can still take one of the locks, because this client lacks the permission to hold it. They can then
   /// make the deletion fail at any time.
   [[nodiscard]] bool has_open_locks() const noexcept { return !open_locks_.empty(); }
-  /// Warns of the ephemeral znodes whose owners cannot be asked.
+  /// Warns of the ephemeral znodes that belong to no known lock.
   void warn_of_others(const scanned_tree& tree);
 
  private:
@@ -74,7 +75,8 @@ class takeover {
   [[nodiscard]] bool can_ask(const std::string& lock, const std::string& holder);
   void ask(const std::string& lock, detail::break_request request);
   void await_answers();
-  void give_up(const std::string& lock, const std::string& name, std::string_view reason);
+  void leave_own_lock(const std::string& lock, const std::string& holder);
+  void refuse(errc code, const std::string& lock, const std::string& name, std::string_view reason);
   void fail(error why);
   /// Passes a reply on, and fails if --timeout has run out. The next round retries a request after most other errors.
   template <typename T>
@@ -100,8 +102,8 @@ class takeover {
   std::map<std::string, int> leaders_asked_;  // by the path of the claim
 
   // A lock is named by the directory of its holders, by the znode of its claim, or by its group.
-  std::set<std::string, std::less<>> given_up_;
-  std::set<std::string, std::less<>> groups_;  // the partition groups that have been found
+  std::set<std::string, std::less<>> given_up_;  // the locks that are deleted without being taken
+  std::set<std::string, std::less<>> groups_;    // the partition groups that have been found
   std::vector<detail::break_request> requests_;
   std::vector<std::string> locks_;  // of `requests_`
   /// The contenders before the blockers of a queue, and how many of them are holders.

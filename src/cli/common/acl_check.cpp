@@ -42,7 +42,7 @@ int check_own_access(operations& client, const acl_list& acl, const acl_use& use
     return exit_with(
         exit_status::failure,
         "--acl: the server rejects this ACL; {}check each scheme and ID, and give one entry per --acl",
-        has_auth ? "the scheme auth needs credentials (--auth, ZKR_AUTH, --login, --kerberos or --cert); also " : "");
+        has_auth ? "the scheme auth needs credentials (ZKR_AUTH, --login, --kerberos or --cert); also " : "");
   }
   if (failure.code() == errc::no_auth && failure.failed_operation().value_or(0) > 0) {
     return exit_with(exit_status::failure,

@@ -122,7 +122,7 @@ void note_identity_option(std::string option) { identity_options_in_use().insert
 
 std::string permission_advice() {
   const auto& used = identity_options_in_use();
-  const auto options = used.empty() ? "--auth, ZKR_AUTH or --login" : fmt::format("{}", fmt::join(used, " or "));
+  const auto options = used.empty() ? "ZKR_AUTH or --login" : fmt::format("{}", fmt::join(used, " or "));
   return fmt::format("use {} to authenticate as a user who has the permission", options);
 }
 

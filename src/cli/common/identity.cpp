@@ -105,6 +105,7 @@ void add_identity_options(CLI::App& app, connection_settings& with) {
       "If the key is encrypted, put its password in ZKR_TLS_KEY_PASSWORD");
   app.add_option("--auth", with.auth,
                  "Authenticate for ACL checks, for example with digest:USER:PASSWORD.\n"
+                 "Prefer ZKR_AUTH, because ps shows this option until zkr has started.\n"
                  "You can repeat this option, and ZKR_AUTH adds one more identity")
       ->type_name("SCHEME:CREDENTIALS")
       ->expected(1)
@@ -146,8 +147,7 @@ int prepare_identity(connection_settings& with, const std::string& prefix) {
                        option_for(prefix, "auth"), prefix);
     }
   }
-  if (!with.auth.empty() || !with.other.auth.empty())
-    note_identity_option(option_for(prefix, "auth") + " or " + prefix + "AUTH");
+  if (!with.auth.empty() || !with.other.auth.empty()) note_identity_option(prefix + "AUTH");
   if (with.login || with.other.login) note_identity_option(option_for(prefix, "login"));
   if (with.kerberos) note_identity_option(option_for(prefix, "principal"));
   if (with.login) {

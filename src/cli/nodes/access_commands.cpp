@@ -17,9 +17,9 @@ c (create children), d (delete children), r (read), w (write) and a (admin, whic
 
 Examples:
   zkr acl get /app
-  zkr --auth digest:ann:secret acl set /app auth::cdrwa     Give all permissions to ann and none to others
+  ZKR_AUTH=digest:ann:secret zkr acl set /app auth::cdrwa     Give all permissions to ann and none to others
   zkr acl set /app world:anyone:r digest:ann:HASH:cdrwa     Let everyone read, and give all permissions to ann
-  zkr --auth digest:ann:secret acl set -r /app auth::cdrwa  Protect /app and all of its descendants)";
+  ZKR_AUTH=digest:ann:secret zkr acl set -r /app auth::cdrwa  Protect /app and all of its descendants)";
 
 constexpr const char* acl_set_footer =
     R"(With --recursive, the command sets the ACL of every znode that is in the subtree when it starts, even if the new ACL

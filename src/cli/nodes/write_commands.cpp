@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "cli/breaking/owner_check.hpp"
 #include "cli/breaking/tree_removal.hpp"
 #include "cli/bulk/request_window.hpp"
 #include "cli/common/acl_check.hpp"
@@ -12,7 +13,7 @@
 #include "cli/common/read_file.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
-#include "cli/trees/config_warning.hpp"
+#include "cli/trees/config_guard.hpp"
 #include "cli/trees/node_line.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/tree.hpp"
@@ -144,7 +145,7 @@ void add_set_data(CLI::App& app, command_line& line) {
       if (!data) return exit_status::failure;
       auto with = connect_or_complain(line.with);
       if (!with) return exit_status::failure;
-      warn_of_config_store(*with, given->path);
+      if (const int status = reject_config_store(*with, given->path); status != exit_status::ok) return status;
       const auto stat = with->set(given->path, std::move(*data), given->version);
       return stat ? print_after_change(fmt::format("{}\n", stat->version), given->path + " was written")
                   : complain(stat.error());
@@ -154,9 +155,9 @@ void add_set_data(CLI::App& app, command_line& line) {
 
 constexpr const char* rm_footer =
     R"(With --recursive, the command first takes the locks, permits, leaderships and partitions in the tree from their
-holders, as safely as `zkr break` does, and waits for that. It fails if a holder does not respond. If it cannot ask a
-holder at all, it prints a warning and deletes the tree anyway. Without --recursive, it deletes a holder's znode at
-once, so two processes can hold the lock at the same time.
+holders, as safely as `zkr break` does, and waits for that. It fails if a holder does not respond or cannot be asked,
+such as a client of kazoo or a worker that is running a task. Without --recursive, it does not delete the znode of a
+holder or a waiter.
 
 If other clients keep creating znodes in the tree for --timeout, the command fails and says how many it has deleted.)";
 
@@ -175,6 +176,23 @@ std::string check(const removal_arguments& given) {
   return given.version != any_version && given.paths.size() > 1 ? "rm: --version can be used with only one PATH" : "";
 }
 
+/// Returns the paths that can be deleted without asking an owner, and passes the error of each other one to `reject`.
+template <typename Reject>
+std::vector<std::string> paths_not_in_use(client& with, const std::vector<std::string>& paths, const Reject& reject) {
+  std::vector<std::string> unused;
+  owner_check owners(with);
+  request_window window;
+  for (const std::string& path : paths) {
+    const auto take = [&](const result<stat_t>& stat) {
+      const auto checked = owners.check_single(path, stat);
+      checked ? unused.push_back(path) : reject(checked);
+    };
+    if (window.admit()) with.async_exists(path, window.then<stat_t>(take));
+  }
+  (void)window.finish();
+  return unused;
+}
+
 /// Children before their parents, however they are named, and each that can be removed.
 int remove(const connection_settings& settings, client& with, removal_arguments given) {
   std::sort(given.paths.begin(), given.paths.end(), [](const auto& a, const auto& b) { return comes_before(b, a); });
@@ -186,6 +204,7 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
     if (!removed)
       status = complain(removed.error(), has_children ? "use --recursive to delete its descendants too" : "");
   };
+  if (!given.recursive) given.paths = paths_not_in_use(with, given.paths, take);
   tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
     if (given.recursive) {

@@ -66,7 +66,8 @@ acquisition leadership_acquisition(election_kind kind, const contender_options& 
           .access = kind == election_kind::claim ? claim_access(contender.path) : queue_access({contender.path}),
           .resource_name = "the leadership of",
           .waiting = "is a candidate at",
-          .holding = "leads"};
+          .holding = "leads",
+          .place = kind == election_kind::claim ? holder_place::claim : holder_place::queue};
 }
 
 acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode) {
@@ -119,7 +120,8 @@ acquisition permit_acquisition(std::int32_t permits, const contender_options& co
       .access = queue_access({join_path(contender.path, "leases"), join_path(contender.path, "locks"), contender.path}),
       .resource_name = "a permit of",
       .waiting = "is waiting for a permit of",
-      .holding = "holds a permit"};
+      .holding = "holds a permit",
+      .place = holder_place::leases};
 }
 
 acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,

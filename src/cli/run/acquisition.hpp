@@ -6,6 +6,7 @@
 
 #include "cli/common/acl_check.hpp"
 #include "cli/run/any_election.hpp"
+#include "cli/run/rival_check.hpp"
 #include "recipes/scheduled_job/job_start.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/semaphore.hpp"
@@ -21,6 +22,7 @@ struct acquisition {
   std::string_view resource_name;  ///< "... PATH was lost"
   std::string_view waiting;        ///< "ID ... PATH"
   std::string_view holding;        ///< "ID ..., fencing token N" and "ID no longer ..."
+  holder_place place = holder_place::queue;
 };
 
 enum class lock_kind { exclusive, shared };

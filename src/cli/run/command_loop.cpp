@@ -12,7 +12,6 @@
 #include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
 #include "client/core/notice_observer.hpp"
-#include "core/ascii.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -25,21 +24,6 @@ using namespace std::chrono_literals;
       "{}{}", reason,
       resource.empty() ? "" : "; not releasing " + resource + ", which ends with the session timeout at the latest");
   std::_Exit(final_status(exit_status::failure));
-}
-
-/// An operator may expect these variables to time the tool's lease, as they do in a program that calls from_env(). The
-/// tool must not read them, because they may be meant for COMMAND. If it has a value of its own, they evidently are.
-void warn_of_unread_variables(const connection_settings& connection) {
-  for (const std::string option : {"session_timeout", "tick_time", "follower_timeout", "lease_margin"}) {
-    const std::string variable = "ZKR_" + detail::ascii_upper(option);
-    const char* const value = std::getenv(variable.c_str());
-    const bool has_flag = option == "session_timeout";
-    const bool is_given =
-        (has_flag && connection.session_timeout) || connection.uri.find(option + "=") != std::string::npos;
-    if (value == nullptr || *value == '\0' || is_given) continue;
-    print_message("warning: zkr does not read {}; {}put {} into a zk:// URI in --servers or ZKR_SERVERS", variable,
-                  has_flag ? "use --session-timeout, or " : "", option);
-  }
 }
 
 }  // namespace
@@ -101,7 +85,6 @@ int command_loop::run() {
         "warning: this system does not support child subreapers, so zkr cannot follow the command's descendants; they "
         "may keep running after zkr has exited");
   }
-  if (options_.holds) warn_of_unread_variables(connection_);
   new_deadline();
   connect();
 

@@ -102,7 +102,9 @@ class command_loop {
   [[nodiscard]] call_options request_wait() const;
   /// The library does not report renewals, so the loop has to look at a lease by this time.
   [[nodiscard]] time_point next_lease_poll() const;
-  [[nodiscard]] duration warn_before() const { return options_.warn_before.value_or(client_.session().timeout / 10); }
+  [[nodiscard]] duration warn_before() const {
+    return options_.warn_before.value_or(connection_.other.warn_before.value_or(client_.session().timeout / 10));
+  }
   [[nodiscard]] bool command_runs() const { return command_ != nullptr && command_->running(); }
 
   const connection_settings& connection_;

@@ -9,6 +9,7 @@
 
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
+#include "cli/common/library_variables.hpp"
 #include "cli/common/text.hpp"
 #include "client/crash/companion.hpp"
 #include "core/platform/system_calls.hpp"
@@ -64,6 +65,7 @@ connect_outcome connect_as_holder(const connection_settings& connection, client_
                                   const call_options& wait, int all_clear, std::int32_t chroot_permissions) {
   options.close_on_crash_delay = connection.crash_delay.value_or(duration::zero());
   options.session_file = connection.session_file;
+  if (!may_close_on_crash()) return connect_client(std::move(options), wait, nullptr, chroot_permissions);
   auto companion = detail::companion::start(options, all_clear);
   // A user cannot repair the kernel, and cron would mail the warning after every run.
   if (!companion && (platform::has_pidfds() || connection.verbose)) {

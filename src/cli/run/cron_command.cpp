@@ -53,6 +53,7 @@ void add_cron_command(CLI::App& app, command_line& line) {
     if (settings.path == "/") return reject("PATH: the root cannot be a job; name a znode below it");
     if (settings.command.empty()) return reject("no COMMAND was given; use zkr cron PATH SCHEDULE -- COMMAND");
     set_default_id(settings.id);
+    settings.awaits_work = true;
     settings.not_acquired_status = exit_status::ok;
     if (const auto set = set_job(settings, given->job, recipes::job_wait::for_firing); !set) {
       return reject(set.error().detail());

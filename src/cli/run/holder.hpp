@@ -27,6 +27,10 @@ struct holder_settings : contender_options {
   bool events = false;
   /// Warn if the servers negotiate another session timeout. `lock` does not, because cron would mail the line each time.
   bool reports_timeout = false;
+  /// COMMAND is a piece of work, which includes its background processes. A leader's sidecar must not delay a failover.
+  bool awaits_work = false;
+  /// COMMAND may have the terminal from the start. Otherwise the tool has to see Ctrl-C, as for the record of a job.
+  bool lends_terminal = false;
   after_loss_action when_lost = after_loss_action::campaign_again;
   std::optional<duration> warn_before;
   health_check_settings check = {};

@@ -1,8 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
-#include <map>
+#include <thread>
 #include <utility>
 
 #include "cli/common/exit_status.hpp"
@@ -11,7 +10,7 @@
 #include "cli/run/event_printer.hpp"
 #include "cli/run/holder.hpp"
 #include "cli/status/job_status.hpp"
-#include "zkrecipes/path.hpp"
+#include "core/ascii.hpp"
 #include "zkrecipes/turn.hpp"
 
 namespace zkr::cli {
@@ -62,19 +61,22 @@ struct ending {
   }
 };
 
-/// Warns of a pattern that is the name of a client, because that client then does not wait for us.
-void warn_of_client_name(std::string_view option, const std::string& pattern) {
-  std::string name = pattern;
-  for (char& one : name) one = static_cast<char>(std::tolower(static_cast<unsigned char>(one)));
+/// Rejects a pattern that is the name of a client, because neither side would wait for the other. @return an exit status.
+int reject_client_name(std::string_view option, const std::string& pattern) {
+  const std::string name = detail::ascii_lower(pattern);
   const std::string_view advice = name == "kazoo"     ? "__lock__ for kazoo"
                                   : name == "curator" ? "lock- for Curator, or latch- for its LeaderLatch"
                                   : name == "go" || name == "go-zookeeper" ? "lock- for go-zookeeper"
                                                                            : "";
-  if (advice.empty()) return;
-  print_message(
-      "warning: {} takes the text before the number in a znode's name, so '{}' does not match that client's znodes; "
-      "use {}",
+  if (advice.empty()) return exit_status::ok;
+  return exit_with(
+      exit_status::usage,
+      "{} takes the text before the number in a znode's name, so '{}' does not match that client's znodes; use {}",
       option, pattern, advice);
+}
+
+command_kind choose_kind(const holder_settings& settings) {
+  return settings.lends_terminal && is_whole_shell_job() ? command_kind::interactive : command_kind::foreground;
 }
 
 /// `zkr elect`, `zkr lock` and `zkr cron`: acquires the leadership or lock, and holds it while the command runs.
@@ -101,9 +103,10 @@ class holder_loop final : public command_loop {
   bool release() override;
   void on_background_error(const error& problem) override;
 
-  void warn_if_stranger(const std::string& child);
   void acquire();
   void on_acquired(result<grant> end, time_point at);
+  /// @param alone  the result of check_for_rivals().
+  void on_checked(grant granted, time_point at, const result<void>& alone);
   void begin_term(grant granted, time_point at);
   /// Finds out why the grant is at risk or lost.
   [[nodiscard]] ending explain_loss() const;
@@ -132,7 +135,7 @@ class holder_loop final : public command_loop {
   std::optional<term> term_;
   bool has_begun_ = false;
   bool has_warned_of_missed_ = false;
-  std::map<std::string, int> stranger_checks_;  ///< How many znodes of each pattern have been checked.
+  std::jthread rival_check_;  ///< The loop must not wait for a server, because it has to handle signals.
   watchdog health_;
   std::optional<health_check> check_;
   leader_port port_;  ///< It reads `term_`, so it is destroyed first.
@@ -144,7 +147,7 @@ std::string resource_of(const holder_settings& settings) {
 
 holder_loop::holder_loop(const connection_settings& connection, const holder_settings& settings,
                          const inherited_signals& signals)
-    : command_loop(connection, {.command = {settings.command, signals},
+    : command_loop(connection, {.command = {settings.command, signals, choose_kind(settings)},
                                 .acl_permissions = settings.acquisition.access.needed,
                                 .warn_before = settings.warn_before,
                                 .uses_output = settings.command.empty() || settings.events,
@@ -202,13 +205,36 @@ void holder_loop::on_acquired(result<grant> end, time_point at) {
     status_ = report_not_acquired(end.error());
   } else if (!end->valid()) {
     report_not_due();
-  } else if (stopping_) {
-    if (settings_.job) settings_.job->give_back_attempt();
-    if (settings_.job) (void)settings_.job->finish(exit_status::signalled + stop_signal_, {.timeout = release_timeout});
-    (void)end->release({.timeout = release_timeout});
-    status_ = settings_.not_acquired_status;
   } else {
-    begin_term(*std::move(end), at);
+    auto wait = remaining_wait();
+    wait.timeout = end->remaining();
+    rival_check_ =
+        std::jthread([this, post = poster(), on = operations(client_), granted = *std::move(end), at, wait]() mutable {
+          auto alone = check_for_rivals(on, settings_, settings_.acquisition.place, wait);
+          post([this, granted = std::move(granted), at, alone = std::move(alone)]() mutable {
+            on_checked(std::move(granted), at, alone);
+          });
+        });
+  }
+}
+
+void holder_loop::on_checked(grant granted, time_point at, const result<void>& alone) {
+  if (alone && !stopping_) return begin_term(std::move(granted), at);
+  const bool was_cut_off = !alone && (!granted.held() || alone.error().code() == errc::timed_out);
+  if (settings_.job) {
+    settings_.job->give_back_attempt();
+    (void)settings_.job->finish(stopping_ ? exit_status::signalled + stop_signal_ : exit_status::failure,
+                                {.timeout = release_timeout});
+  }
+  (void)granted.release({.timeout = release_timeout});
+  if (stopping_) {
+    status_ = settings_.not_acquired_status;
+  } else if (was_cut_off) {
+    acquire();
+  } else if (alone.error().code() == errc::invalid_state) {
+    status_ = exit_with(exit_status::failure, "cannot use {}: {}", resource_, printable(alone.error().detail()));
+  } else {
+    status_ = complain(alone.error());
   }
 }
 
@@ -250,25 +276,10 @@ bool holder_loop::release() {
 void holder_loop::on_background_error(const error& problem) {
   if (problem.code() == errc::cancelled && problem.path() == settings_.path) has_warned_of_missed_ = true;
   // Other children, such as nested locks or kazoo's readers, are harmless, and cron would mail a line for each of them.
+  // check_for_rivals() finds those that are not.
   const bool is_other_child =
       problem.code() == errc::data_inconsistency && problem.path().starts_with(settings_.path + '/');
   if (!is_other_child || connection_.verbose) command_loop::on_background_error(problem);
-  if (is_other_child && parent_path(problem.path()) == settings_.path) warn_if_stranger(problem.path());
-}
-
-/// Warns once for each pattern. The recipe reports a child before it gives the grant, so no command is running yet.
-void holder_loop::warn_if_stranger(const std::string& child) {
-  constexpr int most_checks = 16;  // An application may keep thousands of persistent sequential znodes here.
-  const auto pattern = stranger_pattern(child);
-  if (!pattern) return;
-  auto& checks = stranger_checks_[*pattern];
-  if (checks == most_checks) return;
-  ++checks;
-  const auto found = client_.exists(child, {}, {.timeout = 1s});
-  if (found ? found->ephemeral_owner == 0 : found.error().code() == errc::no_node) return;
-  checks = most_checks;
-  print_message("warning: zkr does not wait for {}, whose owner may hold {} at the same time; {}", printable(child),
-                resource_, stranger_advice(*pattern));
 }
 
 void holder_loop::begin_term(grant granted, time_point at) {
@@ -300,6 +311,7 @@ void holder_loop::begin_term(grant granted, time_point at) {
                     .resource = resource_,
                     .lease = &term_->lease,
                     .is_handed_over = [&grant] { return detail::is_yielding(grant); },
+                    .awaits_work = settings_.awaits_work,
                     .on_end = [this](const command_end& end) { on_command_end(end); }});
 }
 
@@ -501,8 +513,11 @@ int holder_loop::report_not_acquired(const error& why) const {
 
 int run_holder(const connection_settings& connection, const holder_settings& settings,
                const inherited_signals& signals) {
-  warn_of_client_name("--own-pattern", settings.own_pattern);
-  for (const auto& one : settings.extra_patterns) warn_of_client_name("--extra-pattern", one);
+  if (const int status = reject_client_name("--own-pattern", settings.own_pattern); status != exit_status::ok)
+    return status;
+  for (const auto& one : settings.extra_patterns) {
+    if (const int status = reject_client_name("--extra-pattern", one); status != exit_status::ok) return status;
+  }
   return holder_loop(connection, settings, signals).run();
 }
 

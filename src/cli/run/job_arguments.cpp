@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <cstdlib>
+
 #include "cli/common/command_line.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
@@ -9,6 +11,29 @@
 #include "recipes/scheduled_job/host_zone.hpp"
 
 namespace zkr::cli {
+namespace {
+
+/// Debian's cron passes a crontab's `TZ` on to the job, but starts the job by the system's zone.
+void warn_of_crontab_zone(const job_arguments& given, const job_schedule& schedule, job_time started) {
+  const char* const variable = std::getenv("TZ");
+  if (variable == nullptr || given.once_per || !given.zone.empty()) return;
+  const auto fires_now = [&](const job_schedule& one) {
+    const auto latest = one.latest_at(started);
+    return latest && started - *latest <= std::chrono::minutes(1);
+  };
+  if (fires_now(schedule)) return;
+  const auto zone = recipes::system_time_zone();
+  if (!zone.has_value()) return;
+  const auto of_cron = job_schedule::parse(given.expression, *zone);
+  if (!of_cron || !fires_now(*of_cron)) return;
+  print_message(
+      "warning: the schedule fires now in the system's time zone {0}, but zkr reads it in that of TZ={1}. Debian's "
+      "cron "
+      "ignores TZ in a crontab; add --time-zone {0}, or use zkr cron",
+      printable(*zone), printable(variable));
+}
+
+}  // namespace
 
 void add_job_options(CLI::App& command, job_arguments& into) {
   auto& options = into.options;
@@ -60,6 +85,7 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
   settings.has_period = options.schedule.approximate_period().has_value();
   if (!settings.repeats) {
     const job_time started{std::chrono::milliseconds(wall_clock_ms())};
+    warn_of_crontab_zone(given, options.schedule, started);
     settings.is_behind = [firings = options.schedule, started](job_time done) {
       // Only a requested retry runs a firing that is so old.
       if (const auto period = firings.approximate_period()) return started - done >= *period / 2;

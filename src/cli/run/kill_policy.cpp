@@ -63,6 +63,7 @@ std::vector<kill_policy::action> kill_policy::on(const event& what, time_point n
                  [&](const command_ended& e) {
                    if (alive || phase_ == phase::killed) sweep(e, now, out);
                  },
+                 [](const work_seen&) {},
                  [&](const all_exited&) {
                    if (phase_ == phase::sweeping) finish(out);
                  },
@@ -86,16 +87,36 @@ void kill_policy::while_waiting(const event& what, time_point now, actions& out)
   if (std::holds_alternative<all_exited>(what)) {
     finish(out);
   } else if (std::holds_alternative<lost>(what) || now >= kill_at_) {
+    abandon_work(lost{});
     phase_ = phase::sweeping;
     sweep_on(now, out);
+  } else if (const auto* const work = std::get_if<work_seen>(&what); work != nullptr && follows_work()) {
+    // A list of processes can miss some, so work can appear again.
+    wait_until_ = work->remains ? no_deadline : std::min(wait_until_, now + settings_.leftover_wait);
+    out.emplace_back(set_timer{std::min(kill_at_, wait_until_)});
   } else if (std::holds_alternative<at_risk>(what) || std::holds_alternative<terminate>(what) || now >= wait_until_ ||
              (forwarded != nullptr && is_termination_request(forwarded->signal))) {
+    abandon_work(what);
     terminate_leftovers(now, out);
   } else if (forwarded != nullptr) {
     out.emplace_back(send_signal{forwarded->signal});
   } else if (const auto* const renewal = std::get_if<renewed>(&what)) {
     kill_at_ = renewal->valid_until - settings_.reserve;
     out.emplace_back(set_timer{std::min(kill_at_, wait_until_)});
+  }
+}
+
+void kill_policy::abandon_work(const event& cause) {
+  if (wait_until_ != no_deadline) return;
+  if (const auto* const forwarded = std::get_if<forward>(&cause)) {
+    signalled_ = true;
+    work_ended_by_ = forwarded->signal;
+  } else if (std::holds_alternative<terminate>(cause)) {
+    signalled_ = has_deadline_ = true;
+    work_ended_by_ = SIGTERM;
+  } else {
+    ended_by_us_ = true;
+    work_ended_by_ = std::holds_alternative<lost>(cause) ? SIGKILL : SIGTERM;
   }
 }
 
@@ -106,6 +127,7 @@ void kill_policy::begin(time_point valid_until, time_point now, actions& out) {
   wait_until_ = no_deadline;
   ended_by_us_ = false;
   leftovers_killed_ = false;
+  work_ended_by_ = 0;
   wait_status_.reset();
   kill_at_ = valid_until - settings_.reserve;
   if (now >= kill_at_) {  // a process has stalled since the lock was granted, so the command must not start
@@ -136,6 +158,7 @@ void kill_policy::sweep(const command_ended& end, time_point now, actions& out) 
   const bool kill_at_once = phase_ == phase::killed;
   wait_status_ = end.wait_status;
   if (!has_deadline_ && now >= survives_at_) signalled_ = false;
+  if (end.interrupted) signalled_ = true;
   if (!end.leftovers) {
     finish(out);
     return;
@@ -145,7 +168,7 @@ void kill_policy::sweep(const command_ended& end, time_point now, actions& out) 
     sweep_on(now, out);
   } else if (WIFEXITED(end.wait_status) && !asked_to_exit() && settings_.leftover_wait > duration::zero()) {
     phase_ = phase::waiting;
-    wait_until_ = now + settings_.leftover_wait;
+    wait_until_ = follows_work() ? no_deadline : now + settings_.leftover_wait;
     out.emplace_back(set_timer{std::min(kill_at_, wait_until_)});
   } else {
     terminate_leftovers(now, out);
@@ -176,7 +199,7 @@ void kill_policy::sweep_on(time_point now, actions& out) {
 void kill_policy::finish(actions& out) {
   phase_ = phase::idle;
   out.emplace_back(set_timer{no_deadline});
-  out.emplace_back(report{wait_status_, ended_by_us_});
+  out.emplace_back(report{wait_status_, ended_by_us_, work_ended_by_});
 }
 
 }  // namespace zkr::cli

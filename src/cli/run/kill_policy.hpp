@@ -16,6 +16,9 @@ namespace zkr::cli {
 /// SIGTERM was already sent. Leftovers, the descendants that remain when the command exits, are terminated too. If the
 /// command has exited by itself, they first get some time to finish. If it was asked to exit, they get the rest of its
 /// time, because a shell script dies at once while the program that it has started is still cleaning up.
+///
+/// With `awaits_work`, a command that has succeeded still counts as running while its *work* remains: the leftovers
+/// that are not daemons.
 class kill_policy {
  public:
   struct settings {
@@ -29,6 +32,8 @@ class kill_policy {
     duration leftover_wait = duration::zero();
     /// Replaces `leftover_grace` if the command was asked to exit, but was given no deadline.
     duration shutdown_grace = std::chrono::seconds(10);
+    /// After status 0, `leftover_wait` begins only when no work remains.
+    bool awaits_work = false;
   };
 
   // ---- events ----
@@ -49,11 +54,16 @@ class kill_policy {
   struct command_ended {
     int wait_status;
     bool leftovers;
+    bool interrupted = false;  ///< Ctrl-C has ended it, which asks the leftovers to exit too.
+  };
+  /// Whether work remains. The caller sends this event periodically while `follows_work()`.
+  struct work_seen {
+    bool remains;
   };
   struct all_exited {};  ///< The last leftover has exited.
   struct timer {};       ///< The timer has expired. After SIGKILL, the caller also sends this event periodically.
-  using event =
-      std::variant<start, renewed, at_risk, lost, forward, terminate, spawn_failed, command_ended, all_exited, timer>;
+  using event = std::variant<start, renewed, at_risk, lost, forward, terminate, spawn_failed, command_ended, work_seen,
+                             all_exited, timer>;
 
   // ---- actions ----
   struct spawn {};
@@ -69,6 +79,7 @@ class kill_policy {
   struct report {
     std::optional<int> wait_status;
     bool ended_by_us;
+    int work_ended_by = 0;  ///< The signal that has cut the work of a successful command short, or 0.
   };
   using action = std::variant<spawn, send_signal, set_timer, report>;
 
@@ -81,6 +92,10 @@ class kill_policy {
   [[nodiscard]] bool asked_to_exit() const noexcept { return signalled_ || ended_by_us_; }
   /// True while the policy terminates leftovers and waits for `all_exited`.
   [[nodiscard]] bool sweeping() const noexcept { return phase_ == phase::sweeping; }
+  /// True while the policy needs `work_seen`.
+  [[nodiscard]] bool follows_work() const noexcept {
+    return phase_ == phase::waiting && settings_.awaits_work && wait_status_ == 0;
+  }
 
  private:
   enum class phase {
@@ -94,6 +109,8 @@ class kill_policy {
   using actions = std::vector<action>;
 
   void while_waiting(const event& what, time_point now, actions& out);
+  /// If work remains, makes the run fail, because `cause` is about to terminate that work.
+  void abandon_work(const event& cause);
   void begin(time_point valid_until, time_point now, actions& out);
   void warn(actions& out);
   void kill(time_point now, actions& out);
@@ -111,6 +128,7 @@ class kill_policy {
   bool has_deadline_ = false;  ///< That request was `terminate`.
   bool ended_by_us_ = false;
   bool leftovers_killed_ = false;
+  int work_ended_by_ = 0;
   std::optional<int> wait_status_;
 };
 

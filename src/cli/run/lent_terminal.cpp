@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -50,6 +51,14 @@ void lent_terminal::take_back(bool restore_modes) noexcept {
   if (foreground <= 0 || (foreground != borrower_ && (::kill(-foreground, 0) == 0 || errno != ESRCH))) return;
   tcsetpgrp(terminal_.get(), tool_);
   if (restore_modes) tcsetattr(terminal_.get(), TCSANOW, &modes_);
+}
+
+bool is_whole_shell_job() noexcept {
+  const auto is_piped = [](int stream) {
+    struct stat about {};
+    return ::fstat(stream, &about) == 0 && (S_ISFIFO(about.st_mode) || S_ISSOCK(about.st_mode));
+  };
+  return getpgrp() == getpid() && !is_piped(STDOUT_FILENO) && !is_piped(STDERR_FILENO);
 }
 
 void stopped_neighbours::note_request() {

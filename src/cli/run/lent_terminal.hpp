@@ -49,6 +49,10 @@ class lent_terminal {
   bool lent_ = false;
 };
 
+/// Whether this process is a shell's job all by itself, so that it can give the terminal away unasked. A script that runs
+/// it would miss Ctrl-C, and another process of its pipeline may be asking for a password.
+[[nodiscard]] bool is_whole_shell_job() noexcept;
+
 /// The other processes in the tool's group, such as a pager, after the kernel has stopped them for using the terminal.
 ///
 /// The tool does not stop with them, because it has to renew its lease. The shell therefore considers the job running,

@@ -25,8 +25,9 @@ struct lock_arguments {
 };
 
 constexpr const char* lock_footer =
-    R"(zkr waits for the lock, runs COMMAND, and then releases the lock. It terminates COMMAND and all of
-its descendants before it releases the lock, and before its lease runs out. COMMAND's environment
+    R"(zkr waits for the lock, runs COMMAND, and then releases the lock. If COMMAND succeeds, zkr also
+waits for its background processes, except for daemons. It terminates COMMAND and all remaining
+descendants before it releases the lock, and before its lease runs out. COMMAND's environment
 contains ZKR_FENCING_TOKEN, ZKR_PATH, ZKR_NODE and ZKR_ID. Pass the token to every resource that
 COMMAND writes to, and have the resource reject tokens smaller than the largest one it has seen.
 
@@ -182,6 +183,10 @@ void add_lock_command(CLI::App& app, command_line& line) {
       return exit_with(exit_status::usage, "lock: {}", problem);
     if (!given->script.empty()) settings.command = {"/bin/sh", "-c", given->script};
     set_default_id(settings.id);
+    if (given->permits > 1 && line.is_typed("--exclusive")) {
+      return exit_with(exit_status::usage,
+                       "lock: --exclusive allows one holder, but --permits allows {}; give only one", given->permits);
+    }
     if (given->permits > 0) line.warn_of_no_effect({"--exclusive"}, "with --permits");
     resolve_wait_limit(*given, line);
     if (const auto set = set_waiting(*given, line.with); !set) {
@@ -189,6 +194,8 @@ void add_lock_command(CLI::App& app, command_line& line) {
                        printable(set.error().detail()));
     }
     if (!given->restart) settings.when_lost = after_loss_action::exit;
+    settings.awaits_work = true;
+    settings.lends_terminal = !given->is_job();
     return run_holder(line.with, settings, line.signals);
   });
 }

@@ -25,7 +25,9 @@ kill_policy::settings supervised_command::kill_settings() const {
   if (supervisor_.kind() == command_kind::probe) return {.reserve = 0s, .leftover_grace = 0s, .shutdown_grace = 0s};
   // SIGTERM is sent `warn` before the lease ends. The command has three quarters of that time, and SIGKILL the rest.
   const auto warn = terms_.lease != nullptr ? terms_.warn_before : 0s;
-  return {.reserve = std::min(std::clamp<duration>(warn / 4, 50ms, 1s), warn / 2), .leftover_wait = 3s};
+  return {.reserve = std::min(std::clamp<duration>(warn / 4, 50ms, 1s), warn / 2),
+          .leftover_wait = 3s,
+          .awaits_work = terms_.awaits_work};
 }
 
 void supervised_command::start(run_terms terms) {
@@ -73,6 +75,7 @@ supervised_command::event supervised_command::read_reports(command_end& end) {
     switch (report->what) {
       case kind::started: break;
       case kind::stopped: supervisor_.stop_like(*report); break;
+      case kind::working: report_work(report->pid); break;
       case kind::survivors: warn_of_survivors(); break;
       case kind::ended:
         end = {.status = report->wait_status ? exit_status_of(*report->wait_status) : exit_status::cannot_run,
@@ -98,6 +101,12 @@ supervised_command::event supervised_command::read_reports(command_end& end) {
     }
   }
   return event::none;
+}
+
+void supervised_command::report_work(pid_t process) const {
+  const auto found = read_process(process);
+  print_message("the command has exited; keeping {} until its background processes exit too{}", resource(),
+                found ? fmt::format(", such as {} ({})", process, printable(found->name)) : "");
 }
 
 /// The tool keeps the resource for as long as it can, because the survivors may still be using it.

@@ -50,6 +50,7 @@ struct run_terms {
   std::function<bool()> is_handed_over = {};
   time_limit handover_grace = std::nullopt;
   time_point kill_at = no_deadline;  ///< When the command gets SIGKILL without a warning.
+  bool awaits_work = false;          ///< See kill_policy::settings.
   std::function<void(const command_end&)> on_end = {};
 };
 
@@ -97,6 +98,7 @@ class supervised_command {
   enum class survivors { none, resource_held, resource_lost };
 
   [[nodiscard]] kill_policy::settings kill_settings() const;
+  void report_work(pid_t process) const;
   void warn_of_survivors();
 
   supervisor supervisor_;

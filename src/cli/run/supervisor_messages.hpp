@@ -18,10 +18,11 @@ namespace zkr::cli {
 
 /// How a command is connected to the user.
 enum class command_kind {
-  foreground,  ///< It inherits standard input, and gets the terminal when it first uses it.
-  fed,         ///< Like `foreground`, but it reads the data of `set_command_input()`.
-  detached,    ///< It has no terminal and no input, because several commands run at the same time.
-  probe,       ///< Like `detached`, but its output is discarded, and its leftovers are killed without a message.
+  foreground,   ///< It inherits standard input, and gets the terminal when it first uses it.
+  interactive,  ///< Like `foreground`, but it has the terminal from the start if the tool has it then.
+  fed,          ///< Like `foreground`, but it reads the data of `set_command_input()`.
+  detached,     ///< It has no terminal and no input, because several commands run at the same time.
+  probe,        ///< Like `detached`, but its output is discarded, and its leftovers are killed without a message.
   editor,  ///< It has the terminal from the start. If it exits by itself, the processes that it leaves keep running.
 };
 
@@ -46,6 +47,7 @@ struct from_supervisor {
   enum class kind : std::int32_t {
     started,      ///< The command is running. `pid` is its PID and its process group.
     stopped,      ///< The terminal has stopped the command. The tool should stop too, with `supervisor::stop_like`.
+    working,      ///< The command has succeeded a while ago, and its descendant `pid` is still working.
     survivors,    ///< Some processes have survived SIGKILL. `ended` or `vanished` follows when they have exited.
     ended,        ///< The command and all of its descendants have exited.
     vanished,     ///< The supervisor or the reaper was killed. The command and all of its descendants have exited.

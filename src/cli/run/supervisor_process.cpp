@@ -41,8 +41,10 @@ std::optional<pid_t> forked_by_setsid(pid_t command, child_lookup lookup) {
 }
 
 constexpr const char* supervisor_name = "zkr-supervisor";
-/// How often the supervisor looks for a descendant that is waiting for the terminal.
-constexpr int terminal_interval_ms = 100;
+/// How often the supervisor looks for a descendant that is waiting for the terminal, or that is still working.
+constexpr int descendants_interval_ms = 100;
+/// How long the supervisor waits in silence for the work of a command that has succeeded.
+constexpr duration silent_work_time = std::chrono::seconds(3);
 /// For this long after it has continued the command, the supervisor looks for a wrapper that has stopped too late.
 constexpr duration late_stop_window = std::chrono::seconds(2);
 
@@ -111,14 +113,15 @@ class supervisor_loop {
     bool recalled = false;     ///< Another process of the user's job has asked for the terminal since the command did.
     bool all_stopped = false;  ///< We have sent SIGSTOP to every process.
     time_point late_stops_until{};
+    std::optional<time_point> report_work_at = {};  ///< Set once work has outlasted the command.
     bool killing = false;
     bool survivors_reported = false;
   };
 
   [[nodiscard]] int poll_timeout_ms() const {
     if (!job_) return -1;
-    if (!job_->killing) return may_await_terminal() || may_stop_late() ? terminal_interval_ms : -1;
-    return job_->survivors_reported ? survivor_kill_interval_ms : kill_interval_ms;
+    if (job_->killing) return job_->survivors_reported ? survivor_kill_interval_ms : kill_interval_ms;
+    return may_await_terminal() || may_stop_late() || policy_.follows_work() ? descendants_interval_ms : -1;
   }
 
   void feed(const kill_policy::event& event) {
@@ -138,6 +141,7 @@ class supervisor_loop {
   /// Runs after every wake-up.
   void check_job() {
     reap_children();
+    if (policy_.follows_work() && has_children()) follow_work();
     if (job_->spared || !has_children()) {
       feed(kill_policy::all_exited{});
       if (job_->result) finish_job();
@@ -147,6 +151,26 @@ class supervisor_loop {
       if (job_->result && !std::exchange(job_->survivors_reported, true)) report_survivors(socket_.get());
     } else if (!continue_late_wrappers() && may_await_terminal() && terminal_.tool_in_front()) {
       lend_to_stopped_descendant();
+    }
+  }
+
+  /// A daemon starts a session of its own. The process group says less, because timeout(1) and `set -m` leave it.
+  void follow_work() {
+    const auto all = list_descendants(lookup_);
+    const auto work = std::ranges::find_if(all, [this](const process_info& one) {
+      const pid_t session = getsid(one.pid);
+      return !one.zombie && (session == getsid(0) || session == job_->pid);  // the latter after forked_by_setsid()
+    });
+    const bool remains = work != all.end() || has_child_in_group(job_->pid);  // which needs no /proc
+    feed(kill_policy::work_seen{remains});
+    if (!remains) return;
+    const auto now = boot_clock::now();
+    if (!job_->report_work_at) {
+      job_->report_work_at = now + silent_work_time;
+      terminal_.take_back(false);  // The background processes of a script ignore Ctrl-C, so it has to reach the tool.
+    } else if (now >= *job_->report_work_at) {
+      job_->report_work_at = no_deadline;
+      notify_tool(socket_.get(), {.what = from_supervisor::kind::working, .pid = work != all.end() ? work->pid : 0});
     }
   }
 
@@ -188,7 +212,8 @@ class supervisor_loop {
   }
 
   void finish_job() {
-    const auto status = job_->wait_status;
+    const int cut_short_by = job_->result->work_ended_by;
+    const auto status = cut_short_by != 0 ? W_EXITCODE(0, cut_short_by) : job_->wait_status;
     char byte = 0;
     const from_supervisor packet{.what = from_supervisor::kind::ended,
                                  .pid = job_->pid,
@@ -322,6 +347,8 @@ class supervisor_loop {
       const bool succeeded = child.si_code == CLD_EXITED && child.si_status == 0;
       if (pid == job_->pid && succeeded && !job_->wait_status && !policy_.asked_to_exit()) {
         job_->pid = forked_by_setsid(pid, lookup_).value_or(pid);  // the forked process is the command from now on
+        if (job_->pid != pid)
+          terminal_.take_back(false);  // It has left the session, so only the tool can pass Ctrl-C on.
       }
       int status = 0;
       if (waitpid(pid, &status, WNOHANG | WUNTRACED | __WALL) <= 0 || pid != job_->pid || job_->wait_status) continue;
@@ -333,7 +360,9 @@ class supervisor_loop {
     }
     if (!was_running || !job_->wait_status) return;
     job_->spared = command_.kind == command_kind::editor && !policy_.asked_to_exit();
-    feed(kill_policy::command_ended{*job_->wait_status, !job_->spared && has_children()});
+    const int status = *job_->wait_status;
+    const bool has_sigint = WIFSIGNALED(status) ? WTERMSIG(status) == SIGINT : WEXITSTATUS(status) == exit_interrupted;
+    feed(kill_policy::command_ended{status, !job_->spared && has_children(), has_sigint && terminal_.lent()});
   }
 
   void set_timer(time_point at) const {
@@ -348,8 +377,11 @@ class supervisor_loop {
 
   void spawn() {
     const pid_t self = getpid();
+    // A program that ignores or catches SIGTTIN and SIGTTOU, as many password prompts do, cannot ask for the terminal.
+    const bool gets_terminal = command_.kind == command_kind::editor ||
+                               (command_.kind == command_kind::interactive && terminal_.tool_in_front());
     const pid_t pid = fork();
-    if (pid == 0) become_command(self);
+    if (pid == 0) become_command(self, gets_terminal);
     if (pid < 0) {
       print_start_error("cannot start a process", errno);
       feed(kill_policy::spawn_failed{});
@@ -357,7 +389,7 @@ class supervisor_loop {
     }
     setpgid(pid, pid);  // the child does the same, because either process may run first
     job_->pid = pid;
-    if (command_.kind == command_kind::editor) {  // it may ignore the signals that ask for the terminal
+    if (gets_terminal) {
       siginfo_t stopped{};
       waitid(P_PID, static_cast<id_t>(pid), &stopped, WSTOPPED | WEXITED | WNOWAIT);
       terminal_.lend(pid);
@@ -367,15 +399,16 @@ class supervisor_loop {
   }
 
   /// Runs in the child. A failure here is reported like a failed command, with the exit statuses of a shell.
-  [[noreturn]] void become_command(pid_t parent) {
+  [[noreturn]] void become_command(pid_t parent, bool gets_terminal) {
     setpgid(0, 0);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent) _exit(exit_killed);                // the parent died before the line above
-    if (command_.kind == command_kind::editor) raise(SIGSTOP);  // until spawn() has lent it the terminal
+    if (getppid() != parent) _exit(exit_killed);  // the parent died before the line above
+    if (gets_terminal) raise(SIGSTOP);            // until spawn() has lent it the terminal
     // If the tool is in the background, there is no terminal to lend, and reading from it would stop the command.
-    const bool in_front = terminal_.job_in_front();
-    const bool reads_in_background = command_.kind == command_kind::foreground && isatty(STDIN_FILENO) == 1 &&
-                                     !in_front && !outer_tool_of(terminal_.tool_group());
+    const bool in_front = terminal_.front() == getpid() || terminal_.job_in_front();
+    const bool inherits_input = command_.kind == command_kind::foreground || command_.kind == command_kind::interactive;
+    const bool reads_in_background =
+        inherits_input && isatty(STDIN_FILENO) == 1 && !in_front && !outer_tool_of(terminal_.tool_group());
     const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (reads_in_background || !command_.may_use_terminal()) dup2(null, STDIN_FILENO);
     if (command_.kind == command_kind::probe) dup2(null, STDOUT_FILENO);
@@ -402,6 +435,7 @@ class supervisor_loop {
     [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
   }
 
+  static constexpr int exit_interrupted = 130;
   static constexpr int exit_killed = 137;
   static constexpr int exit_not_run = 126;
   static constexpr int exit_not_found = 127;

@@ -18,7 +18,7 @@ Examples:
   zkr find /app --name '*.json' --larger 100k
   zkr find / --owner 0x1000ba2c5c40000                List the ephemeral znodes of a session
   zkr find / --world-writable                         List the znodes that any client may change
-  zkr find /logs --older 168h -0 | xargs -0 zkr rm    Delete znodes not modified for a week)";
+  zkr find /logs --name '*.log' --older 7d -0 | xargs -0 -r zkr rm   Delete old logs)";
 
 constexpr const char* grep_footer =
     R"(PATTERN is an extended regular expression, as for `grep -E`. Each matching line is printed as PATH:LINE.

@@ -1,0 +1,16 @@
+#pragma once
+
+#include "cli/common/connection.hpp"
+
+// The variables of client_options::from_env() that belong to no option of the tool.
+namespace zkr::cli {
+
+/// Applies them, after take_uri(). As in the library, they override a URI in ZKR_SERVERS, but the options of the tool
+/// override them. Unlike from_env(), it ignores empty and unknown variables, such as the ZKR_PORT that Kubernetes sets.
+/// Says on standard error what is wrong. @return an exit status.
+[[nodiscard]] int take_library_variables(connection_settings& with);
+
+/// False after ZKR_CLOSE_ON_CRASH=false.
+[[nodiscard]] bool may_close_on_crash();
+
+}  // namespace zkr::cli

@@ -1,0 +1,88 @@
+#include "cli/run/rival_check.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "cli/status/recognition.hpp"
+#include "zkrecipes/path.hpp"
+
+namespace zkr::cli {
+namespace {
+
+class rival_search {
+ public:
+  rival_search(operations on, const contender_options& own, call_options wait)
+      : on_(std::move(on)), own_(own), wait_(std::move(wait)) {}
+
+  result<void> run(holder_place place) {
+    auto markers = own_.patterns_beside(others_than(recipes::lease_marker));
+    if (!own_.own_pattern.empty()) markers.push_back(own_.own_pattern);
+    const auto leases = join_path(own_.path, "leases");
+    for (const auto& child : children_of(own_.path)) {
+      const auto has = [&child](const std::string& marker) { return has_marker(child, marker); };
+      if (std::any_of(markers.begin(), markers.end(), has)) {
+        if (place == holder_place::leases && is_live(child, "lock"))
+          reject(child, "it belongs to a lock or an election, so give all processes --permits, or none");
+      } else if (child == leases && place == holder_place::queue) {
+        look_for_permits(leases);
+      } else if (const auto pattern = stranger_pattern(child); pattern && is_live(child, *pattern)) {
+        reject(child, place == holder_place::queue ? stranger_advice(*pattern) : "give the semaphore another path");
+      }
+    }
+    return found_;
+  }
+
+ private:
+  void look_for_permits(const std::string& leases) {
+    for (const auto& child : children_of(leases)) {
+      if (has_marker(child, recipes::lease_marker) && is_live(child, "permit"))
+        reject(child, "it belongs to a semaphore, so give all processes --permits, or none");
+    }
+  }
+
+  std::vector<std::string> children_of(const std::string& directory) {
+    auto listed = on_.children(directory, {}, wait_);
+    if (!listed) {
+      if (listed.error().code() != errc::no_node) found_ = listed.error();
+      return {};
+    }
+    for (auto& name : listed->names) name = join_path(directory, name);
+    return std::move(listed->names);
+  }
+
+  /// Only the first znodes of each `family` are read, because an application may keep thousands of persistent ones here.
+  bool is_live(const std::string& path, const std::string& family) {
+    constexpr int most_reads = 16;
+    if (!found_ || reads_[family] == most_reads) return false;
+    const auto stat = on_.exists(path, {}, wait_);
+    if (stat) {
+      ++reads_[family];
+      return stat->ephemeral_owner != 0;
+    }
+    if (stat.error().code() == errc::no_auth) return true;
+    if (stat.error().code() != errc::no_node) found_ = stat.error();
+    return false;
+  }
+
+  void reject(const std::string& rival, std::string_view advice) {
+    found_ = error::with_detail(errc::invalid_state,
+                                fmt::format("the owner of {} may hold it at the same time; {}", rival, advice));
+  }
+
+  operations on_;
+  const contender_options& own_;
+  call_options wait_;
+  std::map<std::string, int> reads_;
+  result<void> found_;
+};
+
+}  // namespace
+
+result<void> check_for_rivals(operations on, const contender_options& own, holder_place place,
+                              const call_options& wait) {
+  return place == holder_place::claim ? result<void>() : rival_search(std::move(on), own, wait).run(place);
+}
+
+}  // namespace zkr::cli

@@ -183,6 +183,7 @@ target_sources(
     transfer/move.cpp
     transfer/move_permissions.cpp
     transfer/node_source.cpp
+    transfer/open_znodes.cpp
     transfer/queue_merges.cpp
     transfer/sequence_counters.cpp
     transfer/source_checks.cpp

@@ -84,16 +84,18 @@ void restore_literal_values(CLI::App& app) {
   for (CLI::App* command : app.get_subcommands({})) restore_literal_values(*command);
 }
 
-/// Whether the user has chosen this command to read a whole subtree, and does not see its result on a terminal.
-bool reads_subtree_unseen(const CLI::App& command) {
-  constexpr std::array tree_readers{"data export", "data log", "doctor", "export", "overview", "tree"};
-  const auto* const tree = command.get_option_no_throw("--tree");
-  const auto* const output = command.get_option_no_throw("--output");
+/// Whether the user has chosen this command to read a whole subtree, and does not just look at the result on a terminal.
+bool passes_subtree_on(const CLI::App& command) {
+  constexpr std::array tree_readers{"data log", "doctor", "overview", "tree"};
+  const auto has = [&command](const char* name) {
+    const auto* const option = command.get_option_no_throw(name);
+    return option != nullptr && option->count() > 0;
+  };
+  if (!command.parsed()) return false;
+  if (command.get_name() == "export") return true;
   const bool reads_subtree =
-      std::find(tree_readers.begin(), tree_readers.end(), command_path(command)) != tree_readers.end() ||
-      (tree != nullptr && tree->count() > 0);
-  return command.parsed() && reads_subtree &&
-         (::isatty(STDOUT_FILENO) == 0 || (output != nullptr && output->count() > 0));
+      std::find(tree_readers.begin(), tree_readers.end(), command_path(command)) != tree_readers.end() || has("--tree");
+  return reads_subtree && (::isatty(STDOUT_FILENO) == 0 || has("--exec"));
 }
 
 }  // namespace
@@ -156,10 +158,11 @@ void accept_trailing_slashes(CLI::App& app) {
     option->transform([&app](std::string path) {
       if (path.size() <= 1 || !path.ends_with('/') || path.ends_with("//")) return path;
       path.pop_back();
-      if (reads_subtree_unseen(app) && check_path(path)) {
-        print_message(
-            "warning: {0}/ ends with a slash, as it would if a shell variable were not set; reading all of {0}",
-            printable(path));
+      if (passes_subtree_on(app) && check_path(path)) {
+        throw CLI::ValidationError(
+            fmt::format("{0}/ ends with a slash, as it would if a shell variable were not set; to read all of {0}, "
+                        "remove the slash",
+                        path));
       }
       return path;
     });

@@ -58,8 +58,8 @@ struct unknown_word {
                                                             const std::vector<std::string>& arguments);
 
 /// Lets the commands that only read accept /app/ for /app. The others reject it, because it is also what /app/$NAME
-/// becomes if the variable is not set. For the same reason, a command warns if it then reads a whole subtree into a
-/// file or a pipe.
+/// becomes if the variable is not set. So do the exports, and the other readers of a whole subtree unless their result
+/// goes to a terminal.
 void accept_trailing_slashes(CLI::App& app);
 
 /// Stops the parser from splitting `[a,b]`, and from taking `++` as the end of a command.

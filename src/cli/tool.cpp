@@ -183,8 +183,8 @@ int run_tool(int argc, char** argv) {
   note_parsed_options(app, line);
   if (const int ready = take_uri(line.with); ready != exit_status::ok) return ready;
   if (const int ready = take_library_variables(line.with); ready != exit_status::ok) return ready;
-  if (app.count("--login") == 0 && line.with.uri.empty())
-    line.warn_of_no_effect({"--password-file"}, "without --login");
+  if (!line.with.login && line.is_typed("--password-file"))
+    return usage_error(app, "--password-file needs a user name; give it with --login or ZKR_LOGIN_USER");
   if (const int ready = prepare_identity(line.with); ready != exit_status::ok) return ready;
   return final_status(line.run());
 }

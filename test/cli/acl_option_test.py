@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""Tests of the option --acl of `zkr lock`, `elect`, `register`, `create` and `config`.
+"""Tests of the ACLs that commands give to new znodes, with and without the option --acl.
 
 Usage: acl_option_test.py ZKR [CLASS...]"""
 
+import base64
+import hashlib
 import json
 import signal
 import unittest
@@ -11,12 +13,17 @@ import apache
 from tool import TOOL, tool_test, wait_until
 
 ANN = {"ZKR_AUTH": "digest:ann:secret"}
+BOB = {"ZKR_AUTH": "digest:bob:secret"}
 PRIVATE = ("--acl", "auth::cdrwa")
 OPEN = ["world:anyone:cdrwa"]
 
 # The commands that hold a znode while COMMAND runs, without their PATH, and how many znodes they create with /app/sub.
 HOLDERS = {("lock",): 4, ("lock", "--shared"): 4, ("lock", "--permits", "2"): 6, ("elect",): 4, ("elect", "--claim"): 5,
            ("register",): 3, ("register", "--service", "shop"): 5}
+
+
+def digest(user, permissions):
+    return f"digest:{user}:{base64.b64encode(hashlib.sha1(f'{user}:secret'.encode()).digest()).decode()}:{permissions}"
 
 
 class bundled(tool_test):
@@ -106,6 +113,88 @@ class bundled(tool_test):
     def test_without_the_option_znodes_are_open(self):
         self.hold("lock", "/app/x")
         self.assertEqual(list(self.acls("/app").values()), [OPEN] * 3)
+
+    def test_holders_inherit_the_acl_of_a_protected_tree(self):
+        for number, (words, created) in enumerate(HOLDERS.items()):
+            with self.subTest(words):
+                self.succeeds("create", f"/app{number}", *PRIVATE, env=ANN)
+                self.hold(*words, f"/app{number}/sub/x")
+                self.assert_private(f"/app{number}", created)
+
+    def test_other_commands_inherit_the_acl_of_a_protected_tree(self):
+        self.succeeds("create", "/app", *PRIVATE, env=ANN)
+        for line in ("create /app/plain", "create -p /app/a/b/c", "create -p --mode sequential /app/numbered/", "config set /app/c/d k=v",
+                     "queue put /app/q/r task", "lock /app/jobs/j --once-per 1h true", "job pause /app/jobs/j", "lock /app/l/m -w 0.1 true"):
+            self.succeeds(*line.split(), env=ANN)
+        self.assertEqual(self.zkr("job", "pause", "/app/typo", env=ANN).returncode, 1)
+        self.assert_private("/app", 15)
+
+    def test_an_inherited_acl_keeps_the_other_users(self):
+        self.succeeds("create", "/apps", "--acl", digest("ann", "cdrwa"), "--acl", digest("bob", "cdrwa"))
+        self.succeeds("create", "-p", "/apps/shared/x", env=ANN)
+        self.succeeds("set", "/apps/shared/x", "his", env=BOB)
+        self.succeeds("lock", "/apps/shared/lock", "true", env=BOB)
+
+    def test_a_user_without_admin_permission_inherits_only_its_own_entry(self):
+        self.succeeds("create", "/own", "--acl", "auth::cdrw", env=ANN)
+        self.succeeds("create", "-p", "/own/a/b", "secret", env=ANN)
+        self.assertEqual(self.succeeds("get", "/own/a/b", env=ANN), "secret")
+        self.fails(1, "no_auth", "get", "/own/a/b")
+        shared = ("--acl", digest("ann", "cdrwa"), "--acl", digest("bob", "cdrw"))
+        self.succeeds("queue", "put", "/app/q", "first", *shared, env=ANN)
+        before = self.acls("/app")
+        for line in "queue put /app/q second", "create /app/x", "lock /app/x true", "config set /app/x k=v", "handoff /app":
+            self.fails(1, "requires ADMIN permission; give their ACL with --acl", *line.split(), env=BOB)
+        self.assertEqual(self.acls("/app"), before)
+        self.succeeds("queue", "put", "/app/q", "second", *shared, env=BOB)
+
+    def test_an_inherited_acl_never_locks_the_client_out(self):
+        for path, anyone, says in ("/inbox", "c", "no_auth"), ("/board", "cr", "does not give this client the permissions rw"):
+            self.succeeds("create", path, *PRIVATE, "--acl", f"world:anyone:{anyone}", env=ANN)
+            self.assertIn("give their ACL with --acl", self.fails(1, says, "create", f"{path}/x"))
+            self.succeeds("create", f"{path}/x", "--acl", "world:anyone:r")
+
+    def test_a_root_whose_children_anyone_can_replace_still_serves_anonymous_clients(self):
+        self.succeeds("acl", "set", "/", "auth::cdrwa", "world:anyone:cdr", env=ANN)
+        self.succeeds("create", "-p", "/app/x")
+        self.succeeds("set", "/app/x", "data")
+        self.succeeds("lock", "/job", "--once-per", "1h", "true")
+
+    def test_a_drained_member_is_as_protected_as_its_group(self):
+        self.start(TOOL, "shard", "/g", "--count", "1", "--id", "one", *PRIVATE, "--", "sleep", "600", env=self.env | ANN)
+        wait_until(lambda: b"one" in self.zkr("partitions", "/g", env=ANN).stdout, "the member")
+        self.fails(1, "would lock this client out", "partitions", "/g", "--drain", "one", "--acl", "digest:ann:aGFzaA==:cdrwa", env=ANN)
+        self.succeeds("partitions", "/g", "--drain", "one", "--wait", env=ANN)
+        self.assertEqual(self.succeeds("find", "/g", "--world-writable", env=ANN), "")
+
+    def test_a_group_inherits_the_acl_of_a_protected_tree(self):
+        self.succeeds("create", "/app", *PRIVATE, env=ANN)
+        self.hold("shard", "/app/g", "--count", "1")
+        self.assertEqual(self.succeeds("find", "/app", "--world-writable", env=ANN), "")
+
+    def test_a_handoff_request_is_as_protected_as_its_election(self):
+        self.hold("elect", "/e", *PRIVATE)
+        successor = self.start(TOOL, "elect", "/e", "--id", "next", *PRIVATE, env=self.env | ANN)
+        wait_until(lambda: b"next" in self.zkr("who", "/e", env=ANN).stdout, "the successor")
+        successor.send(signal.SIGSTOP)
+        self.start(TOOL, "handoff", "/e", env=self.env | ANN)
+        wait_until(lambda: len(self.succeeds("ls", "/e", env=ANN).split()) > 2, "the request")
+        self.assertEqual(self.succeeds("find", "/e", "--world-writable", env=ANN), "")
+        self.fails(1, "would lock this client out", "handoff", "/e", "--acl", "world:anyone:r", env=ANN)
+
+    def test_a_list_of_entries_in_one_word_is_rejected(self):
+        self.succeeds("create", "/a")
+        for word in ("sasl:ann:cdrwa,world:anyone:r", "auth::cdrwa,world:anyone:r", "sasl:ann:cdrwa, sasl:bob:r", "sasl:ann:r;own:bob:r",
+                     "sasl:ann:cdrwa world:anyone:r", "sasl:ann,sasl:bob:cdrwa", "x509:CN=a,OU=b:cdrwa,auth::r"):
+            for words in ["acl", "set", "/a"], ["acl", "set", "-r", "/a"], ["create", "/b", "--acl"]:
+                self.fails(2, "is a list of ACL entries", *words, word)
+            self.fails(1, "one string SCHEME:ID:PERMISSIONS for each entry", "import", data=json.dumps({"path": "/b", "acl": [word]}).encode())
+        self.assertEqual((self.acls("/a"), self.succeeds("ls", "/").split()), ({"/a": OPEN}, ["a", "zookeeper"]))
+
+    def test_an_id_may_contain_colons_and_commas(self):
+        for entry in "sasl:system:serviceaccount:ns:app:r", "x509:CN=a,OU=b:r", "x509:CN=a b, O=c:d:r", "ip:::1:r":
+            run = self.zkr("create", "--mode", "sequential", "/n", "--acl", entry)
+            self.assertRegex(run.stderr.decode(), "^$|the server rejects this ACL", entry)
 
     def test_existing_znode_with_a_wider_acl_is_warned_of(self):
         self.succeeds("create", "/open")

@@ -52,7 +52,7 @@ class config_test(tool_test):
         self.assertEqual(self.config("set", "a=2", "--expect", "1"), "generation 2\n~ a=2\n")
 
     def test_history_and_rollback(self):
-        self.fails(0, "no configuration has been published", "config", "history", PATH)
+        self.fails(1, "no configuration has been published", "config", "history", PATH)
         self.publish("a=1\n")
         self.publish("a=2\n")
         said = self.config("rollback", "1", "--json")
@@ -86,7 +86,7 @@ class config_test(tool_test):
                            ("a=1\na=2\n", "line 2: the key appears more than once")]:
             self.fails(1, says, "config", "publish", PATH, data=text.encode())
         self.fails(1, "cannot read /nowhere", "config", "publish", PATH, "/nowhere")
-        self.fails(0, "no configuration has been published", "config", "history", PATH)
+        self.fails(1, "no configuration has been published", "config", "history", PATH)
 
     def test_a_file_without_keys_removes_none(self):
         self.publish("a=1\n")

@@ -118,26 +118,23 @@ class spellings(tool_test):
             self.assertEqual(self.succeeds(*line.split(), "/app/"), self.succeeds(*line.split(), "/app"), line)
         self.fails(2, "PATH", "ls", "//")
 
-    def test_a_reader_of_a_subtree_warns_of_a_trailing_slash_and_does_its_job(self):
-        warning = "zkr: warning: /app/ ends with a slash, as it would if a shell variable were not set; reading all of /app\n"
-        for command in "tree", "export", "overview", "doctor":
-            run, plain = self.zkr(command, "/app/"), self.zkr(command, "/app")
-            self.assertEqual((run.returncode, run.stdout, run.stderr.decode()), (0, plain.stdout, warning + plain.stderr.decode()), command)
-        for words in ("export", self.folder, "/app/"), ("log", self.folder, "--path", "/app/"):
-            self.assertTrue(self.zkr("data", *words).stderr.decode().startswith(warning), words)
-        for words, said in (["--tree"], warning), ([], ""):
-            watching = self.start(TOOL, "watch", "/app/", *words, env=self.env)
-            wait_until(watching.out, "the initial state")
-            self.assertEqual(watching.err(), said)
+    def test_a_reader_of_a_subtree_rejects_a_trailing_slash(self):
+        for words in (["tree"], ["export"], ["overview"], ["doctor"], ["watch", "--tree"], ["data", "export", self.folder],
+                      ["data", "log", self.folder, "--path"]):
+            self.fails(2, "/app/ ends with a slash, as it would if a shell variable were not set", *words, "/app/")
+        wait_until(self.start(TOOL, "watch", "/app/", env=self.env).out, "the initial state")
         self.fails(2, "PATH", "export", "app/")
 
-    def test_a_trailing_slash_needs_no_warning_if_the_result_is_on_a_terminal(self):
-        for words, warns in (["tree"], False), (["export"], False), (["export", "-o", self.folder / "file"], True):
+    def test_a_trailing_slash_is_accepted_if_the_result_is_only_shown_on_a_terminal(self):
+        for words, status in (["tree"], 0), (["export"], 2), (["watch", "--tree", "--exec", "true"], 2):
             outer, inner = os.openpty()
             self.addCleanup(os.close, outer)
             self.addCleanup(os.close, inner)
-            run = self.start(TOOL, *words, "/app/", env=self.env, stdout=inner)
-            self.assertEqual((run.wait(), "warning" in run.err()), (0, warns), words)
+            self.assertEqual(self.start(TOOL, *words, "/app/", env=self.env, stdout=inner).wait(), status, words)
+
+    def test_an_export_of_everything_needs_no_path_and_accepts_the_chroot_of_the_root(self):
+        for words in ["export"], ["--servers", self.servers + "/", "export", "/"]:
+            self.assertIn('"/app/a"', self.succeeds(*words))
 
     def test_a_search_whose_result_may_be_deleted_rejects_a_trailing_slash(self):
         for line in ("find", "grep data"):

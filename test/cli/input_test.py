@@ -252,7 +252,7 @@ class formats(input_test):
             self.assertEqual(self.publish(name, text), (meant, ""))
         self.assertEqual(self.publish("x", 'A="x"\n', "--format", "env"), ({"A": "x"}, ""))
         self.assertEqual(self.publish(".env", 'A="x"\n', "--format", "lines"), ({"A": '"x"'}, ""))
-        content, warnings = self.publish(".env", "A=1\nB=${A}\nA=2\n")
+        content, warnings = self.publish(".env", "A=1\nB=${A}\nA=2\n", "--format", "env")
         self.assertEqual(content, {"A": "2", "B": "${A}"})
         self.assertRegex(warnings, "line 2: variables are not expanded.*\n.*line 3: the key appears more than once")
         for text, says in [('A="1\n2"\nB="x\n', "line 3: the value has no closing quote"), ("A='x'y\n", "line 1: only a comment"),
@@ -264,10 +264,28 @@ class formats(input_test):
             self.fails(1, "line 2: ", "config", "publish", "/c", self.write(".env", f"A=1\n{line}\n"))
         self.assertEqual(self.publish(".env", "OPTS=-Da=1 b=2\nDSN=a=1;b=2\n"), ({"OPTS": "-Da=1 b=2", "DSN": "a=1;b=2"}, ""))
 
-    def test_an_invisible_character_in_a_key_is_reported(self):
-        for name in (".env", "app.properties", "app"):
-            for character in "\u00a0\u200b":
-                self.assertIn("zero-width character", self.publish(name, f"A=1\n{character}B=2\n")[1])
+    def test_a_doubt_is_an_error_unless_the_format_is_given(self):
+        doubts = [(".env", "A=${B}\n", "env", "variables are not expanded"), ("app", "export A=$B\n", "env", "variables are not expanded"),
+                  ("app", "limit=20 # per host\n", "lines", "the comment would be part"), ("app", 'etag="abc"\n', "lines", "the quotes"),
+                  ("app", "limit=20 \n", "lines", "surrounding spaces"), ("app", b"city=Z\xfcrich\n", "lines", "is not UTF-8"),
+                  ("backup.env", "a=1\\n2\n", "env", "use --format lines if zkr config get wrote the file")]
+        doubts += [(name, f"A=1\n{character}B=2\n", form, "zero-width character") for character in "\u00a0\u200b"
+                   for name, form in ((".env", "env"), ("app.properties", "properties"), ("app", "lines"))]
+        for number, (name, text, form, says) in enumerate(doubts):
+            words = ["config", "publish", f"/c{number}", self.write(name, text)]
+            self.assertIn("--format", self.fails(1, says, *words))
+            self.fails(1, "no_node", "stat", f"/c{number}")
+            self.assertEqual(self.zkr(*words, "--format", form).returncode, 0, text)
+
+    def test_what_a_format_prescribes_is_only_a_warning(self):
+        content, warnings = self.publish("app.properties", b"city=Z\xfcrich\nlimit=1\nlimit=2\n")
+        self.assertEqual(content, {"city": "Z\u00fcrich", "limit": "2"})
+        self.assertRegex(warnings, "more than once.*\n.*ISO 8859-1")
+
+    def test_a_configuration_is_copied_through_a_pipe(self):
+        self.succeeds("config", "set", "/source", "db:port=5432")
+        self.succeeds("config", "publish", "/c", data=self.succeeds("config", "get", "/source").encode())
+        self.assertEqual(self.content(), {"db:port": "5432"})
 
     def test_java_properties(self):
         stored = "#Mon Mar 02\n! comment\nlimit = 20\nurl=jdbc\\:x\\=y\nname=caf\\u00e9\nlist=a,\\\n    b\na\\ b\\:c=\\ x \n"
@@ -298,12 +316,6 @@ class formats(input_test):
         for name in ("backup", "backup.json", "backup.env"):
             for form in ([], ["--json"]):
                 self.assertEqual(self.publish(name, self.succeeds("config", "get", "/source", *form)), (pairs, ""))
-        content, warnings = self.publish("backup.env", "a=1\\n2\n")
-        self.assertEqual(content, {"a": "1\\n2"})
-        self.assertIn("use --format lines if zkr config get wrote the file", warnings)
-        content, warnings = self.publish("backup", 'etag="abc"\n')
-        self.assertEqual(content, {"etag": '"abc"'})
-        self.assertIn("line 1: the quotes or the comment are published", warnings)
 
     def test_a_json_backup_keeps_bytes_that_are_not_utf8(self):
         changes = json.loads(self.succeeds("config", "set", "/source", b"a=caf\xe9", "b=1", "--json"))["changes"]

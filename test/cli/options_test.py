@@ -52,7 +52,7 @@ MODES = {
     f"queue work /q --until-empty {SHOW}": "--attempts --retry-delay --max-retry-delay --time-limit --dead-letter-status --acl --stop-signal",
     "cron /p '@every 1s' -- sh -c 'echo up; exec sleep infinity' &": JOB + SHARING + " --own-pattern --time-zone --missed --id --events --session-file --stop-signal",
     "server --print-config --port 0": "--faults --log-level --tls-client-auth",
-    "cp /a /new": COPY + " --keep --replace --recursive", "mv /b /new": COPY + " --replace", "mirror /a /b": COPY + " --follow --allow-empty",
+    "cp /a /new": COPY + " --keep --replace --recursive", "mv /b /new": COPY + " --replace", "mirror /a /b": COPY + " --follow --allow-empty --allow-root",
     "find /a": "", "grep t.xt /a": "--fixed-strings", "rm /b": "--recursive --force", "create /new": "--parents", "overview": "--watch",
     "watch /a &": "--tree --exec", "who /job": "--watchers", "check --job /job": "--grace",
 } | dict.fromkeys((
@@ -63,7 +63,7 @@ MODES = {
 # These options need other processes, a data directory, an ensemble or the passing of time in every mode.
 SCENARIOS = {
     "": "--version --servers --session-timeout --timeout --verbose --config",
-    "partitions": "--drain --undrain --pause --resume --grow --acl --wait --each --json", "handoff": "--to", "break": "--lease --epoch-path",
+    "partitions": "--drain --undrain --pause --resume --grow --acl --wait --each --json", "handoff": "--to --acl", "break": "--lease --epoch-path",
     "import": "--under --keep --replace --dry-run --counters --allow-incomplete", "reconfig": "--add --remove --dry-run",
     "status": "--json", "sessions": "--json", "top": "--interval --count", "doctor": "--cert-days --failover --json",
     "ensemble init": "--dir --client-port --quorum-port --election-port --tick-time --tls --zookeeper",

@@ -261,6 +261,13 @@ class verdicts(fleet_test):
         self.assertCountEqual(re.findall("publishes ([^,]*),", self.zkr("overview").stdout.decode()),
                               ["the address 0.0.0.0", "the port 0", "an empty address", "an empty address"])
 
+    def test_an_instance_needs_only_one_usable_port(self):
+        for name, ports in {"plain": (8080, -1), "secure": (-1, 8443), "none": (-1, -1)}.items():
+            record = json.loads(instance(name, 1)) | dict(zip(("port", "sslPort"), ports))
+            self.succeeds("create", "-p", f"/services/{name}/1", json.dumps(record))
+        self.assertEqual({path: one["findings"] for path, one in self.recipes().items()},
+                         {"/services/plain": [], "/services/secure": [], "/services/none": ["unusable_endpoint"]})
+
     def test_every_kind_can_be_expected(self):
         self.start_healthy_fleet("/f")
         for path in self.recipes():

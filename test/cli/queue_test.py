@@ -97,7 +97,8 @@ class queue(tool_test):
         for path in ("/q/tasks/2", "/q/dead/2", "/q/later/1-0-0"):
             self.fails(1, "permission", "set", path, "changed")
         self.succeeds(*ann, "queue", "put", "/hidden", "a", "--acl", "auth::cdrw")
-        self.assertIn(b"every client can change them; pass --acl", self.zkr(*ann, "queue", "put", "/hidden", "b").stderr)
+        self.succeeds(*ann, "queue", "put", "/hidden", "b")
+        self.fails(1, "permission", "get", "/hidden/tasks/2")
 
     def test_an_unreadable_task_is_reported_and_hides_no_other(self):
         self.succeeds("queue", "put", "/q", "a")
@@ -116,7 +117,8 @@ class queue(tool_test):
 
     def test_wrong_paths_are_reported(self):
         self.fails(1, "there is no work queue", "queue", "work", "/q", "--until-empty", "--", "true")
-        self.assertIn(b"has no job history", self.zkr("history", "/job").stderr)
+        for form in [], ["--json"]:
+            self.fails(1, "has no job history", "history", "/job", *form)
         self.succeeds("lock", "/job", "--once-per", "1h", "true")
         self.fails(1, "belongs to a scheduled job", "queue", "put", "/job-runs", "a")
         self.fails(1, "belongs to a scheduled job", "queue", "work", "/job", "--", "true")

@@ -106,26 +106,37 @@ class secrets_test(tool_test):
 
     def test_a_password_does_not_become_the_name_of_a_znode(self):
         text = f"{self.servers}/app?auth=digest:ann:{SECRET}"
-        self.fails(1, "must not contain credentials", "--servers", text, "ls", "/")
+        self.fails(1, "zk:// is missing", "--servers", text, "ls", "/")
         self.fails(2, "must not contain credentials", "cp", "/app", text)
         self.fails(2, "must not contain credentials", "--servers", f"zk://{text.replace('?', '&')}?chroot=create", "ls", "/")
         self.assertEqual(self.succeeds("ls", "/").split(), ["app", "zookeeper"])
 
-    def test_the_error_shows_the_rest_of_the_string(self):
-        self.fails(1, f'cannot use "zk://{self.servers}/app?auth=***: ', "--servers", self.wrong[0], "ls", "/")
-        self.fails(1, f"cannot use ann:***@{self.servers}: ", "--servers", f"ann:{SECRET}@{self.servers}", "ls", "/")
-        self.assertNotIn(SECRET, self.fails(1, '"ann:..."', "--servers", f"ann:{SECRET}", "ls", "/"))
+    def test_a_rejected_string_is_not_quoted(self):
+        for text in self.wrong[0], f"ann:{SECRET}@{self.servers}", f"ann:{SECRET}":
+            self.assertNotIn(SECRET, self.fails(1, "cannot use the connection string: ", "--servers", text, "ls", "/"))
 
-    def test_a_chroot_may_have_the_characters_of_a_uri(self):
-        for chroot in "/what?", "/a?b=c&d=e", "/a@b", "/a:b@c", "/oauth=1", "/auth=on", "/q?author=ann", "/digest:a:b":
+    def test_options_without_the_scheme_are_neither_used_nor_quoted(self):
+        for query in f"token={SECRET}", f"passwx=ann:{SECRET}", "session_timeout=40s":
+            text = f"{self.servers}/app?{query}"
+            for status, words in (1, ["ls", "/"]), (1, ["lock", "/l", "true"]), (2, ["doctor"]), (2, ["status"]):
+                self.assertNotIn(query, self.fails(status, "zk:// is missing", "--servers", text, *words))
+            self.assertNotIn(query, self.fails(2, "HOSTS/PATH must not contain", "cp", "/app", text))
+
+    def test_a_chroot_may_have_other_characters_of_a_uri(self):
+        for chroot in ("/a=c&d=e", "/a@b", "/a:b@c", "/oauth=1", "/auth=on", "/digest:a:b", "/ldap/cn=a,login=b", "/ldap/env=prod;auth=none",
+                       "/r&password_policy=1", "/a&auth=true"):
             self.succeeds("create", "-p", chroot + "/x", chroot)
             self.assertEqual(self.succeeds("--servers", self.servers + chroot, "get", "/x"), chroot)
             self.fails(1, f"cannot use {self.servers}{chroot}/y: ", "--servers", f"{self.servers}{chroot}/y", "get", "/x")
 
-    def test_a_chroot_may_have_words_that_only_resemble_credentials(self):
-        for chroot in "/ldap/cn=a,login=b", "/ldap/env=prod;auth=none", "/r?password_policy=1", "/a&auth=true":
-            self.succeeds("create", "-p", chroot + "/x", chroot)
-            self.assertEqual(self.succeeds("--servers", self.servers + chroot, "get", "/x"), chroot)
+    def test_a_path_is_quoted_as_it_is(self):
+        for path in "/hosts/a=1,auth=none/b", "/what?password=x", "/a:b@c", "/digest:a:b":
+            self.fails(1, f"{path}: no_node", "get", path)
+
+    def test_a_password_file_needs_a_user(self):
+        for servers in self.servers, f"zk://{self.servers}":
+            self.fails(2, "--password-file needs a user name", "--servers", servers, "--password-file", "password", "create", "/x")
+        self.fails(1, "no_node", "get", "/x")
 
     def test_no_message_quotes_a_password_that_follows_its_user_or_fills_a_file(self):
         (self.folder / "password").write_text(SECRET + "\n")

@@ -100,6 +100,21 @@ class roots(transfer_test):
         self.assertEqual(self.succeeds("mv", "/app", f"{address}/"), "moved 2 nodes\n")
         self.assertEqual(there.tree(), {"/": znode(b"top", counter=1), "/child": znode(b"c")})
 
+    def test_a_mirror_needs_an_option_for_a_root_as_its_target(self):
+        address, there = self.other()
+        self.here.write({"/app": znode(), "/app/a": znode()})
+        for words in ["/app", f"{address}/"], ["/", f"{address}/", "--allow-empty"], ["/app", f"{address}/", "--follow"]:
+            self.fails(2, "--allow-root", "mirror", *words)  # although nothing would be deleted yet
+        there.write({"/kafka": znode(), "/kafka/topic": znode()})
+        for servers in address, f"{address}/kafka":
+            self.fails(2, "--allow-root", "--servers", servers, "mirror", f"{self.servers}/app", "/")
+        self.assertIn("- /kafka\n", self.succeeds("mirror", "/app", f"{address}/", "--dry-run"))
+        self.assertTrue(there.exists("/kafka/topic"))
+        self.succeeds("mirror", "/app", f"{address}/", "--allow-root")
+        self.succeeds("rm", "/app/a")
+        self.fails(1, "--allow-empty", "mirror", "/app", f"{address}/", "--allow-root")
+        self.assertEqual(list(there.tree()), ["/", "/a"])
+
     def test_a_root_is_in_the_way_if_data_or_an_acl_would_be_lost(self):
         guarded = (*OPEN, (1, b"ip", b"10.0.0.1"))
         self.here.write({"/data": znode(b"new"), "/acl": znode(b"", guarded), "/chroot": znode(b"old")})
@@ -124,7 +139,7 @@ class roots(transfer_test):
         for copy in ("/import", "/cp", "/mirror"):
             self.assertEqual(subtree(tree, copy), subtree(tree, "/app"))
         address, there = self.other()
-        for words in (["cp"], ["mv", "--replace"], ["mirror"]):
+        for words in (["cp"], ["mv", "--replace"], ["mirror", "--allow-root"]):
             self.fails(1, "/zookeeper: node_exists (this znode belongs to the target's server", *words, "/app", f"{address}/")
         self.assertEqual(there.tree(), {"/": znode()})
         self.fails(2, "belongs to the server", "mv", "/zookeeper", "/x")
@@ -183,7 +198,9 @@ class counters(transfer_test):
                          {"path": "/q/backup-1700000000"})
         self.assertIn("does not record sequence counters", self.warnings("import", data=old))
         self.assertEqual(self.here.next_numbers(["/q"]), [12])
-        self.assertIn("not carried over", self.warnings("import", data=json_lines({"path": "/r"}, {"path": "/r/0900000000"})))
+        costly = json_lines({"path": "/r"}, {"path": "/r/0900000000"})
+        self.fails(1, "--counters skip", "import", data=costly)
+        self.assertIn("not carried over", self.warnings("import", "--counters", "skip", data=costly))
 
     def test_a_follower_raises_the_counter_for_ephemeral_children(self):
         self.here.write({"/a": znode()})
@@ -248,7 +265,8 @@ class interruptions(transfer_test):
 
     def test_the_printed_credential_continues_an_import_whose_key_is_lost(self):
         file = self.folder / "file"
-        file.write_bytes(json_lines({"path": "/new", "acl": ["world:anyone:r"]}, *({"path": f"/new/{number}"} for number in range(5))))
+        file.write_bytes(json_lines({"path": "/new", "acl": ["world:anyone:r"]},
+                                    *({"path": f"/new/{number}", "acl": ["world:anyone:r"]} for number in range(5))))
         status, said = self.interrupted(fault(2, True, False, False), "import", str(file))
         self.assertEqual(status, 1)
         (self.folder / "state/zkr/import-key").unlink()
@@ -257,6 +275,25 @@ class interruptions(transfer_test):
         self.succeeds("import", str(file), "--keep", env={"ZKR_AUTH": credential})
         self.assertEqual((len(self.here.tree("/new")), self.here.tree()["/new"].acl), (6, READ_ONLY))
         self.fails(1, "no_auth", "create", "/new/more", env={"ZKR_AUTH": credential})
+
+    def test_no_credential_is_printed_if_an_owner_can_continue(self):
+        self.here.authenticate(b"ann:one")
+        private = (digest_entry(b"ann:one"),)
+        self.here.write({"/b": znode(b"secret", private)} | {f"/b/{number}": znode(b"", private) for number in range(5)})
+        exported = self.succeeds("export", "/b", env={"ZKR_AUTH": "digest:ann:one"}).encode()
+        # These znodes name no owner, but the same credential would open those that follow them.
+        public = json_lines(*({"path": path, "acl": ["world:anyone:r"]} for path in ("/a", "/a/0", "/a/1", "/a/2")))
+        for under, content in ("/first", exported), ("/second", public + exported):
+            file = self.folder / "file"
+            file.write_bytes(content)
+            self.succeeds("create", under)
+            words = ["import", str(file), "--under", under]
+            status, said = self.interrupted(fault(2, True, False, False), *words)
+            self.assertEqual((status, "digest:" in said), (1, False), said)
+            self.assertIn("as the same user on this host or with an identity that the ACLs permit", said)
+        (self.folder / "state/zkr/import-key").unlink()
+        self.succeeds("import", "--under", "/first", "--keep", data=exported, env={"ZKR_AUTH": "digest:ann:one"})
+        self.assertEqual(subtree(self.here.tree(), "/first/b"), subtree(self.here.tree(), "/b"))
 
     def test_opposite_moves_do_not_delete_each_others_copy(self):
         self.here.write({"/a": znode(b"only copy"), "/b": znode(b"only copy")})
@@ -639,8 +676,8 @@ class output_files(transfer_test):
         self.fails(1, "line 3: ", "import", "--under", "/x", data=first + second + last[:-2])
         self.assertFalse(self.here.exists("/x"))
         self.warnings("import", "--under", "/x", "--allow-incomplete", data=first + second)
-        self.assertIn("had 3 znodes when it was written, but the input has 2",
-                      self.warnings("import", "--under", "/filtered", data=first + last))
+        self.fails(1, "had 3 znodes when it was written, but the input has 2", "import", "--under", "/filtered", data=first + last)
+        self.warnings("import", "--under", "/filtered", "--allow-incomplete", data=first + last)
 
     def test_import_reads_what_editors_save(self):
         self.succeeds("set", "/a/b", "é日本")
@@ -658,6 +695,61 @@ class output_files(transfer_test):
 
 
 class credentials(transfer_test):
+    ANN = {"ZKR_AUTH": "digest:ann:one"}
+
+    def protect(self, client, *paths):
+        client.authenticate(b"ann:one")
+        client.write({path: znode(b"", (digest_entry(b"ann:one"),)) for path in paths})
+
+    def test_a_password_goes_only_to_the_servers_for_which_it_was_given(self):
+        address, there = self.other()
+        self.protect(there, "/hers")
+        self.protect(self.here, "/hers")
+        self.here.write({"/a": znode(b"x")})
+        for env in self.ANN, {"ZKR_SERVERS": f"zk://{self.servers}?auth=digest:ann:one"}:
+            for verb in "cp", "mv", "mirror":
+                self.fails(1, "--target-auth", verb, "/a", f"{address}/hers/a", env=env)
+                self.fails(1, "--source-auth", verb, f"{address}/hers", "/b", env=env)
+        self.succeeds("cp", f"{self.servers}/hers", f"{self.servers}/hers2", env=self.ANN)
+
+    def test_a_login_goes_only_to_the_servers_for_which_it_was_given(self):
+        users = self.folder / "users"
+        users.touch(0o600)
+        users.write_text('user_ann="secret"\n')
+        first, second = (self.second_server("--sasl-users", users)[1] for _ in range(2))
+        ann = {"ZKR_SERVERS": first, "ZKR_LOGIN_USER": "ann", "ZKR_PASSWORD": "secret"}
+        for servers, path in (first, "/a"), (first, "/a/b"), (second, "/hers"):
+            self.succeeds("--servers", servers, "create", path, "--acl", "sasl:ann:cdrwa", env=ann)
+        self.fails(1, "--target-login", "cp", "/a", f"{second}/hers/a", env=ann)
+        self.succeeds("cp", "/a", "/copy", env=ann)  # A SASL user needs no digest identity.
+        self.succeeds("mv", "/a", "/moved", env=ann)
+
+    def test_no_missing_parent_is_left_open_beside_a_protected_znode(self):
+        self.protect(self.here, "/vault", "/vault/a")
+        self.here.write({"/open": znode()})
+        exported = self.succeeds("export", "/vault/a", env=self.ANN).encode()
+        before = self.here.tree()
+        for verb in "cp", "mv", "mirror":
+            self.fails(1, "although /vault is protected; create it first with zkr create -p /vault/x/y\n", verb, "/open", "/vault/x/y/z", env=self.ANN)
+            self.fails(1, "zkr create -p /backup --acl", verb, "/vault/a", "/backup/a", env=self.ANN)
+        self.fails(1, "the missing parent /copy/vault would be open", "import", "--under", "/copy", data=exported, env=self.ANN)
+        gap = json_lines({"path": "/new", "acl": ["world:anyone:r"]}, {"path": "/new/x/y", "acl": ["world:anyone:cdrwa"]})
+        self.fails(1, "the missing parent /new/x would be open", "import", data=gap)
+        self.assertEqual(self.here.tree(), before)
+        self.succeeds("create", "-p", "/vault/x/y", env=self.ANN)
+        self.succeeds("cp", "/vault/a", "/vault/x/y/z", env=self.ANN)
+        self.assertEqual(self.succeeds("find", "/vault", "--world-writable", env=self.ANN), "")
+        self.succeeds("cp", "/open", "/backup/of/open")
+
+    def test_a_line_without_an_acl_opens_nothing(self):
+        self.protect(self.here, "/vault")
+        self.succeeds("import", "--replace", data=json_lines({"path": "/vault", "data": "new"}), env=self.ANN)
+        self.assertEqual(self.here.tree()["/vault"], znode(b"new", (digest_entry(b"ann:one"),)))
+        for first in {"path": "/other"}, {"path": "/vault"}:
+            self.fails(1, "add the field acl to line 2", "import", "--replace", data=json_lines(first, {"path": "/vault/a"}), env=self.ANN)
+        self.fails(1, "add the field acl to line 2", "import", data=json_lines({"path": "/new", "acl": ["world:anyone:r"]}, {"path": "/new/a"}))
+        self.assertEqual(list(self.here.tree()), ["/", "/vault"])
+
     def test_each_end_has_its_own(self):
         address, there = self.other()
         there.authenticate(b"bob:two")

@@ -50,6 +50,17 @@ def differences(found, expected):
             for path in found | expected if found.get(path) != expected.get(path)}
 
 
+def gets_open_parent(tree, top, node):
+    """Whether a missing parent of `top` would be open below a protected znode, or directly above one."""
+    def is_protected(acl):
+        return any(not any(entry[1:] == (b"world", b"anyone") and entry[0] & bit for entry in acl) for bit in (1, 2, 4, 8))
+
+    above = parent(top)
+    while above not in tree:
+        above = parent(above)
+    return above != parent(top) and (is_protected(tree[above].acl) or is_protected(node.acl))
+
+
 class scenario:
     def __init__(self, seed, stack, seen):
         self.random = random.Random(seed)
@@ -149,7 +160,7 @@ class scenario:
         overlaps = source.server == target.server and (is_within(top, source.whole) or is_within(source.whole, top))
         if (overlaps and verb != "import") or (verb == "mv" and source.path == "/"):
             status = 2
-        elif after is None:
+        elif after is None or gets_open_parent(self.trees[target.server], top, wanted[top]):
             status = 1
         else:
             expected[target.server] = {path: node for path, node in after.items()
@@ -164,7 +175,7 @@ class scenario:
             words = ["--servers", self.hosts(source), verb, source.path, self.hosts(target) + target.path]
         else:
             words = ["--servers", self.hosts(target), verb, self.hosts(source) + source.path, target.path]
-        words += ["--allow-empty"] if verb == "mirror" else [f"--{mode}"] if mode in ("keep", "replace") else []
+        words += ["--allow-empty", "--allow-root"] if verb == "mirror" else [f"--{mode}"] if mode in ("keep", "replace") else []
 
         self.step_start = len(self.log)
         for attempt in range(3):

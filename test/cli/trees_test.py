@@ -147,7 +147,7 @@ class copying(trees_test):
             self.addCleanup(one.kill)
         one, other = (server.address for server in both)
         self.succeeds("set", "/a/b", "new", env={"ZKR_SERVERS": one})
-        self.assertEqual(self.overwrites("mirror", f"{one}/", f"{other}/"), "created 0 nodes, set 1\n")
+        self.assertEqual(self.overwrites("mirror", f"{one}/", f"{other}/", "--allow-root"), "created 0 nodes, set 1\n")
         self.assertEqual(self.succeeds("mv", f"{one}/a", f"{other}/a"), "moved 2 nodes\n")
         self.assertEqual(self.succeeds("get", "/a/b", env={"ZKR_SERVERS": other}), "new")
 
@@ -270,7 +270,7 @@ class mirroring(trees_test):
     def test_whole_ensembles(self):
         self.make("/a", "/a/b")
         self.make("/old", at=self.other)
-        self.assertEqual(self.succeeds("mirror", "/", f"{self.other}/"), "created 2 nodes, removed 1\n")
+        self.assertEqual(self.succeeds("mirror", "/", f"{self.other}/", "--allow-root"), "created 2 nodes, removed 1\n")
         self.assertEqual(self.nodes("/", at=self.other), self.nodes("/"))
 
     def follow(self, *words):

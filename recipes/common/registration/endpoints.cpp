@@ -37,8 +37,11 @@ std::string unusable_endpoint(const broker_info& of) {
 }
 
 std::string unusable_endpoint(const service_instance& of) {
-  auto part = unusable_part(of.address, of.port);
-  return part.empty() ? unusable_part(of.address, of.ssl_port) : part;
+  // An application such as Druid publishes -1 for the port that it has turned off.
+  const auto plain = unusable_part(of.address, of.port);
+  const auto secure = unusable_part(of.address, of.ssl_port);
+  if ((of.port && plain.empty()) || (of.ssl_port && secure.empty())) return {};
+  return plain.empty() ? secure : plain;
 }
 
 void report_endpoint(const operations& client, std::string_view recipe, const std::string& path,

@@ -30,13 +30,29 @@ error probe_acl(operations& client, const acl_list& acl, std::string_view direct
   }
 }
 
-int check_own_access(operations& client, const acl_list& acl, const acl_use& use, const call_options& wait) {
+/// Like probe_acl(), but moves up to the nearest directory that exists.
+error probe_acl_near(operations& client, const acl_list& acl, const acl_use& use, const call_options& wait) {
   std::string_view directory = use.directory;
   auto failure = probe_acl(client, acl, directory, use.needed, wait);
   while (failure.code() == errc::no_node && failure.failed_operation() == 0U && directory != "/") {
     directory = parent_path(directory);
     failure = probe_acl(client, acl, directory, use.needed, wait);
   }
+  return failure;
+}
+
+bool shows_lockout(const error& failure) {
+  return failure.code() == errc::no_auth && failure.failed_operation().value_or(0) > 0;
+}
+
+/// If the server did not answer, the ACL is unchecked. Any other error is not about the ACL, and the command reports it.
+int require_answer(const error& failure) {
+  return failure.code() == errc::connection_loss || failure.code() == errc::timed_out ? complain(failure)
+                                                                                      : exit_status::ok;
+}
+
+int check_own_access(operations& client, const acl_list& acl, const acl_use& use, const call_options& wait) {
+  const auto failure = probe_acl_near(client, acl, use, wait);
   if (failure.code() == errc::invalid_acl) {
     const bool has_auth = std::any_of(acl.begin(), acl.end(), [](const auto& entry) { return entry.scheme == "auth"; });
     return exit_with(
@@ -44,15 +60,13 @@ int check_own_access(operations& client, const acl_list& acl, const acl_use& use
         "--acl: the server rejects this ACL; {}check each scheme and ID, and give one entry per --acl",
         has_auth ? "the scheme auth needs credentials (ZKR_AUTH, --login, --kerberos or --cert); also " : "");
   }
-  if (failure.code() == errc::no_auth && failure.failed_operation().value_or(0) > 0) {
+  if (shows_lockout(failure)) {
     return exit_with(exit_status::failure,
                      "--acl: this ACL would lock this client out of its own znodes; give the permissions {} to one of "
                      "the identities that zkr whoami prints",
                      permission_letters(use.needed));
   }
-  // If the server did not answer, the ACL is unchecked. Any other error is not about the ACL, and the command reports it.
-  return failure.code() == errc::connection_loss || failure.code() == errc::timed_out ? complain(failure)
-                                                                                      : exit_status::ok;
+  return require_answer(failure);
 }
 
 /// A digest ID without its hash, which servers hide from most clients.
@@ -90,21 +104,47 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
   }
 }
 
-}  // namespace
+int inherit_acl(operations& client, acl_list& acl, const acl_use& use, const call_options& wait) {
+  std::string path = use.directory;
+  auto above = client.get_acl(path, wait);
+  while (!above && above.error().code() == errc::no_node && path != "/") {
+    path = std::string(parent_path(path));
+    above = client.get_acl(path, wait);
+  }
+  if (!above && above.error().code() == errc::no_node) return exit_status::ok;  // The command reports a missing chroot.
+  if (!above) {
+    const bool is_denied = above.error().code() == errc::no_auth;
+    return complain(above.error(),
+                    is_denied ? "if this client may create znodes there, give their ACL with --acl" : "");
+  }
+  const auto anyone = public_permissions(*above);
+  if (anyone == perms::all) return exit_status::ok;
 
-result<acl_list> inherited_acl(operations client, const std::string& path, const call_options& wait) {
-  auto acl = client.get_acl(path, wait);
-  if (!acl && (acl.error().code() == errc::no_node || acl.error().code() == errc::no_auth)) return acl_list();
-  if (!acl || detail::can_be_copied(*acl)) return acl;
-  print_message(
-      "warning: copying the ACL of {} requires ADMIN permission, so new znodes get the open ACL and every client can "
-      "change them; pass --acl",
-      printable(path));
-  return acl_list();
+  auto copy = detail::can_be_copied(*above)
+                  ? std::optional(*above)
+                  : detail::acl_for_readers(*above, client.who_am_i(wait).value_or(std::vector<identity>()));
+  if (copy) {
+    const auto failure = probe_acl_near(client, *copy, use, wait);
+    if (!shows_lockout(failure)) {
+      acl = *std::move(copy);
+      return require_answer(failure);
+    }
+  }
+  // Such an ACL protects only its own znode, because any client can list, delete and replace the children.
+  constexpr std::int32_t over_children = perms::create | perms::remove | perms::read;
+  if ((anyone & over_children) == over_children) return exit_status::ok;
+  const auto why = detail::can_be_copied(*above)
+                       ? fmt::format("it does not give this client the permissions {}", permission_letters(use.needed))
+                       : std::string("copying its password hashes requires ADMIN permission");
+  return exit_with(exit_status::failure,
+                   "new znodes cannot inherit the ACL of {}, because {}; give their ACL with --acl", printable(path),
+                   why);
 }
 
-int check_acl(operations client, const acl_list& acl, const acl_use& use, const call_options& wait) {
-  if (acl.empty()) return exit_status::ok;
+}  // namespace
+
+int choose_acl(operations client, acl_list& acl, const acl_use& use, const call_options& wait) {
+  if (acl.empty()) return inherit_acl(client, acl, use, wait);
   const int status = check_own_access(client, acl, use, wait);
   if (status == exit_status::ok && !use.relied_on.empty()) warn_of_open_znodes(client, acl, use.relied_on, wait);
   return status;

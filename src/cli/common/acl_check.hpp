@@ -9,7 +9,7 @@
 #include "zkrecipes/acl.hpp"
 #include "zkrecipes/operations.hpp"
 
-// Checks the value of --acl before a command creates its first znode.
+// Decides on the ACL of new znodes before a command creates the first one.
 namespace zkr::cli {
 
 /// The permissions that most recipes need on their own znodes.
@@ -25,17 +25,14 @@ struct acl_use {
   std::vector<std::string> relied_on = {};
 };
 
-/// Prints an error if the server rejects `acl`, or if `acl` would lock this client out. Prints a warning for each znode of
-/// `relied_on` that others may change although `acl` would not let them. Changes nothing on the server, and does nothing
-/// if `acl` is empty. @return an exit status.
-[[nodiscard]] int check_acl(operations client, const acl_list& acl, const acl_use& use, const call_options& wait = {});
+/// Checks `acl`, which is the value of --acl. If it is empty, it becomes the ACL of `use.directory` or of its nearest
+/// ancestor that exists, and stays empty only if that znode is open. Prints an error if the ACL cannot be copied, if the server
+/// rejects it, or if it would lock this client out. With --acl, prints a warning for each znode of `relied_on` that others may
+/// change although `acl` would not let them. Changes nothing on the server. @return an exit status.
+[[nodiscard]] int choose_acl(operations client, acl_list& acl, const acl_use& use, const call_options& wait = {});
 
-/// Like connect_or_complain(). A client can create its chroot with the ACL while it connects, which is before check_acl(). This one
+/// Like connect_or_complain(). A client can create its chroot with the ACL while it connects, which is before choose_acl(). This one
 /// does so only if the ACL gives it the usual permissions.
 [[nodiscard]] std::optional<client> connect_for_acl(const connection_settings& with);
-
-/// Returns the ACL of `path`, for new znodes below it if no --acl was given. The result is empty if the znode cannot be read, or,
-/// with a warning, if the server hides a part of the ACL.
-[[nodiscard]] result<acl_list> inherited_acl(operations client, const std::string& path, const call_options& wait);
 
 }  // namespace zkr::cli

@@ -18,9 +18,19 @@ std::string permission_letters(std::int32_t permissions) {
   return letters;
 }
 
+std::int32_t public_permissions(const acl_list& list) noexcept {
+  std::int32_t all = 0;
+  for (const acl_entry& one : list) {
+    if (one.scheme == "world" && one.id == "anyone") all |= one.perms;
+  }
+  return all;
+}
+
 std::optional<acl_entry> parse_acl(std::string_view text) { return detail::parse_acl_entry(text); }
 
 std::string acl_argument_error(std::string_view text) {
+  if (detail::is_acl_list(text))
+    return "'" + printable(text) + "' is a list of ACL entries; give each entry as an argument of its own";
   const auto entry = parse_acl(text);
   if (entry && !detail::hides_its_hash(*entry)) return {};
   return "'" + printable(text) +

@@ -13,7 +13,9 @@ namespace zkr::cli {
 [[nodiscard]] std::string acl_text(const acl_entry& entry);
 /// Returns the letters of a set of permissions, as in "cdr".
 [[nodiscard]] std::string permission_letters(std::int32_t permissions);
-/// Returns nothing if the text is not an ACL entry.
+/// Returns the permissions that an ACL gives to world:anyone.
+[[nodiscard]] std::int32_t public_permissions(const acl_list& list) noexcept;
+/// Returns nothing if the text is not exactly one ACL entry.
 [[nodiscard]] std::optional<acl_entry> parse_acl(std::string_view text);
 /// Explains why a command-line argument is not a usable ACL entry. Returns an empty string if it is one.
 [[nodiscard]] std::string acl_argument_error(std::string_view text);

@@ -60,7 +60,8 @@ CLI::Option* add_acl(CLI::App& app, acl_list& acl) {
       .add_option_function<std::vector<std::string>>(
           "--acl", take,
           "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
-          "Repeat the option for more entries (default: world:anyone:cdrwa)")
+          "Repeat the option for more entries (default: the ACL of the nearest\n"
+          "existing znode above them)")
       ->check(CLI::Validator(valid, ""))
       ->expected(1)
       ->allow_extra_args(false)

@@ -43,7 +43,7 @@ CLI::Validator path_validator();
 /// The positional PATH of most commands.
 CLI::Option* add_path(CLI::App& app, std::string& path);
 
-/// The option --acl of the commands that create znodes. Pass its value to `check_acl` before using it.
+/// The option --acl of the commands that create znodes. Pass its value to `choose_acl` before using it.
 CLI::Option* add_acl(CLI::App& app, acl_list& acl);
 
 /// The option --stop-signal of the commands that run a COMMAND.

@@ -29,17 +29,14 @@ class verbose_observer final : public observer {
   static void print(std::string_view line) { print_message("{}", printable(line)); }
 };
 
-bool is_valid_server_list(const std::string& servers) {
-  return client_options{.hosts = servers}.validate().has_value();
-}
-
-/// An invalid list stays invalid. It is not rejected at once, because some commands never use it.
-void erase_secrets_of_invalid_list(std::string& servers) {
-  if (is_valid_server_list(servers)) return;
-  const std::string given = servers;
-  for (const auto& [lead, secret] : detail::find_secrets(given))
-    servers.replace(static_cast<std::size_t>(secret.data() - given.data()), secret.size(), "***");
-  if (is_valid_server_list(servers)) servers += ":***";  // Without a colon, "?auth=***" is a harmless part of a chroot.
+/// An invalid list is not an error yet, because some commands never use it.
+void take_server_list(connection_settings& with) {
+  const client_options given{.hosts = std::exchange(with.servers, {})};
+  if (const auto valid = given.validate(); !valid) {
+    with.servers_problem = valid.error().detail();
+  } else if (const auto list = detail::read_hosts(given)) {
+    with.servers = list->servers + list->chroot;
+  }
 }
 
 std::set<std::string>& identity_options_in_use() {
@@ -51,7 +48,7 @@ std::set<std::string>& identity_options_in_use() {
 
 int take_uri(connection_settings& with) {
   if (!with.servers.starts_with("zk://")) {
-    erase_secrets_of_invalid_list(with.servers);
+    take_server_list(with);
     return exit_status::ok;
   }
   auto all = client_options::from_uri(with.servers);
@@ -60,6 +57,7 @@ int take_uri(connection_settings& with) {
                      printable(all.error().detail()));
   }
   with.uri = std::exchange(with.servers, all->hosts);
+  take_server_list(with);
   if (!with.tls) with.tls = std::move(all->tls);
   if (!with.kerberos) with.kerberos = std::move(all->kerberos);
   // Only the commands that hold something use these, because a session file cannot serve two clients.
@@ -69,6 +67,11 @@ int take_uri(connection_settings& with) {
   if (auto file = std::exchange(all->session_file, {}); with.session_file.empty()) with.session_file = std::move(file);
   with.other = *std::move(all);
   return exit_status::ok;
+}
+
+int reject_servers(const connection_settings& with, int status) {
+  return exit_with(status, "cannot use the connection string: {}; check --servers or ZKR_SERVERS",
+                   printable(with.servers_problem));
 }
 
 client_options make_client_options(const connection_settings& with) {
@@ -137,6 +140,7 @@ int complain_about_connecting(const connect_outcome& failed, const connection_se
 }
 
 int complain_about_connecting(const error& why, const connection_settings& with, std::string_view last_attempt) {
+  if (!with.servers_problem.empty()) return reject_servers(with, exit_status::failure);
   switch (why.code()) {
     case errc::timed_out: {
       const auto last = last_attempt.empty() ? "" : fmt::format(" ({})", last_attempt);
@@ -147,12 +151,9 @@ int complain_about_connecting(const error& why, const connection_settings& with,
     }
     case errc::no_chroot:
     case errc::resolve_failed:
-    case errc::invalid_argument: {
-      // An invalid list may contain a password that take_uri() has not recognized. `why` quotes only the harmless part.
-      const bool is_quotable = is_valid_server_list(with.servers) || !detail::find_secrets(with.servers).empty();
+    case errc::invalid_argument:
       return exit_with(exit_status::failure, "cannot use {}: {}; check --servers or ZKR_SERVERS",
-                       is_quotable ? printable(with.servers) : "the connection string", printable(why.message()));
-    }
+                       printable(with.servers), printable(why.message()));
     default: return complain(why);
   }
 }

@@ -21,6 +21,7 @@ namespace zkr::cli {
 /// What the common options of all commands that talk to a server say.
 struct connection_settings {
   std::string servers = "127.0.0.1:2181";
+  std::string servers_problem;  ///< Why the value of `--servers` was rejected; `servers` is then empty.
   std::string uri;  ///< The whole value of `--servers` if it was a zk:// URI; `servers` then has only the hosts.
   std::optional<duration> session_timeout;
   std::optional<duration> timeout;      ///< Of the command; each gives it a default.
@@ -43,9 +44,11 @@ inline constexpr duration default_timeout = std::chrono::seconds(15);
 /// With this value of `max_request_bytes`, the server decides how large a request may be.
 inline constexpr std::size_t unlimited_request_bytes = 1'000'000'000;
 
-/// Takes `servers` apart where it is a whole zk://. Says on standard error what is wrong. Afterwards `servers` has
-/// no password that was recognizable as one, so that any output may quote it. @return an exit status.
+/// Parses `servers`, which is a list or a zk:// URI. Afterwards it is a valid list, which any output may quote, or it is
+/// empty. Prints an error for an invalid URI. @return an exit status.
 [[nodiscard]] int take_uri(connection_settings& with);
+/// Prints `servers_problem`. @return `status`.
+int reject_servers(const connection_settings& with, int status);
 
 [[nodiscard]] client_options make_client_options(const connection_settings& with);
 

@@ -50,18 +50,22 @@ bool is_acl_entry(std::string_view word) {
   return entry && entry->perms != 0 && entry->scheme == "digest" && entry->id.find(':') != std::string::npos;
 }
 
+/// Whether the word has the form of credentials, of USER:PASSWORD@HOST, or of a connection string with options.
+bool may_have_password(std::string_view word) {
+  const auto has = [word](std::string_view part) { return word.find(part) != std::string_view::npos; };
+  const auto has_in_order = [word](char first, char second) {
+    return word.find(second, word.find(first)) != std::string_view::npos;
+  };
+  return has("digest:") || has("digest%") || has_in_order(':', '@') || (has_in_order('?', '=') && !has(" ")) ||
+         detail::has_secret_option(word);
+}
+
 }  // namespace
 
 void hide_secrets_of(std::string_view word) {
-  if (is_acl_entry(word)) return;
-  for (const auto& [lead, secret] : detail::find_secrets(word)) {
-    if (secret.empty()) continue;
-    // With the '@', a short password does not match a port.
-    const bool ends_word = secret.end() == word.end();
-    const std::string after = ends_word ? "" : "@";
-    const std::string replacement = fmt::format("{}***{}", printable(lead), after);
-    hidden_secrets().push_back({printable(fmt::format("{}{}{}", lead, secret, after)), replacement});
-  }
+  if (word.starts_with('/') || !may_have_password(word) || is_acl_entry(word)) return;
+  if (client_options{.hosts = std::string(word)}.validate().has_value()) return;
+  hidden_secrets().push_back({printable(word), printable(word.substr(0, word.find_first_of(":?&=%") + 1)) + "***"});
 }
 
 void hide_password_after_user(std::string_view word) {

@@ -25,8 +25,9 @@ using detail::parse_duration;
 
 using detail::shell_word;
 
-/// If `word` looks like a connection string or credentials with a password, keeps that password out of all messages.
-/// They may quote the word because it was given in the wrong place. Call it before this process starts threads.
+/// If an argument has the form of credentials or of a URI with options, messages show only its first part. They may quote
+/// it because it was given in the wrong place. Paths and valid lists of servers stay as they are. Call it before this process
+/// starts threads.
 void hide_secrets_of(std::string_view word);
 /// The same for a word that is known to be USER or USER:PASSWORD.
 void hide_password_after_user(std::string_view word);

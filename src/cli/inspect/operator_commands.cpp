@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 
 namespace zkr::cli {
@@ -25,6 +26,10 @@ void add_certificate_days(CLI::App& app, unsigned& days) {
 
 std::optional<std::vector<transport::server_name>> named_servers(const connection_settings& with,
                                                                  const std::string& hosts, const char* command) {
+  if (hosts.empty() && !with.servers_problem.empty()) {
+    reject_servers(with, exit_status::usage);
+    return std::nullopt;
+  }
   auto named = servers_in(hosts.empty() ? with.servers : hosts);
   if (named) return *std::move(named);
   print_message("{}; see zkr {} --help", printable(named.error().detail()), command);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/acl_check.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
@@ -97,7 +98,6 @@ int get(config_store& store, const arguments& given, const call_options& wait) {
 }
 
 int print_history(const std::vector<config_generation>& all, const arguments& given) {
-  if (all.empty()) print_message("config: no configuration has been published at {}", printable(given.path));
   if (given.json) {
     json list = json::array();
     for (const auto& one : all) {
@@ -115,6 +115,8 @@ int history(const connection_settings& with, const arguments& given) {
   if (!connected) return exit_status::failure;
   const auto kept = read_config_history(*connected, given.path, wait_of(with));
   if (!kept) return complain(kept.error());
+  if (kept->generations.empty() && !kept->damage)
+    return complain(error(errc::no_node, "config", given.path, "no configuration has been published at this path"));
   const int status = print_history(kept->generations, given);
   return kept->damage ? complain(*kept->damage) : status;
 }
@@ -130,14 +132,17 @@ template <typename Action>
 int with_store(const connection_settings& with, const arguments& given, Action what) {
   auto connected = connect_for_acl(with);
   if (!connected) return exit_status::failure;
-  const int acl_status = check_acl(*connected, given.acl, {.directory = given.path, .relied_on = {given.path}});
-  if (acl_status != exit_status::ok) return acl_status;
+  auto acl = given.acl;
+  // An existing store gives its own ACL to each generation.
+  if (!acl.empty() || (given.publishes && code_of(connected->exists(given.path)) == errc::no_node)) {
+    const int status = choose_acl(*connected, acl, {.directory = given.path, .relied_on = {given.path}});
+    if (status != exit_status::ok) return status;
+  }
   const auto length = given.history == 0 ? std::nullopt : std::optional(given.history);
   const auto part_bytes =
       std::min(config_store_options().part_bytes, (make_client_options(with).max_request_bytes + 1) / 2);
-  config_store store(
-      *connected,
-      {.path = given.path, .history = length, .part_bytes = part_bytes, .acl = given.acl, .parent_acl = given.acl});
+  config_store store(*connected,
+                     {.path = given.path, .history = length, .part_bytes = part_bytes, .acl = acl, .parent_acl = acl});
   return what(store, given, wait_of(with));
 }
 
@@ -164,7 +169,8 @@ CLI::App* add_publication(CLI::App& config, const char* name, const char* meanin
       ->description(
           "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
           "Repeat the option for more entries (default: the ACL of PATH, or\n"
-          "world:anyone:cdrwa if PATH does not exist yet)");
+          "of the nearest existing znode above it)");
+  given->publishes = true;
   return action;
 }
 
@@ -237,7 +243,7 @@ void add_publish(CLI::App& config, command_line& line) {
   add_choice<config_format>(*action, "--format", given->format,
                             {{"lines", lines}, {"properties", properties}, {"env", env}, {"json", json}},
                             "Format of FILE: lines (as `get` prints them), properties (Java), env (.env) or json\n"
-                            "(default: detect it from the name and the content of the file)")
+                            "(default: detect it from the name and the content of the file, and fail in case of doubt)")
       ->type_name("FORMAT");
   line.on(action, [&line, given] {
     auto content = read_config_file(*given);

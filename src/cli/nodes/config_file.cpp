@@ -142,11 +142,12 @@ class config_builder {
     if (has_part(value, {"\0", 1})) return error_in_line(line, "the line contains a NUL byte");
     const bool is_new = file_.content.insert_or_assign(std::move(key), std::move(value)).second;
     if (!is_new && !std::exchange(has_duplicate_, true)) {
-      warn(line, "the key appears more than once; its last value is published");
+      file_.warnings.push_back(
+          error_in_line(line, "the key appears more than once; its last value is published").detail());
     }
     return {};
   }
-  void warn(std::size_t line, std::string_view what) { file_.warnings.push_back(error_in_line(line, what).detail()); }
+  void add_doubt(std::size_t line, std::string_view what) { file_.add_doubt(error_in_line(line, what).detail()); }
   config_file take() { return std::move(file_); }
 
  private:
@@ -161,7 +162,8 @@ result<config_file> read_dotenv_config(std::string_view text) {
   bool has_reference = false;
   for (dotenv_entry& entry : *entries) {
     if (entry.has_reference && !std::exchange(has_reference, true)) {
-      builder.warn(entry.line, "variables are not expanded; to keep a $ without this warning, use single quotes");
+      builder.add_doubt(entry.line,
+                        "variables are not expanded; write the value out, or use single quotes to keep the $");
     }
     if (auto added = builder.add(entry.line, std::move(entry.key), std::move(entry.value)); !added)
       return added.error();
@@ -233,10 +235,10 @@ result<config_file> check_for_ambiguous_values(std::string_view text, config_con
       text, [&](std::string_view line) { return detail::trim(value_of(line), spaces_and_tabs) != value_of(line); });
   config_file file{std::move(content), {}};
   if (quoted != 0 || padded != 0) {
-    file.warnings.push_back(fmt::format(
-        "line {}: the {} published as part of the value; use --format env to change that, or --format lines to confirm "
+    file.add_doubt(fmt::format(
+        "line {}: the {} part of the value; use --format env to change that, or --format lines to confirm "
         "it",
-        quoted != 0 ? quoted : padded, quoted != 0 ? "quotes or the comment are" : "surrounding spaces are"));
+        quoted != 0 ? quoted : padded, quoted != 0 ? "quotes or the comment would be" : "surrounding spaces would be"));
   }
   return file;
 }
@@ -304,17 +306,19 @@ result<config_file> parse_config_file(std::string_view text, config_format forma
   const auto odd = std::find_if(file->content.begin(), file->content.end(),
                                 [](const auto& entry) { return has_invisible_character(entry.first); });
   if (odd != file->content.end()) {
-    file->warnings.push_back(
+    file->add_doubt(
         fmt::format("the key '{}' contains a no-break space or a zero-width character", odd->first.substr(0, 200)));
   }
   if (invalid_line != 0 && !is_latin1) {
-    file->warnings.push_back(fmt::format(
-        "line {} is not UTF-8; its bytes are published unchanged, so check the file's encoding", invalid_line));
+    file->add_doubt(fmt::format("line {} is not UTF-8, and its bytes are not converted, so check the file's encoding",
+                                invalid_line));
   }
   return file;
 }
 
-result<config_file> parse_named_config_file(std::string_view text, std::string_view name) {
+namespace {
+
+result<config_file> read_by_name_and_content(std::string_view text, std::string_view name) {
   const config_format format = format_of_name(name);
   auto named = parse_config_file(text, format);
   if (format == config_format::detect || (named && format == config_format::json)) return named;
@@ -333,8 +337,9 @@ result<config_file> parse_named_config_file(std::string_view text, std::string_v
   }
   if (format == config_format::env) {
     if (is_output_of_get && named->content != detected->content) {
-      named->warnings.emplace_back(
-          "backslashes outside quotes are published unchanged; use --format lines if zkr config get wrote the file, or "
+      named->add_doubt(
+          "backslashes outside quotes are not escapes in a .env file; use --format lines if zkr config get wrote the "
+          "file, or "
           "--format env to confirm it");
     }
     return named;
@@ -348,6 +353,16 @@ result<config_file> parse_named_config_file(std::string_view text, std::string_v
                     key.substr(0, 200)));
   }
   return named;
+}
+
+}  // namespace
+
+result<config_file> parse_named_config_file(std::string_view text, std::string_view name) {
+  auto file = read_by_name_and_content(text, name);
+  if (!file || file->doubt.empty()) return file;
+  const char* const advice =
+      has_part(file->doubt, "--format") ? "" : "; to publish the file as it is, give its format with --format";
+  return error(errc::invalid_argument, {}, {}, "nothing was published: " + file->doubt + advice);
 }
 
 }  // namespace zkr::cli

@@ -13,15 +13,23 @@ enum class config_format { detect, lines, properties, env, json };
 
 struct config_file {
   config_content content;
-  std::vector<std::string>
-      warnings;  ///< Where the result may differ from what the author meant; at most one of each kind.
+  /// Where the result may differ from what the author meant; at most one of each kind.
+  std::vector<std::string> warnings;
+  /// The first of the warnings that does not merely describe a rule of the format, or "".
+  std::string doubt = {};
+
+  void add_doubt(const std::string& what) {
+    warnings.push_back(what);
+    if (doubt.empty()) doubt = what;
+  }
 };
 
 /// @param text  the result of `read_text`.
 /// @par Errors  invalid_argument: the detail says what is wrong and in which line. A file without keys is an error too.
 [[nodiscard]] result<config_file> parse_config_file(std::string_view text, config_format format);
 
-/// Like `parse_config_file`, but takes the format from the file's name if that indicates one.
+/// Like `parse_config_file`, but takes the format from the file's name if that indicates one. The user has not
+/// confirmed the format, so a doubt is an error.
 [[nodiscard]] result<config_file> parse_named_config_file(std::string_view text, std::string_view name);
 
 }  // namespace zkr::cli

@@ -71,23 +71,24 @@ std::string parent_of_new_znode(const create_arguments& given) {
   return std::string(parent_path(given.path + "0"));  // the stem of a sequential znode may end in a slash
 }
 
-/// Any valid ACL will do for the znode itself, but the client needs CREATE permission on the parents that it creates.
-int check_create_acl(client& with, const create_arguments& given) {
-  if (given.acl.empty()) return exit_status::ok;
+/// Any valid --acl will do for the znode itself, but an inherited ACL must let the client read and write it. The client also
+/// needs CREATE permission on the parents that it creates.
+int choose_create_acl(client& with, const create_arguments& given, acl_list& acl) {
   const auto parent = parent_of_new_znode(given);
-  const auto found = with.exists(parent);
-  const bool creates_parents = given.parents && !found && found.error().code() == errc::no_node;
-  return check_acl(with, given.acl, {.directory = parent, .needed = creates_parents ? perms::create : 0});
+  std::int32_t needed = acl.empty() ? perms::read | perms::write : 0;
+  if (given.parents && code_of(with.exists(parent)) == errc::no_node) needed |= perms::create;
+  return choose_acl(with, acl, {.directory = parent, .needed = needed});
 }
 
 int create(client& with, const create_arguments& given, std::string data) {
-  if (const int status = check_create_acl(with, given); status != exit_status::ok) return status;
+  auto acl = given.acl;
+  if (const int status = choose_create_acl(with, given, acl); status != exit_status::ok) return status;
   create_options options;
-  options.acl = given.acl;
+  options.acl = acl;
   options.mode = parse_mode(given).value_or(create_mode::persistent);
   options.ttl = given.ttl;
   const auto made = given.parents
-                        ? create_with_parents(with, given.path, std::move(data), std::move(options), {.acl = given.acl})
+                        ? create_with_parents(with, given.path, std::move(data), std::move(options), {.acl = acl})
                         : with.create(given.path, std::move(data), std::move(options));
   if (!made && made.error().code() == errc::no_node && !given.parents) {
     const auto missing = fmt::format("the parent znode {} does not exist", parent_of_new_znode(given));

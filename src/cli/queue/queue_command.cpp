@@ -268,8 +268,8 @@ void add_queue_command(CLI::App& app, command_line& line) {
     add_acl(command, options.acl)
         ->description(
             "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
-            "Repeat the option for more entries (default: the ACL of PATH/tasks if zkr\n"
-            "may copy it, and otherwise world:anyone:cdrwa)");
+            "Repeat the option for more entries (default: the ACL of PATH/tasks, or\n"
+            "of the nearest existing znode above it)");
   };
 
   auto* put = add("put", "Add tasks to a queue", [&line, given] { return put_tasks(line.with, *given); });

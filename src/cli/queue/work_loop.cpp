@@ -228,10 +228,10 @@ int prepare_queue(const client& with, work_queue_options& queue, const call_opti
     return exit_with(exit_status::failure, "{} is part of the work queue {}; give the queue another path",
                      printable(queue.path), printable(parent_path(queue.path)));
   }
-  if (!queue.acl.empty()) return check_acl(with, queue.acl, {.directory = queue.path, .relied_on = {queue.path}}, wait);
-  const auto acl = inherited_acl(with, recipes::tasks::layout(queue.path).tasks, wait);
-  queue.acl = acl.value_or(acl_list());
-  return acl ? exit_status::ok : complain(acl.error());
+  const auto directory = queue.acl.empty() ? recipes::tasks::layout(queue.path).tasks : queue.path;
+  const int status = choose_acl(with, queue.acl, {.directory = directory, .relied_on = {queue.path}}, wait);
+  queue.parent_acl = queue.acl;
+  return status;
 }
 
 int run_queue_worker(const connection_settings& connection, const work_settings& settings,

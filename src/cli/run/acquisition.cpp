@@ -42,6 +42,11 @@ acl_use claim_access(const std::string& path) {
   return {.directory = parent, .relied_on = {parent, recipes::default_epoch_path(path)}};
 }
 
+contender_options with_acl(contender_options contender, const acl_list& acl) {
+  contender.acl = acl;
+  return contender;
+}
+
 mutex_options exclusive_lock(const contender_options& contender) {
   return {.path = contender.path,
           .id = contender.id,
@@ -57,10 +62,11 @@ mutex_options exclusive_lock(const contender_options& contender) {
 acquisition leadership_acquisition(election_kind kind, const contender_options& contender,
                                    const candidate_options& candidate) {
   return {.start =
-              [=](const operations& on, const watchdog& health, handler<grant> done, call_options wait) {
+              [=](const operations& on, const acl_list& acl, const watchdog& health, handler<grant> done,
+                  call_options wait) {
                 auto watched = candidate;
                 watched.health = health;
-                any_election(on, kind, contender, watched)
+                any_election(on, kind, with_acl(contender, acl), watched)
                     .async_campaign(as_grant<leadership>(std::move(done)), std::move(wait));
               },
           .access = kind == election_kind::claim ? claim_access(contender.path) : queue_access({contender.path}),
@@ -71,11 +77,12 @@ acquisition leadership_acquisition(election_kind kind, const contender_options& 
 }
 
 acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode) {
-  const auto start = [=](const operations& on, const watchdog& /*health*/, handler<grant> done, call_options wait) {
+  const auto start = [=](const operations& on, const acl_list& acl, const watchdog& /*health*/, handler<grant> done,
+                         call_options wait) {
     // Exclusive locks, shared locks and elections on one path exclude each other, so each kind also waits for the
     // znode names of the other kinds, and for those of kazoo.
     if (kind == lock_kind::exclusive) {
-      mutex lock(on, exclusive_lock(contender));
+      mutex lock(on, exclusive_lock(with_acl(contender, acl)));
       if (mode == wait_mode::try_once)
         return lock.async_try_acquire(as_grant_if_free<held_lock>(std::move(done)), std::move(wait));
       lock.async_acquire(as_grant<held_lock>(std::move(done)), std::move(wait));
@@ -83,8 +90,8 @@ acquisition lock_acquisition(lock_kind kind, const contender_options& contender,
       // A reader does not wait for kazoo's readers.
       shared_mutex lock(on, {.path = contender.path,
                              .id = contender.id,
-                             .acl = contender.acl,
-                             .parent_acl = contender.acl,
+                             .acl = acl,
+                             .parent_acl = acl,
                              .extra_lock_patterns = contender.patterns_beside({std::string(recipes::mutex_marker),
                                                                                std::string(recipes::kazoos_lock_marker),
                                                                                std::string(recipes::latch_marker)}),
@@ -105,12 +112,13 @@ acquisition lock_acquisition(lock_kind kind, const contender_options& contender,
 acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode) {
   return {
       .start =
-          [=](const operations& on, const watchdog& /*health*/, handler<grant> done, call_options wait) {
+          [=](const operations& on, const acl_list& acl, const watchdog& /*health*/, handler<grant> done,
+              call_options wait) {
             semaphore all(on, {.path = contender.path,
                                .permits = permits,
                                .id = contender.id,
-                               .acl = contender.acl,
-                               .parent_acl = contender.acl,
+                               .acl = acl,
+                               .parent_acl = acl,
                                .temporary_path = contender.temporary_path});
             if (mode == wait_mode::try_once) {
               return all.async_try_acquire(as_grant_if_free<permit>(std::move(done)), std::move(wait));
@@ -127,7 +135,8 @@ acquisition permit_acquisition(std::int32_t permits, const contender_options& co
 acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,
                             recipes::job_wait how, const std::shared_ptr<job_run>& run) {
   auto job = lock_acquisition(lock_kind::exclusive, {.path = options.path}, wait_mode::wait);
-  job.start = [=](const operations& on, const watchdog& /*health*/, handler<grant> done, call_options wait) {
+  job.start = [=](const operations& on, const acl_list& acl, const watchdog& /*health*/, handler<grant> done,
+                  call_options wait) {
     if (how == recipes::job_wait::for_firing) wait.timeout.reset();  // --timeout limits only the first connection
     auto started = [run, done = std::move(done)](result<maybe<job_run>> outcome) mutable {
       if (!outcome.has_value()) return done(std::move(outcome).error());
@@ -135,7 +144,9 @@ acquisition job_acquisition(const scheduled_job_options& options, const contende
       grant& lock = *run;
       done(grant(std::move(lock)));
     };
-    recipes::start_job(on, options, how, std::move(started), wait, exclusive_lock(contender));
+    auto own = options;
+    own.acl = own.parent_acl = acl;
+    recipes::start_job(on, own, how, std::move(started), wait, exclusive_lock(with_acl(contender, acl)));
   };
   // The history is a sibling of the lock, and is updated in place.
   job.access.needed |= perms::write;
@@ -147,12 +158,13 @@ acquisition job_acquisition(const scheduled_job_options& options, const contende
 
 acquisition try_then_wait(const acquisition& trying, const acquisition& waiting, duration limit) {
   auto both = waiting;
-  both.start = [=](const operations& on, const watchdog& health, handler<grant> done, const call_options& wait) {
+  both.start = [=](const operations& on, const acl_list& acl, const watchdog& health, handler<grant> done,
+                   const call_options& wait) {
     auto tried = [=, until = boot_clock::now() + limit, done = std::move(done)](result<grant> outcome) mutable {
       if (outcome.has_value() || outcome.error().code() != errc::cancelled) return done(std::move(outcome));
-      waiting.start(on, health, std::move(done), {.timeout = until - boot_clock::now(), .stop = wait.stop});
+      waiting.start(on, acl, health, std::move(done), {.timeout = until - boot_clock::now(), .stop = wait.stop});
     };
-    trying.start(on, health, std::move(tried), wait);
+    trying.start(on, acl, health, std::move(tried), wait);
   };
   return both;
 }

@@ -16,8 +16,10 @@ namespace zkr::cli {
 
 /// How the tool acquires a lock, a permit or the leadership, and the words that its messages use for it.
 struct acquisition {
-  /// Starts to acquire it. The handler runs on the client's executor. Only elections use `health`.
-  std::function<void(const operations& on, const watchdog& health, handler<grant> done, call_options wait)> start;
+  /// Starts to acquire it, with `acl` for new znodes. The handler runs on the client's executor. Only elections use `health`.
+  std::function<void(const operations& on, const acl_list& acl, const watchdog& health, handler<grant> done,
+                     call_options wait)>
+      start;
   acl_use access;                  ///< What the recipe needs from --acl.
   std::string_view resource_name;  ///< "... PATH was lost"
   std::string_view waiting;        ///< "ID ... PATH"

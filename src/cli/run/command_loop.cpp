@@ -122,6 +122,7 @@ int command_loop::run() {
 
 void command_loop::connect() {
   auto options = make_client_options(connection_);
+  options.start = start_mode::wait;  // begin() needs a server, and this loop does the waiting
   if (options_.holds) options.operation_timeout = default_timeout;  // --timeout limits the wait for the resource
   if (options_.warn_before) options.warn_before = options_.warn_before;
   options.observer = std::make_shared<loop_observer>(*this, options.observer);

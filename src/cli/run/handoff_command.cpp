@@ -5,6 +5,7 @@
 #include <memory>
 #include <thread>
 
+#include "cli/common/acl_check.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/follow.hpp"
@@ -21,6 +22,7 @@ namespace {
 struct handoff_arguments {
   std::string path;
   std::string successor;
+  acl_list acl;
 };
 
 constexpr const char* handoff_footer =
@@ -82,8 +84,12 @@ int hand_off(const connection_settings& with, const handoff_arguments& given) {
   const auto children = client->children(given.path);
   if (!children && children.error().code() != errc::no_node) return complain(children.error());
   if (children) patterns = with_own_patterns(std::move(patterns), children->names);
+  auto acl = given.acl;
+  const acl_use use{.directory = given.path, .needed = perms::read | perms::write};  // The successor writes its answer.
+  if (const int status = choose_acl(*client, acl, use); status != exit_status::ok) return status;
   signal_source signals(activity::changing);
-  leader_election election(*client, {.path = given.path, .extra_lock_patterns = std::move(patterns)});
+  leader_election election(*client,
+                           {.path = given.path, .acl = std::move(acl), .extra_lock_patterns = std::move(patterns)});
   const auto session = client->session().id;
   const auto leader = await_handoff(election, given, with.timeout, signals);
   await_request_removal(*client, session, given.path);
@@ -106,6 +112,7 @@ void add_handoff_command(CLI::App& app, command_line& line) {
       ->add_option("--to", given->successor,
                    "ID of the successor (default: the waiting candidate with the highest priority)")
       ->type_name("ID");
+  add_acl(*command, given->acl);
   command->footer(handoff_footer);
   line.on(command, [&line, given] { return hand_off(line.with, *given); });
 }

@@ -130,6 +130,7 @@ class holder_loop final : public command_loop {
   [[nodiscard]] bool holding() const { return term_ && !term_->over; }
 
   const holder_settings& settings_;
+  acl_list acl_;  ///< For new znodes. begin() sets it.
   const std::string resource_;
   event_printer printer_;
   std::optional<term> term_;
@@ -176,7 +177,8 @@ int holder_loop::start_processes() {
 }
 
 int holder_loop::begin() {
-  const int status = check_acl(client_, settings_.acl, settings_.acquisition.access, request_wait());
+  acl_ = settings_.acl;
+  const int status = choose_acl(client_, acl_, settings_.acquisition.access, request_wait());
   if (status != exit_status::ok) return status;
   const auto requested =
       std::chrono::floor<std::chrono::milliseconds>(make_client_options(connection_).session_timeout);
@@ -197,7 +199,7 @@ void holder_loop::acquire() {
   auto done = [this, post = poster()](result<grant> end) {
     post([this, end = std::move(end), at = boot_clock::now()]() mutable { on_acquired(std::move(end), at); });
   };
-  settings_.acquisition.start(client_, health_, std::move(done), remaining_wait());
+  settings_.acquisition.start(client_, acl_, health_, std::move(done), remaining_wait());
 }
 
 void holder_loop::on_acquired(result<grant> end, time_point at) {

@@ -79,7 +79,6 @@ result<void> set_job(holder_settings& settings, const job_arguments& given, reci
   options.path = settings.path;
   options.schedule = *std::move(schedule);
   options.id = settings.id;
-  options.acl = options.parent_acl = settings.acl;
   if (!settings.job) settings.job = std::make_shared<job_run>();
   settings.repeats = how == recipes::job_wait::for_firing;
   settings.has_period = options.schedule.approximate_period().has_value();

@@ -69,7 +69,7 @@ class register_loop final : public command_loop {
     return {{"ZKR_PATH", settings_.path}, {"ZKR_NODE", node_}, {"ZKR_ID", name_in(node_)}};
   }
 
-  const register_settings& settings_;
+  register_settings settings_;               ///< begin() completes its ACL.
   std::optional<service_instance> service_;  ///< From begin() on, it has the ID for all of its registrations.
   std::string node_;                         ///< The path of the znode. begin() sets it.
   std::optional<health_check> check_;
@@ -95,7 +95,7 @@ int register_loop::begin() {
   const auto directory =
       settings_.service ? join_path(settings_.path, settings_.service->name) : std::string(parent_path(settings_.path));
   const int status =
-      check_acl(client_, settings_.acl, {.directory = directory, .relied_on = {directory}}, request_wait());
+      choose_acl(client_, settings_.acl, {.directory = directory, .relied_on = {directory}}, request_wait());
   if (status != exit_status::ok) return status;
   if (service_ && service_->id.empty()) service_->id = recipes::random_uuid(client_);
   node_ = service_ ? join_path(directory, service_->id) : settings_.path;

@@ -18,9 +18,11 @@ namespace {
 
 constexpr const char* ends_footer =
     R"(SOURCE and TARGET are each a PATH on the servers of --servers, or HOSTS/PATH on other servers, for example
-zk1.new,zk2.new:2181/app. TARGET is the path of the new znode itself, not of its parent. Missing parents are created.
-Both connections use the global TLS settings and credentials, unless you give an end its own. The secrets of one
-end can also be in ZKR_SOURCE_AUTH, ZKR_SOURCE_PASSWORD and ZKR_SOURCE_TLS_KEY_PASSWORD, or in ZKR_TARGET_AUTH etc.
+zk1.new,zk2.new:2181/app. TARGET is the path of the new znode itself, not of its parent. Missing parents are created,
+unless the new znode or the znode above them is protected by its ACL.
+Both connections use the global TLS and Kerberos settings, unless you give an end its own. The passwords of --auth and
+--login go only to the servers of --servers. The secrets of one end can also be in ZKR_SOURCE_AUTH,
+ZKR_SOURCE_PASSWORD and ZKR_SOURCE_TLS_KEY_PASSWORD, or in ZKR_TARGET_AUTH etc.
 
 Data, ACLs and sequence counters are copied. Versions, timestamps and zxids are not, so fencing tokens can decrease
 on another ensemble; see "Copying, moving and exporting znodes" in the manual. Container and TTL znodes become
@@ -93,8 +95,8 @@ int connect_and_run(const std::string& verb, const connection_settings& global, 
   }
   connection_settings for_source = global;
   connection_settings for_target = global;
-  if (const int status = given.source_options.apply(for_source); status != exit_status::ok) return status;
-  if (const int status = given.target_options.apply(for_target); status != exit_status::ok) return status;
+  if (const int status = given.source_options.apply(for_source, given.source); status != exit_status::ok) return status;
+  if (const int status = given.target_options.apply(for_target, given.target); status != exit_status::ok) return status;
   auto from = connect_end(given.source, std::move(for_source));
   if (!from) return exit_status::failure;
   auto to = connect_end(given.target, std::move(for_target));
@@ -147,6 +149,9 @@ void add_mirror(CLI::App& app, command_line& line) {
                                 mirror_footer, [given](tree_ends& ends) { return mirror_tree(ends, *given); });
   auto* follow =
       command.add_flag("--follow", given->follow, "Keep applying the changes of SOURCE to TARGET, until interrupted");
+  command.add_flag(
+      "--allow-root", given->allow_root,
+      "Allow the root of an ensemble or of a chroot as TARGET, and delete all znodes\nthere that SOURCE lacks");
   command.add_flag("--allow-empty", given->allow_empty,
                    "Allow deleting all descendants of TARGET if SOURCE has no children at the start");
   command

@@ -13,6 +13,7 @@ struct mirror_request {
   counter_policy counters = counter_policy::automatic;
   bool dry_run = false;
   bool allow_empty = false;
+  bool allow_root = false;
   bool follow = false;
 };
 int mirror_tree(tree_ends& ends, const mirror_request& asked);

@@ -7,6 +7,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
+#include "cli/transfer/open_znodes.hpp"
 #include "cli/transfer/queue_merges.hpp"
 
 namespace zkr::cli {
@@ -65,10 +66,7 @@ result<void> check_counters_and_tokens(importer& work, counter_policy policy) {
     if (missing > most) costliest = goal.path;
     most = std::max(most, missing);
   }
-  const bool is_too_costly = policy == counter_policy::automatic && steps > most_counter_steps;
-  const bool is_inferred = work.source().has_inferred_counters();
-  // Inferred counters are only a guess, and the files of earlier releases must remain importable.
-  if (is_too_costly && !is_inferred) {
+  if (policy == counter_policy::automatic && steps > most_counter_steps) {
     return error(
         errc::too_large, work.verb(), {},
         fmt::format("carrying the sequence counters over takes {} increments ({} for {}), and the default limit "
@@ -77,7 +75,7 @@ result<void> check_counters_and_tokens(importer& work, counter_policy policy) {
                     "--counters skip to accept this",
                     steps, most, costliest, most_counter_steps, counter_consequence));
   }
-  if (is_too_costly || policy == counter_policy::skip) {
+  if (policy == counter_policy::skip) {
     work.skip_counters();
     if (steps > 0) {
       warn_about_copy(work.verb(),
@@ -85,7 +83,7 @@ result<void> check_counters_and_tokens(importer& work, counter_policy policy) {
                                   "to keep them, use --counters carry or copy the server's data directory",
                                   costliest, counter_consequence));
     }
-  } else if (is_inferred) {
+  } else if (work.source().has_inferred_counters()) {
     warn_about_copy(
         work.verb(),
         "the file does not record sequence counters, so each continues after the highest sequential name in "
@@ -101,10 +99,11 @@ std::string unknown_outcomes(std::size_t writes) {
 
 std::string how_to_continue(const importer& work, std::string_view option) {
   std::string needed(option);
-  if (const std::string login = work.login_to_continue(); !login.empty()) {
-    needed += (needed.empty() ? "" : " and ") + login;
-  }
-  return fmt::format("to continue, run the command again{}{}", needed.empty() ? "" : " with ", needed);
+  const std::string login = work.login_to_continue();
+  if (!login.empty()) needed += (needed.empty() ? "" : " and ") + login;
+  const bool needs_key = login.empty() && work.needs_key_to_continue();
+  return fmt::format("to continue, run the command again{}{}{}", needed.empty() ? "" : " with ", needed,
+                     needs_key ? ", as the same user on this host or with an identity that the ACLs permit" : "");
 }
 
 std::string ephemerals_left_out(const node_source& from) {
@@ -120,6 +119,7 @@ std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy
   }
   auto checked = work.check_lock_parents();
   if (checked) checked = check_queue_merges(work);
+  if (checked) checked = check_open_znodes(work);
   if (checked) checked = check_counters_and_tokens(work, how.counters);
   if (!checked) return stop_before_writing(purpose.verb, checked.error(), shown);
   if (how.dry_run) {

@@ -50,7 +50,7 @@ void end_options::add_to(CLI::App& command) {
   command.add_flag("--" + end_ + "-no-auth", no_auth_, "Do not send the global credentials to " + upper)->group(group);
 }
 
-int end_options::apply(connection_settings& settings) {
+int end_options::apply(connection_settings& settings, const location& where) {
   if (const int status = prepare_identity(given_, prefix_); status != exit_status::ok) return status;
   const bool has_credentials = !given_.auth.empty() || given_.login || given_.kerberos;
   const char* const conflict = no_tls_ && given_.tls         ? "-no-tls cannot be combined with TLS settings"
@@ -60,13 +60,15 @@ int end_options::apply(connection_settings& settings) {
   if (conflict != nullptr)
     return exit_with(exit_status::usage, "--{}{} for {}", end_, conflict, detail::ascii_upper(end_));
   if (no_tls_ || given_.tls) settings.tls = given_.tls;
-  if (no_auth_ || has_credentials) {
-    settings.other.auth.clear();  // from a zk:// URI
-    settings.other.login.reset();
-    settings.auth = given_.auth;
-    settings.login = given_.login;
-    settings.kerberos = given_.kerberos;
-  }
+  const bool replaces_credentials = no_auth_ || has_credentials;
+  if (replaces_credentials) settings.kerberos = given_.kerberos;
+  if (!replaces_credentials && is_on_servers(where, settings)) return exit_status::ok;
+  if (!has_credentials)
+    note_identity_option(fmt::format("--{}-auth or --{}-login for {}", end_, end_, detail::ascii_upper(end_)));
+  settings.other.auth.clear();  // from a zk:// URI
+  settings.other.login.reset();
+  settings.auth = given_.auth;
+  settings.login = given_.login;
   return exit_status::ok;
 }
 

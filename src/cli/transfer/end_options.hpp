@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cli/common/connection.hpp"
+#include "cli/transfer/location.hpp"
 
 namespace zkr::cli {
 
@@ -19,9 +20,10 @@ class end_options {
   void add_to(CLI::App& command);
 
   /// Applies the options to a copy of the global settings. Any TLS option of this end replaces all global TLS settings, and
-  /// any credential replaces all global credentials, so that no secret reaches an ensemble for which it was not meant.
+  /// any credential replaces all global credentials. A global password goes only to the servers of --servers, so that no
+  /// secret reaches an ensemble for which it was not meant.
   /// @return an exit status. Standard error gives the reason for a failure.
-  [[nodiscard]] int apply(connection_settings& settings);
+  [[nodiscard]] int apply(connection_settings& settings, const location& where);
 
  private:
   std::string end_;

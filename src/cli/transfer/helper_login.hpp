@@ -21,6 +21,7 @@ class helper_login {
   [[nodiscard]] bool is_temporary(const acl_entry& one) const;
   /// Returns "ZKR_AUTH=digest:...", with which any user on any host can continue, or "" for the user's own identity.
   [[nodiscard]] std::string to_continue() const;
+  [[nodiscard]] bool is_generated() const noexcept { return is_generated_; }
 
  private:
   tree_end& to_;

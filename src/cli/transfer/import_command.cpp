@@ -15,7 +15,8 @@ namespace {
 
 constexpr const char* import_footer =
     R"(FILE is the output of `zkr export` or `zkr data export`. The whole file is validated before any znode is created.
-A truncated export is rejected. Missing parent znodes are created, and ephemeral znodes are skipped.
+An export that lacks lines is rejected, and ephemeral znodes are skipped. Missing parents are created, unless the new
+znode or the znode above them is protected by its ACL.
 Data, ACLs and sequence counters are imported. Versions, timestamps and zxids are not, so fencing tokens can decrease
 on another ensemble; see "Copying, moving and exporting znodes" in the manual.
 
@@ -60,7 +61,8 @@ void add_import_command(CLI::App& app, command_line& line) {
   command->add_option("FILE", given->file, "File to import (default: -, which is standard input)")->type_name("");
   command->add_option("--under", given->under, "Create the imported znodes under PATH (default: /)")->type_name("PATH");
   add_copy_wishes(*command, given->how);
-  command->add_flag("--allow-incomplete", given->allow_incomplete, "Import an export even if its last line is missing");
+  command->add_flag("--allow-incomplete", given->allow_incomplete,
+                    "Import an export even if some of its lines are missing");
   command->footer(import_footer);
   line.on(command, [&line, given] { return import_nodes(line.with, *given); });
 }

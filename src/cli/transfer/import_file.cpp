@@ -47,6 +47,8 @@ result<import_file> import_file::open(const std::string& name, const std::string
         "the export is incomplete, because its last line (with the field export_end) is missing; export again, or use "
         "--allow-incomplete to import the znodes that it has");
   }
+  if (from.announced_ > from.entries_.size() + from.ephemerals_ && !allow_incomplete)
+    return wrong(from.edit_warning() + "; export again, or use --allow-incomplete to import the znodes that it has");
   auto& entries = from.entries_;
   std::sort(entries.begin(), entries.end(),
             [](const entry& a, const entry& b) { return comes_before(a.path, b.path); });
@@ -77,7 +79,8 @@ void import_file::add(const exported_node& node, line_reader::position at, const
                       .line = at.line,
                       .next_sequence = node.next_sequence,
                       .public_perms = public_permissions(node.acl),
-                      .has_data = node.data && !node.data->empty()});
+                      .has_data = node.data && !node.data->empty(),
+                      .has_acl = node.has_acl});
 }
 
 // Earlier releases did not export the counters.

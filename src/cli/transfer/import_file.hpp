@@ -18,7 +18,7 @@ class import_file final : public node_source {
   /// Reads and checks the whole file.
   /// @param name   the file, or "-" for standard input.
   /// @param under  the znode below which the paths go.
-  /// @param allow_incomplete  accept an export whose last line is missing.
+  /// @param allow_incomplete  accept an export from which lines are missing.
   /// @par Errors   The detail of an error is a whole message that names the file and the line.
   static result<import_file> open(const std::string& name, const std::string& under, bool allow_incomplete);
 

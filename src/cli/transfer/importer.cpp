@@ -349,6 +349,7 @@ void importer::replace(std::size_t which, exported_node node) {
   auto fallback = (entry(which).public_perms & perms::write) == 0 ? std::optional(node) : std::nullopt;
   auto on_reply = sending<stat_t>({which, effect::data_set, data_bytes(node), std::move(fallback)});
   detail::async_set_nullable(with_, entry(which).path, std::move(node.data), any_version, std::move(on_reply));
+  if (!node.has_acl) return;
   if (needs_temporary_acl(which, node.acl)) {
     deferred_acls_.push_back(which);
   } else {
@@ -435,6 +436,18 @@ void importer::take_reply(const request& one, const result<void>& answer) {
                      : answer.error());
   }
 }
+
+bool importer::may_reveal_login() const {
+  if (deferred_acls_.empty()) return false;
+  for (std::size_t i = 0; i < states_.size(); ++i) {
+    if (!entry(i).is_restricted()) continue;
+    const auto list = from_.acl(i);
+    if (!list || std::ranges::any_of(*list, [](const acl_entry& one) { return one.scheme != "world"; })) return false;
+  }
+  return true;
+}
+
+std::string importer::login_to_continue() const { return may_reveal_login() ? login_.to_continue() : ""; }
 
 std::string importer::done() const {
   const std::string_view bound = unknown_ > 0 ? "at least " : "";

@@ -78,8 +78,11 @@ class importer {
   [[nodiscard]] std::string done() const;
   /// Returns the number of writes that may have been applied although `done` does not count them.
   [[nodiscard]] std::size_t unknown_writes() const noexcept { return unknown_; }
-  /// Returns the credentials that a second run needs to apply the deferred ACLs, or "".
-  [[nodiscard]] std::string login_to_continue() const { return deferred_acls_.empty() ? "" : login_.to_continue(); }
+  /// Returns the credentials that a second run needs to apply the deferred ACLs, or "". They give access to these znodes, so
+  /// they are returned only if the ACLs name no owner who could continue instead.
+  [[nodiscard]] std::string login_to_continue() const;
+  /// Whether a second run needs this user's key or the permissions of an owner, to apply the deferred ACLs.
+  [[nodiscard]] bool needs_key_to_continue() const { return !deferred_acls_.empty() && login_.is_generated(); }
   [[nodiscard]] const node_source& source() const noexcept { return from_; }
   [[nodiscard]] node_source& source() noexcept { return from_; }
   [[nodiscard]] const operations& target() const noexcept { return with_; }
@@ -109,6 +112,7 @@ class importer {
   void replace(std::size_t which, exported_node node);
   void keep(std::size_t which);
   void apply_deferred_acls();
+  [[nodiscard]] bool may_reveal_login() const;
   template <typename T>
   handler<T> sending(request sent);
   [[nodiscard]] bool was_unnecessary(const request& denied);

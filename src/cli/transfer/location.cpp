@@ -8,6 +8,7 @@
 #include "cli/common/text.hpp"
 #include "cli/trees/node_line.hpp"
 #include "client/session/host_list.hpp"
+#include "transport/resolver.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -59,22 +60,31 @@ result<bool> is_one_ensemble(const tree_end& one, const tree_end& other) {
 
 result<location> parse_location(const std::string& text) {
   const auto wrong = [](std::string what) { return error(errc::invalid_argument, {}, {}, std::move(what)); };
+  // A text that is rejected here may contain a password, so the errors do not quote it.
+  if (!text.starts_with('/') && (text.find('?') != std::string::npos || detail::has_secret_option(text) ||
+                                 text.substr(std::min(text.find(':'), text.size())).starts_with("://"))) {
+    return wrong(
+        "HOSTS/PATH must not contain credentials or '?', and cannot be a URI; give credentials with options such as "
+        "--source-auth or --target-auth");
+  }
   const auto slash = text.find('/');
   if (slash == std::string::npos) {
     return wrong(fmt::format("'{}' must be a PATH that starts with '/', or HOSTS/PATH", text));
   }
-  if (slash != 0 && detail::has_secret_option(std::string_view(text).substr(slash))) {
-    return wrong(
-        "HOSTS/PATH must not contain credentials; give them with options such as --source-auth or --target-auth");
-  }
   location found{text.substr(0, slash), text.substr(slash)};
   if (!found.servers.empty()) {
-    if (const auto good = client_options{.hosts = found.servers}.validate(); !good) {
-      return wrong(fmt::format("'{}': {}", text, good.error().detail()));
-    }
+    if (const auto good = client_options{.hosts = found.servers}.validate(); !good) return wrong(good.error().detail());
   }
   if (const auto good = check_path(found.path); !good) return wrong(good.error().message());
   return found;
+}
+
+bool is_on_servers(const location& which, const connection_settings& global) {
+  if (which.servers.empty()) return true;
+  const auto own = transport::parse_hosts(which.servers);
+  const auto known = transport::parse_hosts(std::string_view(global.servers).substr(0, global.servers.find('/')));
+  return own && known &&
+         std::ranges::all_of(*own, [&known](const auto& one) { return std::ranges::count(*known, one) > 0; });
 }
 
 std::optional<tree_end> connect_end(const location& which, connection_settings settings) {

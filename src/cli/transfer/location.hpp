@@ -17,6 +17,9 @@ struct location {
 /// @par Errors  invalid_argument: its detail says what is wrong with the text.
 [[nodiscard]] result<location> parse_location(const std::string& text);
 
+/// Whether the location names no server other than those of --servers.
+[[nodiscard]] bool is_on_servers(const location& which, const connection_settings& global);
+
 /// A znode and a client that is connected to its servers.
 struct tree_end {
   client with;

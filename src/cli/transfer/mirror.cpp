@@ -33,14 +33,13 @@ int mirror_once(const tree_end& from, tree_end& to, const mirror_request& asked)
   progress shown;
   mirror_pass pass(from, to, login, asked.counters, shown);
   auto done = pass.compare(asked.allow_empty);
-  if (const auto checked = done ? pass.check() : result<void>(); !checked) {
-    return stop_before_writing("mirror", checked.error(), shown);
-  }
-  if (done && asked.dry_run) {
+  if (done) done = pass.check();
+  if (!done) return stop_before_writing("mirror", done.error(), shown);
+  if (asked.dry_run) {
     shown.end();
     return print_raw(pass.lines() + pass.intention() + "\n");
   }
-  if (done) done = pass.write();
+  done = pass.write();
   shown.end();
   if (done) pass.warn_about_target();
   if (done) done = pass.check_source();
@@ -337,6 +336,12 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
 }  // namespace
 
 int mirror_tree(tree_ends& ends, const mirror_request& asked) {
+  if (ends.to.path == "/" && !asked.allow_root && !asked.dry_run) {
+    return refuse_copy("mirror",
+                       "TARGET is the root, as it would be if a shell variable were not set; use --allow-root if you "
+                       "intend to delete every znode there that SOURCE lacks",
+                       exit_status::usage);
+  }
   return asked.follow ? mirror_on_and_on(ends.from, ends.to, asked) : mirror_once(ends.from, ends.to, asked);
 }
 

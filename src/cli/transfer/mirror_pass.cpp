@@ -6,6 +6,7 @@
 
 #include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
+#include "cli/transfer/open_znodes.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -67,7 +68,8 @@ result<void> mirror_pass::compare(bool may_empty) {
   }
   if (auto looked = work_->look_at(*there); !looked) return looked;
   *there = std::vector<tree_node>();  // there may be many
-  return work_->compare();
+  if (auto compared = work_->compare(); !compared) return compared;
+  return check_open_znodes(*work_);
 }
 
 result<void> mirror_pass::check() {
@@ -80,7 +82,8 @@ result<void> mirror_pass::take(std::vector<tree_node> written, std::vector<std::
   if (counters_ != counter_policy::skip) parents_ = std::move(parents);
   surplus_ = std::move(removed);
   if (auto opened = open(std::move(written)); !opened) return opened;
-  return work_->look();
+  if (auto looked = work_->look(); !looked) return looked;
+  return check_open_znodes(*work_);
 }
 
 std::string mirror_pass::lines() const {

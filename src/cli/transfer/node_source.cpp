@@ -30,12 +30,4 @@ std::optional<std::size_t> node_source::find(std::string_view path) const {
   return static_cast<std::size_t>(found - entries_.begin());
 }
 
-std::int32_t public_permissions(const acl_list& list) noexcept {
-  std::int32_t all = 0;
-  for (const acl_entry& one : list) {
-    if (one.scheme == "world" && one.id == "anyone") all |= one.perms;
-  }
-  return all;
-}
-
 }  // namespace zkr::cli

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/common/acl_text.hpp"
 #include "cli/trees/node_line.hpp"
 
 namespace zkr::cli {
@@ -27,6 +28,7 @@ class node_source {
     std::int32_t public_perms = 0;  ///< The permissions that its ACL gives to world:anyone.
     bool has_data = false;
     bool has_descendants = false;
+    bool has_acl = true;  ///< See exported_node::has_acl.
 
     /// Whether the znode has had children that are not copied, because they were deleted or are ephemeral.
     [[nodiscard]] bool has_gap() const noexcept { return next_sequence > children; }
@@ -75,8 +77,5 @@ class node_source {
   bool has_inferred_counters_ = false;
   std::optional<std::int64_t> highest_token_;
 };
-
-/// Returns the permissions that an ACL gives to world:anyone.
-[[nodiscard]] std::int32_t public_permissions(const acl_list& list) noexcept;
 
 }  // namespace zkr::cli

@@ -43,8 +43,9 @@ result<void> take_acl(const nlohmann::json& from, exported_node& into) {
   for (const nlohmann::json& text : from) {
     const auto one = text.is_string() ? parse_acl(text.get_ref<const std::string&>()) : std::nullopt;
     if (!one)
-      return wrong_line(text.dump() +
-                        " is not an ACL entry; use SCHEME:ID:PERMISSIONS, such as \"world:anyone:cdrwa\"");
+      return wrong_line(
+          text.dump() +
+          " is not an ACL entry; use one string SCHEME:ID:PERMISSIONS for each entry, such as \"world:anyone:cdrwa\"");
     if (detail::hides_its_hash(*one))
       return wrong_line(text.dump() + " has x in place of the password hash; export again with the ADMIN permission");
     into.acl.push_back(*one);
@@ -139,7 +140,8 @@ result<exported_node> parse_line(std::string_view line) {
   if (auto good = check_path(node.path); !good) return wrong_line("'path': " + good.error().message());
   if ((node.kind == create_mode::ttl) != object.contains("ttl_ms"))
     return wrong_line("kind ttl and 'ttl_ms' must be used together");
-  if (node.acl.empty()) node.acl = open_acl();
+  node.has_acl = !node.acl.empty();
+  if (!node.has_acl) node.acl = open_acl();
   return node;
 }
 

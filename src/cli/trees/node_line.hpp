@@ -17,6 +17,7 @@ struct exported_node {
   std::int64_t ttl_ms = 0;                          ///< Of a ttl node.
   std::optional<std::string> data = std::string();  ///< Unset if the znode has null data.
   acl_list acl = {};
+  bool has_acl = true;             ///< False for a line without an ACL. `acl` is then the open ACL.
   std::int64_t next_sequence = 0;  ///< The number that the znode's next sequential child gets.
   bool starts_export = false;      ///< This is the first line of an export.
   std::uint64_t export_total = 0;  ///< In the last line of an export: its number of lines. Otherwise 0.

@@ -14,8 +14,9 @@ int show_history(const connection_settings& settings, const std::string& path, b
   if (!with) return exit_status::failure;
   const auto job = read_job(*with, path);
   if (!job) return complain(job.error());
+  if (job->runs.empty())
+    return exit_with(exit_status::failure, "{} has no job history; check the path", printable(path));
   if (as_json) return print_json(runs_json(job->runs));
-  if (job->runs.empty()) print_message("warning: {} has no job history; check the path", printable(path));
   return print_raw(runs_table(job->runs));
 }
 

@@ -5,12 +5,14 @@
 #include <memory>
 #include <thread>
 
+#include "cli/common/acl_check.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/znode_reads.hpp"
 #include "cli/views/partition_text.hpp"
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 
 namespace zkr::cli {
@@ -105,7 +107,12 @@ int print_partitions(client& with, partition_admin& admin, const partitions_argu
 int show_partitions(const connection_settings& connection, const partitions_arguments& given) {
   auto with = connect_or_complain(connection);
   if (!with) return exit_status::failure;
-  partition_admin admin(*with, given.path, given.acl);
+  auto acl = given.acl;
+  if (!given.drain.empty()) {
+    const acl_use use{.directory = join_path(given.path, "drained"), .needed = perms::read};
+    if (const int status = choose_acl(*with, acl, use); status != exit_status::ok) return status;
+  }
+  partition_admin admin(*with, given.path, std::move(acl));
   const auto changed = change_group(admin, given, operation_wait(*with));
   if (changed && !*changed) return complain(changed->error());
   if (changed && !given.wait && !given.json) return exit_status::ok;

@@ -2,7 +2,6 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "zkrecipes/client_options.hpp"
 
@@ -20,18 +19,8 @@ struct host_list {
 /// @par Errors  invalid_argument, with the right form. Names and ports are not looked at.
 [[nodiscard]] result<host_list> read_hosts(const client_options& options);
 
-/// A secret in a connection string. Both parts are views of that string, and `secret` follows `lead` directly.
-struct secret_text {
-  std::string_view lead;  ///< What marks the secret as one, such as "auth=".
-  std::string_view secret;
-};
-
-/// Whether `text` contains an option with credentials, as in `/app?auth=digest:ann:secret`, even a misspelled one.
+/// Whether `text` contains a URI's option with credentials after a separator, as in `/app&auth=digest:ann:secret`.
 [[nodiscard]] bool has_secret_option(std::string_view text);
-
-/// Finds such an option, and the password in `USER:PASSWORD@HOST`. `text` need not be valid. The later secret comes
-/// first.
-[[nodiscard]] std::vector<secret_text> find_secrets(std::string_view text);
 
 /// Gives the options one form where there are several: `hosts` has its chroot once, and no duration is longer than what may be
 /// added to any time.

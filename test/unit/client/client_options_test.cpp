@@ -172,6 +172,8 @@ TEST(client_options_hosts, what_would_leave_servers_out_is_refused_with_the_righ
   EXPECT_EQ(hosts_complaint("a:1 b:2"), commas);
   EXPECT_EQ(hosts_complaint("zk://a:1,b:2/app"),
             "hosts: must not be a URI; write h1:2181,h2:2181/app, or pass a zk:// URI to client_options::from_uri");
+  EXPECT_EQ(hosts_complaint("a:1/app?token=secret"),
+            "hosts: must not contain '?'; if options follow it, zk:// is missing, as in zk://h1:2181/app?NAME=VALUE");
   EXPECT_EQ(hosts_complaint(" , "), "hosts: host list: \"\": an entry is empty");
   EXPECT_EQ(hosts_complaint("a,,b"), "hosts: host list: \"\": an entry is empty");
 }

@@ -6,6 +6,10 @@
 // Case conversion and trimming that do not depend on the locale. Bytes outside ASCII stay unchanged.
 namespace zkr::detail {
 
+[[nodiscard]] constexpr bool is_ascii_alphanumeric(char c) noexcept {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
 [[nodiscard]] inline std::string ascii_lower(std::string_view text) {
   std::string converted(text);
   for (char& c : converted) {

@@ -15,9 +15,7 @@ inline constexpr std::string_view spaces_and_tabs = " \t";
 
 [[nodiscard]] constexpr bool is_space_or_tab(char c) noexcept { return c == ' ' || c == '\t'; }
 
-[[nodiscard]] constexpr bool is_ascii_alphanumeric(char c) noexcept {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-}
+using detail::is_ascii_alphanumeric;
 
 [[nodiscard]] constexpr std::string_view skip_spaces(std::string_view text) noexcept {
   return text.substr(std::min(text.find_first_not_of(spaces_and_tabs), text.size()));

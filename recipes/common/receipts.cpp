@@ -1,6 +1,6 @@
 #include "recipes/common/receipts.hpp"
 
-#include "kit/background_removal.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 
 namespace zkr::recipes {
 

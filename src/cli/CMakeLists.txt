@@ -29,7 +29,7 @@ target_sources(
     common/identity.cpp
     common/library_variables.cpp
     common/module.cpp
-    common/process_title.cpp
+    process_title.cpp
     common/read_file.cpp
     common/runnable.cpp
     common/server_clock.cpp
@@ -44,20 +44,20 @@ target_sources(
     run/acquisition.cpp
     run/command_loop.cpp
     run/crash_options.cpp
-    run/descendants.cpp
+    supervisor/descendants.cpp
     run/elect_command.cpp
     run/event_printer.cpp
     run/health_check.cpp
     run/holder_loop.cpp
-    run/kill_policy.cpp
-    run/lent_terminal.cpp
-    run/reaper_process.cpp
+    supervisor/kill_policy.cpp
+    supervisor/lent_terminal.cpp
+    supervisor/reaper_process.cpp
     run/rival_check.cpp
     run/supervised_command.cpp
-    run/supervising_child.cpp
-    run/supervisor.cpp
-    run/supervisor_messages.cpp
-    run/supervisor_process.cpp
+    supervisor/supervising_child.cpp
+    supervisor/supervisor.cpp
+    supervisor/supervisor_messages.cpp
+    supervisor/supervisor_process.cpp
     serve/admin_port.cpp
     serve/fault_json.cpp
     serve/fault_port.cpp

@@ -155,17 +155,15 @@ void accept_trailing_slashes(CLI::App& app) {
   if (std::find(readers.begin(), readers.end(), command_path(app)) == readers.end()) return;
   for (CLI::Option* option : app.get_options()) {
     if (option->get_name() != "PATH" && option->get_type_name() != "PATH") continue;
-    option->transform([&app](std::string path) {
-      if (path.size() <= 1 || !path.ends_with('/') || path.ends_with("//")) return path;
+    const auto without_slash = [&app](std::string& path) -> std::string {
+      if (path.size() <= 1 || !path.ends_with('/') || path.ends_with("//")) return {};
       path.pop_back();
-      if (passes_subtree_on(app) && check_path(path)) {
-        throw CLI::ValidationError(
-            fmt::format("{0}/ ends with a slash, as it would if a shell variable were not set; to read all of {0}, "
-                        "remove the slash",
-                        path));
-      }
-      return path;
-    });
+      if (!passes_subtree_on(app) || !check_path(path)) return {};
+      return fmt::format(
+          "{0}/ ends with a slash, as it would if a shell variable were not set; to read all of {0}, remove the slash",
+          path);
+    };
+    option->transform(CLI::Validator(without_slash, ""));
   }
 }
 

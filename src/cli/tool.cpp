@@ -13,11 +13,11 @@
 #include "cli/common/exit_status.hpp"
 #include "cli/common/identity.hpp"
 #include "cli/common/library_variables.hpp"
-#include "cli/common/process_title.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/defaults_file.hpp"
 #include "cli/help.hpp"
+#include "cli/process_title.hpp"
 #include "cli/usage_error.hpp"
 #include "zkrecipes/version.hpp"
 

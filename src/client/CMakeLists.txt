@@ -4,7 +4,7 @@ target_sources(
     client.cpp
     client_options.cpp
     client_options_text.cpp
-    default_acl.cpp
+    core/default_acl.cpp
     handler_places.cpp
     multi_read.cpp
     operations.cpp

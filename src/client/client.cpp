@@ -6,9 +6,9 @@
 #include <system_error>
 
 #include "client/core/access.hpp"
+#include "client/core/default_acl.hpp"
 #include "client/crash/companion.hpp"
 #include "client/crash/session_record.hpp"
-#include "client/default_acl.hpp"
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/loss_thread_wait.hpp"
 #include "client/dispatch/runtime_here.hpp"

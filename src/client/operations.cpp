@@ -1,8 +1,8 @@
 #include "zkrecipes/operations.hpp"
 
 #include "client/commit_call.hpp"
+#include "client/core/default_acl.hpp"
 #include "client/core/start_call.hpp"
-#include "client/default_acl.hpp"
 #include "client/null_data.hpp"
 #include "client/request_rules.hpp"
 #include "client/watcher.hpp"

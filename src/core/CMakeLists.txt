@@ -20,7 +20,7 @@ target_sources(
     process_info.cpp
     saved_text.cpp
     thread.cpp
-    whole_file.cpp)
+    files/whole_file.cpp)
 
 zkr_public_headers(
   zkrecipes_core

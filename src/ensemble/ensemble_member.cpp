@@ -11,8 +11,8 @@
 
 #include "core/ascii.hpp"
 #include "core/atomic_file.hpp"
-#include "core/private_directory.hpp"
-#include "core/whole_file.hpp"
+#include "core/files/private_directory.hpp"
+#include "core/files/whole_file.hpp"
 #include "ensemble/lost_member.hpp"
 #include "server/config/properties.hpp"
 

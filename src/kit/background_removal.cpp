@@ -1,5 +1,3 @@
-#include "kit/background_removal.hpp"
-
 #include "client/core/access.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 

@@ -4,11 +4,11 @@
 
 #include "client/compound.hpp"
 #include "client/request_rules.hpp"
-#include "kit/background_removal.hpp"
 #include "kit/marked_commit.hpp"
 #include "kit/settled_write.hpp"
 #include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 
 namespace zkr {
 namespace {

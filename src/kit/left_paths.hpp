@@ -18,7 +18,7 @@ class left_paths {
   static constexpr std::size_t many = 1000;
 
   /// @param client  A handle whose handlers run where the client's machines do.
-  static void note(const operations& client, const std::string& path) {
+  static void note(operations client, const std::string& path) {
     static char key = 0;
     const auto make = []() -> std::shared_ptr<void> { return std::make_shared<left_paths>(); };
     const auto self = std::static_pointer_cast<left_paths>(client_object(client, &key, make));

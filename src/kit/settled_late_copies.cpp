@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <stdexcept>
 
 #include "client/commit_call.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -70,13 +69,14 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
                                                           callback&& in_doubt) {
   const bool raises = rule.rule_ == late_copy::rule::raise_version;
   if (raises && !expects_version(what, rule.path_, rule.version_)) {
-    throw std::logic_error("late_copy::raise_version() needs a write that checks, sets or deletes version " +
-                           std::to_string(rule.version_) + " of " + rule.path_);
+    zkr::detail::raise(own_error(errc::invalid_argument,
+                                 "late_copy::raise_version() needs a write that checks, sets or deletes version " +
+                                     std::to_string(rule.version_) + " of " + rule.path_));
   }
   if (rule.rule_ == late_copy::rule::use_new_name && !includes_path(ephemerals_of(what), rule.path_)) {
     if (!includes_path(deletions_of(what), rule.path_)) {
-      throw std::logic_error("late_copy::use_new_name() needs a write that deletes " + rule.path_ +
-                             ", or creates it as an ephemeral znode");
+      zkr::detail::raise(own_error(errc::invalid_argument, "late_copy::use_new_name() needs a write that deletes " +
+                                                               rule.path_ + ", or creates it as an ephemeral znode"));
     }
     rule.rule_ = late_copy::rule::none;  // The first deletion stops the others.
   }

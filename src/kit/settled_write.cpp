@@ -1,7 +1,6 @@
 #include "kit/settled_write.hpp"
 
 #include <algorithm>
-#include <stdexcept>
 
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -66,9 +65,10 @@ settled_machine::settled_write::settled_write(settled_machine& of, operation wha
       name_is_unique_(has_own_uuid(witness())),
       marker_data_is_unique_(is<commit>() && has_own_uuid(marker_data())) {
   if (!is_recognizable()) {
-    throw std::logic_error("the write to " + witness() +
-                           " could not be told from that of another client; put the latest uuid() into it, as "
-                           "settled_machine.hpp describes");
+    zkr::detail::raise(of.own_error(
+        errc::invalid_argument, "the write to " + witness() +
+                                    " could not be told from that of another client; put the latest uuid() into it, as "
+                                    "settled_machine.hpp describes"));
   }
   // After `no_node`, the machine may have created the parents, and may be trying the same transaction again.
   if (is<commit>() && std::exchange(of.late_commit_, late_commit::none) == late_commit::undecided) lost_attempts_ = 1;

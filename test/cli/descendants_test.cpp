@@ -1,4 +1,4 @@
-#include "cli/run/descendants.hpp"
+#include "cli/supervisor/descendants.hpp"
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -12,7 +12,7 @@
 #include <string>
 #include <thread>
 
-#include "cli/run/supervisor.hpp"
+#include "cli/supervisor/supervisor.hpp"
 #include "support/eventually.hpp"
 
 namespace zkr::cli {

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "cli/run/kill_policy.hpp"
-#include "cli/run/supervisor.hpp"
+#include "cli/supervisor/kill_policy.hpp"
+#include "cli/supervisor/supervisor.hpp"
 
 // The names under which guardian_test.cpp and warden_test.cpp know the classes that they test.
 namespace zkr::cli {

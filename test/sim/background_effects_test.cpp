@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
-#include "kit/background_removal.hpp"
 #include "sim/one_client.hpp"
 #include "support/code_of.hpp"
 #include "zkrecipes/recipes/double_barrier.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/multi_lock.hpp"
 #include "zkrecipes/recipes/persistent_node.hpp"
 

@@ -59,7 +59,7 @@ struct member_client {
   result<T> end(const answer<T>& got) {
     EXPECT_TRUE(world.run_until([&] { return got->has_value(); }));
     if (!*got) return error(errc::timed_out, "test");
-    return **got;
+    return std::move(**got);
   }
   answer<created> begin_create(std::string path, create_options options = {}) {
     return begin<created>([&](auto done) { zk.async_create(path, {}, options, std::move(done)); });

@@ -2,8 +2,8 @@
 
 #include <gmock/gmock.h>
 
-#include "kit/background_removal.hpp"
 #include "sweep/rows/rows.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
 namespace zkr::sweep {

@@ -175,7 +175,7 @@ signal_source::signal_source(activity doing) {
     if (now.sa_handler != SIG_IGN) sigaddset(&set, rule.number);
   }
   pthread_sigmask(SIG_BLOCK, &set, nullptr);
-  fd_ = descriptor(signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK));
+  fd_ = detail::descriptor(signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK));
 }
 
 std::optional<int> signal_source::read() noexcept {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "cli/common/descriptor.hpp"
+#include "core/descriptor.hpp"
 
 namespace zkr::cli {
 
@@ -84,7 +84,7 @@ class signal_source {
   [[nodiscard]] bool typed() const noexcept { return typed_; }
 
  private:
-  descriptor fd_;
+  detail::descriptor fd_;
   bool typed_ = false;
 };
 

@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "cli/common/descriptor.hpp"
+#include "core/descriptor.hpp"
 
 namespace zkr::cli {
 
@@ -26,7 +26,7 @@ class wakeup {
   }
 
  private:
-  descriptor fd_;
+  detail::descriptor fd_;
 };
 
 }  // namespace zkr::cli

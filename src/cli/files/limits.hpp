@@ -2,7 +2,7 @@
 
 #include <cstddef>
 
-#include "core/whole_file.hpp"
+#include "core/files/whole_file.hpp"
 
 // The limits for every file that the tool reads. docs/tool/tool.md lists them.
 namespace zkr::cli {

@@ -10,8 +10,9 @@
 
 namespace zkr::cli {
 
+constexpr std::size_t many_idle_paths = 1000;
+
 void examine_idle_paths(const std::vector<tree_node>& znodes, diagnosis& found) {
-  constexpr std::size_t many = 1000;
   std::map<std::string_view, std::size_t> idle_below;
   for (const auto& one : znodes) {
     if (one.stat.cversion == 0 || one.stat.num_children != 0 || one.stat.data_length != 0) continue;
@@ -20,7 +21,7 @@ void examine_idle_paths(const std::vector<tree_node>& znodes, diagnosis& found) 
       ++idle_below[at];
     }
   }
-  std::erase_if(idle_below, [](const auto& entry) { return entry.second < many; });
+  std::erase_if(idle_below, [](const auto& entry) { return entry.second < many_idle_paths; });
   // The deepest of these znodes shows best where the paths come from.
   std::set<std::string_view> ancestors;
   for (const auto& entry : idle_below) {

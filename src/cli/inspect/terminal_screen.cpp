@@ -63,7 +63,7 @@ terminal_screen::terminal_screen() {
       ::_exit(0);
     }
     ::close(ends[0]);
-    keeper_end_ = descriptor(ends[1]);
+    keeper_end_ = detail::descriptor(ends[1]);
   }
   take();
 }

@@ -7,9 +7,9 @@
 #include <functional>
 #include <string>
 
-#include "cli/common/descriptor.hpp"
 #include "cli/common/output_end.hpp"
 #include "cli/common/signals.hpp"
+#include "core/descriptor.hpp"
 #include "zkrecipes/clock.hpp"
 
 namespace zkr::cli {
@@ -44,7 +44,7 @@ class terminal_screen {
   void give_back() const;
 
   termios before_{};
-  descriptor keeper_end_;  ///< Of a pipe: the keeper reads its end.
+  detail::descriptor keeper_end_;  ///< Of a pipe: the keeper reads its end.
   pid_t keeper_ = -1;
 };
 

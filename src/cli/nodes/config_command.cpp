@@ -48,6 +48,7 @@ struct arguments {
   std::vector<std::string> removed;
   std::uint64_t generation = 0;  // 0: the current one
   config_store::expectation expected;
+  bool publishes = false;
   std::size_t history = 0;  // 0: --history was not given
   bool json = false;
   acl_list acl;

@@ -10,8 +10,8 @@
 #include "cli/common/acl_check.hpp"
 #include "cli/common/follow.hpp"
 #include "cli/common/surroundings.hpp"
-#include "cli/run/lent_terminal.hpp"
 #include "cli/run/supervised_command.hpp"
+#include "cli/supervisor/lent_terminal.hpp"
 
 namespace zkr::cli {
 

@@ -5,7 +5,7 @@
 #include <stop_token>
 #include <string>
 
-#include "cli/run/supervisor.hpp"
+#include "cli/supervisor/supervisor.hpp"
 #include "zkrecipes/grant.hpp"
 
 namespace zkr::cli {

@@ -5,7 +5,7 @@
 
 #include "cli/common/http.hpp"
 #include "cli/serve/server_ports.hpp"
-#include "server/admin/four_letter_words.hpp"
+#include "server/requests/revealing_words.hpp"
 
 namespace zkr::cli {
 namespace {

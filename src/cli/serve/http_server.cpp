@@ -48,7 +48,7 @@ struct socket_address {
 };
 
 /// Waits until `source` is readable or the timeout has passed. Returns false if `stop` is readable.
-bool wait_unless_stopped(int source, const descriptor& stop, milliseconds timeout) {
+bool wait_unless_stopped(int source, const detail::descriptor& stop, milliseconds timeout) {
   std::array<pollfd, 2> both{{{source, POLLIN, 0}, {stop.get(), POLLIN, 0}}};
   ::poll(both.data(), both.size(), static_cast<int>(timeout.count()));
   return both[1].revents == 0;
@@ -62,7 +62,7 @@ class exchange {
   exchange(const http_handler& handler, const http_gate& gate) : handler_(handler), gate_(gate) {}
 
   /// Takes ownership of `socket`.
-  void run(int socket, socket_address peer, const descriptor& stop) {
+  void run(int socket, socket_address peer, const detail::descriptor& stop) {
     request_.address = peer.host();
     // Version 1.0 is stricter than 0.9 by default. For example, it rejects a request without the header Host.
     const std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon(
@@ -148,14 +148,14 @@ class exchange {
   bool is_large_ = false;  ///< The transfer may have any size, and may last for as long as it makes progress.
 };
 
-descriptor listen_on(const std::string& address, int port) {
+detail::descriptor listen_on(const std::string& address, int port) {
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   if (::getaddrinfo(address.c_str(), std::to_string(port).c_str(), &wanted, &found) != 0) return {};
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, &::freeaddrinfo);
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
-    descriptor socket(::socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    detail::descriptor socket(::socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     const int on = 1;
     const int off = 0;
     ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
@@ -201,8 +201,8 @@ class bounded_server final : public http_server {
 
   const http_handler handler_;
   const http_gate gate_;
-  const descriptor stop_{::eventfd(0, EFD_CLOEXEC)};
-  descriptor listener_;
+  const detail::descriptor stop_{::eventfd(0, EFD_CLOEXEC)};
+  detail::descriptor listener_;
   socket_address address_;
   std::vector<std::thread> workers_;
 };

@@ -7,7 +7,7 @@
 #include "cli/common/text.hpp"
 #include "core/ascii.hpp"
 #include "core/atomic_file.hpp"
-#include "core/whole_file.hpp"
+#include "core/files/whole_file.hpp"
 #include "ensemble/data_comparison.hpp"
 #include "ensemble/release_number.hpp"
 

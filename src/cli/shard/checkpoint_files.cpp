@@ -41,7 +41,7 @@ result<void> checkpoint_files::maintain() {
   if (!lock_ || ::fstat(lock_.get(), &found) != 0 || found.st_nlink == 0) {
     std::filesystem::create_directories(std::filesystem::path(directory_).parent_path(), ignored);
     if (::mkdir(directory_.c_str(), 0700) != 0 && errno != EEXIST) return directory_error(directory_);
-    descriptor opened(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    detail::descriptor opened(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (!opened || ::fstat(opened.get(), &found) != 0) return directory_error(directory_);
     errno = EEXIST;  // another user may have taken the name
     if (found.st_uid != ::geteuid()) return directory_error(directory_);
@@ -70,7 +70,7 @@ result<std::string> checkpoint_files::write(const partition& owned) {
   if (auto exists = maintain(); !exists) return exists.error();
   const auto stored = owned.checkpoint();
   auto path = path_of(owned);
-  const descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  const detail::descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (file) errno = ENOSPC;  // the reason for a short write
   if (file && ::write(file.get(), stored.data(), stored.size()) == std::ssize(stored)) return path;
   return error(errc::io_error, "write the checkpoint file", path, std::strerror(errno));
@@ -79,7 +79,7 @@ result<std::string> checkpoint_files::write(const partition& owned) {
 checkpoint_files::fate checkpoint_files::collect(partition& owned, int status) const {
   const auto path = path_of(owned);
   // O_NONBLOCK: the command may have put anything there.
-  const descriptor file(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  const detail::descriptor file(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   std::string data(partition_limits::checkpoint_bytes + 1, '\0');
   const auto size = file.get() < 0 ? -1 : ::read(file.get(), data.data(), data.size());
   const int problem = errno;

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "cli/common/descriptor.hpp"
+#include "core/descriptor.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 
 namespace zkr::cli {
@@ -30,7 +30,7 @@ class checkpoint_files {
   [[nodiscard]] std::string path_of(const partition& owned) const;
 
   std::string directory_;
-  descriptor lock_;
+  detail::descriptor lock_;
   time_point next_touch_{};
 };
 

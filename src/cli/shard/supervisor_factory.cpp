@@ -14,8 +14,8 @@
 #include <cstring>
 
 #include "cli/common/text.hpp"
-#include "cli/run/reaper_process.hpp"
-#include "cli/run/supervisor_messages.hpp"
+#include "cli/supervisor/reaper_process.hpp"
+#include "cli/supervisor/supervisor_messages.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -43,12 +43,12 @@ class descriptor_message {
   }
 
   /// @return false if the peer has exited. `fd` stays empty if this process has too many open files.
-  bool receive(int socket, descriptor& fd) {
+  bool receive(int socket, detail::descriptor& fd) {
     if (recvmsg(socket, &header_, MSG_CMSG_CLOEXEC) != 1) return false;
     if (const cmsghdr* const rights = CMSG_FIRSTHDR(&header_); rights && rights->cmsg_len == CMSG_LEN(sizeof(int))) {
       int received = -1;
       std::memcpy(&received, CMSG_DATA(rights), sizeof received);
-      fd = descriptor(received);
+      fd = detail::descriptor(received);
     }
     return true;
   }
@@ -62,7 +62,7 @@ class descriptor_message {
 
 class factory_loop {
  public:
-  factory_loop(descriptor requests, descriptor all_clear, const command_spec& command)
+  factory_loop(detail::descriptor requests, detail::descriptor all_clear, const command_spec& command)
       : requests_(std::move(requests)), all_clear_(std::move(all_clear)), command_(command) {}
 
   void run() {
@@ -73,7 +73,7 @@ class factory_loop {
     prctl(PR_SET_NAME, "zkr-factory");
     sigemptyset(&all);
     sigaddset(&all, SIGCHLD);
-    child_signals_ = descriptor(signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK));
+    child_signals_ = detail::descriptor(signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK));
     while (requests_.get() >= 0 || !reapers_.empty()) {
       std::vector<pollfd> polled;
       polled.reserve(reapers_.size() + 2);
@@ -93,7 +93,7 @@ class factory_loop {
  private:
   struct reaper {
     pid_t pid = 0;
-    descriptor all_clear;
+    detail::descriptor all_clear;
     bool is_clear = false;
   };
 
@@ -118,12 +118,12 @@ class factory_loop {
   }
 
   void serve_request() {
-    descriptor socket;
+    detail::descriptor socket;
     if (!descriptor_message().receive(requests_.get(), socket)) return requests_.reset();
     int ends[2] = {-1, -1};
     const bool has_pipe = socket.get() >= 0 && pipe2(ends, O_CLOEXEC) == 0;
-    descriptor reader(ends[0]);
-    const descriptor writer(ends[1]);
+    detail::descriptor reader(ends[0]);
+    const detail::descriptor writer(ends[1]);
     const pid_t pid = has_pipe ? fork() : -1;
     if (pid == 0) {
       requests_.reset();
@@ -138,9 +138,9 @@ class factory_loop {
     if (socket.get() >= 0) notify_tool(socket.get(), {.what = from_supervisor::kind::vanished});
   }
 
-  descriptor requests_;
-  descriptor all_clear_;
-  descriptor child_signals_;
+  detail::descriptor requests_;
+  detail::descriptor all_clear_;
+  detail::descriptor child_signals_;
   const command_spec& command_;
   std::vector<reaper> reapers_;
   bool unsupervised_ = false;
@@ -150,7 +150,7 @@ class factory_loop {
 
 result<supervisor_factory> supervisor_factory::start(const command_spec& command,
                                                      const std::function<void()>& clean_up) {
-  auto process = supervising_child::start([&](descriptor requests, descriptor all_clear) {
+  auto process = supervising_child::start([&](detail::descriptor requests, detail::descriptor all_clear) {
     factory_loop(std::move(requests), std::move(all_clear), command).run();
     clean_up();
   });

@@ -3,12 +3,12 @@
 #include <functional>
 #include <utility>
 
-#include "cli/run/supervisor.hpp"
+#include "cli/supervisor/supervisor.hpp"
 #include "zkrecipes/result.hpp"
 
 namespace zkr::cli {
 
-/// Starts any number of supervisors (cli/run/supervisor.hpp) for one command.
+/// Starts any number of supervisors (cli/supervisor/supervisor.hpp) for one command.
 ///
 /// A supervisor must be forked from a process without threads, but `zkr shard` learns only after connecting how many it
 /// needs. The factory is therefore a process of its own: tool -> factory -> reaper -> supervisor -> command.

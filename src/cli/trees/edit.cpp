@@ -44,7 +44,7 @@ class edited_file {
   bool write(const std::string& path, std::string_view data) {
     const std::string suffix = suffix_of(path);
     name_ = fmt::format("{}/zkr-XXXXXX{}", temporary_directory(), suffix);
-    const descriptor file(::mkostemps(name_.data(), static_cast<int>(suffix.size()), O_CLOEXEC));
+    const detail::descriptor file(::mkostemps(name_.data(), static_cast<int>(suffix.size()), O_CLOEXEC));
     if (!file) {
       is_kept_ = true;  // there is none
       return false;

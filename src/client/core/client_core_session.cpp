@@ -4,12 +4,12 @@
 
 #include "client/core/access.hpp"
 #include "client/core/chroot_maker.hpp"
+#include "client/core/default_acl.hpp"
 #include "client/core/server_follower.hpp"
 #include "client/core/session_closer.hpp"
 #include "client/core/session_link.hpp"
 #include "client/crash/companion.hpp"
 #include "client/crash/session_record.hpp"
-#include "client/default_acl.hpp"
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/gate.hpp"
 #include "client/dispatch/runtime_here.hpp"

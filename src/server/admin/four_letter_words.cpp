@@ -12,6 +12,7 @@
 
 #include "server/admin/add_text.hpp"
 #include "server/admin/figures.hpp"
+#include "server/requests/revealing_words.hpp"
 
 namespace zkr::backend {
 

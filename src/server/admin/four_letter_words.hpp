@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -39,8 +38,6 @@ struct server_facts {
 /// True for the words that ZooKeeper knows. Anything else at the start of a connection is a frame's length.
 [[nodiscard]] bool is_four_letter_word(std::string_view word) noexcept;
 
-/// The commands that name znodes or sessions. A session's password follows from its ID.
-inline constexpr std::array<std::string_view, 4> revealing_words{"cons", "dump", "wchc", "wchp"};
 /// Replaces an asterisk with all commands except the revealing ones.
 [[nodiscard]] std::vector<std::string> without_revealing_wildcard(std::vector<std::string> words);
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "core/ascii.hpp"
+#include "core/files/whole_file.hpp"
 #include "core/saved_text.hpp"
-#include "core/whole_file.hpp"
 
 namespace zkr::backend {
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <limits>
 
-#include "core/whole_file.hpp"
-#include "server/admin/four_letter_words.hpp"
+#include "core/files/whole_file.hpp"
 #include "server/config/setting_rules.hpp"
+#include "server/requests/revealing_words.hpp"
 
 namespace zkr::backend {
 

@@ -9,8 +9,8 @@
 #include <system_error>
 
 #include "core/descriptor.hpp"
+#include "core/files/private_directory.hpp"
 #include "core/fork.hpp"
-#include "core/private_directory.hpp"
 #include "server/storage/file.hpp"
 
 namespace zkr::backend {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "kit/background_removal.hpp"
 #include "recipes/common/queue/queue_machine.hpp"
 #include "testing/exploration/subjects.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"

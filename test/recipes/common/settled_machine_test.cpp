@@ -133,6 +133,12 @@ TEST_F(settled_writes, a_lost_set_is_recognised_by_the_next_version_and_its_data
   EXPECT_EQ(found("u1", stat_of(0, 30, 4, 34)), failed("no_node?"));
 }
 
+TEST_F(settled_writes, the_last_version_is_compared_with_what_follows_it) {
+  begin([](puppet& it) { it.set_once("/n", it.uuid(), stat_of(0, 9, INT32_MAX, 20), it.decides()); });
+  EXPECT_EQ(m.lose("set"), reads);
+  EXPECT_EQ(shows("u1", stat_of(0, 9, INT32_MIN, 21)), done);
+}
+
 TEST_F(settled_writes, the_end_waits_for_a_removal) {
   const auto sent = begin([](puppet& it) {
     it.remove_once("/n", stat_of(0, 9, 3), {});
@@ -171,14 +177,14 @@ TEST_F(settled_writes, wrong_use_ends_the_program_with_what_was_expected) {
 }
 
 TEST_F(settled_writes, a_write_that_only_its_data_could_identify_is_rejected) {
-  EXPECT_THROW(begin([](puppet& it) { it.create_once({"/n", "mine", {}}, {}); }), std::logic_error);
+  EXPECT_THROW(begin([](puppet& it) { it.create_once({"/n", "mine", {}}, {}); }), usage_exception);
   EXPECT_THROW(begin([](puppet& it) {
                  it.create_once({"/n-", it.uuid(), {.mode = create_mode::persistent_sequential}}, {});
                }),
-               std::logic_error);
-  EXPECT_THROW(begin([](puppet& it) { it.set_once("/n", "4", stat_of(0, 9), {}); }), std::logic_error);
+               usage_exception);
+  EXPECT_THROW(begin([](puppet& it) { it.set_once("/n", "4", stat_of(0, 9), {}); }), usage_exception);
   EXPECT_THROW(begin([](puppet& it) { it.commit_once(transaction().set("/n", "4").create("/r"), {}); }),
-               std::logic_error);
+               usage_exception);
 }
 
 TEST_F(settled_writes, a_sequential_znode_of_another_session_is_not_taken_for_a_lost_create) {
@@ -244,14 +250,14 @@ TEST_F(ruled_writes, a_rule_that_does_not_match_its_write_is_rejected) {
   EXPECT_THROW(begin([](puppet& it) {
                  it.send_write(remove_node{"/n", 0}, late_copy::raise_version("/v", 0), {});
                }),
-               std::logic_error);
+               usage_exception);
   EXPECT_THROW(begin([](puppet& it) { it.send_write(claim(), late_copy::raise_version("/v", 4), {}); }),
-               std::logic_error);
-  EXPECT_THROW(begin([](puppet& it) { it.send_write(claim(), late_copy::use_new_name("/v"), {}); }), std::logic_error);
+               usage_exception);
+  EXPECT_THROW(begin([](puppet& it) { it.send_write(claim(), late_copy::use_new_name("/v"), {}); }), usage_exception);
   EXPECT_THROW(begin([](puppet& it) {
                  it.send_write(create_node{"/n", "", {}}, late_copy::use_new_name("/n"), {});
                }),
-               std::logic_error);
+               usage_exception);
 }
 
 TEST_F(ruled_writes, a_timeout_raises_the_version_at_once_and_the_end_waits_for_that) {

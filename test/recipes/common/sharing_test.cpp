@@ -168,7 +168,7 @@ TEST_P(sharing, an_own_pattern_names_one_znode_whatever_is_lost) {
                    [&] {
                      auto lock = mutex(one, {.path = "/l", .own_lock_pattern = "__lock__"}).acquire().value();
                      has_one("-lock-as-__lock__[0-9]{10}$");
-                     EXPECT_FALSE(mutex(two, {.path = "/l"}).try_acquire().value())
+                     EXPECT_FALSE(mutex(two, {.path = "/l"}).try_acquire().value().has_value())
                          << "a mutex without the pattern waits too";
                      EXPECT_TRUE(eventually([&] { return two.children("/l").value().names.size() == 1; }));
                      lock.release({}).value();

@@ -83,10 +83,10 @@ TEST_F(LeaderElections, lines_up_with_locks_whose_pattern_is_given) {
   ASSERT_TRUE(eventually([&] { return nodes().size() == 2; }));
   EXPECT_EQ(campaign.wait_for(5 * tick), std::future_status::timeout);
   EXPECT_EQ(beside.leader().value().id, "holder");
-  EXPECT_FALSE(zkr::mutex(lock).try_acquire().value());
+  EXPECT_FALSE(zkr::mutex(lock).try_acquire().value().has_value());
   ASSERT_TRUE(held.release());
   auto leading = campaign.get();
-  EXPECT_FALSE(zkr::mutex(lock).try_acquire().value());
+  EXPECT_FALSE(zkr::mutex(lock).try_acquire().value().has_value());
   EXPECT_TRUE(eventually([&] {
     const std::scoped_lock locked(guard);
     return seen == std::vector<std::string>{"holder", "leader"};

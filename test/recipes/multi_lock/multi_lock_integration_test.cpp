@@ -54,7 +54,7 @@ TEST_F(MultiLocks, whoever_waits_keeps_what_it_has_and_gives_it_back_at_its_dead
   auto held = mutex(one, at("/b")).acquire().value();
   auto waiting = std::async(std::launch::async, [&] { return both(two).acquire({.timeout = 6 * tick}); });
   EXPECT_TRUE(soon("/b", 2));
-  EXPECT_FALSE(mutex(one, at("/a")).try_acquire().value());
+  EXPECT_FALSE(mutex(one, at("/a")).try_acquire().value().has_value());
   const auto outcome = waiting.get();
   ASSERT_EQ(code_of(outcome), errc::timed_out);
   EXPECT_THAT(outcome.error().message(), HasSubstr("/b")) << "it says what was waited for";
@@ -78,7 +78,7 @@ TEST_F(MultiLocks, a_stopped_wait_leaves_nothing) {
 
 TEST_F(MultiLocks, trying_is_all_or_nothing) {
   auto held = mutex(one, at("/b")).acquire().value();
-  EXPECT_FALSE(both(two).try_acquire().value());
+  EXPECT_FALSE(both(two).try_acquire().value().has_value());
   EXPECT_TRUE(soon("/a", 0));
   held.release({}).value();
   std::promise<bool> had;

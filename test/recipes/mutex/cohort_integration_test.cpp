@@ -161,15 +161,15 @@ TEST_F(Cohorts, trying_does_not_wait_for_the_others) {
   auto held = mine.try_acquire().value();
   ASSERT_TRUE(held);
   const asked_meanwhile asked(zk);
-  EXPECT_FALSE(mine.try_acquire().value());
+  EXPECT_FALSE(mine.try_acquire().value().has_value());
   EXPECT_EQ(asked.cycle_requests(), 0) << "that is known here";
-  EXPECT_FALSE(mutex(two).try_acquire().value());
+  EXPECT_FALSE(mutex(two).try_acquire().value().has_value());
   auto& next = wait_for(mine, "next");
   held->release().value();
   give_back(next);
   ASSERT_TRUE(empty_soon());
   const auto theirs = mutex(two).acquire().value();
-  EXPECT_FALSE(mine.try_acquire().value());
+  EXPECT_FALSE(mine.try_acquire().value().has_value());
   EXPECT_TRUE(eventually([&] { return nodes().size() == 1; }));
 }
 

@@ -115,8 +115,8 @@ TEST_F(Mutexes, trying_does_not_wait_for_others_and_leaves_nothing) {
   auto held = mutex(one).try_acquire().value();
   ASSERT_TRUE(held);
   EXPECT_TRUE(held->held());
-  EXPECT_FALSE(mutex(two).try_acquire().value());
-  EXPECT_FALSE(mutex(one).try_acquire().value()) << "not re-entrant";
+  EXPECT_FALSE(mutex(two).try_acquire().value().has_value());
+  EXPECT_FALSE(mutex(one).try_acquire().value().has_value()) << "not re-entrant";
   EXPECT_TRUE(eventually([&] { return nodes().size() == 1; }));
   std::promise<bool> had;
   mutex(two).async_try_acquire([&](const result<std::optional<held_lock>>& outcome) {
@@ -164,10 +164,10 @@ TEST_F(Mutexes, waits_for_go_and_for_kazoo) {
   };
   const auto of_kazoo = put("0123456789abcdef0123456789abcdef__lock__");
   EXPECT_FALSE(mutex(two).try_acquire().value().has_value()) << "a pattern that is not given";
-  EXPECT_FALSE(zkr::mutex(with_kazoo).try_acquire().value());
+  EXPECT_FALSE(zkr::mutex(with_kazoo).try_acquire().value().has_value());
   one.remove(of_kazoo).value();
   const auto of_go = put("_c_0123456789abcdef0123456789abcdef-lock-");
-  EXPECT_FALSE(mutex(two).try_acquire().value());
+  EXPECT_FALSE(mutex(two).try_acquire().value().has_value());
   one.remove(of_go).value();
   EXPECT_TRUE(zkr::mutex(with_kazoo).try_acquire().value());
 }

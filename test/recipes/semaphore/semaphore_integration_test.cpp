@@ -63,7 +63,7 @@ TEST_F(Semaphores, as_many_hold_as_there_are_permits_and_the_next_follows) {
 
 TEST_F(Semaphores, several_permits_at_once_are_all_or_none) {
   auto single = permits(one, 3).acquire().value();
-  EXPECT_FALSE(permits(two, 3).try_acquire({}, 3).value());
+  EXPECT_FALSE(permits(two, 3).try_acquire({}, 3).value().has_value());
   auto pair = permits(two, 3).acquire({}, 2).value();
   EXPECT_EQ(pair.count(), 2);
   EXPECT_TRUE(soon(0, 3));
@@ -104,7 +104,7 @@ TEST_F(Semaphores, threads_and_clients_in_a_crowd_are_never_too_many) {
 TEST_F(Semaphores, trying_does_not_wait_for_others_and_leaves_nothing) {
   auto held = permits(one, 1).try_acquire().value();
   ASSERT_TRUE(held && held->held());
-  EXPECT_FALSE(permits(two, 1).try_acquire().value());
+  EXPECT_FALSE(permits(two, 1).try_acquire().value().has_value());
   std::promise<bool> had;
   permits(two, 1).async_try_acquire([&](const result<std::optional<permit>>& outcome) {
     had.set_value(outcome.has_value() && outcome->has_value());

@@ -33,7 +33,7 @@ TEST_F(Downgrades, let_readers_in_and_writers_not) {
   const auto number = lock.path().substr(lock.path().size() - 10);
   auto writer = std::async(std::launch::async, [&] { return mutex(two).acquire({.timeout = 60s}).value(); });
   ASSERT_TRUE(eventually([&] { return nodes() == 2; }));
-  EXPECT_FALSE(mutex(two).try_acquire_shared().value());
+  EXPECT_FALSE(mutex(two).try_acquire_shared().value().has_value());
 
   ASSERT_TRUE(mutex(one).downgrade(lock));
   EXPECT_TRUE(lock.held());

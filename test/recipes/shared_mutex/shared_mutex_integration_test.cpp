@@ -36,17 +36,17 @@ TEST_F(SharedMutexes, readers_share_and_exclude_writers) {
   auto first = mutex(one).acquire_shared().value();
   auto second = mutex(two).acquire_shared({.timeout = 10s * time_factor()}).value();
   EXPECT_TRUE(first.held() && second.held());
-  EXPECT_FALSE(mutex(two).try_acquire().value());
+  EXPECT_FALSE(mutex(two).try_acquire().value().has_value());
   auto writer = std::async(std::launch::async, [&] { return mutex(two).acquire().value(); });
   ASSERT_TRUE(eventually([&] { return nodes() == 3; }));
   first.release({}).value();
   EXPECT_EQ(writer.wait_for(2 * tick), std::future_status::timeout);
-  EXPECT_FALSE(mutex(one).try_acquire_shared().value()) << "a writer waits before it";
+  EXPECT_FALSE(mutex(one).try_acquire_shared().value().has_value()) << "a writer waits before it";
   second.release({}).value();
   auto alone = writer.get();
   EXPECT_TRUE(alone.held());
   EXPECT_GT(alone.fencing_token(), second.fencing_token());
-  EXPECT_FALSE(mutex(one).try_acquire_shared().value());
+  EXPECT_FALSE(mutex(one).try_acquire_shared().value().has_value());
   alone.release({}).value();
   EXPECT_TRUE(mutex(one).try_acquire_shared().value());
 }

@@ -34,6 +34,10 @@ void report_exception(const operations& client, std::string_view what);
 [[nodiscard]] time_limit close_on_crash_delay(const operations& client) noexcept;
 /// Returns `acl`, or client_options::default_acl if `acl` is empty. An empty result stands for the open ACL.
 [[nodiscard]] acl_list acl_or_default(const operations& client, const acl_list& acl);
+/// Deletes an ephemeral znode of the handle's session in the background, and retries until the znode or the session is gone.
+/// The name must be unique, because a late copy of the deletion would hit any later znode with that name. If the server
+/// rejects the deletion, the observer is notified.
+void remove_in_background(const operations& client, const std::string& path);
 /// Returns true if a shutdown has waited long enough for the servers. Call it repeatedly; the first call of any recipe starts
 /// the client's deadline, and a reply resets it.
 [[nodiscard]] bool has_fallen_silent(const operations& client);

@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/descriptor.hpp"
 #include "cli/common/signals.hpp"
-#include "cli/run/kill_policy.hpp"
-#include "cli/run/supervising_child.hpp"
-#include "cli/run/supervisor_messages.hpp"
+#include "cli/supervisor/kill_policy.hpp"
+#include "cli/supervisor/supervising_child.hpp"
+#include "cli/supervisor/supervisor_messages.hpp"
+#include "core/descriptor.hpp"
 #include "zkrecipes/result.hpp"
 
 namespace zkr::cli {
@@ -45,7 +45,7 @@ class supervisor {
   static result<supervisor> start(const std::vector<std::string>& command, const inherited_signals& for_command,
                                   command_kind kind = command_kind::foreground);
   /// Takes over the socket of a supervisor that another process has started. It has no pid() and no all_clear().
-  supervisor(descriptor socket, command_kind kind) noexcept : reaper_(std::move(socket)), kind_(kind) {}
+  supervisor(detail::descriptor socket, command_kind kind) noexcept : reaper_(std::move(socket)), kind_(kind) {}
 
   [[nodiscard]] command_kind kind() const noexcept { return kind_; }
   [[nodiscard]] int fd() const noexcept { return reaper_.socket(); }

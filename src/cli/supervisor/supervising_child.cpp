@@ -1,4 +1,4 @@
-#include "cli/run/supervising_child.hpp"
+#include "cli/supervisor/supervising_child.hpp"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -14,13 +14,13 @@
 
 namespace zkr::cli {
 
-result<std::pair<descriptor, descriptor>> packet_socket_pair() {
+result<std::pair<detail::descriptor, detail::descriptor>> packet_socket_pair() {
   int ends[2] = {-1, -1};
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
     return error(errc::io_error, "socketpair", {},
                  errno == EMFILE ? "too many open files; raise the limit with ulimit -n" : std::strerror(errno));
   }
-  return std::pair(descriptor(ends[0]), descriptor(ends[1]));
+  return std::pair(detail::descriptor(ends[0]), detail::descriptor(ends[1]));
 }
 
 result<supervising_child> supervising_child::start(const main_function& body) {
@@ -28,8 +28,8 @@ result<supervising_child> supervising_child::start(const main_function& body) {
   if (!sockets) return sockets.error();
   int ends[2] = {-1, -1};
   if (pipe2(ends, O_CLOEXEC) != 0) return error(errc::io_error, "pipe", {}, std::strerror(errno));
-  descriptor reader(ends[0]);
-  descriptor writer(ends[1]);
+  detail::descriptor reader(ends[0]);
+  detail::descriptor writer(ends[1]);
   const pid_t pid = fork();
   if (pid < 0) return error(errc::io_error, "fork", {}, std::strerror(errno));
   if (pid == 0) {

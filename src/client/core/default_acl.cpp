@@ -1,4 +1,4 @@
-#include "client/default_acl.hpp"
+#include "client/core/default_acl.hpp"
 
 namespace zkr::detail {
 namespace {

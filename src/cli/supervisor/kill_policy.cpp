@@ -1,4 +1,4 @@
-#include "cli/run/kill_policy.hpp"
+#include "cli/supervisor/kill_policy.hpp"
 
 #include <signal.h>
 #include <sys/wait.h>

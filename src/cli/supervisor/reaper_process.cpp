@@ -1,4 +1,4 @@
-#include "cli/run/reaper_process.hpp"
+#include "cli/supervisor/reaper_process.hpp"
 
 #include <signal.h>
 #include <sys/prctl.h>
@@ -9,10 +9,10 @@
 #include <cstring>
 
 #include "cli/common/text.hpp"
-#include "cli/run/descendants.hpp"
-#include "cli/run/lent_terminal.hpp"
-#include "cli/run/supervisor_messages.hpp"
-#include "cli/run/supervisor_process.hpp"
+#include "cli/supervisor/descendants.hpp"
+#include "cli/supervisor/lent_terminal.hpp"
+#include "cli/supervisor/supervisor_messages.hpp"
+#include "cli/supervisor/supervisor_process.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -50,7 +50,7 @@ void kill_orphans(int socket) {
 
 }  // namespace
 
-void run_reaper(descriptor socket, int all_clear, const command_spec& command) {
+void run_reaper(detail::descriptor socket, int all_clear, const command_spec& command) {
   sigset_t all;
   sigfillset(&all);
   sigprocmask(SIG_SETMASK, &all, nullptr);    // also for the supervisor: the tool decides which signals to forward

@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "cli/common/descriptor.hpp"
+#include "core/descriptor.hpp"
 #include "zkrecipes/clock.hpp"
 
 namespace zkr::cli {
@@ -42,7 +42,7 @@ class lent_terminal {
   [[nodiscard]] std::optional<pid_t> job_front() const;
   bool hand_over(pid_t from, pid_t to) noexcept;
 
-  descriptor terminal_;
+  detail::descriptor terminal_;
   pid_t tool_ = 0;
   pid_t borrower_ = 0;
   termios modes_{};

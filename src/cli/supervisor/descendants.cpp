@@ -1,4 +1,4 @@
-#include "cli/run/descendants.hpp"
+#include "cli/supervisor/descendants.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -14,7 +14,7 @@
 #include <set>
 #include <sstream>
 
-#include "cli/common/descriptor.hpp"
+#include "core/descriptor.hpp"
 #include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
@@ -120,7 +120,8 @@ void signal_process(const process_info& process, int signal) {
   if (signal_child(process.pid, signal)) return;
   // An open /proc/PID directory is a pidfd: it refers to one process, even after the PID was reused. If the kernel lacks
   // the system call (before Linux 5.1), the process is killed later, when it has become our child.
-  const descriptor handle(::open(fmt::format("/proc/{}", process.pid).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const detail::descriptor handle(
+      ::open(fmt::format("/proc/{}", process.pid).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (handle && still_exists(process)) platform::signal_pidfd(handle.get(), signal);
 }
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cli/common/signals.hpp"
-#include "cli/run/descendants.hpp"
-#include "cli/run/kill_policy.hpp"
+#include "cli/supervisor/descendants.hpp"
+#include "cli/supervisor/kill_policy.hpp"
 
 // The packets that the tool exchanges with the supervisor and the reaper. All three run the same executable, so the
 // structures are sent as they are.

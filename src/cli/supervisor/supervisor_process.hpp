@@ -4,9 +4,9 @@
 
 #include <optional>
 
-#include "cli/common/descriptor.hpp"
-#include "cli/run/lent_terminal.hpp"
-#include "cli/run/supervisor_messages.hpp"
+#include "cli/supervisor/lent_terminal.hpp"
+#include "cli/supervisor/supervisor_messages.hpp"
+#include "core/descriptor.hpp"
 
 namespace zkr::cli {
 
@@ -30,7 +30,7 @@ struct outer_tool {
 /// The main function of the supervisor, the command's parent. It follows the tool's instructions from `socket`, and exits
 /// when the tool or the reaper has exited and no process of the command is left. It then reports that to `all_clear`.
 /// All signals must be blocked.
-[[noreturn]] void run_supervisor(descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,
+[[noreturn]] void run_supervisor(detail::descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,
                                  const command_spec& command);
 
 }  // namespace zkr::cli

@@ -1,4 +1,4 @@
-#include "cli/run/supervisor.hpp"
+#include "cli/supervisor/supervisor.hpp"
 
 #include <signal.h>
 #include <sys/mman.h>
@@ -9,10 +9,10 @@
 #include <cstring>
 
 #include "cli/common/exit_status.hpp"
-#include "cli/run/descendants.hpp"
-#include "cli/run/lent_terminal.hpp"
-#include "cli/run/reaper_process.hpp"
-#include "cli/run/supervisor_process.hpp"
+#include "cli/supervisor/descendants.hpp"
+#include "cli/supervisor/lent_terminal.hpp"
+#include "cli/supervisor/reaper_process.hpp"
+#include "cli/supervisor/supervisor_process.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -41,10 +41,10 @@ result<supervisor> supervisor::start(const std::vector<std::string>& command, co
                                      command_kind kind) {
   if (kind == command_kind::fed) {
     // Standard input becomes a file in memory. The supervisor and every command inherit it, together with its offset.
-    const descriptor file(memfd_create("zkr-input", MFD_CLOEXEC));
+    const detail::descriptor file(memfd_create("zkr-input", MFD_CLOEXEC));
     if (!file || dup2(file.get(), STDIN_FILENO) != STDIN_FILENO) return input_error();
   }
-  auto reaper = supervising_child::start([&](descriptor socket, descriptor all_clear) {
+  auto reaper = supervising_child::start([&](detail::descriptor socket, detail::descriptor all_clear) {
     // A check that cannot be killed must not keep the lock of --session-file.
     for (int fd = STDERR_FILENO + 1; kind == command_kind::probe && fd < all_clear.get(); ++fd) {
       if (fd != socket.get()) close(fd);

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "cli/common/descriptor.hpp"
-#include "cli/run/supervisor_messages.hpp"
+#include "cli/supervisor/supervisor_messages.hpp"
+#include "core/descriptor.hpp"
 
 namespace zkr::cli {
 
@@ -12,6 +12,6 @@ namespace zkr::cli {
 /// could not tell from those of the command.
 ///
 /// @param all_clear  the write end of the pipe of `supervisor::all_clear()`.
-[[noreturn]] void run_reaper(descriptor socket, int all_clear, const command_spec& command);
+[[noreturn]] void run_reaper(detail::descriptor socket, int all_clear, const command_spec& command);
 
 }  // namespace zkr::cli

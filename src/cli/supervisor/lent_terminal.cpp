@@ -1,4 +1,4 @@
-#include "cli/run/lent_terminal.hpp"
+#include "cli/supervisor/lent_terminal.hpp"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "cli/run/supervisor_process.hpp"
+#include "cli/supervisor/supervisor_process.hpp"
 
 namespace zkr::cli {
 namespace {

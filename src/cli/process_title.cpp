@@ -1,4 +1,4 @@
-#include "cli/common/process_title.hpp"
+#include "cli/process_title.hpp"
 
 #include <algorithm>
 #include <string_view>

@@ -5,26 +5,26 @@
 #include <functional>
 #include <utility>
 
-#include "cli/common/descriptor.hpp"
+#include "core/descriptor.hpp"
 #include "zkrecipes/result.hpp"
 
 namespace zkr::cli {
 
 /// Returns the two ends of a socket that keeps the boundaries of packets. @par Errors  io_error.
-[[nodiscard]] result<std::pair<descriptor, descriptor>> packet_socket_pair();
+[[nodiscard]] result<std::pair<detail::descriptor, detail::descriptor>> packet_socket_pair();
 
 /// Owns a child of the tool that supervises commands, together with the socket and the pipe that connect the two.
 class supervising_child {
  public:
   /// The child's main function. It gets its end of the socket and the write end of the pipe.
-  using main_function = std::function<void(descriptor socket, descriptor all_clear)>;
+  using main_function = std::function<void(detail::descriptor socket, detail::descriptor all_clear)>;
 
   /// Forks the child, which exits when `body` returns. Call it before this process starts threads or opens sockets.
   /// @par Errors  io_error.
   static result<supervising_child> start(const main_function& body);
 
   /// Owns only the socket of a process that is the child of another one.
-  explicit supervising_child(descriptor socket) noexcept : socket_(std::move(socket)) {}
+  explicit supervising_child(detail::descriptor socket) noexcept : socket_(std::move(socket)) {}
   supervising_child(supervising_child&& other) noexcept;
   supervising_child& operator=(supervising_child&&) = delete;
   /// Closes the socket, and waits until the child has exited.
@@ -40,11 +40,11 @@ class supervising_child {
   void resume() const noexcept;
 
  private:
-  supervising_child(descriptor socket, descriptor all_clear, pid_t pid) noexcept
+  supervising_child(detail::descriptor socket, detail::descriptor all_clear, pid_t pid) noexcept
       : socket_(std::move(socket)), all_clear_(std::move(all_clear)), pid_(pid) {}
 
-  descriptor socket_;
-  descriptor all_clear_;
+  detail::descriptor socket_;
+  detail::descriptor all_clear_;
   pid_t pid_ = 0;
   int wait_ms_ = -1;
 };

@@ -1,4 +1,4 @@
-#include "cli/run/supervisor_messages.hpp"
+#include "cli/supervisor/supervisor_messages.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "cli/run/supervisor_process.hpp"
+#include "cli/supervisor/supervisor_process.hpp"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -17,8 +17,8 @@
 #include <optional>
 #include <utility>
 
-#include "cli/run/descendants.hpp"
-#include "cli/run/supervisor_messages.hpp"
+#include "cli/supervisor/descendants.hpp"
+#include "cli/supervisor/supervisor_messages.hpp"
 #include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
@@ -58,17 +58,17 @@ void remember_outer_node() {
 
 class supervisor_loop {
  public:
-  supervisor_loop(descriptor socket, pid_t reaper, lent_terminal& terminal, const command_spec& command)
+  supervisor_loop(detail::descriptor socket, pid_t reaper, lent_terminal& terminal, const command_spec& command)
       : socket_(std::move(socket)), reaper_(reaper), terminal_(terminal), command_(command) {
     sigset_t wanted;
     sigemptyset(&wanted);
     sigaddset(&wanted, SIGCHLD);
     sigaddset(&wanted, SIGCONT);
-    signal_fd_ = descriptor(signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK));
-    timer_fd_ = descriptor(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK));
+    signal_fd_ = detail::descriptor(signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK));
+    timer_fd_ = detail::descriptor(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK));
     if (int ends[2] = {-1, -1}; pipe2(ends, O_CLOEXEC | O_NONBLOCK) == 0) {
-      exec_failures_ = descriptor(ends[0]);
-      exec_failure_writer_ = descriptor(ends[1]);
+      exec_failures_ = detail::descriptor(ends[0]);
+      exec_failure_writer_ = detail::descriptor(ends[1]);
     }
     prctl(PR_SET_NAME, supervisor_name);
     prctl(PR_SET_CHILD_SUBREAPER, 1);  // the command's orphans become our children, so none can escape
@@ -440,11 +440,11 @@ class supervisor_loop {
   static constexpr int exit_not_run = 126;
   static constexpr int exit_not_found = 127;
 
-  descriptor socket_;
-  descriptor signal_fd_;
-  descriptor timer_fd_;
-  descriptor exec_failures_;  // a pipe, because a command can exit with 126 or 127 by itself too
-  descriptor exec_failure_writer_;
+  detail::descriptor socket_;
+  detail::descriptor signal_fd_;
+  detail::descriptor timer_fd_;
+  detail::descriptor exec_failures_;  // a pipe, because a command can exit with 126 or 127 by itself too
+  detail::descriptor exec_failure_writer_;
   const pid_t reaper_;
   lent_terminal& terminal_;
   const command_spec& command_;
@@ -477,7 +477,7 @@ bool is_supervised_from(pid_t tool_group, pid_t process) {
   return false;
 }
 
-void run_supervisor(descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,
+void run_supervisor(detail::descriptor socket, int all_clear, pid_t reaper, lent_terminal& terminal,
                     const command_spec& command) {
   supervisor_loop loop(std::move(socket), reaper, terminal, command);
   if (!loop.run()) _exit(1);

@@ -4,7 +4,7 @@ groups:
   - name: zkr-recipes
     rules:
       - alert: ZooKeeperElectionWithoutLeader
-        # An election without candidates has no znodes, so only Prometheus remembers it. An election also has no series
+        # An election without candidates is only an empty znode, so only Prometheus remembers it. An election also has no series
         # if it or an ancestor has become unreadable. The two cases look alike, and a missed outage costs more.
         expr: >-
           zkr_election_leaders == 0

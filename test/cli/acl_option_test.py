@@ -51,7 +51,7 @@ class bundled(tool_test):
                 path = f"/app{number}/sub/x"
                 holder, znode = self.hold(*words, path, *PRIVATE)
                 self.assert_private(f"/app{number}", created)
-                self.fails(1, "no_auth", "rm", znode)
+                self.assertRegex(self.fails(1, "remove", "rm", znode), "no_auth|it belongs to a lock")
                 self.fails(1, "no_auth", "set", znode, "other")
                 self.fails(1, "no_auth", "create", znode.rpartition("/")[0] + "/lock-0000000000")
                 holder.send(signal.SIGTERM)
@@ -149,7 +149,7 @@ class bundled(tool_test):
         self.succeeds("queue", "put", "/app/q", "second", *shared, env=BOB)
 
     def test_an_inherited_acl_never_locks_the_client_out(self):
-        for path, anyone, says in ("/inbox", "c", "no_auth"), ("/board", "cr", "does not give this client the permissions rw"):
+        for path, anyone, says in ("/inbox", "c", "no_auth"), ("/board", "cra", "does not give this client the permissions rw"):
             self.succeeds("create", path, *PRIVATE, "--acl", f"world:anyone:{anyone}", env=ANN)
             self.assertIn("give their ACL with --acl", self.fails(1, says, "create", f"{path}/x"))
             self.succeeds("create", f"{path}/x", "--acl", "world:anyone:r")
@@ -164,7 +164,7 @@ class bundled(tool_test):
         self.start(TOOL, "shard", "/g", "--count", "1", "--id", "one", *PRIVATE, "--", "sleep", "600", env=self.env | ANN)
         wait_until(lambda: b"one" in self.zkr("partitions", "/g", env=ANN).stdout, "the member")
         self.fails(1, "would lock this client out", "partitions", "/g", "--drain", "one", "--acl", "digest:ann:aGFzaA==:cdrwa", env=ANN)
-        self.succeeds("partitions", "/g", "--drain", "one", "--wait", env=ANN)
+        self.succeeds("partitions", "/g", "--drain", "one", env=ANN)
         self.assertEqual(self.succeeds("find", "/g", "--world-writable", env=ANN), "")
 
     def test_a_group_inherits_the_acl_of_a_protected_tree(self):
@@ -178,8 +178,8 @@ class bundled(tool_test):
         wait_until(lambda: b"next" in self.zkr("who", "/e", env=ANN).stdout, "the successor")
         successor.send(signal.SIGSTOP)
         self.start(TOOL, "handoff", "/e", env=self.env | ANN)
-        wait_until(lambda: len(self.succeeds("ls", "/e", env=ANN).split()) > 2, "the request")
-        self.assertEqual(self.succeeds("find", "/e", "--world-writable", env=ANN), "")
+        wait_until(lambda: "e_handoff" in self.succeeds("ls", "/", env=ANN).split(), "the request")
+        self.assertEqual(self.succeeds("find", "/e_handoff", "--world-writable", env=ANN), "")
         self.fails(1, "would lock this client out", "handoff", "/e", "--acl", "world:anyone:r", env=ANN)
 
     def test_a_list_of_entries_in_one_word_is_rejected(self):

@@ -166,7 +166,9 @@ class examples(tool_test):
             self.assertEqual(self.run_example("config_store", self.servers), (0, "colour=green\nlimit=10\n", ""))
 
     def test_config(self):
-        self.assertEqual(self.run_example("config", self.servers), (0, "limit 10\nlimit 200\n", ""))
+        status, out, err = self.run_example("config", self.servers)
+        self.assertEqual((status, out), (0, "limit 10\nlimit 200\n"))
+        self.assertRegex(err, r"^.*config_value /example-limit: .*not a number.*\n$")
         self.assertEqual(self.run_example("config", self.servers), (0, "limit 200\nlimit 200\n", ""))
 
     def test_change_notifications(self):

@@ -102,7 +102,7 @@ class there_and_back(export_test):
         exported = self.zkr("export", env=large).stdout
         run = self.zkr("import", data=line("/first").encode() + exported)
         self.assertEqual(run.returncode, 1)
-        self.assertRegex(run.stderr.decode(), r"zkr: import /large: too_large \(.*4000000 bytes.*jute.maxbuffer limit\); .*created at least 1 nodes")
+        self.assertRegex(run.stderr.decode(), r"zkr: import /large: too_large \(.*1800000 bytes.*jute.maxbuffer limit\); .*created at least 1 nodes")
 
 
 class files(export_test):
@@ -140,7 +140,7 @@ class nodes_that_exist(export_test):
     def setUp(self):
         super().setUp()
         self.succeeds("create", "/a", "old")
-        self.path = self.write(line("/a", data="new", acl=["world:anyone:cdra"]) + line("/a/b", data="b"))
+        self.path = self.write(line("/a", data="new", acl=["world:anyone:cdra"]) + line("/a/b", data="b", acl=OPEN))
 
     def test_refused(self):
         self.fails(1, "nothing was done: 1 of 2 znodes already exist (the first is /a)", "import", self.path)
@@ -191,7 +191,7 @@ class interrupted(export_test):
         rule = {"at": "create", "path": "/shut/500", "action": "close_before"}
         urllib.request.urlopen(urllib.request.Request(url + "/faults", json.dumps(rule).encode(),
                                                       {"Authorization": f"Bearer {token}"})).close()
-        path = self.write(line("/shut", acl=["world:anyone:r"]) + "".join(line(f"/shut/{i:03}") for i in range(1000)))
+        path = self.write(line("/shut", acl=["world:anyone:r"]) + "".join(line(f"/shut/{i:03}", acl=OPEN) for i in range(1000)))
         run = self.zkr("import", path, env=at)
         self.assertEqual((run.returncode, run.stdout), (1, b""))
         said = re.search(r"connection_loss .*; created at least (\d+) nodes of 1001; to continue, run the command again with --keep and ZKR_AUTH=(\S+)\n$",

@@ -42,7 +42,7 @@ class hangups(tool_test):
                 reader, writer = os.pipe()
                 os.write(writer, b"clientPort=0\njute.maxbuffer=2000\n")
                 os.close(writer)
-                self.serve(TOOL, "server", name, stdin=reader)
+                self.serve(TOOL, "server", name, "--data", self.folder / name.replace("/", "_"), stdin=reader)
                 os.close(reader)
                 self.hang_up("settings_not_read")
                 self.succeeds("create", "/small")

@@ -172,8 +172,9 @@ class check(operators_test):
 
     def test_wrong_usage(self):
         for words in (("--lag", "x"), ("--lag", "5:3"), ("--lag", ":"), ("--latency", "5"), ("--outstanding", "1:2:3"),
-                      ("a:b",), ("--each", "a:b"), ("--servers", "a,,b")):
+                      ("a:b",), ("--each", "a:b")):
             self.fails(2, "see zkr check --help", "check", *words)
+        self.fails(2, "check --servers or ZKR_SERVERS", "check", "--servers", "a,,b")
 
 
 class sessions(operators_test):

@@ -5,7 +5,7 @@ import json
 import unittest
 
 from contenders_test import contenders_test
-from node_requests import delete_unasked
+from node_requests import create, delete_unasked
 from servers import ask
 from tool import TOOL, signal, wait_until
 
@@ -120,7 +120,7 @@ class patterns(contenders_test):
         session = self.session()
 
         def leave_paths(numbers):
-            self.create_all(session, [f"/app/orders/{one}" for one in numbers], flags=0)
+            session.call_all([create(f"/app/orders/{one}", "") for one in numbers])
             owner = self.session()
             self.create_all(owner, [f"/app/orders/{one}/lock-" for one in numbers])
             owner.call_all([(CLOSE_SESSION, b"")])

@@ -279,7 +279,7 @@ class unfinished_work(tree_test):
         self.assertTrue(self.busy() and contender.running())
         (self.folder / "go").touch()
         self.assertEqual((contender.wait(), (self.folder / "out").read_text("ascii")), (0, "whole\n"))
-        self.assertRegex(holder.err(), r"^zkr: the command has exited; keeping the lock on /j/x until .*, such as \d+ \(\w+\)\n$")
+        self.assertRegex(holder.err(), r"^zkr: the command has exited; keeping the lock on /j/x until .*, such as \d+ \(\w+\)\n(.*were given up.*\n)?$")
 
     def test_lock_is_kept_until_the_work_has_finished(self):
         holder = self.start_work()

@@ -22,7 +22,7 @@ DAY_MS = 86_400_000
 
 # For each path: its alert, and what `zkr overview` says about it.
 INCIDENTS = {
-    "/elections/abandoned": ("ElectionWithoutLeader", r"/elections/abandoned: does not exist -> .*election without candidates"),
+    "/elections/abandoned": ("ElectionWithoutLeader", r"/elections/abandoned: all processes have left -> .*election without candidates"),
     "/elections/flapping": ("LeaderFlapping", "candidates keep leaving"),
     "/now/brokers/ids": ("RegistryEmpty", "all brokers have left"),
     "/now/wanted": ("ExpectedRecipeMissing", "does not exist"),

@@ -42,7 +42,8 @@ class security(tool_test):
                  self.file("password"))
         self.fails(1, "rejected our certificate, or requires one", *known, "cp", f"{secure}/a", "/c", "--source-cacert",
                    self.file("ca.pem"))
-        self.succeeds(*known, "mv", f"{secure}/a", "/c", "--target-no-tls", "--target-no-auth")
+        self.fails(1, "--source-auth or --source-login", *known, "mv", f"{secure}/a", "/c", "--target-no-tls", "--target-no-auth")
+        self.succeeds(*known, "--servers", secure, "mv", "/a", f"{self.servers}/c", "--target-no-tls")
         self.assertEqual([self.succeeds("get", path) for path in ("/b", "/c")], ["x", "x"])
 
     def test_the_systems_authorities_are_found_where_openssl_does_not_look(self):

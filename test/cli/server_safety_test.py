@@ -52,7 +52,7 @@ class missing_logs(data_test):
         self.write_history(3)
         for log in files_in(self.data, "log")[1:]:
             log.unlink()
-        os.unlink(self.assert_refuses())
+        os.unlink(self.assert_refuses().rstrip(")"))
         self.assertEqual(missing(self.session(self.serve()), ["/0"]), [])
 
     def test_a_directory_of_an_earlier_release_is_protected_from_its_first_start(self):

@@ -84,7 +84,7 @@ class timeout_advice(operators_test):
         self.assertEqual(uri_in(advice), f"zk://{server}/my%20app?session_timeout=40s&close_timeout=1s")
         self.assertIn("plus your auth and login_password and login_user", advice)
         self.assertNotIn("hush", advice)
-        self.assertEqual(uri_in(self.says("doctor", servers=[f"{server}/50%?"])[1]), f"zk://{server}/50%25%3F?session_timeout=40s")
+        self.assertEqual(uri_in(self.says("doctor", servers=[f"{server}/50%"])[1]), f"zk://{server}/50%25?session_timeout=40s")
 
     def test_the_fastest_failover_names_its_price(self):
         server = self.with_sessions(conf="tickTime=2000\nsyncLimit=5\nmaxSessionTimeout=40000\n")

@@ -743,7 +743,7 @@ class credentials(transfer_test):
 
     def test_a_line_without_an_acl_opens_nothing(self):
         self.protect(self.here, "/vault")
-        self.succeeds("import", "--replace", data=json_lines({"path": "/vault", "data": "new"}), env=self.ANN)
+        self.assertEqual(self.zkr("import", "--replace", data=json_lines({"path": "/vault", "data": "new"}), env=self.ANN).returncode, 0)
         self.assertEqual(self.here.tree()["/vault"], znode(b"new", (digest_entry(b"ann:one"),)))
         for first in {"path": "/other"}, {"path": "/vault"}:
             self.fails(1, "add the field acl to line 2", "import", "--replace", data=json_lines(first, {"path": "/vault/a"}), env=self.ANN)

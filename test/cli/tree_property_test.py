@@ -72,7 +72,7 @@ class scenario:
         self.env["XDG_STATE_HOME"] = str(self.directory)
         self.acls = [OPEN] * 6 + SHARED_ACLS + (LOCKED_ACLS if self.chance(0.25) else [])
         if self.chance(0.4):
-            self.env["ZKR_AUTH"] = "digest:" + ANN.decode()
+            self.env |= dict.fromkeys(("ZKR_AUTH", "ZKR_SOURCE_AUTH", "ZKR_TARGET_AUTH"), "digest:" + ANN.decode())
             self.acls += ANNS_ACLS
         self.relays = stack.enter_context(contextlib.closing(relays()))
         self.clients, self.names = [], []

@@ -114,7 +114,7 @@ class copying(trees_test):
         self.assertEqual(self.succeeds("--servers", f"{other}/app", "cp", "/sub", f"{self.servers}/sub"), "created 2 nodes\n")
         self.assertEqual(self.nodes("/sub"), self.nodes("/app/sub"))
 
-    def test_identities_are_for_both_ends(self):
+    def test_each_ensemble_needs_its_own_password(self):
         _, other = self.second_server()
         ann = "ann:" + base64.b64encode(hashlib.sha1(b"ann:secret").digest()).decode()
         self.make("/hers", at=other)
@@ -122,7 +122,7 @@ class copying(trees_test):
             self.succeeds("acl", "set", path, f"digest:{ann}:cdrwa", env={"ZKR_SERVERS": at})
         for verb in ("cp", "mirror"):
             self.fails(1, "no_auth", verb, "/app", f"{other}/hers/{verb}")
-            self.succeeds("--auth", "digest:ann:secret", verb, "/app", f"{other}/hers/{verb}")
+            self.succeeds("--auth", "digest:ann:secret", verb, "/app", f"{other}/hers/{verb}", "--target-auth", "digest:ann:secret")
         self.assertIn(f"digest:{ann}:cdrwa", self.zkr("acl", "get", "/hers/cp/sub", "--auth", "digest:ann:secret",
                                                        env={"ZKR_SERVERS": other}).stdout.decode())
 
@@ -159,7 +159,7 @@ class copying(trees_test):
 
     def test_places_that_are_none(self):
         for place, says in [("app", "starts with '/'"), ("zk1:2181", "HOSTS/PATH"), ("zk1:99999/app", "port"),
-                            ("zk1//app", "empty"), ("/app/", "trailing"), ("zk://zk1/app", "port")]:
+                            ("zk1//app", "empty"), ("/app/", "trailing"), ("zk://zk1/app", "cannot be a URI")]:
             for verb in ("cp", "mv", "mirror"):
                 self.fails(2, says, verb, place, "/x")
                 self.fails(2, says, verb, "/x", place)

@@ -405,7 +405,7 @@ TEST(client, handlers_on_an_executor_of_the_users) {
 }
 
 TEST(client, bad_options_are_named) {
-  EXPECT_EQ(client::connect({.session_timeout = 0s}).error().message(),
+  EXPECT_EQ(client::connect({.hosts = "localhost", .session_timeout = 0s}).error().message(),
             "client_options: invalid_argument (session_timeout: must be between 1 ms and 24 days)");
   EXPECT_EQ(client::connect({.hosts = ""}).error().code(), errc::invalid_argument);
   EXPECT_EQ(client::connect({.hosts = "h:99999"}, {.timeout = 1s}).error().code(), errc::invalid_argument);

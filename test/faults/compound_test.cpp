@@ -81,10 +81,13 @@ TEST_F(compound, idempotent_writes_are_applied_once_whatever_is_lost) {
 
 TEST_F(compound, idempotent_writes_do_not_trust_a_member_that_lags) {
   ASSERT_TRUE(zk.create("/a", "old"));
-  zookeeper.begin_lag();
+  // The client comes back to a view that has the marker, but is older than the transaction.
+  add({.at = fault_point::create, .action = fault_action::delay_reply, .session_id = zk.session().id, .delay = 500ms});
   add({.at = fault_point::multi, .action = fault_action::close_after, .session_id = zk.session().id});
-  // The client comes back to a view that is older than the transaction.
-  const auto set = idempotent_commit(zk, transaction().set("/a", "mine", 0));
+  auto call = std::async(std::launch::async, [&] { return idempotent_commit(zk, transaction().set("/a", "mine", 0)); });
+  ASSERT_TRUE(eventually([&] { return other.children("/").value().names.size() == 3; }));
+  zookeeper.begin_lag();
+  const auto set = call.get();
   ASSERT_TRUE(set) << set.error().message();
   EXPECT_EQ(set->front().stat.version, 1);
   EXPECT_EQ(other.get("/a").value().data, "mine");

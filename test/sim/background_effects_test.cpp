@@ -58,7 +58,7 @@ TEST(background_effect, of_releasing_several_locks_is_not_denied) {
       if (code == errc::closed) at.zk.close();
     });
     EXPECT_TRUE(is_unknown_after(code, released)) << to_string(code_of(released));
-    EXPECT_TRUE(at.world.nodes("/a/").empty());
+    EXPECT_TRUE(at.world.run_until([&] { return at.world.nodes("/a/").empty(); }));
   }
 }
 

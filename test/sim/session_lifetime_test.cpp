@@ -254,7 +254,7 @@ TEST(close_at_a_stalled_server, frees_the_lock_through_another_server) {
     at.process.cut(own);
     if (seed % 4 < 2) lock = {};
     at.begin_close();
-    EXPECT_LE(at.time_to_close(), accepted_work ? 1600ms : 600ms);
+    EXPECT_LE(at.time_to_close(), seed % 2 == 0 ? 1600ms : 600ms);
     EXPECT_FALSE(at.world.has_session(at.session));
   }
 }

@@ -208,7 +208,9 @@ void cache_machine::enqueue(question next) {
 }
 
 /// A deletion must not overtake the creation of the znode's replacement, so it queues behind the reads of new znodes.
-void cache_machine::confirm_deletion(std::string path) { enqueue({.path = std::move(path), .confirms = true}); }
+void cache_machine::confirm_deletion(std::string path, int earlier) {
+  enqueue({.path = std::move(path), .confirmations = earlier + 1});
+}
 
 /// The watch on which a request has counted fired meanwhile. The retry sets its own, or that could happen for ever.
 void cache_machine::retry(const question& asked) {
@@ -419,11 +421,14 @@ void cache_machine::on_refused(const question& asked, const error& why, actions&
   if (!is_root(asked.path)) take(asked.path, {});
 }
 
-/// A confirmation waits only for the additions of its own wave and earlier ones, so steady creations cannot hold it up.
+/// A confirmation waits for the additions of its own wave and earlier ones. It waits for later ones only for as many round
+/// trips as they need, so steady creations cannot hold it up. With one-shot watches, an addition is a listing and a read.
 void cache_machine::on_missing(const question& asked) {
-  const bool may_be_replaced = !additions_.empty() && (!asked.confirms || additions_.begin()->first <= asked.wave);
+  const int most_for_later_waves = watch_by_ == cache_watch::one_shots ? 3 : 1;
+  const bool may_be_replaced =
+      !additions_.empty() && (asked.confirmations < most_for_later_waves || additions_.begin()->first <= asked.wave);
   if (may_be_replaced && !is_root(asked.path) && known_.find(asked.path) != nullptr)
-    return confirm_deletion(asked.path);
+    return confirm_deletion(asked.path, asked.confirmations);
   on_gone(asked.path);
 }
 

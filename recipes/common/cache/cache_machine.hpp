@@ -80,7 +80,7 @@ class cache_machine final : public machine {
     bool watch = false;       ///< Leaves a one-shot watch, for none waits there.
     bool ends_batch = false;  ///< It is the last request of its step.
     bool may_add = false;     ///< It may bring a znode that the cache does not know yet.
-    bool confirms = false;    ///< It follows a sign that the znode was deleted.
+    int confirmations = 0;    ///< How many reads, including this one, have followed a sign that the znode was deleted.
     std::uint32_t postpones =
         0;  ///< When it is sent, so many of the following questions move to the back of the queue.
     read_waves::number wave = 0;
@@ -107,7 +107,7 @@ class cache_machine final : public machine {
   void compare(const std::string& path);
   void want(kind what, std::string path, reach how = reach::itself);
   void enqueue(question next);
-  void confirm_deletion(std::string path);
+  void confirm_deletion(std::string path, int earlier = 0);
   void keep_children(const std::string& path, std::vector<std::string> sorted_names);
   void retry(const question& asked);
   void take_turns(std::size_t siblings);

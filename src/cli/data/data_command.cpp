@@ -93,7 +93,9 @@ int check(const folder_request& asked) {
   } else {
     const auto& start = *report->start;
     if (const auto servable = check_servable(at.folder(), start, report->state); !servable) {
-      text += fmt::format("a server would refuse to start: {}\n", printable(servable.error().message()));
+      const std::string why = servable.error().message();
+      text += fmt::format("a server would refuse to start: {}\n", printable(why));
+      if (const std::string warning = start.warning(); why.find(warning) == std::string::npos) text += warning + '\n';
     } else {
       text += fmt::format("a server would load {} and {} transactions, up to {}: {} sessions, {} nodes\n",
                           name_of({0, start.snapshot}), start.transactions, hex(report->state.last_zxid()),

@@ -250,9 +250,8 @@ recipe_survey survey_recipes(client& with, const std::string& root, const znode_
   if (!outcome) {
     survey.findings.push_back({recipe_level::unknown, "not_read", root, outcome.error().message()});
   } else if (search.znodes == 0 && survey.recipes.empty()) {
-    survey.findings.push_back({recipe_level::problem, "missing", root, "does not exist",
-                               "check the path and the chroot; an election without candidates has no znode, so if this "
-                               "is one, start a candidate"});
+    survey.findings.push_back(
+        {recipe_level::problem, "missing", root, "does not exist", "check the path and the chroot"});
   }
   for (const auto& [path, clues] : search.clues) {
     if (!clues.members.empty()) survey.ephemeral_children[path] = clues.members.size();

@@ -93,6 +93,9 @@ std::optional<tree_end> connect_end(const location& which, connection_settings s
   auto& connected = outcome.client;
   if (!connected && which.servers.empty()) {
     complain_about_connecting(outcome, settings);
+  } else if (!connected && connected.error().code() == errc::auth_failed) {
+    print_message("cannot connect to {}: {}; {}", printable(which.servers), printable(connected.error().message()),
+                  permission_advice());
   } else if (!connected) {
     print_message("cannot connect to the servers of {}{}: {}; if you meant a path on --servers, start it with '/'",
                   printable(which.servers), printable(which.path), printable(connected.error().message()));

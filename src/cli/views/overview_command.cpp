@@ -55,9 +55,15 @@ struct overview_request {
   [[nodiscard]] recipe_survey survey(client& with) const {
     auto found = survey_recipes(with, path);
     for (const auto& [recipe, least] : expected) found.expect(with, recipe, least);
-    if (path != "/" && expected.empty() && found.recipes.empty() && found.findings.empty())
+    if (path == "/" || !expected.empty() || !found.recipes.empty() || !found.findings.empty()) return found;
+    // An election whose candidates have all left is an empty znode that has had children.
+    if (const auto stat = with.exists(path); stat && stat->num_children == 0 && stat->cversion != 0) {
+      found.findings.push_back({recipe_level::problem, "missing", path, "all processes have left",
+                                "if this is an election without candidates, start one"});
+    } else {
       found.findings.push_back(
           {recipe_level::warning, "unused", path, "no recipe is in use here", "if one should be, start its processes"});
+    }
     return found;
   }
 };

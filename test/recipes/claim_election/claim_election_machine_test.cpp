@@ -603,7 +603,7 @@ TEST_F(ClaimElectionMachine, held_session_over_or_shut_down_ends) {
   expect_silence_for_ever();
   restart();
   held();
-  EXPECT_EQ(m.tell(shut_down{}), (lines{"cold", "emit released closed", "finish"}));
+  EXPECT_EQ(m.tell(shut_down{}), (lines{"cold", "emit released closed?", "finish"}));
 }
 
 // ---- resigning, examining, repairing, pausing -----------------------------------------------------------------------
@@ -644,7 +644,7 @@ TEST_F(ClaimElectionMachine, resigning_session_over_or_shut_down_ends_without_a_
   EXPECT_EQ(m.tell(session_over{}), (lines{"cold", "emit released ownership_lost?", "finish"}));
   restart();
   resigning();
-  EXPECT_EQ(m.tell(shut_down{}), (lines{"cold", "emit released closed", "finish"}));
+  EXPECT_EQ(m.tell(shut_down{}), (lines{"cold", "emit released closed?", "finish"}));
 }
 
 TEST_F(ClaimElectionMachine, examining_gone_after_a_lost_reply_was_our_own_work) {

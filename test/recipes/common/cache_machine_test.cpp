@@ -231,9 +231,10 @@ TEST_F(CacheMachine, reads_what_was_added_and_drops_what_is_gone) {
   known_tree();
   const auto before = view->shown;
   EXPECT_EQ(m.fire("list /t watch", watch_event_type::children_changed), (lines{"list /t watch"}));
-  EXPECT_EQ(m.answer("list /t watch", names({"b", "c"}, changed(1, 1, 5))), (lines{"read /t/c watch"}));
+  EXPECT_EQ(m.answer("list /t watch", names({"b", "c"}, changed(1, 1, 5))), (lines{"read /t/c watch", "read /t/a"}));
   EXPECT_EQ(m.answer("read /t/c", of("c", changed(5))), (lines{"list /t/c watch"}));
-  EXPECT_EQ(m.answer("list /t/c", names({}, changed(5))), (lines{"emit 1 5 'fresh'"}));
+  EXPECT_EQ(m.answer("list /t/c", names({}, changed(5))), lines{});
+  EXPECT_EQ(m.answer("read /t/a", error(errc::no_node)), (lines{"emit 1 5 'fresh'"}));
   EXPECT_THAT(flat(view->shown), ElementsAre("/t=t", "/t/b=b", "/t/c=c"));
   EXPECT_THAT(flat(before), ElementsAre("/t=t", "/t/a=a", "/t/b=b")) << "a snapshot never changes";
   EXPECT_EQ(view->shown.find("/t/b"), before.find("/t/b")) << "what is the same is shared";

@@ -82,8 +82,10 @@ TEST_F(other_contenders, take_turns_with_candidates_and_end_no_campaign) {
 }
 
 TEST_F(other_contenders, are_matched_by_whole_words) {
-  for (const char* name : {"release-", "lease-", "unlatch-"}) put(name);
+  for (const char* name : {"release-", "lease-"}) put(name);
+  const auto unlatch = put("unlatch-");
   EXPECT_EQ(code_of(acquire(mutex(one, {.path = "/l"}))), errc::ok);
+  remove(unlatch);  // A recipe's own pattern matches the end of any name.
   put("block-");
   EXPECT_EQ(code_of(campaign()), errc::ok);
 }

@@ -651,7 +651,7 @@ TEST_P(QueueMachine, leaving_session_over_ends_without_a_verdict) {
 
 TEST_P(QueueMachine, leaving_shut_down_ends_without_a_verdict) {
   releasing();
-  EXPECT_EQ(m.tell(shut_down{}), (lines{"emit released closed", "finish"}));
+  EXPECT_EQ(m.tell(shut_down{}), (lines{"emit released closed?", "finish"}));
 }
 
 TEST_P(QueueMachine, leaving_waits_for_strays_too) {

@@ -31,7 +31,9 @@ using namespace std::chrono_literals;
 struct exceptions final : observer {
   std::atomic<int> count = 0;
   std::atomic<int> problems = 0;
-  void on_background_error(const error& /*problem*/) override { ++problems; }
+  void on_background_error(const error& problem) override {
+    if (problem.code() != errc::cancelled) ++problems;  // That code reports a dead letter or a missed firing.
+  }
   void on_callback_exception(std::string_view /*what*/) override { ++count; }
 };
 

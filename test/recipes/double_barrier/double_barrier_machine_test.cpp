@@ -173,9 +173,9 @@ TEST_F(EnterMachine, looking_own_node_gone_joins_again_under_a_new_name) {
 
 TEST_F(EnterMachine, looking_a_ready_that_changes_meanwhile_is_looked_at_again) {
   looking();
-  EXPECT_EQ(m.answer("exists /b/ready", errc::no_node), lines{});
-  EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::created), lines{});
-  EXPECT_EQ(m.answer("list", names({"u1" ME, "a"})), look);
+  EXPECT_EQ(m.answer("exists /b/ready", stat_of(0, 1)), lines{});
+  EXPECT_EQ(m.fire("exists /b/ready", watch_event_type::removed), lines{});
+  EXPECT_EQ(m.answer("list", names({"u1" ME})), look);
 }
 
 TEST_F(EnterMachine, looking_again_and_refused) {

@@ -62,7 +62,8 @@ TEST_F(cached_members, are_read_when_they_come_or_change) {
   EXPECT_EQ(m.answer("read /g", of(3)), lines{"emit 1 30 'fresh'"});
   EXPECT_EQ(m.fire("exists", watch_event_type::data_changed, "/g/a"), lines{"read /g/a"});
   EXPECT_EQ(m.answer("read /g/a", data("x", 10, 40)), lines{"emit 1 40 'fresh'"});
-  m.fire("exists", watch_event_type::removed, "/g/b");
+  EXPECT_EQ(m.fire("exists", watch_event_type::removed, "/g/b"), (lines{"read /g/b", "read /g"}));
+  m.answer("read /g/b", error(errc::no_node));
   EXPECT_EQ(m.answer("read /g", of(2)), lines{"emit 1 40 'fresh'"});
   EXPECT_EQ(text(), "a=x@10 c=3@30 fresh");
   EXPECT_EQ(m.fire("exists", watch_event_type::created, "/g/c/deeper"), lines{}) << "nobody asked for that";
@@ -110,7 +111,7 @@ TEST_F(cached_members, may_have_data_that_cannot_be_read) {
   m.tell(start{});
   m.answer("exists /g", reply_value());
   m.answer("list", listed({"a"}));
-  EXPECT_EQ(m.answer("read", error(errc::no_auth, "get", "/g/a")), (lines{"emit 2 0 '' no_auth", "exists /g/a"}));
+  EXPECT_EQ(m.answer("read", error(errc::no_auth, "get", "/g/a")), (lines{"emit report no_auth", "exists /g/a"}));
   EXPECT_EQ(m.answer("exists /g/a", changed(10)), lines{"emit 1 10 'fresh'"});
   EXPECT_EQ(text(), "a=@10 fresh");
   EXPECT_EQ(members_of(view->shown).problem.value().path(), "/g/a");

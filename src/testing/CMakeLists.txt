@@ -6,11 +6,7 @@ target_sources(
     exploration/network/bulk_loads.cpp
     exploration/contender.cpp
     exploration/network/disturbances.cpp
-    exploration/elections.cpp
-    exploration/ranked_election.cpp
-    exploration/locks.cpp
     exploration/meeting_faults.cpp
-    exploration/node_lease.cpp
     exploration/network/connection_faults.cpp
     exploration/network/follower_stalls.cpp
     exploration/network/resumed_sessions.cpp
@@ -27,27 +23,10 @@ target_sources(
     exploration/shrink.cpp
     exploration/stage.cpp
     exploration/step_words.cpp
-    exploration/subjects.cpp
     exploration/timeline.cpp
     exploration/transitions.cpp
     exploration/work_player.cpp
     exploration/worker.cpp
-    exploration/works/barrier.cpp
-    exploration/works/broker_registry.cpp
-    exploration/works/caches.cpp
-    exploration/works/change_notifications.cpp
-    exploration/works/config_store.cpp
-    exploration/works/config_value.cpp
-    exploration/works/counter.cpp
-    exploration/works/work_queue.cpp
-    exploration/works/double_barrier.cpp
-    exploration/works/freshness_referee.cpp
-    exploration/works/partition_group.cpp
-    exploration/works/registrations.cpp
-    exploration/works/service_discovery.cpp
-    exploration/works/scheduled_job.cpp
-    exploration/works/several_locks.cpp
-    exploration/works/shared_value.cpp
     sim_ensemble.cpp
     sim_held_write.cpp
     sim_leader.cpp

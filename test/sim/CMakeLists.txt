@@ -1,3 +1,38 @@
+# How the randomized fault test uses and checks each of the project's recipes.
+add_library(
+  zkr_subjects STATIC EXCLUDE_FROM_ALL
+  subjects/barrier.cpp
+  subjects/broker_registry.cpp
+  subjects/caches.cpp
+  subjects/change_notifications.cpp
+  subjects/config_store.cpp
+  subjects/config_value.cpp
+  subjects/counter.cpp
+  subjects/double_barrier.cpp
+  subjects/elections.cpp
+  subjects/freshness_referee.cpp
+  subjects/locks.cpp
+  subjects/node_lease.cpp
+  subjects/partition_group.cpp
+  subjects/ranked_election.cpp
+  subjects/registrations.cpp
+  subjects/scheduled_job.cpp
+  subjects/service_discovery.cpp
+  subjects/several_locks.cpp
+  subjects/shared_value.cpp
+  subjects/subjects.cpp
+  subjects/work_queue.cpp)
+zkr_private_includes(zkr_subjects)
+target_include_directories(zkr_subjects PUBLIC "${PROJECT_SOURCE_DIR}/test")
+target_link_libraries(zkr_subjects PUBLIC zkrecipes_testing PRIVATE fmt::fmt)
+# The checks run after every simulated event, so they are compiled like the libraries, and not like the tests.
+get_target_property(options zkr_subjects COMPILE_OPTIONS)
+list(REMOVE_ITEM options -O0 -fno-sanitize=undefined)
+if(ZKRECIPES_QUICK_LIBRARIES)
+  list(APPEND options -Og)
+endif()
+set_target_properties(zkr_subjects PROPERTIES COMPILE_OPTIONS "${options}")
+
 zkr_add_test(
   sim_client
   ONE_THREAD
@@ -37,6 +72,7 @@ zkr_add_test(
   TIMEOUT
   180
   LIBS
+  zkr_subjects
   zkrecipes_testing)
 
 zkr_add_test(
@@ -62,9 +98,10 @@ zkr_add_test(
   stalled_server_test.cpp
   strays_test.cpp
   LIBS
+  zkr_subjects
   zkrecipes_testing)
 
-zkr_add_test(sim_settings ONE_THREAD settings_test.cpp TIMEOUT 300 LIBS zkrecipes_testing)
+zkr_add_test(sim_settings ONE_THREAD settings_test.cpp TIMEOUT 300 LIBS zkr_subjects zkrecipes_testing)
 
 if(TARGET sim_exploration)
   target_compile_definitions(sim_exploration PRIVATE "ZKR_PRODUCTION_PAGE=\"${PROJECT_SOURCE_DIR}/docs/operating/production.md\"")
@@ -88,5 +125,5 @@ target_link_libraries(lease_figures PRIVATE zkr_lease_figures CLI11::CLI11 fmt::
 # What scripts/simulate runs.
 add_executable(simulate EXCLUDE_FROM_ALL simulate.cpp)
 zkr_private_includes(simulate)
-target_link_libraries(simulate PRIVATE zkrecipes_testing CLI11::CLI11 fmt::fmt)
-zkr_link_optimised_first(simulate zkrecipes_testing)
+target_link_libraries(simulate PRIVATE zkr_subjects CLI11::CLI11 fmt::fmt)
+zkr_link_optimised_first(simulate zkr_subjects zkrecipes_testing)

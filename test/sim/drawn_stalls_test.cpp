@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
 // Random schedules make writes late, and the referee notices the harm that such writes can do.

@@ -9,10 +9,10 @@
 
 #include "client/lease/grant_state.hpp"
 #include "core/virtual_scheduler.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "testing/exploration/network/resumed_sessions.hpp"
 #include "testing/exploration/referee.hpp"
 #include "testing/exploration/schedule.hpp"
-#include "testing/exploration/subjects.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 

@@ -3,8 +3,8 @@
 
 #include <set>
 
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/write_book.hpp"
+#include "sim/subjects/subjects.hpp"
+#include "sim/subjects/write_book.hpp"
 
 // Recipes that hand out no grants, explored as works.
 namespace zkr::testing {

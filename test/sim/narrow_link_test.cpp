@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "testing/exploration/subjects.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "testing/sim_process.hpp"
 #include "zkrecipes/idempotent.hpp"
 #include "zkrecipes/path.hpp"

@@ -7,7 +7,7 @@
 
 #include "kit/lock_break.hpp"
 #include "sim/one_client.hpp"
-#include "testing/exploration/subjects.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "zkrecipes/recipes/change_notifications.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/semaphore.hpp"

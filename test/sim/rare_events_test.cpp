@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "testing/exploration/subjects.hpp"
+#include "sim/subjects/subjects.hpp"
 
 // Explorations with rare events: the recipes survive them, and the checks that remain still find faults.
 namespace zkr::testing::rare_events_test {

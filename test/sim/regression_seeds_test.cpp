@@ -7,7 +7,7 @@
 #include <initializer_list>
 #include <string_view>
 
-#include "testing/exploration/subjects.hpp"
+#include "sim/subjects/subjects.hpp"
 
 namespace zkr::testing {
 namespace {

@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <map>
 
+#include "sim/subjects/subjects.hpp"
 #include "testing/exploration/dice.hpp"
-#include "testing/exploration/subjects.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"

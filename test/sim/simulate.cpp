@@ -12,9 +12,9 @@
 #include <thread>
 
 #include "client/lease/lease.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "testing/exploration/network/resumed_sessions.hpp"
 #include "testing/exploration/schedule.hpp"
-#include "testing/exploration/subjects.hpp"
 
 // Explores the recipes in simulation, seed after seed: scripts/simulate.
 namespace zkr::testing {

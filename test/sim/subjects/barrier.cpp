@@ -1,7 +1,7 @@
 #include "zkrecipes/recipes/barrier.hpp"
 
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/subjects.hpp"
 
 namespace zkr::testing {
 namespace {

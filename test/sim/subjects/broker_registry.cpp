@@ -2,8 +2,8 @@
 
 #include <map>
 
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/subjects.hpp"
 
 namespace zkr::testing {
 namespace {

@@ -1,10 +1,10 @@
 #include <map>
 #include <optional>
 
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/freshness_referee.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "testing/exploration/dice.hpp"
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
-#include "testing/exploration/works/freshness_referee.hpp"
 #include "zkrecipes/recipes/node_cache.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 

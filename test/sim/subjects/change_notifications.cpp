@@ -2,9 +2,9 @@
 
 #include <map>
 
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
-#include "testing/exploration/works/write_book.hpp"
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/subjects.hpp"
+#include "sim/subjects/write_book.hpp"
 
 namespace zkr::testing {
 namespace {

@@ -3,10 +3,10 @@
 #include <map>
 #include <sstream>
 
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
-#include "testing/exploration/works/freshness_referee.hpp"
-#include "testing/exploration/works/write_book.hpp"
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/freshness_referee.hpp"
+#include "sim/subjects/subjects.hpp"
+#include "sim/subjects/write_book.hpp"
 
 namespace zkr::testing {
 namespace {

@@ -1,8 +1,8 @@
 #include "zkrecipes/recipes/config_value.hpp"
 
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
-#include "testing/exploration/works/freshness_referee.hpp"
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/freshness_referee.hpp"
+#include "sim/subjects/subjects.hpp"
 
 namespace zkr::testing {
 namespace {

@@ -1,4 +1,4 @@
-#include "testing/exploration/subjects.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 

@@ -1,4 +1,4 @@
-#include "testing/exploration/works/freshness_referee.hpp"
+#include "sim/subjects/freshness_referee.hpp"
 
 #include <algorithm>
 #include <chrono>

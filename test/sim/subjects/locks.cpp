@@ -2,7 +2,7 @@
 
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
-#include "testing/exploration/subjects.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/recipes/mutex.hpp"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "recipes/common/queue/queue_machine.hpp"
-#include "testing/exploration/subjects.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/recipes/mutex.hpp"

@@ -3,9 +3,9 @@
 #include <array>
 #include <list>
 
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "testing/exploration/dice.hpp"
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
 #include "zkrecipes/recipes/partition_map.hpp"
 
 namespace zkr::testing {

@@ -1,7 +1,7 @@
 #include <chrono>
 #include <memory>
 
-#include "testing/exploration/subjects.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
 #include "zkrecipes/timer.hpp"

@@ -1,7 +1,7 @@
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
-#include "testing/exploration/works/freshness_referee.hpp"
-#include "testing/exploration/works/lives.hpp"
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/freshness_referee.hpp"
+#include "sim/subjects/lives.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "zkrecipes/recipes/membership.hpp"
 #include "zkrecipes/recipes/persistent_node.hpp"
 

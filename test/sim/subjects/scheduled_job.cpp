@@ -5,9 +5,9 @@
 #include <set>
 
 #include "recipes/scheduled_job/job_plan.hpp"
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "testing/exploration/dice.hpp"
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 
 namespace zkr::testing {

@@ -1,9 +1,9 @@
 #include "zkrecipes/recipes/service_discovery.hpp"
 
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
-#include "testing/exploration/works/freshness_referee.hpp"
-#include "testing/exploration/works/lives.hpp"
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/freshness_referee.hpp"
+#include "sim/subjects/lives.hpp"
+#include "sim/subjects/subjects.hpp"
 
 namespace zkr::testing {
 namespace {

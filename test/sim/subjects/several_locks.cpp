@@ -1,9 +1,9 @@
 #include <array>
 #include <map>
 
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "testing/exploration/dice.hpp"
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
 #include "zkrecipes/recipes/multi_lock.hpp"
 
 namespace zkr::testing {

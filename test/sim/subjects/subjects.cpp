@@ -1,4 +1,4 @@
-#include "testing/exploration/subjects.hpp"
+#include "sim/subjects/subjects.hpp"
 
 namespace zkr::testing {
 

@@ -3,10 +3,10 @@
 #include <map>
 #include <set>
 
+#include "sim/subjects/crew.hpp"
+#include "sim/subjects/subjects.hpp"
 #include "testing/exploration/dice.hpp"
 #include "testing/exploration/quota_keeper.hpp"
-#include "testing/exploration/subjects.hpp"
-#include "testing/exploration/works/crew.hpp"
 
 namespace zkr::testing {
 namespace {

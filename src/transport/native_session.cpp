@@ -52,6 +52,7 @@ capabilities native_session::supported() const noexcept {
           .exact_zxid = true,
           .times_handshake = true,
           .can_leave_server = true,
+          .exact_close = true,
           .largest_frame_bytes = options_.largest_frame_bytes};
 }
 

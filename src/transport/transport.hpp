@@ -37,6 +37,8 @@ struct capabilities {
   bool exact_zxid = false;       ///< reply_info::zxid is the reply header's; else what its stat proves, or 0.
   bool times_handshake = false;  ///< session_event::handshake_submitted is exact; else an earlier moment stands for it.
   bool can_leave_server = false;  ///< leave_server() does something.
+  bool exact_close =
+      false;  ///< on_close_confirmed() means that the server has accepted; else only that it has replied.
   std::size_t largest_frame_bytes = 1'048'575;
 };
 

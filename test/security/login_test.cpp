@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <atomic>
+
 #include "security/secure_server.hpp"
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
@@ -129,6 +131,20 @@ TEST(login, is_demanded_by_some_servers) {
   const auto refused = connect({.hosts = zookeeper.hosts(), .session_timeout = 30s});
   EXPECT_EQ(code_of(refused), errc::auth_failed);
   EXPECT_THAT(refused.error().detail(), HasSubstr("only after SASL authentication"));
+}
+
+TEST(login, is_used_to_close_a_session_after_an_outage_if_the_server_requires_it) {
+  secure_server zookeeper({.sasl = true, .login_required = true});
+  auto how = as(zookeeper, "bob", "secret");
+  how.close_timeout = 30s;
+  std::atomic<bool> is_closed = false;
+  auto zk = connect(how).value();
+  ASSERT_TRUE(zk.create("/mine", "", {.mode = create_mode::ephemeral}));
+  zookeeper.stop();
+  zk.async_close([&](const result<void>& /*closed*/) { is_closed = true; });
+  zookeeper.start();
+  ASSERT_TRUE(eventually([&] { return is_closed.load(); }));
+  EXPECT_EQ(code_of(connect(how).value().get("/mine")), errc::no_node);
 }
 
 TEST(login, inside_of_tls_gives_both_identities) {

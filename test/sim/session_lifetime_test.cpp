@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <optional>
+#include <vector>
 
 #include "sim/wait_for.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
@@ -163,7 +164,11 @@ INSTANTIATE_TEST_SUITE_P(servers, session_lifetime, ::testing::Values(1U, 3U), :
 
 struct closing_client {
   explicit closing_client(std::size_t servers, std::uint64_t seed = 1, const client_options& options = {})
-      : world({.seed = seed, .servers = servers, .tick_time = 2s}), zk(process.connect(options).value()) {
+      : world({.seed = seed,
+               .servers = servers,
+               .tick_time = 2s,
+               .users = options.login ? std::vector{*options.login} : std::vector<login_options>()}),
+        zk(process.connect(options).value()) {
     EXPECT_TRUE(world.run_until([&] { return zk.session().state == session_state::connected; }));
     session = zk.session().id;
   }
@@ -207,6 +212,25 @@ TEST(close_during_an_outage, frees_the_lock_if_a_server_returns_in_time) {
       at.begin_close();
       EXPECT_FALSE(lock.held());
       at.world.run_for(outage - before);
+      at.refuse(false);
+      EXPECT_LE(at.time_to_close(), 2s);
+      EXPECT_FALSE(at.world.has_session(at.session));
+    }
+  }
+}
+
+TEST(close_during_an_outage, frees_the_lock_although_the_login_fails) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    for (const auto how : {login_failure::none, login_failure::interrupted, login_failure::rejected}) {
+      SCOPED_TRACE("seed " + std::to_string(seed) + ", failure " + std::to_string(static_cast<int>(how)));
+      closing_client at(seed % 2 == 0 ? 1 : 3, seed,
+                        {.login = login_options{"alice", "secret"}, .default_acl = open_acl()});
+      const auto lock = at.acquire();
+      at.begin_outage();
+      at.world.fail_logins(at.process, how);
+      at.world.run_for(100ms);
+      at.begin_close();
+      at.world.run_for(200ms);
       at.refuse(false);
       EXPECT_LE(at.time_to_close(), 2s);
       EXPECT_FALSE(at.world.has_session(at.session));

@@ -13,6 +13,7 @@
 #include "client/dispatch/call_context.hpp"
 #include "client/dispatch/gate.hpp"
 #include "client/dispatch/runtime_here.hpp"
+#include "client/session/close_policy.hpp"
 #include "transport/resolver.hpp"
 
 namespace zkr::detail {
@@ -383,8 +384,7 @@ std::unique_ptr<second_close> client_core::plan_second_close() {
   // accepted work and the quarter of the first attempt, the handshake gets half of the last quarter.
   const auto last_handshake =
       std::max(deadline_after(shutdown_.began(), 3 * quarter), deadline_after(now(), quarter + quarter / 2));
-  // Each handshake renews the session, so the attempts end after T/2, like those for an earlier_session.
-  plan->last_attempt = std::min(last_handshake, now() + course_.info().timeout / 2);
+  plan->last_attempt = std::min(last_handshake, now() + period_of_attempts(course_.info().timeout));
   return plan;
 }
 

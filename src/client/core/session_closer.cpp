@@ -3,16 +3,19 @@
 #include <atomic>
 #include <utility>
 
+#include "client/session/close_policy.hpp"
+
 namespace zkr::detail {
 namespace {
 
-/// Its timer keeps it alive until close(), and from then on the transport does.
+/// Makes one request to close the session. Its timer keeps it alive until close(), and from then on the transport does.
 class session_closer final : public transport::sink, public std::enable_shared_from_this<session_closer> {
  public:
   session_closer(std::shared_ptr<client_core> core, const transport::factory& make, const second_close& plan,
-                 unique_function<void(bool)> done)
+                 bool may_be_rejected, unique_function<void(bool)> done)
       : core_(std::move(core)),
         auth_(plan.auth),
+        may_be_rejected_(may_be_rejected),
         done_(std::move(done)),
         transport_(make(plan.transport, *this, core_->runtime().clock())) {}
 
@@ -35,7 +38,9 @@ class session_closer final : public transport::sink, public std::enable_shared_f
     close();
   }
   void on_open_failed(const error& /*why*/) override { close(); }
-  void on_close_confirmed() override { has_ended_ = true; }
+  void on_close_confirmed() override {
+    if (!may_be_rejected_ || transport_->what_it_can().exact_close) has_ended_ = true;
+  }
   void on_watch_event(const transport::watch_event& /*event*/) override {}
   void on_reply(std::uint64_t /*id*/, errc /*code*/, const wire::reply& /*body*/,
                 const transport::reply_info& /*info*/) override {}
@@ -55,6 +60,7 @@ class session_closer final : public transport::sink, public std::enable_shared_f
 
   const std::shared_ptr<client_core> core_;
   const std::vector<auth_entry> auth_;
+  const bool may_be_rejected_;  // The request lacks credentials that the server may need.
   unique_function<void(bool)> done_;
   std::atomic<scheduler::timer> timer_ = 0;  // It may fire before start() has stored it.
   std::atomic<bool> is_closing_ = false;
@@ -66,7 +72,20 @@ class session_closer final : public transport::sink, public std::enable_shared_f
 
 void close_again(std::shared_ptr<client_core> core, const transport::factory& make, const second_close& plan,
                  unique_function<void(bool)> done) {
-  std::make_shared<session_closer>(std::move(core), make, plan, std::move(done))->start(plan.last_attempt);
+  const bool has_credentials = !plan.auth.empty() || plan.transport.login || plan.transport.kerberos;
+  if (!has_credentials || !closes_anonymously(plan.requests)) {
+    return std::make_shared<session_closer>(std::move(core), make, plan, false, std::move(done))
+        ->start(plan.last_attempt);
+  }
+  auto anonymous = plan;
+  anonymous.auth.clear();
+  drop_login(anonymous.transport);
+  auto retry = [core, &make, next = plan, done = std::move(done)](bool has_ended) mutable {
+    if (has_ended || core->runtime().clock().now() >= next.last_attempt) return done(has_ended);
+    ++next.requests;
+    close_again(core, make, next, std::move(done));
+  };
+  std::make_shared<session_closer>(std::move(core), make, anonymous, true, std::move(retry))->start(plan.last_attempt);
 }
 
 }  // namespace zkr::detail

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "client/session/close_policy.hpp"
 #include "transport/transport.hpp"
 
 namespace zkr::detail {
@@ -30,7 +31,7 @@ class earlier_session {
   /// Starts a period of attempts.
   void allow_attempts(time_point now, duration session_timeout) noexcept {
     ++periods_;
-    period_ends_ = deadline_after(now, session_timeout / 2);
+    period_ends_ = deadline_after(now, period_of_attempts(session_timeout));
   }
   /// Decides whether the next transport is a probe or an attempt.
   void begin_transport(time_point now) noexcept { probing_ = now >= period_ends_; }
@@ -41,9 +42,10 @@ class earlier_session {
   [[nodiscard]] bool is_to_resume() const noexcept { return aim_ == aim::resume; }
   [[nodiscard]] bool probing() const noexcept { return probing_; }
   [[nodiscard]] time_point period_ends() const noexcept { return period_ends_; }
-  /// Whether the transport is to do without credentials. Few servers need any to close a session, and bad ones would end the
-  /// connection first, so only every second request carries them.
-  [[nodiscard]] bool anonymous() const noexcept { return aim_ == aim::close && (probing_ || close_requests_ % 2 == 0); }
+  /// Whether the transport is to do without credentials.
+  [[nodiscard]] bool anonymous() const noexcept {
+    return aim_ == aim::close && (probing_ || closes_anonymously(close_requests_));
+  }
   /// Whether the client should leave the session to its timeout.
   [[nodiscard]] bool exhausted(time_point now) const noexcept {
     return close_requests_ >= most_close_requests || (periods_ >= most_periods && now >= period_ends_);

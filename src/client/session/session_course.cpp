@@ -51,10 +51,7 @@ transport::transport_options session_course::plan_transport() {
   auto& earlier = machine_.earlier();
   if (earlier) earlier->begin_transport(out_.now());
   auto how = transport_for(options_.session_timeout);
-  if (earlier && earlier->anonymous()) {
-    how.login.reset();
-    how.kerberos.reset();
-  }
+  if (earlier && earlier->anonymous()) drop_login(how);
   if (names_earlier_session()) {
     how.session_id = earlier->identity().id;
     how.password = earlier->identity().password;

@@ -1,0 +1,25 @@
+#pragma once
+
+#include "zkrecipes/clock.hpp"
+
+// The rules for closing a session over a new connection. An earlier_session, close_again() and the companion all follow
+// them. docs/design/sessions.md has the reasons.
+namespace zkr::detail {
+
+/// How long a client may keep naming a session that it cannot use. Each such handshake renews the session.
+[[nodiscard]] constexpr duration period_of_attempts(duration session_timeout) noexcept { return session_timeout / 2; }
+
+/// Whether the next request to close a session does without credentials. Few servers need any for that, and bad ones would
+/// end the connection first, so only every second request carries them.
+[[nodiscard]] constexpr bool closes_anonymously(unsigned earlier_requests) noexcept {
+  return earlier_requests % 2 == 0;
+}
+
+/// Removes the SASL credentials from the options of a client or of a transport.
+template <typename Options>
+void drop_login(Options& options) noexcept {
+  options.login.reset();
+  options.kerberos.reset();
+}
+
+}  // namespace zkr::detail

@@ -9,6 +9,7 @@
 #include "recipes/common/queue/acquisitions.hpp"
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/common/queue/survey.hpp"
+#include "recipes/semaphore/layout.hpp"
 #include "recipes/semaphore/semaphore_machine.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/ownership.hpp"
@@ -45,7 +46,7 @@ void read_permit_contenders(const operations& client, const semaphore_options& o
     }
     return all;
   };
-  recipes::start_survey(client, semaphore_machine::leases_of(options.path),
+  recipes::start_survey(client, recipes::semaphore_layout::leases_of(options.path),
                         {std::string(semaphore_machine::lease_marker)}, recipes::survey_scope::everybody,
                         recipes::converted<std::vector<participant>>(std::move(done), convert), std::move(wait));
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "recipes/common/integer_in.hpp"
+#include "recipes/semaphore/layout.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
@@ -18,7 +19,7 @@ constexpr std::string_view watching_leases = "watching";
 
 queue_settings lock_queue(const semaphore_options& of, queue_patience patience, std::shared_ptr<local_queues> local) {
   return {.recipe = recipe_name,
-          .path = join_path(of.path, "locks"),
+          .path = semaphore_layout::locks_of(of.path),
           .id = of.id,
           .acl = of.acl,
           .parent_acl = of.parent_acl,
@@ -29,8 +30,6 @@ queue_settings lock_queue(const semaphore_options& of, queue_patience patience, 
 }
 
 }  // namespace
-
-std::string semaphore_machine::leases_of(const std::string& path) { return join_path(path, "leases"); }
 
 std::optional<std::int32_t> semaphore_machine::permits_in(std::string_view name) {
   const auto at = name.find(limit_prefix);
@@ -44,7 +43,7 @@ semaphore_machine::semaphore_machine(const semaphore_options& options, std::int3
     : queue_machine(lock_queue(options, patience, std::move(local)), options.path),
       permits_(options.permits),
       count_(static_cast<std::size_t>(count)),
-      directory_(leases_of(options.path)) {}
+      directory_(semaphore_layout::leases_of(options.path)) {}
 
 /// A try-lock does not wait for the internal lock, whose holder may be just another try-lock. It goes ahead if the
 /// contenders before it could all have a permit too, and the listing of the leases then decides.

@@ -24,7 +24,6 @@ class semaphore_machine final : public queue_machine {
   semaphore_machine(const semaphore_options& options, std::int32_t count, queue_patience patience,
                     std::shared_ptr<local_queues> local = nullptr);
 
-  [[nodiscard]] static std::string leases_of(const std::string& path);
   /// Returns the number of permits that the name of a lease shows, if any.
   [[nodiscard]] static std::optional<std::int32_t> permits_in(std::string_view name);
 

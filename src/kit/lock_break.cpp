@@ -7,6 +7,7 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
+#include "zkrecipes/recipes/kit/sequence.hpp"
 
 namespace zkr::detail {
 namespace {
@@ -175,10 +176,8 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
 
   /// A writer of a shared_mutex may have become a reader under the same number, and then it still holds.
   void on_gone() {
-    constexpr std::string_view writer = "__WRIT__";
-    const auto marker = node_name(request_.path).rfind(writer);
-    if (marker == std::string_view::npos) return done_(break_result::gone);
-    request_.path.replace(request_.path.rfind(writer), writer.size(), "__READ__");
+    if (node_name(request_.path).find(writer_pattern) == std::string_view::npos) return done_(break_result::gone);
+    request_.path.replace(request_.path.rfind(writer_pattern), writer_pattern.size(), reader_pattern);
     request_.czxid = 0;
     holder_.reset();
     mark_.reset();

@@ -5,14 +5,15 @@
 #include <string_view>
 
 #include "client/session/uuid_layout.hpp"
+#include "zkrecipes/recipes/kit/sequence.hpp"
 
 // The text before the sequence number in the names of contenders, as Curator has it. A mutex and a shared_mutex on one path
 // exclude each other, so each knows the other's names.
 namespace zkr::recipes {
 
 inline constexpr std::string_view mutex_marker = "lock-";
-inline constexpr std::string_view writer_marker = "__WRIT__";
-inline constexpr std::string_view reader_marker = "__READ__";
+inline constexpr std::string_view writer_marker = zkr::detail::writer_pattern;
+inline constexpr std::string_view reader_marker = zkr::detail::reader_pattern;
 inline constexpr std::string_view latch_marker = "latch-";
 inline constexpr std::string_view lease_marker = "lease-";
 inline constexpr std::string_view kazoos_lock_marker = "__lock__";

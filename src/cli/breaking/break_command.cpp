@@ -13,6 +13,7 @@
 #include "cli/status/lock_status.hpp"
 #include "cli/status/partition_status.hpp"
 #include "cli/status/queue_status.hpp"
+#include "recipes/partition_group/group_records.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
@@ -20,6 +21,8 @@
 // `zkr break`: finds the holder that the operator means, and reports how kit/lock_break.hpp takes its lock away.
 namespace zkr::cli {
 namespace {
+
+using recipes::partitions::group_paths;
 
 constexpr const char* break_footer =
     R"(PATH is a lock, a semaphore or an election. NODE is the znode of one holder, as `zkr who PATH` shows it. You can omit
@@ -110,7 +113,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   if (!with) return exit_status::failure;
   // The lease of a partition does not depend on its znode, so deleting that znode would allow two owners.
   const auto parent = parent_path(given.path);
-  const std::string group(node_name(parent) == "owners" ? parent_path(parent) : given.path);
+  const std::string group(node_name(parent) == group_paths::owners ? parent_path(parent) : given.path);
   if (is_partition_group(*with, group)) {
     return exit_with(exit_status::failure,
                      "break: {} is a partition group, whose partitions cannot be broken; run zkr partitions with "

@@ -15,6 +15,8 @@
 namespace zkr::cli {
 namespace {
 
+using recipes::partitions::group_paths;
+
 error znode_in_use(const std::string& path, std::string why) {
   return error(errc::invalid_state, "remove", path, std::move(why));
 }
@@ -67,7 +69,7 @@ result<void> owner_check::check_unaskable(const std::string& path, std::string_v
   const auto directory = parent_path(path);
   result<void> checked;
   if (node_name(directory) == "workers") checked = check_worker(path);
-  if (node_name(directory) == "owners" && directory.size() <= root.size()) checked = check_partition(path);
+  if (node_name(directory) == group_paths::owners && directory.size() <= root.size()) checked = check_partition(path);
   return checked && stranger_pattern(path) ? check_stranger(path, path != root) : checked;
 }
 
@@ -88,7 +90,7 @@ result<void> owner_check::check_worker(const std::string& path) {
 }
 
 result<void> owner_check::check_partition(const std::string& path) {
-  const auto config = on_.get(join_path(parent_path(parent_path(path)), "config"));
+  const auto config = on_.get(join_path(parent_path(parent_path(path)), group_paths::config));
   if (!config && code_of(config) != errc::no_node) return config.error();
   if (!config || !config->data.starts_with(recipes::partitions::config_prefix)) return {};
   return znode_in_use(path,

@@ -7,17 +7,20 @@
 #include "cli/common/acl_text.hpp"
 #include "cli/status/recognition.hpp"
 #include "core/batch.hpp"
+#include "recipes/partition_group/group_records.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
 namespace {
+
+using recipes::partitions::group_paths;
 
 /// Whether a takeover may get the owner to delete this znode: a contender, the claim of an election, which is written
 /// once after its creation, or the claim of a partition.
 bool may_be_given_up(const scanned_tree& tree, const std::string& path) {
   const auto found = tree.ephemerals.find(path);
   return found != tree.ephemerals.end() &&
-         (may_be_contender(path) || found->second.version != 0 || node_name(parent_path(path)) == "owners");
+         (may_be_contender(path) || found->second.version != 0 || node_name(parent_path(path)) == group_paths::owners);
 }
 
 bool lets_anyone_delete(const acl_entry& entry) {

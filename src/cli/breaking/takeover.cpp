@@ -14,12 +14,15 @@
 #include "core/duration_text.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "recipes/partition_group/group_records.hpp"
+#include "recipes/semaphore/layout.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr::cli {
 namespace {
+
+using recipes::partitions::group_paths;
 
 /// The data of the znodes with which the command holds a lock.
 constexpr const char* remover_id = "zkr rm";
@@ -82,7 +85,7 @@ std::size_t count_staying(const std::vector<std::string>& queue, std::size_t hol
 
 /// The holder of a permit is in `<path>/leases`, and the queue for permits is `<path>/locks`.
 std::string_view without_leases(std::string_view lock) {
-  return node_name(lock) == "leases" ? parent_path(lock) : lock;
+  return node_name(lock) == recipes::semaphore_layout::leases ? parent_path(lock) : lock;
 }
 
 error cannot_hold_back(const std::string& lock, std::string_view znode) {
@@ -125,8 +128,8 @@ result<bool> takeover::advance(const scanned_tree& tree) {
       queues[directory].insert(exclusive_marker_beside(path));
     } else if (can_ask(directory, path)) {
       ask(directory, {.path = path});
-      if (node_name(directory) == "leases" && path != root)
-        queues[join_path(parent_path(directory), "locks")].insert(recipes::mutex_marker);
+      if (node_name(directory) == recipes::semaphore_layout::leases && path != root)
+        queues[recipes::semaphore_layout::locks_of(parent_path(directory))].insert(recipes::mutex_marker);
     }
   }
   for (auto& [directory, kinds] : queues) {
@@ -382,12 +385,12 @@ void takeover::take_partitions(const scanned_tree& tree) {
   for (const auto& [path, stat] : tree.ephemerals) {
     const auto directory = parent_path(path);
     const bool is_inside = directory.size() > tree.znodes.front().path.size();
-    if (is_inside && (node_name(directory) == "members" || node_name(directory) == "owners"))
+    if (is_inside && (node_name(directory) == group_paths::members || node_name(directory) == group_paths::owners))
       candidates.emplace(parent_path(directory));
   }
   for (const auto& group : candidates) {
     if (has_ended() || given_up_.contains(group)) continue;
-    const auto config = on_.get(join_path(group, "config"));
+    const auto config = on_.get(join_path(group, group_paths::config));
     if (!config && code_of(config) != errc::no_node && code_of(config) != errc::no_auth) return fail(config.error());
     if (!config || !config->data.starts_with(recipes::partitions::config_prefix)) continue;
     groups_.insert(group);
@@ -407,7 +410,7 @@ void takeover::empty_group(const std::string& group) {
     if (!removed && removed.error().code() == errc::no_auth) denied = removed.error();
   }
   const auto find_owner = [&]() -> std::optional<std::string> {
-    const auto owners = join_path(group, "owners");
+    const auto owners = join_path(group, group_paths::owners);
     const auto claims = in_time(on_.children(owners));
     if (!claims) return claims.error().code() == errc::no_node ? std::nullopt : std::optional(owners);
     const auto claim = std::find_if_not(claims->names.begin(), claims->names.end(), recipes::tree_guard::is_guard_name);

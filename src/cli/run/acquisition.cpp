@@ -4,6 +4,7 @@
 
 #include "recipes/claim_election/epoch_path.hpp"
 #include "recipes/scheduled_job/job_history.hpp"
+#include "recipes/semaphore/layout.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -110,26 +111,26 @@ acquisition lock_acquisition(lock_kind kind, const contender_options& contender,
 }
 
 acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode) {
-  return {
-      .start =
-          [=](const operations& on, const acl_list& acl, const watchdog& /*health*/, handler<grant> done,
-              call_options wait) {
-            semaphore all(on, {.path = contender.path,
-                               .permits = permits,
-                               .id = contender.id,
-                               .acl = acl,
-                               .parent_acl = acl,
-                               .temporary_path = contender.temporary_path});
-            if (mode == wait_mode::try_once) {
-              return all.async_try_acquire(as_grant_if_free<permit>(std::move(done)), std::move(wait));
-            }
-            all.async_acquire(as_grant<permit>(std::move(done)), std::move(wait));
-          },
-      .access = queue_access({join_path(contender.path, "leases"), join_path(contender.path, "locks"), contender.path}),
-      .resource_name = "a permit of",
-      .waiting = "is waiting for a permit of",
-      .holding = "holds a permit",
-      .place = holder_place::leases};
+  return {.start =
+              [=](const operations& on, const acl_list& acl, const watchdog& /*health*/, handler<grant> done,
+                  call_options wait) {
+                semaphore all(on, {.path = contender.path,
+                                   .permits = permits,
+                                   .id = contender.id,
+                                   .acl = acl,
+                                   .parent_acl = acl,
+                                   .temporary_path = contender.temporary_path});
+                if (mode == wait_mode::try_once) {
+                  return all.async_try_acquire(as_grant_if_free<permit>(std::move(done)), std::move(wait));
+                }
+                all.async_acquire(as_grant<permit>(std::move(done)), std::move(wait));
+              },
+          .access = queue_access({recipes::semaphore_layout::leases_of(contender.path),
+                                  recipes::semaphore_layout::locks_of(contender.path), contender.path}),
+          .resource_name = "a permit of",
+          .waiting = "is waiting for a permit of",
+          .holding = "holds a permit",
+          .place = holder_place::leases};
 }
 
 acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "cli/status/recognition.hpp"
+#include "recipes/semaphore/layout.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
@@ -19,7 +20,7 @@ class rival_search {
   result<void> run(holder_place place) {
     auto markers = own_.patterns_beside(others_than(recipes::lease_marker));
     if (!own_.own_pattern.empty()) markers.push_back(own_.own_pattern);
-    const auto leases = join_path(own_.path, "leases");
+    const auto leases = recipes::semaphore_layout::leases_of(own_.path);
     for (const auto& child : children_of(own_.path)) {
       const auto has = [&child](const std::string& marker) { return has_marker(child, marker); };
       if (std::any_of(markers.begin(), markers.end(), has)) {

@@ -13,10 +13,13 @@
 #include "cli/run/command_loop.hpp"
 #include "cli/shard/checkpoint_files.hpp"
 #include "cli/shard/supervisor_factory.hpp"
+#include "recipes/partition_group/group_records.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
 namespace {
+
+using recipes::partitions::group_paths;
 
 /// The pause before a command that has exited by itself is run again.
 constexpr duration shard_restart_delay = std::chrono::seconds(1);
@@ -117,7 +120,7 @@ class shard_loop final : public command_loop {
       const bool is_gone = !config.node && !config.problem;
       recreated_by_ = is_gone ? std::min(recreated_by_, boot_clock::now() + client_.session().timeout) : no_deadline;
     });
-    config_watch_ = client_.watch(join_path(settings_.group.path, "config"), std::move(on_change));
+    config_watch_ = client_.watch(join_path(settings_.group.path, group_paths::config), std::move(on_change));
   }
 
   void give_up_group() {

@@ -10,6 +10,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "recipes/leader_election/ranks.hpp"
+#include "recipes/semaphore/layout.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
@@ -72,13 +73,13 @@ result<lock_status> of_semaphore(client& with, const std::string& path, const ca
                                  if_being_broken unreadable) {
   lock_status found;
   found.recipe = "semaphore";
-  auto leases = read_queue(with, join_path(path, "leases"), {std::string(recipes::lease_marker)}, found.unknown, wait,
-                           unreadable);
+  auto leases = read_queue(with, recipes::semaphore_layout::leases_of(path), {std::string(recipes::lease_marker)},
+                           found.unknown, wait, unreadable);
   if (!leases) return std::move(leases).error();
-  auto locks =
-      read_queue(with, join_path(path, "locks"), {std::string(mutexes.front())}, found.unknown, wait, unreadable);
+  auto locks = read_queue(with, recipes::semaphore_layout::locks_of(path), {std::string(mutexes.front())},
+                          found.unknown, wait, unreadable);
   if (!locks) return std::move(locks).error();
-  const auto queue = with.exists(join_path(path, "locks"), {}, wait);
+  const auto queue = with.exists(recipes::semaphore_layout::locks_of(path), {}, wait);
   const auto waiting =
       leases_that_wait(*leases, *locks, queue ? queue->pzxid : std::numeric_limits<std::int64_t>::max());
   if (waiting > 0) locks->erase(locks->begin());  // its leases stand for it
@@ -259,7 +260,7 @@ result<lock_status> read_lock_status(client& with, const std::string& path, cons
   const auto children = with.children(path, {}, wait);
   if (!children) return children.error();
   const auto& names = children->names;
-  if (std::find(names.begin(), names.end(), "leases") != names.end() &&
+  if (std::find(names.begin(), names.end(), recipes::semaphore_layout::leases) != names.end() &&
       std::none_of(names.begin(), names.end(), [](const auto& name) { return contender_number(name).has_value(); })) {
     return of_semaphore(with, path, wait, unreadable);
   }

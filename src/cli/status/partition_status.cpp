@@ -17,6 +17,8 @@
 namespace zkr::cli {
 namespace {
 
+using recipes::partitions::group_paths;
+
 void examine_group_members(const std::string& path, const partition_map& map, recipe_findings& found) {
   if (map.paused) {
     found.push_back({recipe_level::warning, "paused", path,
@@ -97,7 +99,7 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
 result<std::vector<std::string>> list_group_directory(client& with, const std::string& directory) {
   auto children = with.children(directory);
   if (!children) return std::move(children).error();
-  if (node_name(directory) == "owners") std::erase_if(children->names, recipes::tree_guard::is_guard_name);
+  if (node_name(directory) == group_paths::owners) std::erase_if(children->names, recipes::tree_guard::is_guard_name);
   return paths_below(directory, children->names);
 }
 
@@ -151,11 +153,12 @@ std::int64_t crash_loop_restarts(const node& epoch, std::int64_t now_ms) {
 }
 
 result<group_status> read_group_status(client& with, const std::string& path, partition_map map) {
-  const recipes::partitions::group_paths at{path};
+  const group_paths at{path};
   group_status group{.map = std::move(map)};
   std::vector<std::string> paths;
   paths.reserve(group.map.partitions.size());
-  for (int number = 0; number < std::ssize(group.map.partitions); ++number) paths.push_back(at.of("epochs", number));
+  for (int number = 0; number < std::ssize(group.map.partitions); ++number)
+    paths.push_back(at.of(group_paths::epochs, number));
   const auto epochs = read_small_nodes(with, paths);
   if (!epochs) return epochs.error();
   const auto now_ms = wall_clock_ms();
@@ -166,12 +169,12 @@ result<group_status> read_group_status(client& with, const std::string& path, pa
   }
 
   if (group.map.paused) {
-    const auto config = with.exists(at / "config");
+    const auto config = with.exists(at / group_paths::config);
     if (!config) return config.error();
     group.paused_ms = config->mtime;
   }
 
-  const auto owners = list_group_directory(with, at / "owners");
+  const auto owners = list_group_directory(with, at / group_paths::owners);
   if (!owners && !is_tolerable(owners.error())) return owners.error();
   const auto claims = owners ? read_small_nodes(with, *owners) : std::vector<read_node>();
   if (!claims) return claims.error();
@@ -210,7 +213,7 @@ result<lock_status> read_group_owners(client& with, const std::string& path) {
   lock_status found{.recipe = recipes::partitions::group_recipe, .contenders = {}, .unknown = {}};
   std::set<std::int64_t> owners;
   for (const bool is_claim : {true, false}) {
-    auto paths = list_group_directory(with, join_path(path, is_claim ? "owners" : "members"));
+    auto paths = list_group_directory(with, join_path(path, is_claim ? group_paths::owners : group_paths::members));
     if (!paths) return std::move(paths).error();
     if (is_claim) {  // in the order of the numbers
       std::stable_sort(paths->begin(), paths->end(), [](const auto& a, const auto& b) { return a.size() < b.size(); });

@@ -6,10 +6,13 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/member_status.hpp"
+#include "recipes/partition_group/group_records.hpp"
 #include "recipes/work_queue/layout.hpp"
 
 namespace zkr::cli {
 namespace {
+
+using recipes::partitions::group_paths;
 
 // Each of these fills in `into`, and returns false if its path is not such a recipe.
 
@@ -183,7 +186,7 @@ result<lock_status> read_presence(client& with, const std::string& path) {
   if (!found || !found->recipe.empty() || found->unknown.empty()) return found;
   const auto names = found->unknown_names();
   if (is_work_queue(with, path, names)) return read_queue_workers(with, path);
-  if (std::find(names.begin(), names.end(), "owners") != names.end() && is_partition_group(with, path)) {
+  if (std::find(names.begin(), names.end(), group_paths::owners) != names.end() && is_partition_group(with, path)) {
     auto owners = read_group_owners(with, path);
     return owners || owners.error().code() != errc::no_node ? owners : found;
   }

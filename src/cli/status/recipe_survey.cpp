@@ -16,12 +16,15 @@
 #include "cli/status/member_status.hpp"
 #include "cli/status/znode_reads.hpp"
 #include "recipes/partition_group/group_records.hpp"
+#include "recipes/semaphore/layout.hpp"
 #include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
 namespace zkr::cli {
 namespace {
+
+using recipes::partitions::group_paths;
 
 /// Collects clues from the names and the stats of a subtree.
 class recipe_search {
@@ -105,12 +108,13 @@ class recipe_search {
     const auto has_child = [&names](std::string_view name) {
       return std::find(names.begin(), names.end(), name) != names.end();
     };
-    const bool is_group =
-        (has_child("owners") || has_child("epochs")) && has_child("config") && is_partition_group(with_, path);
+    const bool is_group = (has_child(group_paths::owners) || has_child(group_paths::epochs)) &&
+                          has_child(group_paths::config) && is_partition_group(with_, path);
     const bool is_queue = !is_group && is_work_queue(with_, path, names);
     if (is_group) clues[path].group = true;
     if (is_queue) clues[path].queue = true;
-    if (has_child("leases") && has_child("locks")) semaphore_queues_.insert(join_path(path, "locks"));
+    if (has_child(recipes::semaphore_layout::leases) && has_child(recipes::semaphore_layout::locks))
+      semaphore_queues_.insert(recipes::semaphore_layout::locks_of(path));
     if (is_queue) {
       for (const auto& part : recipes::tasks::layout(path).directories()) std::erase(names, node_name(part));
     }

@@ -6,12 +6,15 @@
 #include "cli/common/text.hpp"
 #include "cli/status/znode_reads.hpp"
 #include "recipes/partition_group/group_records.hpp"
+#include "recipes/semaphore/layout.hpp"
 #include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 #include "zkrecipes/recipes/kit/sequence.hpp"
 
 namespace zkr::cli {
+
+using recipes::partitions::group_paths;
 
 bool has_marker(std::string_view path, std::string_view marker) {
   return recipes::parse_sequence(node_name(path), marker).has_value();
@@ -39,7 +42,8 @@ std::optional<std::int32_t> contender_number(std::string_view name) {
 certainty recognise_contender(std::string_view path) {
   const auto has = [path](std::string_view marker) { return has_marker(path, marker); };
   if (std::none_of(recipes::all_markers.begin(), recipes::all_markers.end(), has)) return certainty::no;
-  const bool is_misplaced = has(recipes::lease_marker) && node_name(parent_path(path)) != "leases";
+  const bool is_misplaced =
+      has(recipes::lease_marker) && node_name(parent_path(path)) != recipes::semaphore_layout::leases;
   return contender_number(node_name(path)) && !is_misplaced ? certainty::certain : certainty::possible;
 }
 
@@ -120,7 +124,7 @@ bool is_work_queue(client& with, const std::string& path, const std::vector<std:
 }
 
 bool is_partition_group(client& with, const std::string& path, const call_options& wait) {
-  const auto config = with.get(join_path(path, "config"), {}, wait);
+  const auto config = with.get(join_path(path, group_paths::config), {}, wait);
   return config && config->data.starts_with(recipes::partitions::config_prefix);
 }
 

@@ -13,10 +13,13 @@
 #include "cli/transfer/copying.hpp"
 #include "cli/trees/tree_changes.hpp"
 #include "cli/trees/tree_listing.hpp"
+#include "recipes/partition_group/group_records.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::cli {
 namespace {
+
+using recipes::partitions::group_paths;
 
 /// A recipe whose state is spread over the children `parts` and their children. The first two parts identify it.
 struct spread_recipe {
@@ -29,7 +32,7 @@ struct spread_recipe {
 std::string torn_recipe(const live_tree& tree, const live_tree::change& changed) {
   static const std::array spread_recipes{
       spread_recipe{"work queue", queue_task_directories()},
-      spread_recipe{"partition group", {"config", "epochs", "plan", "checkpoints", "drained"}},
+      spread_recipe{"partition group", {group_paths::stored.begin(), group_paths::stored.end()}},
   };
   const auto& entries = tree.entries();
   const auto describe = [&tree](std::string_view recipe, std::size_t top) {

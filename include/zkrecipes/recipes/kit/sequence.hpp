@@ -20,6 +20,9 @@ namespace zkr::detail {
 /// The width of a sequence number, a sign included.
 inline constexpr std::size_t sequence_width = 10;
 
+/// The patterns of a shared_mutex. A writer that downgrades replaces the first in its name with the second.
+inline constexpr std::string_view writer_pattern = "__WRIT__", reader_pattern = "__READ__";
+
 /// Separates the marker of a recipe from its `own_lock_pattern`, as in `_c_<uuid>-latch-as-__lock__0000000007`. The name keeps
 /// the marker, so that our contenders and the tool recognize it without knowing the pattern.
 inline constexpr std::string_view own_pattern_infix = "as-";

@@ -1,7 +1,7 @@
 #pragma once
 
 /// @file
-/// Sharing one grant among several local holders in turn.
+/// Derived grants, which share the znode and the lease of an underlying grant, but can end earlier.
 ///
 /// This header is part of the recipe kit, which is for advanced use. You need it only to write a custom recipe (see
 /// docs/recipes/own_recipe.md).
@@ -41,13 +41,13 @@ namespace zkr::recipes {
 
 /// Derives a grant for one of several local holders that use a lock one after another (see mutex_options::cohort).
 ///
-/// Each turn is a separate grant with the znode, fencing token and lease of the underlying grant. Unless the turn was
+/// The derived grant has the znode, fencing token and lease of the underlying grant. Unless it was
 /// released first, it ends with the underlying grant, and its `at_risk()` and `lost()` fire with those of that grant.
 ///
-/// @param of The underlying grant. The turn keeps its state alive, but not the handle.
-/// @param given_back Called once, on the thread that releases or destroys the turn. It receives the handler to call
-///   when the release is complete, which may be empty.
-/// @param on_loss Called once if `of` is lost before the next turn is created, whether or not this turn was released.
+/// @param of The underlying grant. The derived grant keeps its state alive, but not the handle.
+/// @param given_back Called once, on the thread that releases or destroys the derived grant. It receives the handler
+///   to call when the release is complete, which may be empty.
+/// @param on_loss Called once if `of` is lost before the next grant is derived, whether or not this one was released.
 ///   It runs on the loss thread or inside this call.
 /// @return The state from which to construct a handle such as held_lock.
 [[nodiscard]] std::shared_ptr<detail::grant_state> make_turn(const grant& of,

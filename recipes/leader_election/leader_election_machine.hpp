@@ -14,7 +14,7 @@ class leader_election_machine final : public queue_machine {
   /// The text before the sequence number in a candidate's name.
   static constexpr std::string_view marker = latch_marker;
 
-  /// Returns the markers of all candidates, including those of other clients that the options name.
+  /// Returns the patterns of all candidates, including those of other clients that the options name.
   [[nodiscard]] static std::vector<std::string> markers(const leader_election_options& options) {
     return queue_of(options).markers;
   }

@@ -56,12 +56,12 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
       self->cancel_timer();
       (void)grant_access::state(self->base_)->release(std::move(done));
     };
-    auto turn = std::make_shared<grant_state>(base, std::move(give_back), nullptr,
-                                              grant_state::deadline(limit_, &limit_->until()));
-    turn_ = turn;
-    base->set_turn(turn);
+    auto derived = std::make_shared<grant_state>(base, std::move(give_back), nullptr,
+                                                 grant_state::deadline(limit_, &limit_->until()));
+    derived_ = derived;
+    base->set_derived(derived);
     (void)at(limit_->now(), &limit_guard::check);
-    return grant(std::move(turn));
+    return grant(std::move(derived));
   }
 
   /// Limits the grant to `grace` from the moment at which `asked` fires.
@@ -87,8 +87,8 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
     if (when == no_deadline) return 0;
     return core_->runtime().loss_clock().schedule(when, [weak = weak_from_this(), next] {
       const auto self = weak.lock();
-      const auto turn = self ? self->turn_.lock() : nullptr;
-      if (turn && !turn->released()) ((*self).*next)(*turn);
+      const auto derived = self ? self->derived_.lock() : nullptr;
+      if (derived && !derived->released()) ((*self).*next)(*derived);
     });
   }
 
@@ -98,38 +98,39 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
     }
   }
 
-  void check(grant_state& turn) {
+  void check(grant_state& derived) {
     if (lost_) return;
     cancel_timer();
     on_change_.emplace(limit_->changed(), waker{this, &limit_guard::check});
-    if (!passed_ && turn.held()) {
+    if (!passed_ && derived.held()) {
       timer_ = at(limit_->until().load(), &limit_guard::check);
       return;
     }
-    if (turn.released()) return;  // Another thread has just released it, and has not yet released the underlying grant.
+    if (derived.released())
+      return;  // Another thread has just released it, and has not yet released the underlying grant.
     const auto lease_end = base_.valid_until();
     if (!base_.held()) return;  // the underlying grant reports its own loss, and decides when its znode is deleted
     lost_ = true;
-    turn.end();
-    turn.lose();
+    derived.end();
+    derived.lose();
     timer_ = at(std::min(lease_end, promised_.value_or(limit_->furthest())), &limit_guard::resign);
   }
 
-  void begin_to_yield(grant_state& turn) {
+  void begin_to_yield(grant_state& derived) {
     if (grace_) {
       limit_->move_to(deadline_after(limit_->now(), *grace_));
       promised_ = std::max(limit_->until().load(), base_.valid_until());
     }
-    turn.mark_yielding();
-    turn.warn();
+    derived.mark_yielding();
+    derived.warn();
   }
 
-  void resign(grant_state& /*turn*/) { (void)grant_access::state(base_)->release({}); }
+  void resign(grant_state& /*derived*/) { (void)grant_access::state(base_)->release({}); }
 
   grant base_;
   const std::shared_ptr<client_core> core_;
   const std::shared_ptr<grant_limit> limit_;
-  std::weak_ptr<grant_state> turn_;
+  std::weak_ptr<grant_state> derived_;
   time_limit grace_;
   std::optional<time_point> promised_;  // the latest valid_until() of a grant that yields
   std::atomic<scheduler::timer> timer_ = 0;
@@ -149,9 +150,9 @@ grant make_limited(grant of, std::shared_ptr<grant_limit> limit) {
 grant make_yielding(grant of, const std::stop_token& asked, time_limit grace) {
   auto limit = std::make_shared<grant_limit>(grant_access::state(of)->client(), no_deadline);
   const auto guard = std::make_shared<limit_guard>(std::move(of), std::move(limit));
-  auto turn = guard->derive();
+  auto derived = guard->derive();
   guard->yield_when(asked, grace);
-  return turn;
+  return derived;
 }
 
 bool is_yielding(const grant& held) noexcept { return held.valid() && grant_access::state(held)->yielding(); }

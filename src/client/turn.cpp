@@ -20,8 +20,8 @@ class term_guard : public std::enable_shared_from_this<term_guard> {
 
   [[nodiscard]] const grant& held() const noexcept { return held_; }
 
-  void watch(const std::shared_ptr<detail::grant_state>& turn, const call_options& until) {
-    turn_ = turn;
+  void watch(const std::shared_ptr<detail::grant_state>& derived, const call_options& until) {
+    derived_ = derived;
     if (until.timeout) timeout_ = after(*until.timeout, &term_guard::warn);
     on_stop_.emplace(until.stop, stopper{this});
   }
@@ -46,26 +46,26 @@ class term_guard : public std::enable_shared_from_this<term_guard> {
     auto& clock = core_->runtime().loss_clock();
     return clock.schedule(deadline_after(clock.now(), span), [weak = weak_from_this(), step] {
       const auto self = weak.lock();
-      const auto turn = self ? self->turn_.lock() : nullptr;
-      if (turn && !turn->released()) ((*self).*step)(*turn);
+      const auto derived = self ? self->derived_.lock() : nullptr;
+      if (derived && !derived->released()) ((*self).*step)(*derived);
     });
   }
 
-  void warn(detail::grant_state& turn) {
+  void warn(detail::grant_state& derived) {
     if (std::exchange(warned_, true)) return;
     if (grace_) grace_timer_ = after(*grace_, &term_guard::end);
-    turn.warn();
+    derived.warn();
   }
 
-  void end(detail::grant_state& turn) {  // NOLINT(readability-convert-member-functions-to-static): it is a step
-    turn.end();
-    turn.lose();
+  void end(detail::grant_state& derived) {  // NOLINT(readability-convert-member-functions-to-static): it is a step
+    derived.end();
+    derived.lose();
   }
 
   grant held_;
   const std::shared_ptr<detail::client_core> core_;
   const time_limit grace_;
-  std::weak_ptr<detail::grant_state> turn_;
+  std::weak_ptr<detail::grant_state> derived_;
   scheduler::timer timeout_ = 0;
   std::atomic<scheduler::timer> grace_timer_ = 0;
   bool warned_ = false;                                 // used only on the loss thread
@@ -78,15 +78,15 @@ std::shared_ptr<detail::grant_state> make_turn(const grant& of, unique_function<
                                                unique_function<void()> on_loss) {
   const auto& base = detail::grant_access::state(of);
   auto back = std::make_shared<unique_function<void(handler<void>)>>(std::move(given_back));
-  auto turn = std::make_shared<detail::grant_state>(
+  auto derived = std::make_shared<detail::grant_state>(
       base,
       [back = std::move(back)](release_of, handler<void> done) {
         auto once = std::move(*back);
         once(std::move(done));
       },
       std::move(on_loss));
-  base->set_turn(turn);
-  return turn;
+  base->set_derived(derived);
+  return derived;
 }
 
 grant make_term(grant of, const call_options& until, time_limit grace, unique_function<void()> on_released) {

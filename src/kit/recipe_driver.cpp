@@ -11,6 +11,15 @@
 #include "kit/watched_trees.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
+// The driver connects one machine, which does no I/O, to a client. driver.hpp has the contract.
+//
+//  1. It registers with the client's core, which keeps it alive and reports each change of the session. on_session()
+//     translates those reports into events.
+//  2. feed() gives one event to the machine, and perform() then carries out each action that the machine has returned.
+//  3. Replies, watches, timers and the lease keeper cause further events. Requests and watches remember the *generation*
+//     of their session, so the machine never gets a reply or a watch event from a session that has ended.
+//  4. The caller's timeout or stop token ends the wait at once. The machine gets a cancel event, and cleans up afterwards.
+//  5. The finish action answers the holders that wait for a release, and unregisters the driver.
 namespace zkr::recipes {
 namespace {
 
@@ -38,7 +47,8 @@ class spare_actions {
 using detail::client_core;
 using detail::grant_state;
 
-/// The one driver. Everything but post() and the stop token's callback happens on the core's inner strand.
+/// The only implementation of driver. Other threads pass their work to on_strand(), so the machine runs on the core's
+/// inner strand and needs no lock.
 class machine_driver final : public driver,
                              public detail::session_listener,
                              public detail::grant_watcher,
@@ -72,17 +82,18 @@ class machine_driver final : public driver,
     });
   }
 
-  // ---- what the client tells ----
+  // ---- reports from the client ----
 
   void on_session(const session_info& info, errc) override {
     if (finished_) return;
     const auto self = shared_from_this();
-    // Nobody else has this driver yet, so whatever is posted to it comes later.
+    // No other code has this driver yet, so every posted event comes after the first report of the session.
     if (!std::exchange(told_, true)) listener_->on_begin(self);
     switch (info.state) {
       case session_state::connecting: break;
       case session_state::connected: {
         const bool first = !started_;
+        // A resumed session may have znodes of the previous process, which a new machine would not know.
         if (first && info.resumed && !core_->read(&detail::session_course::is_adopted)) {
           return end_wait(
               error(errc::invalid_state, "campaign", {},
@@ -112,6 +123,7 @@ class machine_driver final : public driver,
       case session_state::lost:
         over_ = true;
         if (started_) feed(session_over{});
+        // No further session will come, so the machine must not wait for one.
         if (!finished_ && core_->options().on_session_loss == session_loss::stay_closed) feed(shut_down{});
         break;
       case session_state::closed:
@@ -144,6 +156,7 @@ class machine_driver final : public driver,
 
   void on_ended(const error& why) override {
     on_strand([self = shared_from_this(), why] {
+      // The machine may have ended the grant while this report was on its way to the strand.
       if (!self->grant_ || self->finished_) return;
       self->forget_grant();
       self->feed(grant_ended{why});
@@ -178,13 +191,15 @@ class machine_driver final : public driver,
     return *releasing_;
   }
 
-  /// On the inner strand, bound to the session of `generation_`.
+  /// Returns a handle whose handlers run on the inner strand, and whose requests fail if the current session ends.
   [[nodiscard]] operations bound() const { return {core_, core_->inner_executor(), generation_}; }
 
   void on_strand(unique_function<void()> work) {
+    // A forked child has none of the client's threads, and must not act on the parent's session.
     if (!core_->forked()) core_->inner_strand()->run(std::move(work));
   }
 
+  /// Fails the call before the machine cleans up, because the cleanup may have to wait for a connection.
   void end_wait(errc why) { end_wait(error(why, "campaign")); }
   void end_wait(const error& why) {
     if (finished_ || given_ || wait_over_) return;
@@ -198,7 +213,7 @@ class machine_driver final : public driver,
     if (const auto timer = wait_timer_.exchange(0); timer != 0) core_->runtime().clock().cancel(timer);
   }
 
-  /// @param answered  of a reply: the name of the operation.
+  /// @param answered The name of the operation, if `what` is a reply. Only the observer uses it.
   void feed(const event& what, std::string_view answered = {}) {
     const auto* const released = std::get_if<release>(&what);
     cancelled_ |= std::holds_alternative<cancel>(what) || (released != nullptr && released->what == release_of::grant);
@@ -211,7 +226,7 @@ class machine_driver final : public driver,
     });
   }
 
-  /// Performs the actions that `run` gets of the machine.
+  /// Calls the machine through `run`, and performs the actions that it returns.
   template <typename Run>
   void step(Run run) {
     if (finished_) return;
@@ -260,9 +275,10 @@ class machine_driver final : public driver,
     feed(cancel{thrown.code()});
   }
 
-  // ---- what the machine asks for ----
+  // ---- the machine's actions ----
 
-  /// @param asked  the operation's name (machine_step::answered); a literal.
+  /// Returns the handler that feeds the reply to the machine. `asked` is the operation's name, and must be a string
+  /// literal.
   template <typename T>
   handler<T> answer(zkr::recipes::tag which, std::string_view asked) {
     return [self = shared_from_this(), which, asked, generation = generation_](result<T> value) {
@@ -356,6 +372,7 @@ class machine_driver final : public driver,
     const auto which = asked.tag;
     auto* const read = std::get_if<read_node>(&asked.operation);
     if (read != nullptr && read_batcher::accepts(*read)) return reading().reads.add(which, std::move(*read));
+    // The machine relies on the order of its requests, so the reads that wait for a batch go first.
     if (reading_ && !reading_->reads.may_be_overtaken_by(asked)) send_reads(read_batcher::urgency::at_once);
     std::visit([this, which](auto& operation) { send(which, operation); }, asked.operation);
   }
@@ -385,6 +402,7 @@ class machine_driver final : public driver,
         one->reading().reads.note_write(event.path);
         return one->feed(watch_fired{which, event.type, event.path});
       }
+      // The watch has proved unusable (recursive_watch.hpp). The machine gets that as a second reply to its request.
       const error why(errc::unsupported, "watch_tree", event.path, "the server's events do not name the changed znode");
       one->feed(reply{which, why}, "exists");
     };
@@ -392,7 +410,8 @@ class machine_driver final : public driver,
     detail::async_watch_tree(bound(), std::move(path), std::move(told), std::move(owner),
                              answer<void>(which, "exists"));
   }
-  /// The watches end with this object, which lives until its last reply.
+  /// The watches end with this object, which lives until its last reply. Each late reply therefore asks the core again
+  /// to remove them.
   void leave_watches_if_finished() {
     if (finished_ && !over_ && unfired_watches_ != 0) core_->forget_watches_later();
   }
@@ -423,6 +442,7 @@ class machine_driver final : public driver,
       const auto one = self.lock();
       if (!one) return;
       one->on_strand([one, which] {
+        // The timer may have been stopped while this task waited for the strand.
         const auto has_fired = [which](const running_timer& timer) { return timer.tag == which; };
         if (std::erase_if(one->timers_, has_fired) != 0) one->feed(timer_fired{which});
       });
@@ -438,6 +458,7 @@ class machine_driver final : public driver,
     timers_.erase(found);
   }
 
+  /// The holder may keep the grant after the machine has finished, so the grant has only a weak pointer to the driver.
   void perform(const take_grant& asked) {
     grant_ = std::make_shared<grant_state>(
         grant_state::origin{asked.path, asked.fencing_token, asked.check_path, asked.check_version, asked.guard_path},
@@ -464,9 +485,10 @@ class machine_driver final : public driver,
     feed(release{what});
   }
 
-  /// Answers those who gave this back.
+  /// Completes the releases, or the downgrades, that wait for the machine.
   void answer_holders(release_of what, const result<void>& verdict) {
     if (!releasing_) return;
+    // A handler may release again, so the list is updated before any handler runs.
     auto all = std::exchange(releasing_->holders, {});
     for (auto& one : all) {
       if (one.gave != what) releasing_->holders.push_back(std::move(one));
@@ -495,7 +517,7 @@ class machine_driver final : public driver,
   void forget_grant() {
     grant_->end();
     core_->drop_grant(*grant_);
-    // Ended by the machine, not by its holder, who has to learn of it.
+    // The holder has not released the grant, so its lost() has to fire.
     if (!grant_->released()) core_->dispatch().post_to_loss_thread([grant = grant_] { grant->lose(); });
     if (given_) core_->observer().on_grant(grant_->from().path, grant_->from().fencing_token, false);
     grant_ = nullptr;
@@ -530,32 +552,32 @@ class machine_driver final : public driver,
     const auto verdict =
         releasing_ && releasing_->verdict ? *releasing_->verdict : result<void>(error(errc::ownership_lost, "release"));
     answer_holders(release_of::grant, verdict);
-    // Who gave back less has nothing now, even where the release that overtook it was in order.
+    // A downgrade that is still waiting has failed, even if the release that overtook it has succeeded.
     answer_holders(release_of::exclusivity, verdict ? result<void>(error(errc::ownership_lost, "downgrade")) : verdict);
     const auto listens = std::move(listener_);
     listens->on_finish();
-    (void)core_->let_go(this);  // whoever called this holds on until the current piece of work is done
+    (void)core_->let_go(this);  // The caller keeps the driver alive until the current task ends.
   }
 
-  const operations client_;                   ///< As the user gave it: where handlers run.
+  const operations client_;                   ///< The user's handle, which says where handlers run.
   const std::shared_ptr<client_core>& core_;  ///< That of `client_`.
   const std::unique_ptr<machine> machine_;
   std::shared_ptr<listener> listener_;
   std::uint64_t generation_ = 0;  ///< Of the session that requests are bound to.
   std::int64_t session_id_ = 0;
-  std::uint32_t unfired_watches_ = 0;  ///< At most; a read that fails sets none.
-  bool told_ = false;
-  bool started_ = false;
-  bool over_ = false;
+  std::uint32_t unfired_watches_ = 0;  ///< An upper bound, because a read that fails sets no watch.
+  bool told_ = false;                  ///< The listener has received on_begin().
+  bool started_ = false;               ///< The machine has received the start event.
+  bool over_ = false;                  ///< The session of `generation_` has ended.
   bool finished_ = false;
-  bool given_ = false;
+  bool given_ = false;  ///< The lease keeper has given `grant_`.
   bool warm_ = false;
-  bool wait_over_ = false;
+  bool wait_over_ = false;  ///< The caller has received the grant or an error.
   bool cancelled_ = false;  ///< The machine has received a cancel event, or the release of its grant.
   bool shut_down_ = false;  ///< The machine has received a shut_down event.
   std::shared_ptr<grant_state> grant_;
   std::unique_ptr<reading_state> reading_;
-  std::vector<running_timer> timers_;  ///< One or two.
+  std::vector<running_timer> timers_;  ///< A machine has only a few, so they need no map.
   std::unique_ptr<releasing_state> releasing_;
   std::atomic<scheduler::timer> wait_timer_ = 0;  // begin() sets it while the machine may be running already
   std::optional<std::stop_callback<stopper>> on_stop_;

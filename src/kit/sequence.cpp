@@ -28,22 +28,22 @@ std::optional<std::int32_t> parse_sequence_number(std::string_view text) {
 
 }  // namespace
 
-std::optional<std::int32_t> parse_sequence(std::string_view name, std::string_view marker) {
-  const auto at = marker.empty() ? 0 : name.rfind(marker);
+std::optional<std::int32_t> parse_sequence(std::string_view name, std::string_view pattern) {
+  const auto at = pattern.empty() ? 0 : name.rfind(pattern);
   if (at == std::string_view::npos) return std::nullopt;
-  const auto number = parse_sequence_number(name.substr(at + marker.size()));
-  if (number || own_pattern_in(name, marker).empty()) return number;
+  const auto number = parse_sequence_number(name.substr(at + pattern.size()));
+  if (number || own_pattern_in(name, pattern).empty()) return number;
   return parse_sequence_number(name.substr(name.size() - sequence_width));
 }
 
 bool sequence_before(std::int32_t a, std::int32_t b) noexcept { return sequence_distance(a, b) < 0; }
 
-contender_list sort_contenders(const std::vector<std::string>& names, const std::vector<std::string>& markers) {
+contender_list sort_contenders(const std::vector<std::string>& names, const std::vector<std::string>& patterns) {
   contender_list list;
   for (const auto& name : names) {
     std::optional<std::int32_t> sequence;
-    for (auto marker = markers.begin(); marker != markers.end() && !sequence; ++marker) {
-      sequence = parse_sequence(name, *marker);
+    for (auto pattern = patterns.begin(); pattern != patterns.end() && !sequence; ++pattern) {
+      sequence = parse_sequence(name, *pattern);
     }
     if (sequence) {
       list.ordered.push_back({name, *sequence});

@@ -5,6 +5,13 @@
 #include "zkrecipes/recipes/settled_machine.hpp"
 
 // How a settled machine deals with a write that the servers may apply late. docs/design/settled.md explains the rules.
+//
+//  1. send_with_rule() checks that the rule fits the write, and sends the write.
+//  2. If the reply is lost, carry_out() stops the late copy. It raises the version that the write expects, or discards
+//     the znode that the write creates.
+//  3. Only then does `in_doubt` read the outcome, which the copy could otherwise still change.
+//
+// Step 2 also happens if the machine has left its state or is ending, because the copy could undo a later call.
 namespace zkr::recipes {
 namespace {
 
@@ -83,6 +90,7 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
   const auto flight = next_flight();
   note_creates(flight, what);
   auto& sent = send(flight, std::move(what), std::move(then));
+  // There is nothing to stop and nothing to ask, so the write is retried like a read.
   if (!in_doubt && rule.rule_ == late_copy::rule::none) return sent;
   sent.lost = if_lost::look;
   if (raises) sent.rule = std::make_unique<late_copy>(rule);
@@ -96,6 +104,7 @@ settled_machine::awaited& settled_machine::send_with_rule(operation&& what, late
 void settled_machine::carry_out(tag flight, const late_copy& rule, const callback& in_doubt) {
   const bool raises = rule.rule_ == late_copy::rule::raise_version;
   const auto resolve = [this, flight, in_doubt, raises, state = states_entered_] {
+    // `in_doubt` belongs to the state that sent the write.
     if (state != states_entered_) return;
     for (auto& one : open_creates_) {
       if (one.flight != flight) continue;
@@ -155,6 +164,7 @@ void settled_machine::raise_version(const std::string& path, std::int32_t versio
 void settled_machine::raise_until_answered(const late_copy& rule, const std::function<void()>& then, lasting how_long) {
   const auto on_read = [=, this](machine&, const event& what) {
     const settled<node> found(std::get<reply>(what).value);
+    // The late copy expects this version, so it cannot be applied if the znode has another one or is gone.
     if (!found || found->stat.version != rule.version_) return then();
     auto writes = rule.guard_;
     set_at(writes, rule.path_, found->data, rule.version_);
@@ -189,6 +199,7 @@ void settled_machine::note_lost_attempt(const awaited& one) {
   }
 }
 
+/// Updates the open creates with the reply to a read, a create or a deletion of their znodes.
 void settled_machine::resolve_creates(tag which, const awaited& one, const result<reply_value>& value) {
   const bool is_missing = !value && value.error().code() == errc::no_node;
   if (const auto* path = path_read_by(*one.what)) {

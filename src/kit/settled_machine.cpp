@@ -2,7 +2,14 @@
 
 #include "kit/settled_write.hpp"
 
-// The life of a settled machine: its sessions, its grant, its end. docs/design/settled.md has the table.
+// The life of a settled machine. settled_machine.hpp has the contract, and docs/design/settled.md has the tables.
+//
+//  1. The machine is `idle` until the client has a session. It is then `running`, and each session calls begin().
+//  2. end() makes it `ending`. Its state is forgotten, but deletions and rules still run.
+//  3. When those are complete, finish_event() emits the result, and the machine has `ended`.
+//
+// settled_requests.cpp retries requests, settled_write.cpp resolves the `_once` writes, and settled_late_copies.cpp
+// carries out the rules of send_write().
 namespace zkr::recipes {
 namespace {
 
@@ -46,6 +53,7 @@ void settled_machine::dispatch(const event& what) {
   if (std::holds_alternative<reply>(what)) return take_reply(what);
   if (const auto* fired = std::get_if<watch_fired>(&what)) {
     const bool of_session = fired->type == watch_event_type::session_lost || fired->type == watch_event_type::closed;
+    // The end of a session has an event of its own, and must not look like a change of the znode.
     if (!of_session) wake(fired->tag, what);
   } else if (const auto* timer = std::get_if<timer_fired>(&what)) {
     wake(timer->tag, what);
@@ -75,6 +83,7 @@ void settled_machine::dispatch(const event& what) {
   }
 }
 
+/// Runs after every event. Writes are erased only here, because a reaction may be running inside one of them.
 void settled_machine::finish_event() {
   writes_.remove_if([](const settled_write& one) { return one.is_done(); });
   if (life_ == life::ending) stop_unanswered_copies();
@@ -96,6 +105,8 @@ void settled_machine::finish_event() {
 void settled_machine::begin_session() {
   has_session_ = true;
   session_ends_ = false;
+  // A write to a persistent znode may have been applied in the previous session. If the derived class still waits for
+  // its result, begin() could make the same write again, so the reaction is called instead.
   bool answer_comes = false;
   for (auto& one : writes_) {
     answer_comes = answer_comes || one.is_awaited();
@@ -110,10 +121,11 @@ void settled_machine::end_session() {
     if (!has_grant_) why.set_sent(outcome::unknown);  // A release can write something, such as a dead letter.
     blame(std::move(why));
   }
+  // The lease keeper reports the loss of a grant that was given. A request for a grant is just withdrawn.
   if (!was_granted_) drop_grant();
   has_grant_ = has_session_ = false;
-  discarding_ = giving_back_ = 0;  // the server removes our nodes
-  stopping_copies_ = 0;
+  discarding_ = giving_back_ = 0;  // The servers delete the ephemeral znodes with the session.
+  stopping_copies_ = 0;            // The servers apply no late copy of a session that has ended.
   for (auto& one : writes_) one.pause();
   forget(lasting::session);
   keep_warm(false);
@@ -121,6 +133,7 @@ void settled_machine::end_session() {
     go_on("between_sessions");
     on_session_over();
   }
+  // This comes after on_session_over(), so that a reaction already sees the machine without its session.
   for (auto& one : writes_) one.end_with_session();
   late_commit_ = late_commit::none;
   open_creates_.clear();
@@ -130,8 +143,9 @@ void settled_machine::on_session_over() {
   if (is_over()) end();
 }
 
+/// The client can send nothing more, so the machine finishes in this event, without its deletions and rules.
 void settled_machine::close() {
-  for (const auto& one : writes_) has_written_ = has_written_ || !one.is_ephemeral();  // nothing can undo it now
+  for (const auto& one : writes_) has_written_ = has_written_ || !one.is_ephemeral();  // It cannot be undone now.
   if (!was_granted_ || release_is_unconfirmed()) {
     auto why = interruption(errc::closed);
     if (was_granted_ && !has_grant_) why.set_sent(outcome::unknown);  // The release has been sent.
@@ -161,6 +175,7 @@ void settled_machine::drop_grant() {
 void settled_machine::lose_grant(const error& why) {
   if (!std::exchange(has_grant_, false)) return;
   if (was_granted_) blame(own_error(errc::ownership_lost, why.message()));
+  // Without a recorded error, is_over() stays false, and the derived class may try again with a new znode.
   if (!worth_another_try(why)) blame(why);
   on_grant_ended();
 }
@@ -169,6 +184,7 @@ void settled_machine::keep_warm(bool on) {
   if (std::exchange(warm_, on) != on) act(keep_lease_warm{on});
 }
 
+/// Whether a grant was given, and the server has not yet confirmed the end of its release.
 bool settled_machine::release_is_unconfirmed() const noexcept {
   return was_granted_ && (life_ == life::running || giving_back_ != 0);
 }
@@ -178,6 +194,7 @@ bool settled_machine::release_is_unconfirmed() const noexcept {
 void settled_machine::enter(std::string_view state) {
   go_on(state);
   ++states_entered_;
+  // The servers may apply a late copy in any later state, so its rule has to survive forget().
   for (auto& [which, one] : awaited_) {
     if (one.rule && one.lasts == lasting::state) keep_only_rule(one);
   }
@@ -185,11 +202,13 @@ void settled_machine::enter(std::string_view state) {
   for (auto& one : writes_) one.abandon();
 }
 
+/// The caller has stopped waiting, or the holder has released the grant.
 void settled_machine::give_up(errc why) {
   if (std::exchange(gave_up_, true) || life_ == life::ending) return;
   if (!was_granted_) blame(interruption(why));
   if (life_ == life::idle) return end();
   for (auto& one : writes_) one.send_no_more();
+  // The grant ends before the derived class deletes its znode, which lets the next holder in.
   drop_grant();
   on_cancel();
 }
@@ -212,6 +231,7 @@ void settled_machine::succeed(emit verdict) {
 }
 
 void settled_machine::blame(error why) {
+  // Whatever has failed since, the write whose reply was lost may have been applied.
   if (has_written_ && has_lost_write_ && !was_granted_) why.set_sent(outcome::unknown);
   if (!problem_) problem_ = std::make_unique<error>(std::move(why));
 }
@@ -223,11 +243,11 @@ void settled_machine::fail(error why) {
 
 std::optional<error> settled_machine::blamed() const { return problem_ ? std::optional(*problem_) : std::nullopt; }
 
-// ---- the surroundings -----------------------------------------------------------------------------------------------
+// ---- helpers --------------------------------------------------------------------------------------------------------
 
 void settled_machine::act(action&& what) {
   ZKRECIPES_EXPECT(out_ != nullptr);
-  if (out_->empty()) out_->reserve(3);  // hardly any event has more
+  if (out_->empty()) out_->reserve(3);  // Few events cause more actions.
   out_->push_back(std::move(what));
 }
 
@@ -249,6 +269,7 @@ std::int64_t settled_machine::session_id() const noexcept {
 std::string settled_machine::uuid() const {
   ZKRECIPES_EXPECT(with_ != nullptr);
   auto made = (*with_->make_uuid)();
+  // A `_once` write checks that it contains this UUID.
   last_uuid_.at(made.copy(last_uuid_.data(), last_uuid_.size() - 1)) = '\0';
   return made;
 }

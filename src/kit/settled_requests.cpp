@@ -3,7 +3,11 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
-// What a settled machine waits for: requests, which are sent until the server answers, watches and timers.
+// The requests, watches and timers of a settled machine. Each has an entry in `awaited_` under its tag. An event whose
+// tag has no entry is ignored, so erasing the entry is all that it takes to forget a request.
+//
+// A *flight* is a request together with the reads that follow it through ask_behind(). Those reads must see the effect
+// of the request, so its unanswered requests are sent again together, and in order. Its number is the first tag that it had.
 namespace zkr::recipes {
 
 // ---- sending --------------------------------------------------------------------------------------------------------
@@ -17,6 +21,7 @@ settled_machine::awaited& settled_machine::send_unrepeated(tag flight, operation
 settled_machine::awaited& settled_machine::send(tag flight, operation&& what, callback&& then, callback&& otherwise) {
   const bool is_read = std::holds_alternative<read_node>(what) || std::holds_alternative<check_exists>(what) ||
                        std::holds_alternative<list_children>(what);
+  // A lagging server may not have the lost write yet, so the first read of an `in_doubt` needs a write barrier.
   if (std::exchange(owes_barrier_, false) && is_read) send_fence(flight, path_);
   auto& one = send_unrepeated(flight, operation(what), std::move(then));
   one.what = std::make_unique<operation>(std::move(what));
@@ -25,7 +30,7 @@ settled_machine::awaited& settled_machine::send(tag flight, operation&& what, ca
   return one;
 }
 
-/// Reads behind a fence that was refused prove nothing: the refusal is their answer.
+/// If the server rejects the write barrier, the reads after it may be stale. They therefore fail with its error.
 settled_machine::awaited& settled_machine::send_fence(tag flight, std::string path) {
   return send(flight, fence{std::move(path)}, [this, flight](machine&, const event& what) {
     if (std::get<reply>(what).value) return;
@@ -33,7 +38,7 @@ settled_machine::awaited& settled_machine::send_fence(tag flight, std::string pa
   });
 }
 
-/// Under a new tag, so that the reply to the former one counts for nothing.
+/// Sends a request again. It gets a new tag, so that a reply to the earlier attempt is ignored.
 void settled_machine::send_anew(tag which) {
   auto one = awaited_.extract(which);
   one.key() = ++last_tag_;
@@ -49,7 +54,8 @@ tag settled_machine::last_flight() const {
   return last->second.flight;
 }
 
-/// The requests of a flight that are out. They stand next to each other.
+/// Returns the requests of this flight that are sent and unanswered. They were sent together, so their entries are
+/// adjacent.
 std::vector<tag> settled_machine::flight_around(awaited_by_tag::const_iterator one) const {
   const auto flight = one->second.flight;
   while (one != awaited_.begin() && std::prev(one)->second.flight == flight) --one;
@@ -60,7 +66,7 @@ std::vector<tag> settled_machine::flight_around(awaited_by_tag::const_iterator o
   return all;
 }
 
-/// The same with those that are held back.
+/// Returns all unanswered requests of a flight, including those that are held back.
 std::vector<tag> settled_machine::whole_flight(tag flight) const {
   std::vector<tag> all;
   for (auto one = awaited_.lower_bound(flight); one != awaited_.end(); ++one) {
@@ -81,12 +87,14 @@ void settled_machine::take_reply(const event& what) {
   if (session_ends_) return;  // session_over or shut_down follows
   if (kind == trouble::refused || found->second.lost == if_lost::tell) return deliver(which, what);
   has_lost_write_ = has_lost_write_ || kind == trouble::in_doubt;
+  // The write may have been applied, so it must not be sent again. `otherwise` sends the reads that it needs.
   if (kind == trouble::in_doubt && found->second.lost == if_lost::look) {
     const auto in_doubt = std::move(found->second.otherwise);
     for (const auto each : flight_around(found)) awaited_.erase(each);
     if (in_doubt) in_doubt(*this, what);
     return;
   }
+  // The request was not applied, or may be repeated. Other writes of the flight wait for their own replies.
   if (kind == trouble::in_doubt) note_lost_attempt(found->second);
   for (const auto each : flight_around(found)) {
     if (each == which || awaited_.at(each).lost == if_lost::repeat) send_anew(each);
@@ -98,12 +106,14 @@ void settled_machine::deliver(tag which, const event& what) {
   if (found == awaited_.end()) return;
   auto& one = found->second;
   const auto& value = std::get<reply>(what).value;
+  // A read that fails sets no watch, except for `exists` on a missing znode.
   const bool may_watch =
       value || (std::get_if<check_exists>(one.what.get()) != nullptr && value.error().code() == errc::no_node);
   if (!open_creates_.empty() && one.what) resolve_creates(which, one, value);
   const auto then = std::exchange(one.then, nullptr);
   one.what = nullptr;
   one.unanswered = false;
+  // The entry stays only for a watch. It is updated before the reaction, which may erase it by entering a state.
   if (!may_watch || !one.otherwise || one.lost != if_lost::repeat) awaited_.erase(found);
   if (then) then(*this, what);
 }
@@ -114,10 +124,12 @@ void settled_machine::wake(tag which, const event& what) {
   const auto found = awaited_.find(which);
   if (found == awaited_.end() || found->second.held_back) return;
   const auto then = std::exchange(found->second.otherwise, nullptr);
+  // If the read is still unanswered, its reply needs the entry.
   if (!found->second.unanswered) awaited_.erase(found);
   if (then) then(*this, what);
 }
 
+/// The client drops a watch when its owner is destroyed, which happens when the entry is erased.
 std::optional<std::weak_ptr<const void>> settled_machine::owner_of_watch(tag which) {
   const auto found = awaited_.find(which);
   if (found == awaited_.end()) return std::weak_ptr<const void>();
@@ -134,7 +146,8 @@ void settled_machine::stop(tag timer) {
   if (awaited_.erase(timer) != 0) act(stop_timer{timer});
 }
 
-/// What is held back goes with its state, not with the session: its write may outlast that.
+/// Forgets what lasts only for the state, or for the session. A read that is held back survives the end of the session,
+/// because the write that it follows may be resolved in the next one.
 void settled_machine::forget(lasting up_to) {
   std::erase_if(awaited_, [&](const auto& entry) {
     const auto& [which, one] = entry;
@@ -157,18 +170,20 @@ void settled_machine::make_directory(std::string_view directory, const directory
   auto note = [this, mode, path = std::string(directory)](machine&, const event& what) {
     const settled<created> made(std::get<reply>(what).value);
     if (made || made.is(errc::node_exists) || classify(made.error()) != trouble::refused) return;
+    // These servers have no containers, so the next attempt creates persistent znodes.
     if (mode == create_mode::container && (made.is(errc::unimplemented) || made.is(errc::unsupported))) {
       has_containers_ = false;
     } else {
       refused_directories_.emplace_front(made.error().code(), "create", path, made.error().detail());
     }
   };
+  // A lost create needs no retry here. The next request then fails with `no_node`, and its sender starts again.
   create_node what{std::string(directory), {}, {.mode = mode, .acl = how.acl}, true};
   send_unrepeated(next_flight(), std::move(what), std::move(note));
 }
 
-/// An ancestor that exists may refuse with no_auth before it says node_exists (Apache checks the ACL first). So the
-/// directory's own reply counts, and its ancestors' only where that is no_node.
+/// Apache ZooKeeper checks the ACL first, so the create of an ancestor that exists may fail with `no_auth`. The error
+/// of an ancestor therefore counts only if the directory's own create has failed with `no_node`.
 std::optional<error> settled_machine::why_missing(std::string_view directory) const {
   if (directory.size() <= 1) return error(errc::no_node, "create", "/", "the chroot does not exist");
   const auto refusal = std::find_if(refused_directories_.begin(), refused_directories_.end(),
@@ -177,10 +192,10 @@ std::optional<error> settled_machine::why_missing(std::string_view directory) co
   return refusal->code() == errc::no_node ? why_missing(parent_path(directory)) : *refusal;
 }
 
-// ---- nodes that are nobody else's -----------------------------------------------------------------------------------
+// ---- deleting the machine's own znodes ------------------------------------------------------------------------------
 
 struct settled_machine::discarded {
-  /// Between two attempts where the server refuses (the ACL was changed, ...).
+  /// The pause after the server has rejected an attempt, for example because the ACL has changed.
   static constexpr duration pause = std::chrono::seconds(1);
 
   std::string path;
@@ -220,10 +235,12 @@ void settled_machine::give_back(std::string path, set_data note) {
       std::make_shared<discarded>(discarded{.path = std::move(path), .of_grant = true, .note = std::move(note)}));
 }
 
+/// The name is never used again, so a retry or a late copy cannot delete a znode of another client.
 void settled_machine::remove_until_gone(const std::shared_ptr<discarded>& one) {
   forget_create(one->path);
   auto& sent = send_unrepeated(next_flight(), one->attempt(), [this, one](machine&, const event& what) {
     const settled<reply_value> gone(std::get<reply>(what).value);
+    // The note is only an optimization, and must not keep the znode alive. Later attempts go without it.
     const bool had_note = std::exchange(one->note, std::nullopt).has_value();
     if (had_note && !gone && classify(gone.error()) == trouble::refused) {
       remove_until_gone(one);
@@ -232,6 +249,7 @@ void settled_machine::remove_until_gone(const std::shared_ptr<discarded>& one) {
       --discarding_;
       if (!one->of_grant) return;
       --giving_back_;
+      // After a lost reply, `no_node` most likely means that the lost attempt has deleted the znode.
       if (gone || one->in_doubt) return;
       blame(error(errc::ownership_lost, recipe_, one->path, "another client had already deleted the znode"));
     } else if (classify(gone.error()) == trouble::refused) {

@@ -5,15 +5,27 @@
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
+// The writes that are applied at most once. Each has a *witness*, the znode that shows whether it was applied. The
+// witness of a transaction is its *marker*, the znode of its last operation.
+//
+//  1. attempt() sends the write. A success is final, and so is a rejection if no earlier attempt was lost.
+//  2. After a lost reply, look() sends a write barrier and reads the witness.
+//  3. A `judge_` function reports success if the witness shows our write, and an error if it shows another client's.
+//     The outcome is unknown if other writes have hidden the evidence.
+//  4. If the witness shows no write, on_missing() starts again at step 1. The lost attempt may still be applied, so a
+//     rejection of the retry leads to another look.
+//
+// The *followers* are the reads that the machine has sent after the write with ask_behind(). They must see its effect,
+// so they are sent again after each attempt and each look.
 namespace zkr::recipes {
 namespace {
 
-/// Unsigned: right across the overflow of versions.
+/// The subtraction is unsigned, so that the result is correct when the version overflows.
 std::uint32_t writes_between(const stat_t& before, const stat_t& now) noexcept {
   return static_cast<std::uint32_t>(now.version) - static_cast<std::uint32_t>(before.version);
 }
 
-bool ends_with_a_receipt(const transaction& writes, const stat_t& seen) {
+bool ends_with_a_marker(const transaction& writes, const stat_t& seen) {
   if (writes.operations().empty()) return false;
   const auto& last = writes.operations().back();
   if (const auto* made = std::get_if<transaction::create_op>(&last)) return !is_sequential(made->options.mode);
@@ -47,7 +59,7 @@ void settled_machine::remove_once(std::string path, const stat_t& seen, on_answe
 }
 
 void settled_machine::commit_once(transaction writes, on_answer<commit> then, const stat_t& seen) {
-  ZKRECIPES_EXPECT(ends_with_a_receipt(writes, seen));
+  ZKRECIPES_EXPECT(ends_with_a_marker(writes, seen));
   may_have_written();
   writes_.emplace_back(*this, commit{std::move(writes)}, seen, std::move(then.call_)).attempt();
 }
@@ -97,13 +109,14 @@ const std::string& settled_machine::settled_write::marker_data() const {
 
 bool settled_machine::settled_write::has_own_uuid(const std::string& text) const {
   std::string_view uuid(of_.last_uuid_.data());
-  uuid.remove_prefix(uuid.rfind('-') +
-                     1);  // The last group has 48 random bits, and a recipe may put a flag into another.
+  // Only the last group is compared. It has 48 random bits, and a recipe may put a flag into another group.
+  uuid.remove_prefix(uuid.rfind('-') + 1);
   return !uuid.empty() && text.find(uuid) != std::string::npos;
 }
 
 bool settled_machine::settled_write::is_recognizable() const {
   if (const auto* set = std::get_if<set_data>(&what_)) return has_own_uuid(set->data);
+  // A deletion leaves nothing that could carry a UUID, and an ephemeral znode shows its session.
   if (is<remove_node>() || is_ephemeral() || name_is_unique_) return true;
   if (const auto* made = std::get_if<create_node>(&what_))
     return !is_sequential(made->options.mode) && has_own_uuid(made->data);
@@ -123,7 +136,8 @@ void settled_machine::settled_write::send(Operation what, on_answer<Operation> t
   of_.send(flight_, std::move(what), std::move(then.call_)).lasts = lasting::session;
 }
 
-/// What they were answered may be of before the write. Requests of its own are forgotten.
+/// Ignores the pending replies of the followers, which may show the state before the write. The write's own requests,
+/// which last for the session, are forgotten instead, because the next attempt or look replaces them.
 void settled_machine::settled_write::hold_back_followers() {
   for (const auto which : of_.whole_flight(flight_)) {
     auto& one = of_.awaited_.at(which);
@@ -154,6 +168,7 @@ operation settled_machine::settled_write::as_request() const {
 
 void settled_machine::settled_write::look() {
   hold_back_followers();
+  // The full name of a sequential znode was in the lost reply, so only a listing can find it.
   const bool by_name = is<create_node>() && is_sequential(*creation());
   const auto directory = by_name ? std::string(parent_path(witness())) : of_.path_;
   of_.send_fence(flight_, directory).lasts = lasting::session;
@@ -194,6 +209,7 @@ void settled_machine::settled_write::on_written(settled<reply_value> written) {
     return look();
   }
   if (why.code() == errc::no_node && parents_) {
+    // The parents usually exist, so they are created only after the first `no_node`.
     const auto reason = std::exchange(needs_parents_, true) ? of_.why_missing(parent_path(witness())) : std::nullopt;
     if (!reason) return again();
     why = *reason;
@@ -212,14 +228,15 @@ void settled_machine::settled_write::on_listed(settled<child_list> directory) {
                                  [stem = node_name(witness())](const auto& name) { return name.starts_with(stem); });
   if (ours == names.end()) return on_missing();
   auto path = join_path(parent_path(witness()), *ours);
-  if (!awaited_ && is_ephemeral() && name_is_unique_)
-    return answer(created{path, {}});  // its name is enough to remove it
+  // The znode is only going to be deleted, and its name is enough for that.
+  if (!awaited_ && is_ephemeral() && name_is_unique_) return answer(created{path, {}});
   hold_back_followers();
   send(check_exists{path}, [this, path](settled<stat_t> found) {
     if (found && !name_is_unique_ && found->ephemeral_owner != of_.session_id())
       return refuse(errc::connection_loss, outcome::unknown, "another client uses the same prefix; put uuid() into it");
     if (found) return answer(created{path, *found});
     if (is_ephemeral() && found.is(errc::no_node)) return on_missing();
+    // The machine gets an error and will not use the znode, which would block other clients.
     if (is_ephemeral() && name_is_unique_) of_.discard(path);
     cannot_tell(found.error());
   });
@@ -229,6 +246,7 @@ void settled_machine::settled_write::on_listed(settled<child_list> directory) {
 void settled_machine::settled_write::judge_create(settled<node> found) {
   if (found.is(errc::no_node)) return on_missing();
   if (!found) return cannot_tell(found.error());
+  // A later write has replaced the data by which the create would be recognized.
   if (found->stat.version != 0) {
     return refuse(errc::node_exists, outcome::unknown, "the znode has been modified since it was created");
   }
@@ -239,11 +257,13 @@ void settled_machine::settled_write::judge_create(settled<node> found) {
 }
 
 void settled_machine::settled_write::judge_set(settled<node> found) {
-  if (!found) return cannot_tell(found.error());  // no_node too: it may have been ours before it was removed
+  // This includes `no_node`, because the write may have been applied before the znode was deleted.
+  if (!found) return cannot_tell(found.error());
   const auto& now = found->stat;
   if (now.czxid != seen_.czxid)
     return refuse(errc::no_node, outcome::unknown, "the znode was deleted and created again");
   if (now.mzxid == seen_.mzxid) return on_missing();
+  // Our write can only have been the first after `seen_`, and a second one has replaced its data.
   if (writes_between(seen_, now) != 1)
     return refuse(errc::bad_version, outcome::unknown, "other clients have written to the znode in the meantime");
   if (found->data != std::get<set_data>(what_).data) return refuse(errc::bad_version, outcome::not_applied);
@@ -252,6 +272,7 @@ void settled_machine::settled_write::judge_set(settled<node> found) {
 
 void settled_machine::settled_write::judge_remove(settled<stat_t> found) {
   if (!found) return cannot_tell(found.error());
+  // The znode that was seen is gone, but nothing shows which client has deleted it.
   if (found->czxid != seen_.czxid) return refuse(errc::no_node, outcome::unknown);
   if (found->version != seen_.version) return refuse(errc::bad_version, outcome::not_applied);
   on_missing();
@@ -272,6 +293,8 @@ void settled_machine::settled_write::judge_commit(const result<stat_t>& found, c
   const bool has_our_data = data != nullptr ? *data == marker_data() : creates || found->data_length == 0;
   if (!written_once || !has_our_owner || !has_our_data)
     return refuse(errc::connection_loss, outcome::unknown, "another client modified the marker znode");
+  // Without a UUID, another machine of this session could have written the same marker. The other znodes of the
+  // transaction then have to show the same zxid.
   const bool is_proof = data == nullptr || name_is_unique_ || marker_data_is_unique_;
   traces_ = is_proof ? std::vector<commit_trace>() : traces_before_marker(std::get<commit>(what_).writes);
   check_traces(*found);
@@ -279,6 +302,7 @@ void settled_machine::settled_write::judge_commit(const result<stat_t>& found, c
 
 void settled_machine::settled_write::check_traces(const stat_t& marker) {
   if (traces_.empty()) {
+    // The results of the other operations were in the lost reply.
     committed results(std::get<commit>(what_).writes.operations().size());
     results.back() = {witness(), marker};
     return answer(std::move(results));
@@ -312,6 +336,7 @@ outcome settled_machine::settled_write::outcome_if_missing() const {
   return lost_attempts_ == 0 || (is<create_node>() && is_ephemeral()) ? outcome::not_applied : outcome::unknown;
 }
 
+/// Tells the machine and the client what the lost attempts may still do after the write has its result.
 void settled_machine::settled_write::account_for_lost_attempts(const result<reply_value>& value) {
   const bool is_open = !value && value.error().outcome() == outcome::unknown;
   const bool was_found = value && !was_confirmed_;
@@ -351,6 +376,7 @@ void settled_machine::settled_write::answer(result<reply_value> value) {
   if (lost_attempts_ != 0) account_for_lost_attempts(value);
   if (awaited_) {
     if (then_) then_(of_, reply{0, std::move(value)});
+    // Followers may still be held back from a session that has ended.
     if (lost_attempts_ != 0) send_followers();
   } else if (value && is<create_node>()) {
     undo(std::get<created>(*value));
@@ -359,6 +385,7 @@ void settled_machine::settled_write::answer(result<reply_value> value) {
   }
 }
 
+/// Deletes a znode that was created for a state that the machine has left.
 void settled_machine::settled_write::undo(const created& made) {
   if (creation() == create_mode::ephemeral_sequential) return of_.discard(made.path);
   auto& removal = of_.writes_.emplace_back(of_, remove_node{made.path, made.stat.version}, made.stat, nullptr);
@@ -369,11 +396,13 @@ void settled_machine::settled_write::undo(const created& made) {
 void settled_machine::settled_write::abandon() {
   awaited_ = false;
   send_no_more();
-  if (is<create_node>() || is<remove_node>()) return;  // there is something to undo, or to finish
+  if (is<create_node>() || is<remove_node>()) return;  // A create has to be undone, and a deletion finished.
   hold_back_followers();
   if (!std::exchange(done_, true)) leave_open(lost_attempts_ + 1);
 }
 
+/// The request in flight counts as a lost attempt. begin_session() looks for it, unless end_with_session() ends the
+/// write.
 void settled_machine::settled_write::pause() {
   session_has_ended_ = true;
   ++lost_attempts_;
@@ -382,6 +411,8 @@ void settled_machine::settled_write::pause() {
 
 void settled_machine::settled_write::end_with_session() {
   if (done_ || !session_has_ended_ || !is_ephemeral()) return;
+  // The marker has gone with the session, but the transaction's other writes may remain. Any other write has left
+  // nothing.
   if (is<commit>()) return refuse(errc::session_lost, outcome::unknown, "the session ended before the reply arrived");
   done_ = true;
 }

@@ -8,12 +8,10 @@ namespace zkr::recipes {
 /// Whether the server numbers the node.
 [[nodiscard]] bool is_sequential(create_mode mode) noexcept;
 
-/// Whether a grant that ended before it was given says something of this node or lease only, so that another node may do
-/// better.
+/// Whether the reason for the end of a grant concerns only its znode or its lease, so that a new znode may succeed.
 [[nodiscard]] bool worth_another_try(const error& grant_ended) noexcept;
 
-/// One write that is applied once: sent, and after a lost reply looked for behind a fence. The one place that knows how own
-/// work is recognised. docs/design/settled.md has the table.
+/// One write that is applied at most once. settled_write.cpp has the steps, and docs/design/settled.md has the table.
 class settled_machine::settled_write {
  public:
   settled_write(settled_machine& of, operation what, const stat_t& seen, callback then,
@@ -21,17 +19,17 @@ class settled_machine::settled_write {
 
   void attempt();
   void look();
-  /// No reply to what it has sent will come.
+  /// The session has ended, so no reply to its requests will come.
   void pause();
-  /// Ends it, where its node has gone with the session.
+  /// Ends the write if its witness has gone with the session.
   void end_with_session();
   void send_no_more() noexcept { repeats_ = is<remove_node>(); }
-  /// Nobody waits for the answer any more.
+  /// The machine has left the state that waited for the result.
   void abandon();
 
   [[nodiscard]] bool is_done() const noexcept { return done_; }
   [[nodiscard]] bool is_awaited() const noexcept { return awaited_; }
-  /// Whether the node that shows its fate goes with our session.
+  /// Whether the witness is an ephemeral znode of our session.
   [[nodiscard]] bool is_ephemeral() const;
 
  private:
@@ -41,7 +39,7 @@ class settled_machine::settled_write {
   }
   /// The node that shows whether it was applied.
   [[nodiscard]] const std::string& witness() const;
-  /// How it creates that node; unset where the node is there before.
+  /// The mode in which the write creates its witness. It is unset if the witness already exists.
   [[nodiscard]] std::optional<create_mode> creation() const;
 
   /// The data that a transaction writes to its marker.

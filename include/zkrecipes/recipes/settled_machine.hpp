@@ -30,6 +30,29 @@ namespace zkr::recipes {
 ///
 /// Implement begin(), and pass with each request the function that handles its reply. Call the protected functions only
 /// from begin(), the `on_` functions and reactions. docs/recipes/own_recipe.md has an example.
+///
+/// The machine does no I/O. A driver feeds it one event at a time, and sends its requests. The derived class can rely
+/// on the following:
+///
+/// - **Connections.** A lost connection is not an error. Requests wait for the next connection without a timeout, and
+///   ask() retries a read whose reply was lost. The session keeps its znodes, and the client restores the watches,
+///   which then report what has changed meanwhile. on_reconnected() is called too.
+/// - **Lost replies.** If the reply to a `_once` write is lost, the base class sends a write barrier, so that even a
+///   lagging server is up to date, and looks for the write. It reports success if it finds the write, and otherwise
+///   retries it with the same UUID. A read that was sent with ask_behind() is then sent again after it.
+/// - **Late copies.** The servers may apply a lost write after its retry. Every other write therefore goes through
+///   send_write(), with a late_copy rule that says what stops that copy.
+/// - **Deletions.** discard() and give_back() retry a deletion until the znode is gone or the session ends. If the
+///   server rejects it, they report that once to the client's observer, and retry every second. end() finishes the
+///   machine when all deletions and rules are complete.
+/// - **States.** enter() forgets the replies, watches and timers of the previous state, and go_on() keeps them. Those
+///   of ask_lasting() and lasting::session stay until the session ends.
+/// - **Sessions.** A session ends when the servers say that it has expired, or when the client has had no reply for
+///   client_options::loss_timeout. All replies, watches and timers are forgotten, and on_session_over() is called. By
+///   default, the client then opens a new session, and begin() is called again.
+/// - **Cancellation.** If the caller's timeout passes or its stop token fires before the grant, the call fails at once
+///   with `timed_out` or `cancelled`. The machine gets on_cancel(), and cleans up in the background. A release by the
+///   holder calls on_cancel() too. Closing the client ends the machine at once, and a waiting caller gets `closed`.
 class settled_machine : public machine {
  public:
   settled_machine(const settled_machine&) = delete;
@@ -262,6 +285,7 @@ class settled_machine : public machine {
   class settled_write;
   struct discarded;
   using callback = std::function<void(machine&, const event&)>;
+  /// What a lost reply causes: the request is sent again, `otherwise` is called, or `then` receives the error.
   enum class if_lost : std::uint8_t { repeat, look, tell };
   enum class life : std::uint8_t { idle, running, ending, ended };
   /// Whether a lost attempt of the latest transaction is unaccounted for, and whether that leaves its outcome open.

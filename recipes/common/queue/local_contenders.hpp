@@ -39,7 +39,7 @@ struct local_contenders {
 /// The queues in which one client has contenders. It needs no lock, because a client's machines run one at a time.
 class local_queues {
  public:
-  /// The parent's path, and the markers by which its children are sorted.
+  /// The parent's path, and the patterns by which its children are sorted.
   using queue_name = std::pair<std::string, std::vector<std::string>>;
 
   /// Counts a contender. The reference is valid until that contender calls leave().

@@ -7,8 +7,8 @@
 #include "client/session/uuid_layout.hpp"
 #include "zkrecipes/recipes/kit/sequence.hpp"
 
-// The text before the sequence number in the names of contenders, as Curator has it. A mutex and a shared_mutex on one path
-// exclude each other, so each knows the other's names.
+// The *patterns* of contenders, as Curator has them: the text before the sequence number in a name. A mutex and a
+// shared_mutex on one path exclude each other, so each knows the other's names.
 namespace zkr::recipes {
 
 inline constexpr std::string_view mutex_marker = "lock-";

@@ -8,7 +8,7 @@
 namespace zkr::recipes {
 namespace {
 
-/// `block-0000000001` is not the name of a mutex's contender. kazoo puts its markers directly after a UUID.
+/// `block-0000000001` is not the name of a mutex's contender. kazoo puts its patterns directly after a UUID.
 bool has_whole_marker(std::string_view name, std::string_view marker) {
   const auto at = name.rfind(marker);
   if (at == 0 || marker.starts_with('_') || !zkr::detail::own_pattern_in(name, marker).empty()) return true;

@@ -8,7 +8,7 @@
 
 namespace zkr::recipes {
 
-/// A contender of a kind that is known, but that the recipe's markers do not name. Its client may not wait for ours.
+/// A contender of a kind that is known, but that the recipe's patterns do not name. Its client may not wait for ours.
 struct foreign_contender : contender {
   std::string_view marker;
 };

@@ -26,26 +26,9 @@
 // the queue, and its caller keeps waiting. A machine gives at most one grant, so a holder that loses it does not
 // rejoin.
 //
-// The machine does no I/O. A driver feeds it one event at a time, and sends its requests. The machine relies on the
-// following from that driver, from the client, and from its base class settled_machine:
-//
-//  - Connections. A lost connection is not an error. Requests wait for the next connection without a timeout, and ask()
-//    repeats a read whose reply was lost. The session keeps its znodes, and the client restores the watches, which then
-//    report what has changed meanwhile. on_reconnected() is called too.
-//  - Lost creates. If the reply to create_once() is lost, the base class sends a write barrier, so that even a lagging
-//    server is up to date, and searches the children for the UUID. It adopts the znode if it finds one, and otherwise
-//    repeats the create with the same UUID. A read that was sent with ask_behind() is then repeated after it.
-//  - Deletions. discard() and give_back() repeat a delete until the znode is gone or the session ends. If the server
-//    rejects it, they report that once to the client's observer, and retry every second. end() finishes the machine
-//    when all deletions are complete.
-//  - States. enter() forgets the replies, watches and timers of the previous state, and go_on() keeps them. Those of
-//    ask_lasting() and lasting::session stay until the session ends.
-//  - Sessions. A session ends when the servers say that it has expired, or when the client has had no reply for
-//    `loss_timeout` (by default 4/3 of the session timeout). All replies, watches and timers are forgotten, and
-//    on_session_over() is called. By default, the client then opens a new session, and begin() is called again.
-//  - Cancellation. If the caller's timeout passes or its stop token fires before the grant, the call fails at once with
-//    `timed_out` or `cancelled`. The machine gets on_cancel(), and cleans up in the background. A release by the holder
-//    calls on_cancel() too. Closing the client ends the machine at once, and a waiting caller gets `closed`.
+// The machine does no I/O. A driver feeds it one event at a time, and sends its requests.
+// The comment on settled_machine says what the machine can rely on after a lost connection, a lost reply, the end of
+// its session, and a cancellation.
 //
 // PROTOCOL.md has the state table that the tests check.
 namespace zkr::recipes {
@@ -66,7 +49,7 @@ struct queue_settings {
   std::string id = {};
   acl_list acl = {};
   acl_list parent_acl = {};
-  /// A marker is the text before the sequence number in a contender's name, such as "latch-". The first one is ours,
+  /// A pattern is the text before the sequence number in a contender's name, such as "latch-". The first one is ours,
   /// and the others are those of contenders that share the queue. sort_queue() also finds contenders of
   /// the other known kinds.
   std::vector<std::string> markers;
@@ -79,7 +62,7 @@ struct queue_settings {
   /// this contender neither reads nor writes them.
   std::optional<std::uint8_t> marks_from = std::nullopt;
   queue_patience patience = queue_patience::wait;
-  /// Whether the first of `markers` is an `own_lock_pattern`. The recipe's marker is then the second.
+  /// Whether the first of `markers` is an `own_lock_pattern`. The recipe's pattern is then the second.
   bool has_own_pattern = false;
   /// Whether the recipe's own path is created as a container instead of a persistent znode.
   bool temporary_path = false;
@@ -130,7 +113,7 @@ class queue_machine : public settled_machine {
   [[nodiscard]] virtual std::string own_uuid() const { return uuid(); }
   /// Returns a UUID for which announces_itself() holds, if the ACL certainly lets us write to our znode.
   [[nodiscard]] std::string announcing_uuid() const;
-  /// The part of our name after the UUID. It ends with the recipe's marker.
+  /// The part of our name after the UUID. It ends with the recipe's pattern.
   [[nodiscard]] virtual std::string own_marker() const {
     return settings_.markers.at(settings_.has_own_pattern ? 1 : 0);
   }

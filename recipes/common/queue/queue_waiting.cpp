@@ -94,7 +94,7 @@ void queue_machine::watch_own_znode() {
 // ---- moving up ------------------------------------------------------------------------------------------------------
 
 /// Whether no blocking znode can have taken the place of this deleted one. A writer that downgrades replaces its znode
-/// with a reader's, and contenders with other markers may have rules that we do not know.
+/// with a reader's, and contenders with other patterns may have rules that we do not know.
 /// @param saw_removal Whether the watch on that znode has reported its deletion, and no write before it.
 bool queue_machine::is_gone_for_good(std::string_view name, bool saw_removal) const {
   const auto is = [name](std::string_view marker) { return parse_sequence(name, marker).has_value(); };

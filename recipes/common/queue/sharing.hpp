@@ -12,7 +12,7 @@ struct queue_settings;
 /// Returns why a contender's name cannot end in this pattern, or an empty string if it can.
 [[nodiscard]] std::string_view why_no_own_pattern(std::string_view pattern);
 
-/// Applies the options to a queue that has only the markers of its recipe so far.
+/// Applies the options to a queue that has only the patterns of its recipe so far.
 void share_queue(queue_settings& queue, const std::vector<std::string>& extra_patterns, const std::string& own_pattern);
 
 }  // namespace zkr::recipes

@@ -33,8 +33,8 @@ struct lease_cell {
 
 /// One grant. The application's handle, the lease keeper and the recipe's driver share it.
 ///
-/// A *turn* is a further grant_state on top of a base grant, which can end earlier than its base. Threads that share
-/// one lock get turns, and so does a leader with a watchdog. A plain leadership has no turns.
+/// A *derived grant* is a further grant_state on top of a base grant, which can end earlier than its base. Threads that
+/// share one lock get derived grants, and so does a leader with a watchdog. A plain leadership has none.
 class grant_state {
  public:
   /// The grant's znode, and the znode and version that heartbeats check. For a queue's contender, both are the same.
@@ -49,7 +49,7 @@ class grant_state {
   };
   /// Tells the recipe's machine that the holder releases the grant, or only its exclusivity. `done` may be empty.
   using releaser = std::function<void(recipes::release_of what, handler<void> done)>;
-  /// A time at which a turn ends even if the lease goes on. Its owner may move it (grant_limit.hpp).
+  /// A time at which a derived grant ends even if the lease goes on. Its owner may move it (grant_limit.hpp).
   using deadline = std::shared_ptr<const std::atomic<time_point>>;
 
   grant_state(origin from, operations client, scheduler& clock, std::shared_ptr<lease_cell> lease,
@@ -60,7 +60,7 @@ class grant_state {
         lease_(std::move(lease)),
         generation_(generation),
         give_back_(std::move(give_back)) {}
-  /// Creates a turn of `base` (recipes::make_turn).
+  /// Derives a grant from `base` (turn.hpp).
   grant_state(std::shared_ptr<grant_state> base, releaser give_back, unique_function<void()> on_loss,
               deadline limit = nullptr)
       : grant_state(base->from(), base->client_, base->clock_, base->lease_, base->generation_, std::move(give_back)) {
@@ -91,9 +91,9 @@ class grant_state {
   /// Releases the grant (grant.cpp). It fails with `ownership_lost` if the grant has ended or been released before.
   result<void> release(handler<void> done) noexcept;
   [[nodiscard]] bool released() const noexcept { return released_.load(); }
-  /// Returns true if the grant is over, but the server may pass its check. The znode of a released turn can belong to
-  /// the next turn. An epoch znode that was recreated or restored can return to the version of an earlier grant. A
-  /// forked child knows only whether the grant had ended before the fork.
+  /// Returns true if the grant is over, but the server may pass its check. The znode of a released derived grant can
+  /// belong to the next one. An epoch znode that was recreated or restored can return to the version of an earlier
+  /// grant. A forked child knows only whether the grant had ended before the fork.
   [[nodiscard]] bool ended_unnoticed() const noexcept {
     return (base_ && released()) || (from().check_version != any_version && (forked() ? ended() : !held()));
   }
@@ -134,21 +134,21 @@ class grant_state {
   // reset, so at_risk() stays fired even if a renewal saves the grant.
   void warn() noexcept {
     at_risk_.request_stop();
-    if (const auto now = turn(); now && !now->released()) now->warn();
+    if (const auto now = derived(); now && !now->released()) now->warn();
   }
   void lose() noexcept {
     at_risk_.request_stop();
     lost_.request_stop();
-    if (const auto now = turn()) now->lose_turn();
+    if (const auto now = derived()) now->lose_with_base();
   }
-  /// Passes later warnings and the loss on to the turn `now`, and also those that have already happened.
-  void set_turn(const std::shared_ptr<grant_state>& now) {
+  /// Passes later warnings and the loss on to the derived grant `now`, and also those that have already happened.
+  void set_derived(const std::shared_ptr<grant_state>& now) {
     {
-      const std::scoped_lock lock(turn_mutex_);
-      turn_ = now;
+      const std::scoped_lock lock(derived_mutex_);
+      derived_ = now;
     }
     if (at_risk_.stop_requested() && !now->released()) now->warn();
-    if (lost_.stop_requested()) now->lose_turn();
+    if (lost_.stop_requested()) now->lose_with_base();
   }
 
   [[nodiscard]] const origin& from() const noexcept { return *from_.load(); }
@@ -165,11 +165,11 @@ class grant_state {
     const auto lease_end = base_ ? base_->ends_at() : lease_->valid_until.load();
     return limit_ ? std::min(lease_end, limit_->load()) : lease_end;
   }
-  [[nodiscard]] std::shared_ptr<grant_state> turn() const noexcept {
-    const std::scoped_lock lock(turn_mutex_);
-    return turn_.lock();
+  [[nodiscard]] std::shared_ptr<grant_state> derived() const noexcept {
+    const std::scoped_lock lock(derived_mutex_);
+    return derived_.lock();
   }
-  void lose_turn() noexcept {
+  void lose_with_base() noexcept {
     ended_.store(true);
     if (!released()) lose();
     if (!told_.exchange(true) && on_loss_) on_loss_();
@@ -193,10 +193,10 @@ class grant_state {
   std::stop_source at_risk_;
   std::stop_source lost_;
 
-  // A base grant knows its current turn, and a turn knows its base.
-  mutable std::mutex turn_mutex_;
-  std::weak_ptr<grant_state> turn_;    // guarded by turn_mutex_
-  std::shared_ptr<grant_state> base_;  // This member and the next two do not change after the construction.
+  // A base grant knows its current derived grant, which knows its base.
+  mutable std::mutex derived_mutex_;
+  std::weak_ptr<grant_state> derived_;  // guarded by derived_mutex_
+  std::shared_ptr<grant_state> base_;   // This member and the next two do not change after the construction.
   unique_function<void()> on_loss_;
   deadline limit_;
   std::atomic<bool> yielding_{false};

@@ -35,6 +35,9 @@
 // leaves a heartbeat unanswered, the keeper has the client move to another one, after T/3 at most, and earlier if the
 // warning is near. It backs off if the next server is slow too.
 //
+// The lease does not cover a znode that another client deletes. The successor then holds the grant at once, and the
+// former holder notices only at its next heartbeat.
+//
 // The keeper does no I/O. The client core calls it with the core's lock held, and performs what it asks of `effects`.
 namespace zkr::detail {
 

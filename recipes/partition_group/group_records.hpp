@@ -25,10 +25,11 @@ inline constexpr std::string_view group_recipe = "partition_group";
 using number_list = std::vector<int>;
 
 struct group_paths {
-  // The children by which the tool recognizes a group, its members and its claims.
-  static constexpr std::string_view config = "config", members = "members", owners = "owners", epochs = "epochs";
+  // The children that the tool reads too.
+  static constexpr std::string_view config = "config", members = "members", drained = "drained", planner = "planner";
+  static constexpr std::string_view plan = "plan", owners = "owners", epochs = "epochs";
   /// The children that outlast the members' sessions, and that have to agree with each other.
-  static constexpr std::array<std::string_view, 5> stored{config, epochs, "plan", "checkpoints", "drained"};
+  static constexpr std::array<std::string_view, 5> stored{config, epochs, plan, "checkpoints", drained};
 
   std::string root;
 

@@ -401,11 +401,11 @@ void takeover::take_partitions(const scanned_tree& tree) {
 /// A member without a plan releases its partitions and can claim none. No planner writes new plans, because this client holds
 /// their election by now.
 void takeover::empty_group(const std::string& group) {
-  const auto plans = in_time(on_.children(join_path(group, "plan")));
+  const auto plans = in_time(on_.children(join_path(group, group_paths::plan)));
   std::optional<error> denied;
   if (!plans && plans.error().code() == errc::no_auth) denied = plans.error();
   for (std::size_t i = 0; plans && !failure_ && i < plans->names.size(); ++i) {
-    const auto removed = in_time(on_.remove(join_path(join_path(group, "plan"), plans->names[i])));
+    const auto removed = in_time(on_.remove(join_path(join_path(group, group_paths::plan), plans->names[i])));
     if (removed) has_acted_ = true;
     if (!removed && removed.error().code() == errc::no_auth) denied = removed.error();
   }
@@ -418,7 +418,7 @@ void takeover::empty_group(const std::string& group) {
   };
   if (!find_owner() || failure_) return;
   if (denied) return refuse(errc::no_auth, group, "a member", "it could not be asked: " + printable(denied->message()));
-  if (given_up_.contains(join_path(group, "planner")))
+  if (given_up_.contains(join_path(group, group_paths::planner)))
     return refuse(errc::invalid_state, group, "a member",
                   "the planner could not be stopped, so it assigns the partitions again");
   has_acted_ = true;

@@ -111,6 +111,7 @@ acquisition lock_acquisition(lock_kind kind, const contender_options& contender,
 }
 
 acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode) {
+  namespace layout = recipes::semaphore_layout;
   return {.start =
               [=](const operations& on, const acl_list& acl, const watchdog& /*health*/, handler<grant> done,
                   call_options wait) {
@@ -125,8 +126,7 @@ acquisition permit_acquisition(std::int32_t permits, const contender_options& co
                 }
                 all.async_acquire(as_grant<permit>(std::move(done)), std::move(wait));
               },
-          .access = queue_access({recipes::semaphore_layout::leases_of(contender.path),
-                                  recipes::semaphore_layout::locks_of(contender.path), contender.path}),
+          .access = queue_access({layout::leases_of(contender.path), layout::locks_of(contender.path), contender.path}),
           .resource_name = "a permit of",
           .waiting = "is waiting for a permit of",
           .holding = "holds a permit",

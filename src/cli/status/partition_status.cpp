@@ -59,7 +59,7 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
     if (one.planned || earlier == nullptr || earlier->planned) continue;
     found.push_back({recipe_level::problem, "planner_stalled", path,
                      fmt::format("the planner has not considered the member {}", one.id),
-                     "check that the leader of the election " + join_path(path, "planner") +
+                     "check that the leader of the election " + join_path(path, group_paths::planner) +
                          " is running, and that the member's ACL lets it read the member's znode"});
   }
   const bool all_planned =
@@ -67,7 +67,7 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
   if (all_planned && !before.planned && !now.planned) {
     found.push_back({recipe_level::problem, "planner_stalled", path,
                      "the planner has not acted on a change of the group",
-                     "check that the leader of the election " + join_path(path, "planner") + " is running"});
+                     "check that the leader of the election " + join_path(path, group_paths::planner) + " is running"});
   }
   if (group.present_members() == 0) {
     return found.push_back(
@@ -82,7 +82,7 @@ void examine_group_moves(const std::string& path, const partition_map& before, c
       found.push_back(
           {recipe_level::problem, "partitions_unowned", path, what + ", and are not assigned to a member",
            "start or undrain a member; if there is an active one, check the process that leads the election " +
-               join_path(path, "planner")});
+               join_path(path, group_paths::planner)});
     } else if (member == nullptr || !member->present) {
       found.push_back({recipe_level::warning, "partitions_reserved", path,
                        fmt::format("{}, and are reserved for the absent member {}", what, target),
@@ -182,7 +182,7 @@ result<group_status> read_group_status(client& with, const std::string& path, pa
     if (claim.node.stat.ephemeral_owner == 0) group.persistent_claims.push_back(claim.path);
   }
 
-  auto planner = read_contenders(with, at / "planner");
+  auto planner = read_contenders(with, at / group_paths::planner);
   if (!planner && !is_tolerable(planner.error())) return std::move(planner).error();
   if (planner) group.planner = *std::move(planner);
   return group;
@@ -190,7 +190,7 @@ result<group_status> read_group_status(client& with, const std::string& path, pa
 
 recipe_findings judge_group(const std::string& path, const group_status& group, const partition_map* earlier,
                             std::int64_t now_ms) {
-  auto found = judge_lock(join_path(path, "planner"), group.planner, now_ms);
+  auto found = judge_lock(join_path(path, group_paths::planner), group.planner, now_ms);
   for (const auto& claim : group.persistent_claims) {
     found.push_back({recipe_level::problem, "persistent_claim", claim,
                      "is persistent, so no member can acquire this partition",

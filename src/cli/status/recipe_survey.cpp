@@ -78,7 +78,8 @@ class recipe_search {
   void note_contender(const std::string& path) {
     auto lock = lock_of(path);
     // The planner of a partition group is a part of the group, and the waiters of a semaphore are a part of it.
-    const auto whole = node_name(lock) == "planner" ? clues.find(std::string(parent_path(lock))) : clues.end();
+    const auto whole =
+        node_name(lock) == group_paths::planner ? clues.find(std::string(parent_path(lock))) : clues.end();
     if (whole != clues.end() && whole->second.group) return;
     if (semaphore_queues_.contains(lock)) lock = std::string(parent_path(lock));
     clues[lock].lock = true;
@@ -120,7 +121,7 @@ class recipe_search {
     }
     for (const auto part : recipes::partitions::group_children) {
       // `zkr doctor` checks the sessions and the counter of a planner's election.
-      if (is_group && part != "planner") std::erase(names, part);
+      if (is_group && part != group_paths::planner) std::erase(names, part);
     }
   }
 

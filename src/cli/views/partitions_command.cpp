@@ -12,6 +12,7 @@
 #include "cli/common/text.hpp"
 #include "cli/status/znode_reads.hpp"
 #include "cli/views/partition_text.hpp"
+#include "recipes/partition_group/group_records.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 
@@ -109,7 +110,8 @@ int show_partitions(const connection_settings& connection, const partitions_argu
   if (!with) return exit_status::failure;
   auto acl = given.acl;
   if (!given.drain.empty()) {
-    const acl_use use{.directory = join_path(given.path, "drained"), .needed = perms::read};
+    const acl_use use{.directory = join_path(given.path, recipes::partitions::group_paths::drained),
+                      .needed = perms::read};
     if (const int status = choose_acl(*with, acl, use); status != exit_status::ok) return status;
   }
   partition_admin admin(*with, given.path, std::move(acl));

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "sim/wait_for.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 

@@ -25,6 +25,12 @@ inline constexpr std::string_view group_recipe = "partition_group";
 using number_list = std::vector<int>;
 
 struct group_paths {
+  // The children that the tool reads too.
+  static constexpr std::string_view config = "config", members = "members", drained = "drained", planner = "planner";
+  static constexpr std::string_view plan = "plan", owners = "owners", epochs = "epochs";
+  /// The children that outlast the members' sessions, and that have to agree with each other.
+  static constexpr std::array<std::string_view, 5> stored{config, epochs, plan, "checkpoints", drained};
+
   std::string root;
 
   [[nodiscard]] std::string operator/(std::string_view name) const { return join_path(root, name); }

@@ -19,7 +19,6 @@ class grant;
 
 namespace detail {
 class grant_state;
-struct share_access;
 struct grant_access;
 /// grant::async_release() with a timeout and a stop token.
 void async_release(grant& held, unique_function<void(result<void>)> done, call_options wait);
@@ -98,10 +97,8 @@ class [[nodiscard]] grant {
   [[nodiscard]] operations client() const;
 
  private:
-  friend struct detail::share_access;
   friend class transaction;
   friend struct detail::grant_access;
-  std::shared_ptr<void> client_share_;
   std::shared_ptr<detail::grant_state> state_;
 };
 

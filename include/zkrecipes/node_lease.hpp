@@ -28,8 +28,6 @@ struct node_lease_options {
 /// protocol decides what the znode means, so call this function after that protocol has made this process the holder. The
 /// call writes nothing. The fencing token is the znode's czxid. See docs/recipes/sharing.md.
 ///
-/// Like the other free functions, this one borrows a `client`. For a grant that owns it, pass `operations(std::move(client))`.
-///
 /// - **A write** to the znode does not end the grant, unless it adds the mark of `zkr break`. That command marks only znodes
 ///   that it recognizes as contenders, and then waits for their deletion. It rejects a fixed name such as `/leader`, unless you
 ///   pass `--lease`. It then replaces the znode with its own for that time, which counts as a deletion.

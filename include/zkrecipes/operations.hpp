@@ -26,7 +26,11 @@ class client;
 
 namespace detail {
 class client_core;
-}
+
+/// Holds for the type that a forwarding reference deduces from a temporary or moved client.
+template <typename T>
+concept client_rvalue = std::same_as<T, client> || std::same_as<T, const client>;
+}  // namespace detail
 
 /// The completion handler of an asynchronous call. If it is empty, the operation still runs and its result is
 /// discarded.
@@ -55,8 +59,8 @@ struct read_options_in_place {
 
 /// ZooKeeper's operations on a client, each in a blocking and an asynchronous form.
 ///
-/// This class is a cheap handle. Copies refer to the same client, but do not keep it open. If you move a client
-/// into a handle, however, that handle and its copies own the client, and the last of them closes it.
+/// This class is a cheap handle. Copies refer to the same client, but do not keep it open. After the client has
+/// been destroyed, their operations fail with `closed`.
 ///
 /// Every operation completes exactly once: when the reply arrives, its timeout expires
 /// (client_options::operation_timeout by default), it is cancelled, the session is lost, or the client is closed. The
@@ -83,30 +87,19 @@ class operations {
   /// Takes over another handle and leaves it without a client.
   operations(operations&&) noexcept = default;
   /// Makes this handle a copy of another one.
-  operations& operator=(const operations& other) noexcept {
-    if (this != &other) *this = operations(other);
-    return *this;
-  }
+  operations& operator=(const operations&) noexcept = default;
   /// Takes over another handle and leaves it without a client.
-  operations& operator=(operations&& other) noexcept {
-    handlers_ = other.handlers_;
-    generation_ = other.generation_;
-    core_ = std::move(other.core_);  // It comes last, because the previous client's handlers may own this object.
-    return *this;
-  }
+  operations& operator=(operations&&) noexcept = default;
   ~operations() = default;
-  /// Takes over a temporary or moved client. It is closed when this handle and all its copies are gone, including the
-  /// copies in recipes, their results and their unfinished calls. docs/client/process.md has the whole rule.
-  template <std::same_as<client> Client>
-  operations(Client&& owned) {
-    take_over(std::forward<Client>(owned));
-  }
-  /// Takes over a temporary or moved client, like the constructor.
-  template <std::same_as<client> Client>
-  operations& operator=(Client&& owned) {
-    take_over(std::forward<Client>(owned));
-    return *this;
-  }
+  // clang-format off
+  // A compiler shows the line of a deleted function, so each has its advice on that line.
+  /// A handle or a recipe borrows its client, so a temporary or moved client would be closed while it is in use.
+  template <detail::client_rvalue Client>
+  operations(Client&&) = delete;  // A recipe borrows its client. Keep both in a struct, with the client first.
+  /// The same holds for an assignment.
+  template <detail::client_rvalue Client>
+  operations& operator=(Client&&) = delete;  // A handle borrows its client. Keep both in a struct, with the client first.
+  // clang-format on
 
   /// Creates a znode. For a sequential znode, `path` is the prefix of the name and may end in a slash.
   ///
@@ -227,12 +220,10 @@ class operations {
 
  protected:
   friend class recipe_access;
-  std::shared_ptr<detail::client_core> core_;  ///< The client's shared state. For internal use.
-  executor* handlers_ = nullptr;               ///< The executor chosen with on(), or null. For internal use.
-  std::uint64_t generation_ = 0;               ///< The session chosen with pinned(), or 0 for any. For internal use.
-
- private:
-  void take_over(client&& owned);
+  executor* handlers_ = nullptr;  ///< The executor chosen with on(), or null. For internal use.
+  std::uint64_t generation_ = 0;  ///< The session chosen with pinned(), or 0 for any. For internal use.
+  /// The client's shared state. For internal use. It is assigned last, because the previous observer may own this object.
+  std::shared_ptr<detail::client_core> core_;
 };
 
 }  // namespace zkr

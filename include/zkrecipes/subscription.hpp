@@ -13,7 +13,6 @@ class subscription;
 
 namespace detail {
 class subscription_state;
-struct share_access;
 /// Stops the calls of a subscription's handler and waits for a running one, but destroys nothing. An assignment calls it
 /// first, so that the previous handler never sees the new value.
 void mute(const subscription& which) noexcept;
@@ -45,9 +44,7 @@ class [[nodiscard]] subscription {
   [[nodiscard]] bool active() const noexcept;
 
  private:
-  friend struct detail::share_access;
   friend void detail::mute(const subscription& which) noexcept;
-  std::shared_ptr<void> client_share_;
   std::shared_ptr<detail::subscription_state> state_;
 };
 

@@ -47,7 +47,6 @@ class timer {
   void async_wait_until(time_point at, handler<void> done, call_options wait = {}) const;
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   std::shared_ptr<detail::timer_state> state_;
 };

@@ -129,8 +129,7 @@ class [[nodiscard]] watch_stream {
  public:
   /// Starts watching `path`. A stream of session_info ignores the path.
   explicit watch_stream(operations client, std::string path = "/")
-      : client_share_(detail::take_share(client)),
-        state_(std::make_shared<detail::stream_state<Change>>(std::move(client), path)) {
+      : state_(std::make_shared<detail::stream_state<Change>>(std::move(client), path)) {
     auto arrive = [state = state_](const Change& change) { state->arrive(change); };
     auto of = recipes::on_machine_thread(state_->client());
     if constexpr (std::is_same_v<Change, node_change>) {
@@ -150,7 +149,6 @@ class [[nodiscard]] watch_stream {
       const watch_stream former(std::move(*this));
       state_ = std::move(other.state_);
       watching_ = std::move(other.watching_);
-      client_share_ = std::move(other.client_share_);
     }
     return *this;
   }
@@ -190,7 +188,6 @@ class [[nodiscard]] watch_stream {
   }
 
  private:
-  std::shared_ptr<void> client_share_;
   std::shared_ptr<detail::stream_state<Change>> state_;
   subscription watching_;
 };

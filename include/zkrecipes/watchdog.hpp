@@ -67,9 +67,7 @@ class watchdog {
   [[nodiscard]] time_limit timeout() const noexcept;
 
  private:
-  friend struct detail::share_access;
   friend struct detail::watchdog_access;
-  std::shared_ptr<void> client_share_;
   std::shared_ptr<detail::watchdog_state> state_;
 };
 

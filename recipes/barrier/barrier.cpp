@@ -5,7 +5,6 @@
 #include "recipes/barrier/call_turn.hpp"
 #include "recipes/common/campaign.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -67,7 +66,7 @@ result<void> call_barrier(const operations& client, const barrier_options& optio
 }  // namespace
 
 barrier::barrier(operations client, barrier_options options)
-    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
+    : client_(std::move(client)), options_(std::move(options)) {}
 
 result<void> barrier::set(call_options wait) {
   return call_barrier(client_, options_, barrier_goal::set, std::move(wait));

@@ -13,7 +13,6 @@
 #include "recipes/common/registration/endpoints.hpp"
 #include "recipes/common/registration/registration_keeper.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -184,7 +183,7 @@ result<std::vector<broker>> listing_of(const operations& client, const std::stri
 }  // namespace
 
 broker_registry::broker_registry(operations client, broker_registry_options options)
-    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
+    : client_(std::move(client)), options_(std::move(options)) {}
 
 result<registration> broker_registry::register_broker(std::int32_t id, const broker_info& info, call_options wait) {
   return recipes::block_on<registration>(client_, broker_recipe, [&](handler<registration> done) {
@@ -225,7 +224,7 @@ broker_view broker_registry::observe(unique_function<void(const broker_change&)>
   };
   auto watch = std::make_shared<recipes::member_watch>(client_, ids_of(options_), std::move(reported),
                                                        recipes::unreadable_members::left_out);
-  return {ids_of(options_), detail::with_share(detail::owners_of(client_), member_view{std::move(watch), {}})};
+  return {ids_of(options_), member_view{std::move(watch), {}}};
 }
 
 broker_view::broker_view(std::string directory, member_view members) noexcept

@@ -5,7 +5,6 @@
 #include "recipes/change_notifications/recipe_name.hpp"
 #include "recipes/common/campaign.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -53,8 +52,7 @@ void begin(const operations& client, const change_notifications_options& at, std
 }  // namespace
 
 change_notifications::change_notifications(operations client, change_notifications_options options)
-    : client_share_(detail::take_share(client)),
-      client_(std::move(client)),
+    : client_(std::move(client)),
       options_(std::move(options)),
       receipts_(std::make_shared<recipes::receipts>(client_)) {
   if (options_.receipts.empty()) options_.receipts = options_.path + "-receipts";
@@ -74,8 +72,8 @@ void change_notifications::async_publish(std::string data, transaction update, h
 
 subscription change_notifications::observe(unique_function<void(const change_report&)> handler) {
   const auto watch = std::make_shared<recipes::change_watch>();
-  return detail::with_share(client_share_, watch->begin(client_, {options_.path, options_.prefix, options_.retention},
-                                                        why_refused(client_, options_), std::move(handler)));
+  return watch->begin(client_, {options_.path, options_.prefix, options_.retention}, why_refused(client_, options_),
+                      std::move(handler));
 }
 
 }  // namespace zkr

@@ -8,7 +8,6 @@
 #include "recipes/common/per_client.hpp"
 #include "recipes/common/terms.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -86,11 +85,7 @@ result<std::vector<participant>> as_participants(result<participant> leader) {
 }  // namespace
 
 claim_election::claim_election(operations client, claim_election_options options)
-    : client_share_(detail::take_share(client)),
-      client_(std::move(client)),
-      options_(std::move(options)),
-      reading_(recipes::keep_reading(client_)) {
-  detail::share_access::of(options_.health).reset();  // Campaigns copy the watchdog.
+    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {
   if (options_.epoch_path.empty()) options_.epoch_path = recipes::default_epoch_path(options_.path);
 }
 
@@ -132,9 +127,7 @@ void claim_election::async_leader(handler<participant> done, call_options wait) 
   auto convert = [options = options_](node found) {
     return leader_of(options, std::move(found.data), found.stat.czxid);
   };
-  client_.async_get(options_.path,
-                    recipes::converted<node>(detail::sharing(client_, std::move(done)), std::move(convert)), {},
-                    std::move(wait));
+  client_.async_get(options_.path, recipes::converted<node>(std::move(done), std::move(convert)), {}, std::move(wait));
 }
 
 result<std::vector<participant>> claim_election::participants(call_options wait) {
@@ -147,17 +140,15 @@ void claim_election::async_participants(handler<std::vector<participant>> done, 
 }
 
 subscription claim_election::observe(unique_function<void(const leader_change&)> handler) {
-  auto watching = detail::watch_with_outages(client_, options_.path,
-                                             [options = options_, handler = std::move(handler),
-                                              reports = recipes::leader_reports()](const node_change& now) mutable {
-                                               leader_change change;
-                                               if (now.node)
-                                                 change.leader =
-                                                     leader_of(options, now.node->data, now.node->stat.czxid);
-                                               change.problem = now.problem;
-                                               if (const auto news = reports.take(std::move(change))) handler(*news);
-                                             });
-  return detail::with_share(client_share_, std::move(watching));
+  return detail::watch_with_outages(client_, options_.path,
+                                    [options = options_, handler = std::move(handler),
+                                     reports = recipes::leader_reports()](const node_change& now) mutable {
+                                      leader_change change;
+                                      if (now.node)
+                                        change.leader = leader_of(options, now.node->data, now.node->stat.czxid);
+                                      change.problem = now.problem;
+                                      if (const auto news = reports.take(std::move(change))) handler(*news);
+                                    });
 }
 
 }  // namespace zkr

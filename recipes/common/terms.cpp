@@ -90,8 +90,7 @@ void continue_term_loop(const std::shared_ptr<term_loop>& loop) {
     }
     loop->term_lost = won->lost();
     run_handler(loop->terms->client(),
-                [lead = loop->lead, owners = zkr::detail::owners_of(loop->terms->client()),
-                 term = *std::move(won)]() mutable { (*lead)(zkr::detail::with_share(owners, std::move(term))); });
+                [lead = loop->lead, term = *std::move(won)]() mutable { (*lead)(std::move(term)); });
   };
   loop->terms->next(std::move(ended), [loop] { continue_term_loop(loop); });
 }
@@ -113,7 +112,6 @@ error empty_lead() { return error(errc::invalid_argument, "run", {}, "lead: the 
 
 result<void> run_terms(term_settings settings, unique_function<void(leadership&)>& lead) {
   if (!lead) return empty_lead();
-  const auto share = zkr::detail::owners_of(settings.client).lock();  // `lead` may destroy the election.
   const auto terms = std::make_shared<term_source>(std::move(settings));
   for (;;) {
     auto won = block_on<leadership>(terms->client(), "run",

@@ -5,7 +5,6 @@
 #include "recipes/common/moved_from.hpp"
 #include "recipes/config_store/config_publication.hpp"
 #include "recipes/config_store/index_recovery.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -111,8 +110,7 @@ void compare(const follower_pointer& of, config_store::generation before, config
 }  // namespace
 
 config_store::config_store(operations client, config_store_options options)
-    : client_share_(detail::take_share(client)),
-      client_(detail::with_own_strand(client)),
+    : client_(detail::with_own_strand(client)),
       follower_(std::make_shared<config_follower>(std::move(client), client_, std::move(options))),
       cache_(client_, {.path = follower_->options().path}) {
   watching_ = cache_.observe([follower = follower_](const node_snapshot& index) { follower->arrive(index); });
@@ -129,7 +127,6 @@ config_store& config_store::operator=(config_store&& other) noexcept {
     watching_ = std::move(other.watching_);
     cache_ = std::move(other.cache_);
     follower_ = std::move(other.follower_);
-    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }

@@ -2,7 +2,6 @@
 
 #include "recipes/common/versioned_node.hpp"
 #include "recipes/counter/counter_text.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr {
@@ -145,8 +144,7 @@ void catch_up(const versioned_node& on, const call_options& wait) {
 }  // namespace
 
 counter::counter(operations client, counter_options options)
-    : client_share_(detail::take_share(client)),
-      client_(client),
+    : client_(client),
       format_(options.format),
       node_(std::make_shared<versioned_node>(std::move(client), settings_of(std::move(options)))) {}
 
@@ -220,8 +218,7 @@ subscription counter::watch(unique_function<void(const counter_change&)> handler
     if (!number.has_value()) return handler({.value = std::nullopt, .problem = number.error()});
     handler({.value = *number, .problem = now.problem});
   };
-  auto watching = client_.watch(on.settings().path, std::move(report));
-  return detail::with_share(client_share_, std::move(watching));
+  return client_.watch(on.settings().path, std::move(report));
 }
 
 }  // namespace zkr

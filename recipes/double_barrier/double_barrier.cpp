@@ -3,7 +3,6 @@
 #include "recipes/double_barrier/enter_machine.hpp"
 #include "recipes/double_barrier/leave_machine.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -85,7 +84,6 @@ barrier_member& barrier_member::operator=(barrier_member&& other) noexcept {
   if (this != &other) {
     const barrier_member former(std::move(*this));
     where_ = std::move(other.where_);
-    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }
@@ -117,20 +115,18 @@ void barrier_member::async_leave(handler<void> done, call_options wait) {
 // ---- the barrier ----------------------------------------------------------------------------------------------------
 
 double_barrier::double_barrier(operations client, double_barrier_options options)
-    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
+    : client_(std::move(client)), options_(std::move(options)) {}
 
 result<barrier_member> double_barrier::enter(call_options wait) {
   auto own = recipes::block_on<member_node>(client_, "double_barrier", [&](handler<member_node> done) {
     begin_enter(client_, options_, std::move(done), std::move(wait));
   });
   if (!own) return std::move(own).error();
-  return detail::with_share(
-      client_share_,
-      barrier_member(std::make_unique<barrier_member::place>(barrier_member::place{client_, *std::move(own)})));
+  return barrier_member(std::make_unique<barrier_member::place>(barrier_member::place{client_, *std::move(own)}));
 }
 
 void double_barrier::async_enter(handler<barrier_member> done, call_options wait) {
-  auto entered = [client = client_, done = detail::sharing(client_, std::move(done))](result<member_node> own) mutable {
+  auto entered = [client = client_, done = std::move(done)](result<member_node> own) mutable {
     if (!own) return done(std::move(own).error());
     done(barrier_member(std::make_unique<barrier_member::place>(barrier_member::place{client, *std::move(own)})));
   };

@@ -10,7 +10,6 @@
 #include "recipes/leader_election/leader_observation.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 // The public class of the leader election. It checks the options and starts machines, and keeps no state of a campaign.
@@ -104,13 +103,9 @@ void read_participants(const operations& client, const leader_election_options& 
 // While this object exists, keep_reading() has the client send a read now and then. A lease must rest on a recent
 // request, so the first campaign after an idle time would otherwise have to wait for its lease.
 leader_election::leader_election(operations client, leader_election_options options)
-    : client_share_(detail::take_share(client)),
-      client_(std::move(client)),
-      options_(std::move(options)),
-      reading_(recipes::keep_reading(client_)) {
+    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {
   // A leader has to know whether it may write to its znode.
   options_.acl = detail::acl_or_default(client_, options_.acl);
-  detail::share_access::of(options_.health).reset();  // Campaigns copy the watchdog.
 }
 
 // block_on() starts the asynchronous form and waits for its handler. In a callback it fails with `would_deadlock`.
@@ -177,9 +172,8 @@ void leader_election::async_participants(handler<participants_result> done, call
 }
 
 subscription leader_election::observe(unique_function<void(const leader_change&)> handler) {
-  return detail::with_share(
-      client_share_, recipes::leader_observation::begin(
-                         client_, options_.path, leader_election_machine::markers(options_), std::move(handler)));
+  return recipes::leader_observation::begin(client_, options_.path, leader_election_machine::markers(options_),
+                                            std::move(handler));
 }
 
 }  // namespace zkr

@@ -4,7 +4,6 @@
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -43,7 +42,7 @@ std::string_view to_string(member_event_type what) noexcept {
 }
 
 membership::membership(operations client, membership_options options)
-    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
+    : client_(std::move(client)), options_(std::move(options)) {}
 
 result<registration> membership::join(const std::string& id, std::string data, call_options wait) {
   auto node = node_of(options_, id, std::move(data));
@@ -71,9 +70,7 @@ void membership::async_members(handler<member_vector> done, call_options wait) {
 }
 
 member_view membership::observe(unique_function<void(const member_change&)> handler) {
-  return detail::with_share(
-      detail::owners_of(client_),
-      member_view{std::make_shared<recipes::member_watch>(client_, options_.path, std::move(handler)), {}});
+  return member_view{std::make_shared<recipes::member_watch>(client_, options_.path, std::move(handler)), {}};
 }
 
 member_view::member_view(std::shared_ptr<recipes::member_watch> watch, subscription reports) noexcept

@@ -72,7 +72,6 @@ held_locks& held_locks::operator=(held_locks&& other) noexcept {
   if (this != &other) {
     const held_locks former(std::move(*this));
     state_ = std::move(other.state_);
-    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }

@@ -6,7 +6,6 @@
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/queue/acquisitions.hpp"
 #include "recipes/common/queue/locking.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -125,8 +124,7 @@ class multi_lock::acquisition : public std::enable_shared_from_this<acquisition>
   std::vector<grant> held_;  // of the first parts
 };
 
-multi_lock::multi_lock(operations client)
-    : client_share_(detail::take_share(client)), client_(std::move(client)), reading_(recipes::keep_reading(client_)) {}
+multi_lock::multi_lock(operations client) : client_(std::move(client)), reading_(recipes::keep_reading(client_)) {}
 
 multi_lock& multi_lock::add(part one) {
   const auto at = std::upper_bound(parts_.begin(), parts_.end(), one.path,

@@ -105,8 +105,7 @@ class lockable_mutex::state {
 };
 
 lockable_mutex::lockable_mutex(operations client, mutex_options options, unique_function<void()> on_lost)
-    : client_share_(detail::take_share(client)),
-      state_(std::make_unique<state>(std::move(client), std::move(options), std::move(on_lost))) {}
+    : state_(std::make_unique<state>(std::move(client), std::move(options), std::move(on_lost))) {}
 
 lockable_mutex::~lockable_mutex() = default;
 

@@ -6,7 +6,6 @@
 #include "recipes/mutex/cohort.hpp"
 #include "recipes/mutex/mutex_queue.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -52,10 +51,7 @@ void read_mutex_contenders(const operations& client, const mutex_options& option
 }  // namespace
 
 mutex::mutex(operations client, mutex_options options)
-    : client_share_(detail::take_share(client)),
-      client_(std::move(client)),
-      options_(std::move(options)),
-      reading_(recipes::keep_reading(client_)) {
+    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {
   if (options_.cohort > 1) cohort_ = std::make_shared<recipes::cohort>(client_, options_);
 }
 

@@ -1,7 +1,6 @@
 #include "zkrecipes/recipes/node_cache.hpp"
 
 #include "recipes/common/cache/cache_hub.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 
 namespace zkr {
 namespace {
@@ -17,8 +16,7 @@ recipes::cache_settings settings_of(node_cache_options options) {
 }  // namespace
 
 node_cache::node_cache(operations client, node_cache_options options)
-    : client_share_(detail::take_share(client)),
-      hub_(std::make_shared<recipes::cache_hub>(std::move(client), settings_of(std::move(options)))) {}
+    : hub_(std::make_shared<recipes::cache_hub>(std::move(client), settings_of(std::move(options)))) {}
 
 node_cache::node_cache(node_cache&&) noexcept = default;
 
@@ -26,7 +24,6 @@ node_cache& node_cache::operator=(node_cache&& other) noexcept {
   if (this != &other) {
     const node_cache former(std::move(*this));
     hub_ = std::move(other.hub_);
-    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }

@@ -5,7 +5,6 @@
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/partition_group/group_view.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -131,10 +130,7 @@ void read_status(const operations& client, const std::string& path, handler<part
 }  // namespace recipes::partitions
 
 partition_admin::partition_admin(operations client, std::string path, acl_list acl)
-    : client_share_(detail::take_share(client)),
-      client_(std::move(client)),
-      path_(std::move(path)),
-      acl_(std::move(acl)) {}
+    : client_(std::move(client)), path_(std::move(path)), acl_(std::move(acl)) {}
 
 result<partition_map> partition_admin::status(call_options wait) {
   return recipes::block_on<partition_map>(client_, "status", [&](handler<partition_map> done) {

@@ -110,7 +110,7 @@ void partition::async_save_checkpoint(std::string data, handler<void> done, call
 class partition_group::state {
  public:
   state(operations client, partition_group_options options)
-      : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
+      : client_(std::move(client)), options_(std::move(options)) {}
   state(const state&) = delete;
   state& operator=(const state&) = delete;
   /// The other members must not wait for a callback that is running, so only the last step does.
@@ -167,7 +167,6 @@ class partition_group::state {
   }
 
  private:
-  const std::shared_ptr<void> client_share_;
   const operations client_;
   const partition_group_options options_;
   std::mutex mutex_;
@@ -197,7 +196,6 @@ result<void> partition_group::run(work_function<partition> work, call_options wa
   if (!work) return recipes::empty_work();
   auto& own = state::of(state_);
   // The caller may destroy this object while the member works.
-  const auto share = detail::owners_of(own.client()).lock();
   const auto client = own.client();
   std::shared_ptr<recipes::partitions::member_hub> member;
   const auto inside = recipes::on_machine_thread(client);

@@ -125,8 +125,7 @@ bool partition_map::settled() const noexcept {
 
 struct partition_observer::state {
   state(operations client, const std::string& path)
-      : client_share(detail::take_share(client)),
-        cache(std::make_shared<recipes::cache_hub>(
+      : cache(std::make_shared<recipes::cache_hub>(
             std::move(client), recipes::partitions::group_cache(path, recipes::cache_watch::one_shots))) {}
   state(const state&) = delete;
   state& operator=(const state&) = delete;
@@ -137,7 +136,6 @@ struct partition_observer::state {
                                        [] { return std::make_unique<state>(operations(), recipes::moved_from_path); });
   }
 
-  const std::shared_ptr<void> client_share;
   const std::shared_ptr<recipes::cache_hub> cache;
   /// The map is built only when it is read.
   struct built_map {

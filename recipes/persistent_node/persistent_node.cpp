@@ -1,13 +1,12 @@
 #include "zkrecipes/recipes/persistent_node.hpp"
 
 #include "recipes/common/registration/plain_registration.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
 
 persistent_node::persistent_node(operations client, persistent_node_options options)
-    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
+    : client_(std::move(client)), options_(std::move(options)) {}
 
 result<registration> persistent_node::start(call_options wait) {
   return recipes::block_on<registration>(client_, recipes::node_recipe, [&](handler<registration> done) {

@@ -12,7 +12,6 @@
 #include "recipes/scheduled_job/job_machines.hpp"
 #include "recipes/scheduled_job/job_start.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 #include "zkrecipes/turn.hpp"
 
@@ -89,7 +88,7 @@ class queued_run {
 /// Like recipes::on_handlers(), but the run counts as received only when `done` is about to run.
 handler<maybe<job_run>> received_on_executor(const operations& client, const std::string& path,
                                              handler<maybe<job_run>> done) {
-  return [client, path, done = detail::sharing(client, std::move(done))](result<maybe<job_run>> started) mutable {
+  return [client, path, done = std::move(done)](result<maybe<job_run>> started) mutable {
     if (!started.has_value() || !*started) return recipes::on_handlers(client, std::move(done))(std::move(started));
     const auto queued = std::make_shared<queued_run>(**std::move(started));
     queued_run::guard(client, queued);
@@ -133,7 +132,6 @@ void job_run::start_finish(int status, handler<job_outcome> done, call_options w
   if (!wait.timeout) wait.timeout = recipes::default_timeout;
   // The tool moves the lock out beforehand, to release it itself.
   grant lock = std::move(static_cast<grant&>(*this));
-  detail::share_access::of(*this).swap(detail::share_access::of(lock));  // The share stays with the application.
   if (lock.valid() && !lock.held()) return done(error(errc::ownership_lost, job_recipe_name, run_->path));
   recipes::job_update_machine::settings update{
       .path = run_->path, .fence = run_->fence, .acl = run_->acl, .change = [record](recipes::job_history history) {
@@ -163,10 +161,7 @@ void job_run::async_finish(int status, handler<job_outcome> done, call_options w
 }
 
 scheduled_job::scheduled_job(operations client, scheduled_job_options options)
-    : client_share_(detail::take_share(client)),
-      client_(std::move(client)),
-      options_(std::move(options)),
-      reading_(recipes::keep_reading(client_)) {}
+    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {}
 
 scheduled_job& scheduled_job::operator=(const scheduled_job& other) {
   if (this != &other) *this = scheduled_job(other);
@@ -179,7 +174,6 @@ scheduled_job& scheduled_job::operator=(scheduled_job&& other) noexcept {
     client_ = std::move(other.client_);
     options_ = std::move(other.options_);
     reading_ = std::move(other.reading_);
-    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }
@@ -246,8 +240,7 @@ result<void> scheduled_job::pause(call_options wait) {
 }
 
 void scheduled_job::async_pause(handler<void> done, call_options wait) {
-  recipes::request_action(client_, options_, job_action::pause,
-                          detail::sharing(client_, recipes::answer_or_report(client_, std::move(done))),
+  recipes::request_action(client_, options_, job_action::pause, recipes::answer_or_report(client_, std::move(done)),
                           std::move(wait));
 }
 
@@ -258,8 +251,7 @@ result<void> scheduled_job::resume(call_options wait) {
 }
 
 void scheduled_job::async_resume(handler<void> done, call_options wait) {
-  recipes::request_action(client_, options_, job_action::resume,
-                          detail::sharing(client_, recipes::answer_or_report(client_, std::move(done))),
+  recipes::request_action(client_, options_, job_action::resume, recipes::answer_or_report(client_, std::move(done)),
                           std::move(wait));
 }
 
@@ -270,8 +262,7 @@ result<void> scheduled_job::retry(call_options wait) {
 }
 
 void scheduled_job::async_retry(handler<void> done, call_options wait) {
-  recipes::request_action(client_, options_, job_action::retry,
-                          detail::sharing(client_, recipes::answer_or_report(client_, std::move(done))),
+  recipes::request_action(client_, options_, job_action::retry, recipes::answer_or_report(client_, std::move(done)),
                           std::move(wait));
 }
 

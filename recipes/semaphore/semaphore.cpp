@@ -11,7 +11,6 @@
 #include "recipes/common/queue/survey.hpp"
 #include "recipes/semaphore/semaphore_machine.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -67,10 +66,7 @@ void recipes::start_permits(const operations& client, const semaphore_options& a
 }
 
 semaphore::semaphore(operations client, semaphore_options options)
-    : client_share_(detail::take_share(client)),
-      client_(std::move(client)),
-      options_(std::move(options)),
-      reading_(recipes::keep_reading(client_)) {}
+    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {}
 
 result<permit> semaphore::acquire(call_options wait, std::int32_t count) {
   return recipes::block_on<permit>(client_, semaphore_name, [&](handler<permit> done) {

@@ -11,7 +11,6 @@
 #include "recipes/service_discovery/service_json.hpp"
 #include "recipes/service_discovery/service_watch.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -160,7 +159,7 @@ void service_registration::async_update(service_instance changed, handler<void> 
 // ---- the services ---------------------------------------------------------------------------------------------------
 
 service_discovery::service_discovery(operations client, service_discovery_options options)
-    : client_share_(detail::take_share(client)), client_(std::move(client)), options_(std::move(options)) {}
+    : client_(std::move(client)), options_(std::move(options)) {}
 
 result<service_registration> service_discovery::register_service(service_instance instance, call_options wait) {
   auto node = node_of(client_, options_, instance);
@@ -188,10 +187,8 @@ result<name_vector> service_discovery::services(call_options wait) {
 void service_discovery::async_services(handler<name_vector> done, call_options wait) {
   client_.async_children(
       options_.base_path,
-      [done = detail::sharing(client_, std::move(done))](result<child_list> found) mutable {
-        done(names_of(std::move(found)));
-      },
-      {}, std::move(wait));
+      [done = std::move(done)](result<child_list> found) mutable { done(names_of(std::move(found))); }, {},
+      std::move(wait));
 }
 
 result<instance_vector> service_discovery::instances(const std::string& service, call_options wait) {
@@ -224,16 +221,16 @@ void service_discovery::async_instance(const std::string& service, const std::st
   if (!path) return recipes::on_handlers(client_, std::move(done))(path.error());
   client_.async_get(
       *path,
-      [at = std::string(parent_path(*path)), id, done = detail::sharing(client_, std::move(done))](
-          result<node> found) mutable { done(one_of(at, id, std::move(found))); },
+      [at = std::string(parent_path(*path)), id, done = std::move(done)](result<node> found) mutable {
+        done(one_of(at, id, std::move(found)));
+      },
       {}, std::move(wait));
 }
 
 service_view service_discovery::observe(const std::string& service,
                                         unique_function<void(const service_change&)> handler) {
   auto directory = options_.base_path.empty() ? std::string() : join_path(options_.base_path, service);
-  return detail::with_share(client_share_, service_view(std::make_shared<recipes::service_watch>(
-                                               client_, std::move(directory), std::move(handler))));
+  return service_view(std::make_shared<recipes::service_watch>(client_, std::move(directory), std::move(handler)));
 }
 
 result<service_provider> service_discovery::provide(const std::string& service, service_provider_options options,

@@ -6,7 +6,6 @@
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/shared_mutex/shared_mutex_queue.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -56,10 +55,7 @@ using recipes::lock_mode;
 using recipes::shared_mutex_queue;
 
 shared_mutex::shared_mutex(operations client, shared_mutex_options options)
-    : client_share_(detail::take_share(client)),
-      client_(std::move(client)),
-      options_(std::move(options)),
-      reading_(recipes::keep_reading(client_)) {
+    : client_(std::move(client)), options_(std::move(options)), reading_(recipes::keep_reading(client_)) {
   // A writer has to know whether it may write to its znode.
   options_.acl = detail::acl_or_default(client_, options_.acl);
 }

@@ -1,7 +1,6 @@
 #include "zkrecipes/recipes/shared_value.hpp"
 
 #include "recipes/common/versioned_node.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr {
@@ -30,8 +29,7 @@ versioned_node::change always(std::string value) {
 }  // namespace
 
 shared_value::shared_value(operations client, shared_value_options options)
-    : client_share_(detail::take_share(client)),
-      client_(client),
+    : client_(client),
       node_(std::make_shared<versioned_node>(
           std::move(client), recipes::versioned_node_settings{.recipe = "shared_value",
                                                               .path = std::move(options.path),
@@ -80,8 +78,7 @@ void shared_value::async_set(std::string value, handler<node> done, call_options
 }
 
 subscription shared_value::watch(unique_function<void(const node_change&)> handler) {
-  auto watching = client_.watch(recipes::node_of(node_)->settings().path, std::move(handler));
-  return detail::with_share(client_share_, std::move(watching));
+  return client_.watch(recipes::node_of(node_)->settings().path, std::move(handler));
 }
 
 }  // namespace zkr

@@ -1,7 +1,6 @@
 #include "zkrecipes/recipes/tree_cache.hpp"
 
 #include "recipes/common/cache/cache_hub.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 
 namespace zkr {
 namespace {
@@ -31,7 +30,7 @@ std::optional<error> why_refuse(const tree_cache_options& options) {
 
 }  // namespace
 
-tree_cache::tree_cache(operations client, tree_cache_options options) : client_share_(detail::take_share(client)) {
+tree_cache::tree_cache(operations client, tree_cache_options options) {
   auto invalid = why_refuse(options);
   hub_ = std::make_shared<recipes::cache_hub>(std::move(client), settings_of(std::move(options)), std::move(invalid));
 }
@@ -42,7 +41,6 @@ tree_cache& tree_cache::operator=(tree_cache&& other) noexcept {
   if (this != &other) {
     const tree_cache former(std::move(*this));
     hub_ = std::move(other.hub_);
-    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }

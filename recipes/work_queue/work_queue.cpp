@@ -9,7 +9,6 @@
 #include "recipes/work_queue/inspection.hpp"
 #include "recipes/work_queue/queue_service.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/turn.hpp"
 
 namespace zkr::recipes::tasks {
@@ -109,7 +108,6 @@ void begin_take(const service_ptr& service, std::size_t most, take_mode mode, an
   call->waits = mode == take_mode::waits;
   handler<void> answer = [call](const result<void>& /*verdict*/) { call->put_tasks_back(); };
   if (done) {
-    if (where == answer_on::executor) done = zkr::detail::sharing(setup.client, std::move(done));
     answer = [call, done = std::move(done)](const result<void>& verdict) mutable {
       verdict ? done(call->receive_tasks()) : done(verdict.error());
     };
@@ -208,8 +206,7 @@ namespace zkr {
 namespace tasks = recipes::tasks;
 
 work_queue::work_queue(operations client, work_queue_options options)
-    : client_share_(detail::take_share(client)),
-      service_(std::make_shared<tasks::queue_service>(
+    : service_(std::make_shared<tasks::queue_service>(
           std::make_shared<const tasks::queue_setup>(tasks::queue_setup{std::move(client), std::move(options)}))) {}
 
 result<std::int64_t> work_queue::put(std::string data, call_options wait) {

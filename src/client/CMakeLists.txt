@@ -26,7 +26,6 @@ target_sources(
     core/chroot_maker.cpp
     core/client_core.cpp
     core/client_core_session.cpp
-    core/ownership.cpp
     core/server_follower.cpp
     core/session_closer.cpp
     crash/companion.cpp
@@ -103,7 +102,6 @@ zkr_public_headers(
   recipes/kit/contender_data.hpp
   recipes/kit/events.hpp
   recipes/kit/helpers.hpp
-  recipes/kit/ownership.hpp
   recipes/kit/sequence.hpp
   recipes/kit/state_machine.hpp
   recipes/machine.hpp

@@ -143,9 +143,7 @@ void start_compound(const operations& client, std::string_view name, handler<T> 
     if (done) done(error(errc::closed, name));
     return;
   }
-  const bool is_awaited = done || !owners_of(client).expired();
-  make()->run(is_awaited ? handler<T>(recipes::on_handlers(client, std::move(done)))
-                         : handler<T>([](const result<T>&) {}));
+  make()->run(done ? handler<T>(recipes::on_handlers(client, std::move(done))) : handler<T>([](const result<T>&) {}));
 }
 
 }  // namespace zkr::detail

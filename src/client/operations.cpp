@@ -207,7 +207,7 @@ void start_add_auth(const std::shared_ptr<client_core>& core, const auth_entry& 
 
 // NOLINTBEGIN(readability-make-member-function-const): what they change is behind the handle.
 operations::operations(std::shared_ptr<detail::client_core> core, executor* handlers, std::uint64_t generation) noexcept
-    : core_(std::move(core)), handlers_(handlers), generation_(generation) {}
+    : handlers_(handlers), generation_(generation), core_(std::move(core)) {}
 
 result<created> operations::create(std::string path, std::string data, create_options options, call_options wait) {
   return blocking<created>(*this, "create", [&](const auto& core, handler<created> done, delivery to) {

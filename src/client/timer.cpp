@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "client/core/access.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 
 namespace zkr {
 namespace detail {
@@ -67,10 +66,7 @@ void start_wait(const operations& client, duration span, handler<void> done, cal
 
 }  // namespace detail
 
-timer::timer(operations client)
-    : client_share_(detail::take_share(client)),
-      client_(std::move(client)),
-      state_(std::make_shared<detail::timer_state>(client_)) {}
+timer::timer(operations client) : client_(std::move(client)), state_(std::make_shared<detail::timer_state>(client_)) {}
 
 time_point timer::now() const noexcept { return recipes::clock_now(client_); }
 

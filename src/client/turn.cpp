@@ -7,7 +7,6 @@
 
 #include "client/core/access.hpp"
 #include "zkrecipes/expect.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -93,7 +92,6 @@ grant make_term(grant of, const call_options& until, time_limit grace, unique_fu
   ZKRECIPES_EXPECT(of.valid());
   const bool is_plain = !until.timeout && !until.stop.stop_possible() && !on_released;
   if (is_plain || detail::grant_access::state(of)->forked()) return of;
-  auto share = std::move(detail::share_access::of(of));  // The guard must not own a client, because timers use it.
   const auto guard = std::make_shared<term_guard>(std::move(of), grace);
   auto given_back = [guard, on_released = std::move(on_released)](handler<void> done) mutable {
     guard->release(std::move(done));
@@ -101,9 +99,7 @@ grant make_term(grant of, const call_options& until, time_limit grace, unique_fu
   };
   auto turn = make_turn(guard->held(), std::move(given_back), {});
   guard->watch(turn, until);
-  grant term(std::move(turn));
-  detail::share_access::of(term) = std::move(share);
-  return term;
+  return grant(std::move(turn));
 }
 
 }  // namespace zkr::recipes

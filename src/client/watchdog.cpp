@@ -8,7 +8,6 @@
 #include "core/either_stop.hpp"
 #include "zkrecipes/process_local.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/timer.hpp"
 
 namespace zkr {
@@ -83,8 +82,7 @@ grant make_watched(grant of, const watchdog& health) {
 }  // namespace detail
 
 watchdog::watchdog(operations client, duration timeout, watchdog_scope scope)
-    : client_share_(detail::take_share(client)),
-      state_(std::make_shared<detail::watchdog_state>(std::move(client), timeout, scope)) {}
+    : state_(std::make_shared<detail::watchdog_state>(std::move(client), timeout, scope)) {}
 
 void watchdog::feed() const noexcept {
   if (!state_ || state_->origin.inherited()) return;

@@ -9,7 +9,6 @@
 #include "core/per_process.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr {
@@ -161,9 +160,8 @@ class node_lease_machine final : public recipes::settled_machine {
   bool may_have_removed_ = false;
 };
 
-void start_node_lease(operations client, std::string path, node_lease_options options, handler<grant> done,
+void start_node_lease(const operations& client, std::string path, node_lease_options options, handler<grant> done,
                       call_options wait) {
-  const auto share = detail::take_share(client);  // The machine only borrows a client that was moved.
   if (auto valid = check_path(path); !valid) return done(std::move(valid).error());
   const auto& core = recipe_access::core(client);
   if (!core || client.session().state == session_state::closed) return done(error(errc::closed, lease_node_name, path));

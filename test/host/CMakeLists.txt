@@ -5,7 +5,6 @@ zkr_add_test(
   hosts_test.cpp
   last_owner_test.cpp
   lifetime_test.cpp
-  moved_client_test.cpp
   ../../examples/epoll_primary_test.cpp
   LIBS
   zkr_test_objects

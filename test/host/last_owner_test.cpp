@@ -15,12 +15,10 @@
 #include "zkrecipes/recipes/counter.hpp"
 #include "zkrecipes/recipes/double_barrier.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
-#include "zkrecipes/recipes/multi_lock.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/scheduled_job.hpp"
 #include "zkrecipes/recipes/service_discovery.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
-#include "zkrecipes/recipes/work_queue.hpp"
 #include "zkrecipes/testing/server_fixture.hpp"
 #include "zkrecipes/watch_stream.hpp"
 
@@ -79,13 +77,6 @@ auto keeping(owner kept) {
 
 struct last_owner : server_fixture<::testing::Test> {
   std::string new_path() { return "/" + std::to_string(++paths); }
-
-  /// Returns a moved client, which keeps `kept` until it is closed.
-  operations client_keeping(const owner& kept) {
-    auto own = connect();
-    EXPECT_TRUE(own.exists("/", {.watch = keeping(kept)}));
-    return own;
-  }
 
   // The loop does not run, so each handler is destroyed inside the call that ends it.
   std::unique_ptr<pollable_executor> loop = pollable_executor::create().value();
@@ -169,42 +160,6 @@ TEST_F(last_owner, may_be_a_handler_of_the_client) {
   expect_safe_assignment("client", make);
   expect_no_late_write(make, [](client& own) { own.close(); });
   expect_no_late_write(make, [](client& own) { own.async_close({}); });
-  expect_safe_assignment("operations", [&](const owner& kept) { return client_keeping(kept).pinned(); });
-  expect_no_late_write([&](const owner& kept) { return client_keeping(kept); },
-                       [&](operations& own) { own = connect(); });
-}
-
-TEST_F(last_owner, may_be_a_handler_of_a_moved_client_that_a_result_keeps_open) {
-  expect_safe_assignment("held_lock", [&](const owner& kept) {
-    return mutex(client_keeping(kept), {.path = new_path()}).acquire().value();
-  });
-  expect_safe_assignment("permit", [&](const owner& kept) {
-    return semaphore(client_keeping(kept), {.path = new_path(), .permits = 1}).acquire().value();
-  });
-  expect_safe_assignment("held_locks", [&](const owner& kept) {
-    return multi_lock(client_keeping(kept)).add(mutex_options{new_path()}).acquire().value();
-  });
-  expect_safe_assignment("claimed_task", [&](const owner& kept) {
-    work_queue queue(client_keeping(kept), {.path = new_path()});
-    EXPECT_TRUE(queue.put("task"));
-    return queue.take().value();
-  });
-  expect_safe_assignment("job_run", [&](const owner& kept) {
-    const auto rarely = job_schedule::every(100'000h).value();
-    return scheduled_job(client_keeping(kept), {.path = new_path(), .schedule = rarely, .start_within = 100'000h})
-        .start_next()
-        .value();
-  });
-  expect_safe_assignment("service_registration", [&](const owner& kept) {
-    return service_discovery(client_keeping(kept), {.base_path = "/services"}).register_service({.name = "s"}).value();
-  });
-  expect_safe_assignment("barrier_member", [&](const owner& kept) {
-    return double_barrier(client_keeping(kept), {.path = new_path(), .member_count = 1, .id = "a"}).enter().value();
-  });
-  expect_safe_assignment("node_cache",
-                         [&](const owner& kept) { return node_cache(client_keeping(kept), {.path = "/"}); });
-  expect_safe_assignment("tree_cache",
-                         [&](const owner& kept) { return tree_cache(client_keeping(kept), {.path = "/"}); });
 }
 
 TEST_F(last_owner, of_the_new_function_may_be_the_previous_one) {

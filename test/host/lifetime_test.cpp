@@ -205,26 +205,22 @@ TEST_F(lifetime, close_in_the_callback_of_a_loss_waits_briefly_so_that_the_proce
   }
 }
 
-TEST_F(lifetime, no_shared_thread_waits_for_a_moved_client_whose_server_is_silent) {
+TEST_F(lifetime, the_scheduler_does_not_wait_for_a_client_whose_server_is_silent) {
   for (const auto transport : client_transports()) {
-    for (const bool is_loss_thread : {false, true}) {
-      auto silent = zkr::server::start({}).value();
-      const auto threads = runtime::create();
-      client_options options{.hosts = silent.connect_string(), .close_timeout = 1h};
-      options.runtime = threads;
-      options.transport = transport;
-      operations zk = client::connect(options).value();
-      silent.pause();
-      std::promise<duration> took;
-      (is_loss_thread ? threads->loss_clock() : threads->clock()).post([&] {
-        const auto began = boot_clock::now();
-        zk = operations();
-        took.set_value(boot_clock::now() - began);
-      });
-      const auto waited = took.get_future().get();
-      EXPECT_LT(waited, 1400ms) << "a transport waits 1.5 s for the server";
-      EXPECT_TRUE(!is_loss_thread || waited >= 90ms) << "the request must leave before the process exits";
-    }
+    auto silent = zkr::server::start({}).value();
+    const auto threads = runtime::create();
+    client_options options{.hosts = silent.connect_string(), .close_timeout = 1h};
+    options.runtime = threads;
+    options.transport = transport;
+    auto zk = client::connect(options).value();
+    silent.pause();
+    std::promise<duration> took;
+    threads->clock().post([&] {
+      const auto began = boot_clock::now();
+      { const auto gone = std::move(zk); }
+      took.set_value(boot_clock::now() - began);
+    });
+    EXPECT_LT(took.get_future().get(), 1400ms) << "a transport waits 1.5 s for the server";
   }
 }
 

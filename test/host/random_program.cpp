@@ -28,8 +28,8 @@ struct connection {
   connection(journal& log, std::string name) : record(log, std::move(name)) {}
 
   client_record record;
-  operations handle;      ///< It does not own the client.
-  std::stop_source stop;  ///< Ends the endless operations, which may own the client.
+  operations handle;
+  std::stop_source stop;  ///< Ends the endless operations, whose handlers may own the client.
 };
 
 /// Something that the program owns and may destroy at any time. One of the last three members is set.
@@ -52,8 +52,6 @@ struct variable {
   }
 
   std::shared_ptr<handler_record> captor;  ///< A handler counts as destroyed only after what it has captured.
-  /// Everything that may own a moved client has a copy.
-  std::shared_ptr<void> share;
   connection& of;
   const std::string name;
   bool is_assigned = false;  ///< The program assigns an empty object to it before it destroys it.
@@ -69,19 +67,6 @@ using owned = std::unique_ptr<variable>;
 bool is_anything(const variable& /*one*/) { return true; }
 bool is_client(const variable& one) { return one.zk.has_value(); }
 bool is_recipe(const variable& one) { return static_cast<bool>(one.recipe.start); }
-
-/// What an asynchronous call of `source` may own.
-struct call_share {
-  explicit call_share(const variable& source) : of_call(source.share), of_result(source.share) {}
-
-  std::shared_ptr<void> of_call;
-  std::weak_ptr<void> of_result;
-};
-
-/// A result need not own its client, so a handler on a library thread may have ended that client already.
-bool ends_client(const variable& one) {
-  return is_client(one) || (one.share.use_count() == 1 && (is_recipe(one) || one.of.record.loop != nullptr));
-}
 
 template <typename T>
 errc error_of(const result<T>& outcome) {
@@ -177,19 +162,12 @@ class program {
   void create_recipe() {
     static const auto kinds = public_objects();
     if (kind_ == nullptr || !one_in(3)) kind_ = &kinds[below(kinds.size())];  // Recipes of one kind contend.
-    // A job that owned its client would keep the program waiting for its next firing.
-    const auto moved = one_in(4) && kind_->name != "scheduled_job" ? take(is_client) : nullptr;
-    auto& of = moved ? moved->of : any_connection();
+    auto& of = any_connection();
     auto& made = add(of, numbered(kind_->name));
-    log_.note("create " + made.name + (moved ? ", which owns " : " on ") + of.record.name);
-    const auto is_closed = [&of] { return of.handle.session().state == session_state::closed; };
-    const bool was_closed = is_closed();
-    made.recipe = kind_->make(moved ? operations(*std::move(moved->zk)) : of.handle, last_number_);
+    log_.note("create " + made.name + " on " + of.record.name);
+    made.recipe = kind_->make(of.handle, last_number_);
     if (kind_->name.starts_with("config_"))
       made.parser = expect(of, "the parser of " + made.name, runs::repeatedly).get();
-    if (moved) moved->zk.reset();
-    if (moved) made.share = std::make_shared<int>();
-    if (moved && !was_closed && is_closed()) log_.fail(made.name + " has dropped its client");
   }
 
   void create_configuration() {
@@ -208,12 +186,10 @@ class program {
     if (one == nullptr) return create_recipe();
     const auto done = expect(one->of, numbered("operation") + " of " + one->name, runs::once);
     const auto calling = call("start " + done->name, done.get());
-    one->recipe.start([this, &of = one->of, done, share = call_share(*one),
-                       keeps = !one_in(3)](result<std::shared_ptr<void>> outcome) {
+    one->recipe.start([this, &of = one->of, done, keeps = !one_in(3)](result<std::shared_ptr<void>> outcome) {
       done->on_call();
       if (!outcome.has_value()) return;
       auto got = wrap(of, "the result of " + done->name, *std::move(outcome));
-      got->share = share.of_result.lock();
       if (keeps) keep(std::move(got));
     });
   }
@@ -228,7 +204,7 @@ class program {
   void subscribe() {
     auto* const source = find(is_recipe);
     auto& made = add(source != nullptr ? source->of : any_connection(), numbered("subscription"));
-    const auto reports = expect(made.of, made.name, runs::repeatedly, captive(made.of, source));
+    const auto reports = expect(made.of, made.name, runs::repeatedly, captive(made.of));
     made.subscriber = reports.get();
     if (source != nullptr && source->parser != nullptr) {
       // Another thread may destroy the client during a blocking call of this configuration.
@@ -240,7 +216,6 @@ class program {
     const auto calling =
         call("create " + made.name + " on " + (source != nullptr ? source->name : made.of.record.name), reports.get());
     if (source != nullptr) made.value = source->recipe.observe(report);
-    if (source != nullptr && made.value) made.share = source->share;
     if (made.value) return;
     auto& zk = made.of.handle;
     made.value = assignable(one_in(2) ? zk.watch_session(report) : zk.watch_children("/", report));
@@ -248,19 +223,14 @@ class program {
 
   /// Calls async_run. The leadership goes into a variable, or into the handler of a timer.
   void campaign() {
-    const auto moved = one_in(4) ? take(is_client) : nullptr;
-    auto& of = moved ? moved->of : any_connection();
-    auto& election = add(of, numbered(moved ? "owning election" : "election"));
-    if (moved) election.share = std::make_shared<int>();
-    const auto zk = moved ? operations(*std::move(moved->zk)) : of.handle;
-    if (moved) moved->zk.reset();
+    auto& of = any_connection();
+    auto& election = add(of, numbered("election"));
+    const auto& zk = of.handle;
     const auto terms = expect(of, "lead of " + election.name, runs::repeatedly, captive(of));
     const auto done = expect(of, "done of " + election.name, runs::once);
-    auto lead = [this, &of, terms, pause = timer(of.handle), name = election.name, share = call_share(election),
-                 waits = one_in(2)](leadership won) {
+    auto lead = [this, &of, terms, pause = timer(of.handle), name = election.name, waits = one_in(2)](leadership won) {
       terms->on_call();
       auto held = wrap(of, "the leadership of " + name, assignable(std::move(won)));
-      held->share = share.of_result.lock();
       if (!waits) return keep(std::move(held));
       held->captor = terms;
       pause.async_wait_for(1h, [held = std::move(held)](const result<void>&) {}, {.stop = of.stop.get_token()});
@@ -341,10 +311,11 @@ class program {
     log_.note((one->is_assigned ? "assign to " : "destroy ") + one->name);
     auto& record = one->of.record;
     const auto& handle = one->of.handle;
-    const bool was_client = ends_client(*one);
+    const bool was_client = is_client(*one);
     one.reset();
     if (!was_client || log_.in_child) return;
-    if (handle.session().state != session_state::closed) return log_.fail(record.name + " outlives its last owner");
+    if (handle.session().state != session_state::closed)
+      return log_.fail(record.name + " is open after its destructor");
     record.destroyed = true;
     if (record.loop != nullptr) {
       if (one_in(2)) return;
@@ -457,12 +428,11 @@ class program {
             }};
   }
 
-  /// Sometimes takes away a variable that may be the last owner of this client, unless that variable is `in_use`.
-  owned captive(const connection& of, const variable* in_use = nullptr) {
+  /// Sometimes takes away the variable that owns this client.
+  owned captive(const connection& of) {
     if (one_in(2)) return nullptr;
-    const auto found = std::find_if(variables_.begin(), variables_.end(), [&](const owned& one) {
-      return &one->of == &of && one.get() != in_use && (is_client(*one) || (is_recipe(*one) && one->share));
-    });
+    const auto found = std::find_if(variables_.begin(), variables_.end(),
+                                    [&](const owned& one) { return &one->of == &of && is_client(*one); });
     if (found == variables_.end()) return nullptr;
     auto one = std::move(*found);
     variables_.erase(found);

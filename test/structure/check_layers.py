@@ -149,7 +149,6 @@ PUBLIC_HEADERS = {
     "recipes/kit/events.hpp": "client",
     "recipes/kit/completion.hpp": "client",
     "recipes/kit/helpers.hpp": "client",
-    "recipes/kit/ownership.hpp": "client",
     "recipes/kit/sequence.hpp": "client",
     "recipes/kit/state_machine.hpp": "client",
     "recipes/machine.hpp": "client",

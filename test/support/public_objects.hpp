@@ -45,8 +45,6 @@ struct object_kind {
   std::string name;
   /// Objects of one kind use the same znodes. `id` tells them apart.
   std::function<used_object(const operations& client, int id)> make;
-  /// Like `make`, but moves the client itself into the constructor.
-  std::function<used_object(client&& owned, int id)> make_owner;
 };
 
 [[nodiscard]] std::vector<object_kind> public_objects();

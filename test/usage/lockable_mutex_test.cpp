@@ -89,12 +89,6 @@ TEST_F(lockable_mutexes, a_free_lock_is_acquired_however_short_the_timeout) {
   EXPECT_TRUE(std::unique_lock(ours, 50us).owns_lock());
 }
 
-TEST_F(lockable_mutexes, a_temporary_client_stays_open) {
-  lockable_mutex own(client::connect({.hosts = zk.connect_string()}).value(), {.path = "/a"}, [] {});
-  const std::scoped_lock guard(own);
-  EXPECT_TRUE(own.held());
-}
-
 TEST_F(lockable_mutexes, sample) {
   auto& client = one;
   ASSERT_TRUE(client.create("/index"));

@@ -26,44 +26,24 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 
-struct usages : with_server {
-  [[nodiscard]] bool has_sessions(std::size_t count) const {
-    return eventually([&] { return zk.sessions().size() == count; });
-  }
-};
+struct usages : with_server {};
 
-TEST_F(usages, a_handle_closes_the_client_that_was_moved_into_it) {
-  {
-    operations copy;
-    {
-      const operations kept = connect();
-      copy = kept;
-    }
-    ASSERT_TRUE(copy.create("/alive", "", {.mode = create_mode::ephemeral}));
-  }
-  EXPECT_TRUE(has_sessions(2));
-  EXPECT_EQ(code_of(one.exists("/alive")), errc::no_node);
+TEST_F(usages, a_struct_keeps_a_client_and_its_recipe_together) {
+  struct service {
+    client zookeeper;
+    mutex guard{zookeeper, {.path = "/m"}};
+  };
+  service first{connect()};
+  auto moved = std::move(first);
+  EXPECT_TRUE(moved.guard.acquire().value().held());
 }
 
-TEST_F(usages, a_handle_closes_the_client_that_was_assigned_to_it) {
-  operations kept;
-  kept = connect();
-  ASSERT_TRUE(kept.create("/alive", "", {.mode = create_mode::ephemeral}));
-  kept = one;
-  EXPECT_TRUE(has_sessions(2));
-  kept = {};
-  EXPECT_EQ(code_of(one.exists("/alive")), errc::no_node);
-}
-
-TEST_F(usages, a_temporary_client_lives_as_long_as_the_recipe_and_its_lock) {
-  {
-    const auto lock = mutex(connect(), {.path = "/m"}).acquire().value();
-    config_value<int> limit(connect(), {.path = "/v", .parse = config_number<int>(1, 99), .fallback = 10});
-    ASSERT_TRUE(limit.start());
-    ASSERT_TRUE(one.commit(transaction().only_while(lock).create("/v", "50")));
-    EXPECT_TRUE(eventually([&] { return *limit.value() == 50; }));
-  }
-  EXPECT_TRUE(has_sessions(2));
+TEST_F(usages, a_recipe_that_outlives_its_client_fails_with_closed) {
+  auto orphan = [&] {
+    const auto local = connect();
+    return mutex(local, {.path = "/m"});
+  }();
+  EXPECT_EQ(code_of(orphan.acquire()), errc::closed);
 }
 
 TEST(UsageOfErrors, an_error_keeps_a_copy_of_a_computed_text) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <vector>
+#include <zkrecipes/client.hpp>
 #include <zkrecipes/recipes/broker_registry.hpp>
 #include <zkrecipes/recipes/claim_election.hpp>
 #include <zkrecipes/recipes/config_store.hpp>
@@ -137,6 +138,22 @@ void temporaries(zkr::operations& client, zkr::config_store& store, zkr::multi_l
   use(client.get("/")->data);
   use(client.commit(zkr::transaction().check("/")));
   client = {};
+}
+
+void borrowed_clients(zkr::client& client, const zkr::client& constant, zkr::operations& handle, zkr::executor& loop) {
+  zkr::mutex temporary(zkr::client::connect({}).value(), {.path = "/a"});  // fails: Keep both in a struct
+  zkr::leader_election moved(std::move(client), {.path = "/a"});  // fails: Keep both in a struct
+  zkr::tree_cache moved_constant(std::move(constant), {.path = "/a"});  // fails: Keep both in a struct
+  zkr::config_value<int> value(*zkr::client::connect({}), {.path = "/a"});  // fails: Keep both in a struct
+  zkr::operations kept = zkr::client::connect({}).value();  // fails: Keep both in a struct
+  handle = std::move(client);  // fails: Keep both in a struct
+
+  use(zkr::mutex(client, {.path = "/a"}));
+  use(zkr::mutex(constant, {.path = "/a"}));
+  use(zkr::mutex(client.on(loop), {.path = "/a"}));
+  use(zkr::mutex(std::move(handle), {.path = "/a"}));
+  handle = client;
+  client = zkr::client::connect({}).value();
 }
 
 void outcomes(zkr::partition_group& group, zkr::work_function<zkr::partition>& stored) {

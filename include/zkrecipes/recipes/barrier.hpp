@@ -78,7 +78,6 @@ class barrier {
   void async_wait(handler<void> done, call_options wait = {});
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   barrier_options options_;
 };

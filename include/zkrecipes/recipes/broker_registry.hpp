@@ -201,7 +201,6 @@ class broker_registry {
   [[nodiscard]] broker_view observe(unique_function<void(const broker_change&)> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   broker_registry_options options_;
 };

@@ -116,7 +116,6 @@ class change_notifications {
   [[nodiscard]] subscription observe(unique_function<void(const change_report&)> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   change_notifications_options options_;
   std::shared_ptr<recipes::receipts> receipts_;

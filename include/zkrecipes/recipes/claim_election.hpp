@@ -91,7 +91,6 @@ class claim_election {
   [[nodiscard]] subscription observe(unique_function<void(const leader_change&)> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   claim_election_options options_;
   std::shared_ptr<void> reading_;  // Holds the result of recipes::keep_reading().

@@ -269,7 +269,6 @@ class config_store {
  private:
   void begin(handler<void> done, call_options wait);
 
-  std::shared_ptr<void> client_share_;
   operations client_;
   std::shared_ptr<recipes::config_follower> follower_;
   node_cache cache_;

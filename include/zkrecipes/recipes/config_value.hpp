@@ -200,8 +200,7 @@ class config_value {
  public:
   /// Creates the value. The constructor does not contact the server.
   config_value(operations client, config_value_options<T> options)
-      : client_share_(detail::take_share(client)),
-        steps_(detail::with_own_strand(client)),
+      : steps_(detail::with_own_strand(client)),
         cache_(steps_, {.path = options.path}),
         state_(std::make_shared<detail::config_state<T>>(std::move(client), std::move(options))) {
     if (state_->has_parser()) {
@@ -221,7 +220,6 @@ class config_value {
     state_ = std::move(other.state_);
     cache_ = std::move(other.cache_);
     steps_ = std::move(other.steps_);
-    client_share_ = std::move(other.client_share_);
     return *this;
   }
   ~config_value() = default;
@@ -318,7 +316,6 @@ class config_value {
     return static_cast<int>(why.code()) < static_cast<int>(errc::api_error);
   }
 
-  std::shared_ptr<void> client_share_;
   operations steps_;
   node_cache cache_;
   std::shared_ptr<detail::config_state<T>> state_;

@@ -135,7 +135,6 @@ class counter {
   [[nodiscard]] subscription watch(unique_function<void(const counter_change&)> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   counter_format format_;
   std::shared_ptr<recipes::versioned_node> node_;

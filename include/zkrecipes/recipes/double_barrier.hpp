@@ -75,11 +75,9 @@ class [[nodiscard]] barrier_member {
   void async_leave(handler<void> done, call_options wait = {});
 
  private:
-  friend struct detail::share_access;
   friend class double_barrier;
   struct place;
   explicit barrier_member(std::unique_ptr<place> where) noexcept;
-  std::shared_ptr<void> client_share_;
   std::unique_ptr<place> where_;
 };
 
@@ -119,7 +117,6 @@ class double_barrier {
   void async_enter(handler<barrier_member> done, call_options wait = {});
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   double_barrier_options options_;
 };

@@ -159,7 +159,6 @@ class leader_election {
   [[nodiscard]] subscription observe(unique_function<void(const leader_change&)> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   leader_election_options options_;
   std::shared_ptr<void> reading_;  // Holds the result of recipes::keep_reading().

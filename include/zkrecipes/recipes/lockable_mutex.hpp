@@ -68,7 +68,6 @@ class lockable_mutex {
   bool lock_within(std::chrono::duration<double> timeout);
 
   class state;
-  std::shared_ptr<void> client_share_;
   std::unique_ptr<state> state_;
 };
 

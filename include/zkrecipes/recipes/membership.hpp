@@ -86,8 +86,6 @@ class [[nodiscard]] member_view {
   [[nodiscard]] bool valid() const noexcept { return watch_ != nullptr; }
 
  private:
-  friend struct detail::share_access;
-  auto& state_with_share() noexcept { return watch_; }
   subscription reports_;
   std::shared_ptr<recipes::member_watch> watch_;  // It is assigned last, because its handler may own this object.
 };
@@ -149,7 +147,6 @@ class membership {
   [[nodiscard]] member_view observe(unique_function<void(const member_change&)> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   membership_options options_;
 };

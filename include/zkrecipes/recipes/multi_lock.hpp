@@ -75,9 +75,7 @@ class [[nodiscard]] held_locks {
   void async_release(handler<void> done, call_options wait = {});
 
  private:
-  friend struct detail::share_access;
   struct watched;
-  std::shared_ptr<void> client_share_;
   std::unique_ptr<watched> state_;
 };
 
@@ -133,7 +131,6 @@ class multi_lock {
   class acquisition;
   multi_lock& add(part one);
 
-  std::shared_ptr<void> client_share_;
   operations client_;
   std::shared_ptr<void> reading_;                        // Holds the result of recipes::keep_reading().
   std::vector<std::shared_ptr<const part>> parts_ = {};  // Sorted by path.

@@ -149,7 +149,6 @@ class mutex {
   [[nodiscard]] subscription on_revocation_request(const held_lock& lock, unique_function<void()> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   mutex_options options_;
   std::shared_ptr<void> reading_;            // Holds the result of recipes::keep_reading().

@@ -105,7 +105,6 @@ class node_cache {
   [[nodiscard]] subscription observe(unique_function<void(const node_snapshot&)> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   std::shared_ptr<recipes::cache_hub> hub_;
 };
 

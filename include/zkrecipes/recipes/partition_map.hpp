@@ -158,7 +158,6 @@ class partition_admin {
   void async_grow(int count, handler<void> done, call_options wait = {});
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   std::string path_;
   acl_list acl_;

@@ -72,7 +72,6 @@ class persistent_node {
   void async_start(handler<registration> done, call_options wait = {});
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   persistent_node_options options_;
 };

@@ -107,8 +107,6 @@ class [[nodiscard]] registration {
   void async_remove(handler<void> done, call_options wait = {});
 
  private:
-  friend struct detail::share_access;
-  std::shared_ptr<void> client_share_;
   std::shared_ptr<recipes::registration_keeper> keeper_;
 };
 

@@ -266,7 +266,6 @@ class scheduled_job {
   void async_retry(handler<void> done, call_options wait = {});
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   scheduled_job_options options_;
   std::shared_ptr<void> reading_;  // Holds the result of recipes::keep_reading().

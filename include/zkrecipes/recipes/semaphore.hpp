@@ -126,7 +126,6 @@ class semaphore {
   void async_contenders(handler<std::vector<lock_contender>> done, call_options wait = {});
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   semaphore_options options_;
   std::shared_ptr<void> reading_;  // Holds the result of recipes::keep_reading().

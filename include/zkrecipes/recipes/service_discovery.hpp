@@ -152,7 +152,6 @@ class service_discovery {
                      call_options wait = {});
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   service_discovery_options options_;
 };

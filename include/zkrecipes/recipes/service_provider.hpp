@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "zkrecipes/client.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 #include "zkrecipes/recipes/membership.hpp"
 #include "zkrecipes/recipes/service_instance.hpp"
 
@@ -91,8 +90,6 @@ class [[nodiscard]] service_view {
   [[nodiscard]] bool valid() const noexcept { return watch_ != nullptr; }
 
  private:
-  friend struct detail::share_access;
-  auto& state_with_share() noexcept { return watch_; }
   std::shared_ptr<recipes::service_watch> watch_;
 };
 
@@ -140,8 +137,6 @@ class [[nodiscard]] service_provider {
   [[nodiscard]] bool valid() const noexcept { return state_ != nullptr; }
 
  private:
-  friend struct detail::share_access;
-  auto& state_with_share() noexcept { return state_; }
   std::shared_ptr<recipes::provider_state> state_;
 };
 

@@ -130,7 +130,6 @@ class shared_mutex {
   void async_contenders(handler<std::vector<lock_contender>> done, call_options wait = {});
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   shared_mutex_options options_;
   std::shared_ptr<void> reading_;  // Holds the result of recipes::keep_reading().

@@ -104,7 +104,6 @@ class shared_value {
   [[nodiscard]] subscription watch(unique_function<void(const node_change&)> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   operations client_;
   std::shared_ptr<recipes::versioned_node> node_;
 };

@@ -112,7 +112,6 @@ class tree_cache {
   [[nodiscard]] subscription observe(unique_function<void(const tree_snapshot&)> handler);
 
  private:
-  std::shared_ptr<void> client_share_;
   std::shared_ptr<recipes::cache_hub> hub_;
 };
 

@@ -303,7 +303,6 @@ class work_queue {
   void async_discard(std::int64_t id, handler<void> done, call_options wait = {});
 
  private:
-  std::shared_ptr<void> client_share_;
   std::shared_ptr<recipes::tasks::queue_service> service_;
 };
 

@@ -54,8 +54,7 @@ result<held_lock> acquire(const operations& client, queue_settings at, call_opti
 
 void async_acquire(const operations& client, queue_settings at, handler<held_lock> done, call_options wait) {
   // The machine ends with its client, as a request does. on_handlers() would add 200 bytes to each waiting contender.
-  auto deliver = [client = client,
-                  done = zkr::detail::sharing(client, std::move(done))](result<held_lock> outcome) mutable {
+  auto deliver = [client = client, done = std::move(done)](result<held_lock> outcome) mutable {
     run_handler(client, [done = std::move(done), outcome = std::move(outcome)]() mutable { done(std::move(outcome)); });
   };
   begin<held_lock>(client, std::move(at), queue_patience::wait, std::move(deliver), std::move(wait));

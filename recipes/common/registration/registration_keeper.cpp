@@ -270,7 +270,6 @@ registration& registration::operator=(registration&& other) noexcept {
   if (this == &other) return *this;
   const registration former(std::move(*this));
   keeper_ = std::move(other.keeper_);
-  client_share_ = std::move(other.client_share_);
   return *this;
 }
 

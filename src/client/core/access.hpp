@@ -8,28 +8,18 @@ namespace zkr {
 
 namespace detail {
 inline const std::shared_ptr<client_core> no_core;
-
-/// The deleter of the pointer in the handles that own a moved client.
-struct client_owner {
-  std::shared_ptr<client_core> borrowed;
-  std::shared_ptr<client> owned;
-  void operator()(std::nullptr_t);
-};
 }  // namespace detail
 
 /// The library's own way from the public handles to the core.
 class recipe_access {
  public:
   /// Nothing where there is none any more: after a move, and in a forked child, to which nothing of its parent's clients
-  /// belongs. The pointer never owns a moved client.
+  /// belongs.
   [[nodiscard]] static const std::shared_ptr<detail::client_core>& core(const operations& of) noexcept {
-    if (!of.core_ || of.core_->forked()) return detail::no_core;
-    const auto* const owner = std::get_deleter<detail::client_owner>(of.core_);
-    return owner != nullptr ? owner->borrowed : of.core_;
+    return !of.core_ || of.core_->forked() ? detail::no_core : of.core_;
   }
   /// The chroot never changes, so a forked child may read it too.
   [[nodiscard]] static std::string chroot(const operations& of) { return of.core_ ? of.core_->chroot() : ""; }
-  [[nodiscard]] static std::shared_ptr<detail::client_core>& pointer(operations& of) noexcept { return of.core_; }
   [[nodiscard]] static executor* handlers(const operations& of) noexcept { return of.handlers_; }
   [[nodiscard]] static std::uint64_t generation(const operations& of) noexcept { return of.generation_; }
 };

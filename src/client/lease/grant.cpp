@@ -59,7 +59,6 @@ grant& grant::operator=(grant&& other) noexcept {
   if (this != &other) {
     const grant former(std::move(*this));  // Its destructor releases the previous grant.
     state_ = std::move(other.state_);
-    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }

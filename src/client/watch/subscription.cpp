@@ -72,7 +72,6 @@ subscription& subscription::operator=(subscription&& other) noexcept {
     detail::mute(*this);
     const subscription former(std::move(*this));
     state_ = std::move(other.state_);
-    client_share_ = std::move(other.client_share_);
   }
   return *this;
 }

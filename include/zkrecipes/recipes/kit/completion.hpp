@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "zkrecipes/operations.hpp"
-#include "zkrecipes/recipes/kit/ownership.hpp"
 
 namespace zkr::detail {
 
@@ -52,8 +51,7 @@ template <typename T>
 class completer {
  public:
   completer(operations client, handler<T> done, bool outlasts_close = false) : client_(std::move(client)) {
-    const auto share = take_share(client_);
-    state_->done = sharing(client_, std::move(done));
+    state_->done = std::move(done);
     state_->outlasts_close = outlasts_close;
     open_completion(client_, state_);
   }

@@ -183,7 +183,6 @@ void limit_write(const operations& client, std::string_view what, handler<void> 
 template <typename T, typename Start>
 result<T> block_on(const operations& client, std::string_view what, Start start) {
   if (auto why = why_not_block(client, what)) return *std::move(why);
-  const auto share = zkr::detail::owners_of(client).lock();
   std::optional<result<T>> outcome;
   auto done = zkr::detail::make_gate();
   zkr::detail::start_here([&] {
@@ -193,7 +192,6 @@ result<T> block_on(const operations& client, std::string_view what, Start start)
     }));
   });
   zkr::detail::await_gate(*done);
-  if (share) zkr::detail::share_access::give(outcome, share);
   return *std::move(outcome);
 }
 

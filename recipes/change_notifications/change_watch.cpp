@@ -4,16 +4,10 @@ namespace zkr::recipes {
 
 subscription change_watch::begin(const operations& client, change_reader_settings settings,
                                  std::optional<error> refusal, report_handler handler) {
-  // The subscriber's handle owns this object through its gate; stop() undoes that circle.
-  const report_gate gate(client, [self = shared_from_this()] { self->stop(); });
-  handler_ = gate.keep(std::move(handler));
-  auto handle = gate.handle();
-  {
-    const std::scoped_lock lock(mutex_);
-    gate_.emplace(gate);
-  }
+  // The subscription owns this object.
+  auto handle = changes_.subscribe(client, std::move(handler), [self = shared_from_this()] { self->stop(); });
   if (refusal) {
-    tell({.problem = std::move(refusal)});
+    changes_.publish({.problem = std::move(refusal)});
   } else {
     driver::run(client, std::make_unique<change_reader_machine>(std::move(settings), reports_), shared_from_this());
   }
@@ -23,29 +17,19 @@ subscription change_watch::begin(const operations& client, change_reader_setting
 void change_watch::on_begin(const std::weak_ptr<driver>& runs) {
   const std::scoped_lock lock(mutex_);
   driver_ = runs;
-  if (!gate_) driver_.lock()->post(release{});
+  if (stopped_) driver_.lock()->post(release{});
 }
 
 void change_watch::on_emit(const emit& what) {
-  if (what.what == emit_failed) return tell({.problem = what.problem});
+  if (what.what == emit_failed) return changes_.publish({.problem = what.problem});
   if (what.what != change_reader_machine::emit_report_ready) return;
-  for (auto& one : *reports_) tell(std::move(one));
+  for (auto& one : *reports_) changes_.publish(std::move(one));
   reports_->clear();
 }
 
-void change_watch::tell(change_report what) {
-  std::optional<report_gate> gate;
-  {
-    const std::scoped_lock lock(mutex_);
-    gate = gate_;
-  }
-  if (gate) gate->run([self = shared_from_this(), what = std::move(what)] { (*self->handler_)(what); });
-}
-
 void change_watch::stop() {
-  std::optional<report_gate> gate;
   const std::scoped_lock lock(mutex_);
-  gate.swap(gate_);
+  stopped_ = true;
   if (const auto runs = driver_.lock()) runs->post(release{});
 }
 

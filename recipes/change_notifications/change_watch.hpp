@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "recipes/change_notifications/change_reader_machine.hpp"
+#include "recipes/common/publisher.hpp"
 
 namespace zkr::recipes {
 
@@ -24,15 +25,14 @@ class change_watch final : public driver::listener, public std::enable_shared_fr
   void on_finish() override {}
 
  private:
-  void tell(change_report what);
   void stop();
 
-  report_handler* handler_ = nullptr;  // on the handlers' strand only
+  publisher<change_report> changes_{report_mode::each};
   const std::shared_ptr<std::vector<change_report>> reports_ =
       std::make_shared<std::vector<change_report>>();  // on the client's inner strand only
 
   std::mutex mutex_;
-  std::optional<report_gate> gate_;  // guarded by mutex_, as the next
+  bool stopped_ = false;  // guarded by mutex_, as the next
   std::weak_ptr<driver> driver_;
 };
 

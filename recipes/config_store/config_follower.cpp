@@ -20,20 +20,12 @@ void load_generation(const operations& client, const std::string& path, const co
               [parts, which](const verdict&) { return assemble(*parts, which); });
 }
 
-/// A subscriber: at most one report waits, and takes along what is latest by then.
-struct config_follower::observer {
-  report_gate gate;
-  std::shared_ptr<unique_function<void(const config_view&)>> handler;
-  // On the strand only:
-  std::shared_ptr<const config_view> last = nullptr;
-};
-
 config_follower::config_follower(operations client, operations steps, config_store_options options)
     : handlers_(std::move(client)),
       client_(std::move(steps)),
       options_(std::move(options)),
       validate_(zkr::detail::shared_handler(handlers_, std::move(options_.validate))),
-      current_(std::make_shared<const config_view>()),
+      current_(report_mode::latest, std::make_shared<const config_view>()),
       gate_(client_, [this] { fail_waiting(); }),
       following_(gate_.handle()) {}
 
@@ -298,39 +290,18 @@ void config_follower::publish() {
   const bool same = next.generation == before->generation && next.content == before->content &&
                     next.from == before->from && next.state == before->state && code(next) == code(*before);
   std::vector<handler<void>> answered;
-  std::vector<std::shared_ptr<observer>> told;
   {
     const std::scoped_lock lock(mutex_);
     if (!same) current_.store(std::make_shared<const config_view>(next));
     known_ = known_ || caught_up_ || next.problem;
     if (known_) answered.swap(waiting_);
-    for (const auto& one : observers_) {
-      if (auto there = one.lock(); there && !same) told.push_back(std::move(there));
-    }
   }
   for (auto& done : answered) done(verdict());
-  for (const auto& one : told) tell(one);
-}
-
-void config_follower::tell(const std::shared_ptr<observer>& whom) {
-  whom->gate.run([self = shared_from_this(), whom] {
-    const auto now = self->current();
-    if (std::exchange(whom->last, now) != now) (*whom->handler)(*now);
-  });
+  if (!same) current_.notify();
 }
 
 subscription config_follower::observe(unique_function<void(const config_view&)> handler) {
-  // The subscriber's handle owns the observer, through its gate.
-  auto place = std::make_shared<std::shared_ptr<observer>>();
-  const report_gate gate(handlers_, [place] { place->reset(); });
-  *place = std::make_shared<observer>(observer{gate, zkr::detail::shared_handler(handlers_, std::move(handler))});
-  auto handle = gate.handle();
-  if (!current_.inherited()) {
-    const std::scoped_lock lock(mutex_);
-    observers_.add(*place);
-  }
-  tell(*place);
-  return handle;
+  return current_.subscribe(handlers_, std::move(handler));
 }
 
 result<void> config_follower::verdict() const {

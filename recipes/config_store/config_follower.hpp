@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "core/weak_list.hpp"
+#include "recipes/common/publisher.hpp"
 #include "recipes/config_store/last_known_good.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
@@ -55,8 +55,6 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   [[nodiscard]] const config_version* shown() const noexcept { return from_servers_ ? &shown_ : nullptr; }
 
  private:
-  struct observer;
-
   void read_file();
   void write_file();
   void report_on_file(const error& problem);
@@ -72,13 +70,12 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   void refuse(const config_version& which, const error& why);
   void show(config_version what);
   void publish();
-  void tell(const std::shared_ptr<observer>& whom);
 
   const operations handlers_;
   const operations client_;
   config_store_options options_;  // without the validator
   const std::shared_ptr<unique_function<result<void>(const config_content&)>> validate_;
-  zkr::detail::latest<config_view> current_;
+  publisher<config_view> current_;
   std::stop_source stop_;
 
   // On the strand only:
@@ -101,7 +98,6 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   bool begun_ = false;  // guarded by mutex_, as all below
   bool known_ = false;
   std::vector<handler<void>> waiting_;
-  zkr::detail::weak_list<observer> observers_;
 
   const report_gate gate_;  // for the steps that call the validator
   subscription following_;  // of gate_

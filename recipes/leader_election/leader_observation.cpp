@@ -10,11 +10,8 @@ subscription leader_observation::begin(const operations& client, std::string dir
                                        std::vector<std::string> markers,
                                        unique_function<void(const leader_change&)> handler) {
   const auto self = std::make_shared<leader_observation>(client, directory, std::move(markers));
-  // The subscriber's handle owns this object through its gate; end() undoes that circle.
-  const report_gate gate(client, [self] { self->end(); });
-  self->handler_ = gate.keep(std::move(handler));
-  self->gate_.emplace(gate);
-  auto handle = gate.handle();
+  // The subscription owns this object.
+  auto handle = self->changes_.subscribe(client, std::move(handler), [self] { self->end(); });
   auto candidates = zkr::detail::watch_children_with_outages(client, std::move(directory),
                                                              [weak = std::weak_ptr(self)](const children_change& now) {
                                                                if (const auto one = weak.lock())
@@ -69,25 +66,16 @@ void leader_observation::report_first() {
 }
 
 void leader_observation::report(leader_change now) {
-  auto news = reports_.take(std::move(now));
-  if (!news) return;
-  std::optional<report_gate> gate;
-  {
-    const std::scoped_lock lock(mutex_);
-    gate = gate_;
-  }
-  if (gate) gate->run([self = shared_from_this(), now = *std::move(news)] { (*self->handler_)(now); });
+  if (auto news = reports_.take(std::move(now))) changes_.publish(*std::move(news));
 }
 
 void leader_observation::end() noexcept {
   subscription candidates;
   subscription leader;
-  std::optional<report_gate> gate;
   const std::scoped_lock lock(mutex_);
   ended_ = true;
   std::swap(candidates_, candidates);
   std::swap(leader_, leader);
-  gate_.swap(gate);
 }
 
 }  // namespace zkr::recipes

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "recipes/common/leader_reports.hpp"
+#include "recipes/common/publisher.hpp"
 #include "zkrecipes/recipes/leadership.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
@@ -32,7 +33,7 @@ class leader_observation : public std::enable_shared_from_this<leader_observatio
   operations client_;
   const std::string directory_;
   const std::vector<std::string> markers_;
-  unique_function<void(const leader_change&)>* handler_ = nullptr;
+  publisher<leader_change> changes_{report_mode::each};
 
   // On the handlers' strand only:
   std::string leader_path_;
@@ -42,8 +43,7 @@ class leader_observation : public std::enable_shared_from_this<leader_observatio
   leader_reports reports_;
 
   std::mutex mutex_;
-  bool ended_ = false;               // guarded by mutex_, as all below
-  std::optional<report_gate> gate_;  // the way to the subscriber
+  bool ended_ = false;  // guarded by mutex_, as all below
   subscription candidates_;
   subscription leader_;
 };

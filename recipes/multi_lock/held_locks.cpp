@@ -68,13 +68,7 @@ struct held_locks::watched {
 
 held_locks::held_locks() noexcept = default;
 held_locks::held_locks(held_locks&&) noexcept = default;
-held_locks& held_locks::operator=(held_locks&& other) noexcept {
-  if (this != &other) {
-    const held_locks former(std::move(*this));
-    state_ = std::move(other.state_);
-  }
-  return *this;
-}
+held_locks& held_locks::operator=(held_locks&&) noexcept = default;
 held_locks::~held_locks() = default;
 
 held_locks::held_locks(operations client, std::vector<std::string> paths, std::vector<grant> grants)

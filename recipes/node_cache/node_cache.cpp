@@ -16,21 +16,11 @@ recipes::cache_settings settings_of(node_cache_options options) {
 }  // namespace
 
 node_cache::node_cache(operations client, node_cache_options options)
-    : hub_(std::make_shared<recipes::cache_hub>(std::move(client), settings_of(std::move(options)))) {}
+    : hub_(std::make_unique<recipes::cache_handle>(std::move(client), settings_of(std::move(options)))) {}
 
 node_cache::node_cache(node_cache&&) noexcept = default;
-
-node_cache& node_cache::operator=(node_cache&& other) noexcept {
-  if (this != &other) {
-    const node_cache former(std::move(*this));
-    hub_ = std::move(other.hub_);
-  }
-  return *this;
-}
-
-node_cache::~node_cache() {
-  if (hub_) hub_->stop();
-}
+node_cache& node_cache::operator=(node_cache&&) noexcept = default;
+node_cache::~node_cache() = default;
 
 result<void> node_cache::start(call_options wait) {
   return recipes::start_cache(recipes::hub_of(hub_), std::move(wait));

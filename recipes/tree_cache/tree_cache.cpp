@@ -32,22 +32,13 @@ std::optional<error> why_refuse(const tree_cache_options& options) {
 
 tree_cache::tree_cache(operations client, tree_cache_options options) {
   auto invalid = why_refuse(options);
-  hub_ = std::make_shared<recipes::cache_hub>(std::move(client), settings_of(std::move(options)), std::move(invalid));
+  hub_ =
+      std::make_unique<recipes::cache_handle>(std::move(client), settings_of(std::move(options)), std::move(invalid));
 }
 
 tree_cache::tree_cache(tree_cache&&) noexcept = default;
-
-tree_cache& tree_cache::operator=(tree_cache&& other) noexcept {
-  if (this != &other) {
-    const tree_cache former(std::move(*this));
-    hub_ = std::move(other.hub_);
-  }
-  return *this;
-}
-
-tree_cache::~tree_cache() {
-  if (hub_) hub_->stop();
-}
+tree_cache& tree_cache::operator=(tree_cache&&) noexcept = default;
+tree_cache::~tree_cache() = default;
 
 result<void> tree_cache::start(call_options wait) {
   return recipes::start_cache(recipes::hub_of(hub_), std::move(wait));

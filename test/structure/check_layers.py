@@ -42,7 +42,7 @@ MAY_INCLUDE["bench"] = {layer: "" for layer in [*EVERYTHING, "bench"]}
 # The only private headers that a recipe may include from another layer: utilities that send no requests.
 RECIPE_UTILITIES = {"core/ascii.hpp", "core/atomic_file.hpp", "core/descriptor.hpp", "core/duration_text.hpp",
                     "core/either_stop.hpp", "core/fork.hpp", "core/per_process.hpp", "core/files/session_file.hpp",
-                    "core/weak_list.hpp", "kit/acl_inheritance.hpp", "kit/size_estimate.hpp",
+                    "kit/acl_inheritance.hpp", "kit/size_estimate.hpp",
                     "client/session/uuid_layout.hpp"}
 
 # The subdirectories of a layer, and which of their siblings each may include. "" is the layer's own directory.

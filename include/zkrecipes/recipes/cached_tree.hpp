@@ -105,7 +105,7 @@ class latest : public process_origin {
 
   static std::shared_ptr<const T> closed_copy(const T& last) {
     auto copy = std::make_shared<T>(last);
-    if constexpr (requires { last.problem; }) {
+    if constexpr (requires { last.state; }) {
       copy->state = freshness::suspended;
       copy->problem = inherited_view();
     }

@@ -16,7 +16,7 @@
 namespace zkr {
 
 namespace recipes {
-class cache_hub;
+struct cache_handle;
 }
 
 /// Options for a node_cache.
@@ -105,7 +105,7 @@ class node_cache {
   [[nodiscard]] subscription observe(unique_function<void(const node_snapshot&)> handler);
 
  private:
-  std::shared_ptr<recipes::cache_hub> hub_;
+  std::unique_ptr<recipes::cache_handle> hub_;
 };
 
 }  // namespace zkr

@@ -27,14 +27,7 @@ class [[nodiscard]] service_registration : public registration {
   /// Takes over another registration and leaves it empty.
   service_registration(service_registration&&) noexcept = default;
   /// Ends this registration as the destructor does, and takes over the other one.
-  service_registration& operator=(service_registration&& other) noexcept {
-    if (this != &other) {
-      const service_registration former(std::move(*this));
-      instance_ = std::move(other.instance_);
-      registration::operator=(std::move(other));
-    }
-    return *this;
-  }
+  service_registration& operator=(service_registration&&) noexcept = default;
   /// Combines a registration with its instance. The library calls this constructor; applications do not need it.
   service_registration(registration kept, service_instance instance) noexcept;
 

@@ -17,7 +17,7 @@
 namespace zkr {
 
 namespace recipes {
-class cache_hub;
+struct cache_handle;
 }
 
 /// Options for a tree_cache.
@@ -112,7 +112,7 @@ class tree_cache {
   [[nodiscard]] subscription observe(unique_function<void(const tree_snapshot&)> handler);
 
  private:
-  std::shared_ptr<recipes::cache_hub> hub_;
+  std::unique_ptr<recipes::cache_handle> hub_;
 };
 
 }  // namespace zkr

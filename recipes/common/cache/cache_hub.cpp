@@ -16,57 +16,11 @@ bool has_loaded(const tree_snapshot& shown) { return shown.state == freshness::f
 
 }  // namespace
 
-/// A subscriber: at most one report waits, and takes along what is latest by then.
-class cache_hub::observation : public std::enable_shared_from_this<observation> {
- public:
-  explicit observation(std::shared_ptr<const cache_hub> of) : of_(std::move(of)) {}
-
-  [[nodiscard]] subscription begin(const operations& client, snapshot_handler handler) {
-    const report_gate gate(client, [self = shared_from_this()] { self->end(); });
-    handler_ = gate.keep(std::move(handler));
-    const std::scoped_lock lock(mutex_);
-    gate_.emplace(gate);
-    return gate.handle();
-  }
-
-  void notify() {
-    std::optional<report_gate> gate;
-    {
-      const std::scoped_lock lock(mutex_);
-      if (!gate_ || std::exchange(pending_, true)) return;
-      gate = gate_;
-    }
-    gate->run([self = shared_from_this()] {
-      {
-        const std::scoped_lock lock(self->mutex_);
-        self->pending_ = false;
-      }
-      const auto now = self->of_->current();
-      if (std::exchange(self->last_, now) != now) (*self->handler_)(*now);
-    });
-  }
-
- private:
-  void end() noexcept {
-    std::optional<report_gate> gate;
-    const std::scoped_lock lock(mutex_);
-    gate_.swap(gate);
-  }
-
-  const std::shared_ptr<const cache_hub> of_;
-  snapshot_handler* handler_ = nullptr;
-  std::shared_ptr<const tree_snapshot> last_;  // on the handlers' strand only
-
-  std::mutex mutex_;
-  std::optional<report_gate> gate_;  // guarded by mutex_, as the next
-  bool pending_ = false;
-};
-
 cache_hub::cache_hub(operations client, cache_settings settings, std::optional<error> invalid)
     : client_(std::move(client)),
       settings_(std::move(settings)),
       invalid_(std::move(invalid)),
-      current_(std::make_shared<const tree_snapshot>(tree_snapshot{.path = settings_.path})),
+      current_(report_mode::coalesced, std::make_shared<const tree_snapshot>(tree_snapshot{.path = settings_.path})),
       view_(std::make_shared<cache_view>()) {}
 
 void cache_hub::begin() {
@@ -137,17 +91,6 @@ void cache_hub::stop() noexcept {
   if (const auto runs = driver_.lock()) runs->post(cancel{errc::closed});
 }
 
-subscription cache_hub::observe(snapshot_handler handler) {
-  const auto one = std::make_shared<observation>(shared_from_this());
-  auto handle = one->begin(client_, std::move(handler));
-  if (!current_.inherited()) {
-    const std::scoped_lock lock(mutex_);
-    observations_.add(one);
-  }
-  one->notify();
-  return handle;
-}
-
 std::optional<result<void>> cache_hub::verdict(waits_for what, read_waves::number wave) const {
   if (ended_) return result<void>(error(ended_->code(), settings_.recipe, settings_.path, ended_->detail()));
   if (what == waits_for::compared) return std::nullopt;
@@ -193,15 +136,11 @@ void cache_hub::publish() {
   const auto before = current();
   const bool differs = next->root != before->root || next->state != before->state || next->as_of != before->as_of ||
                        !have_same_problem(*next, *before);
-  std::vector<std::shared_ptr<observation>> tell;
   std::vector<std::pair<handler<void>, result<void>>> answers;
   {
     const std::scoped_lock lock(mutex_);
     confirmed_ = next->state == freshness::fresh ? view_->reached.zxid : -1;
     if (differs) current_.store(std::move(next));
-    for (const auto& one : observations_) {
-      if (auto there = one.lock(); there && differs) tell.push_back(std::move(there));
-    }
     std::erase_if(waiting_, [&](waiting& one) {
       auto how = verdict(one.what, one.wave);
       if (!how) return false;
@@ -209,7 +148,7 @@ void cache_hub::publish() {
       return true;
     });
   }
-  for (const auto& one : tell) one->notify();
+  if (differs) current_.notify();
   for (auto& [done, how] : answers) done(std::move(how));
 }
 

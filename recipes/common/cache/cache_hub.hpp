@@ -6,9 +6,9 @@
 #include <optional>
 #include <vector>
 
-#include "core/weak_list.hpp"
 #include "recipes/common/cache/cache_machine.hpp"
 #include "recipes/common/moved_from.hpp"
+#include "recipes/common/publisher.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
 namespace zkr::recipes {
@@ -33,7 +33,9 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   void refresh(handler<void> done, call_options wait);
   /// Ends the cache; waits for nothing.
   void stop() noexcept;
-  [[nodiscard]] subscription observe(snapshot_handler handler);
+  [[nodiscard]] subscription observe(snapshot_handler handler) {
+    return current_.subscribe(client_, std::move(handler));
+  }
   [[nodiscard]] std::shared_ptr<const tree_snapshot> current() const { return current_.load(); }
   /// Returns current(), with a problem if the cache has not been started.
   [[nodiscard]] std::shared_ptr<const tree_snapshot> snapshot() const;
@@ -46,7 +48,6 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   void on_finish() override;
 
  private:
-  class observation;
   enum class waits_for {
     fresh,
     settled,   ///< Asked on the client's inner strand only.
@@ -68,7 +69,7 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   const operations client_;
   const cache_settings settings_;
   const std::optional<error> invalid_;
-  zkr::detail::latest<tree_snapshot> current_;
+  publisher<tree_snapshot> current_;
 
   mutable std::mutex mutex_;
   // Guarded by mutex_:
@@ -78,19 +79,30 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   std::int64_t confirmed_ = -1;  ///< The zxid of cache_view::reached, while the snapshot is fresh.
   std::optional<error> ended_;
   std::vector<waiting> waiting_;
-  zkr::detail::weak_list<observation> observations_;
 
   const std::shared_ptr<cache_view> view_;  // on the client's inner strand
 };
 
-/// The blocking and asynchronous forms of what a cache waits for, the same for all caches.
+/// The state of a public cache. Background work shares the hub, so this object stops it.
+struct cache_handle {
+  explicit cache_handle(operations client, cache_settings settings, std::optional<error> invalid = std::nullopt)
+      : hub(std::make_shared<cache_hub>(std::move(client), std::move(settings), std::move(invalid))) {}
+  cache_handle(const cache_handle&) = delete;
+  cache_handle& operator=(const cache_handle&) = delete;
+  ~cache_handle() { hub->stop(); }
+
+  const std::shared_ptr<cache_hub> hub;
+};
+
 /// See unless_moved_from().
-[[nodiscard]] inline const std::shared_ptr<cache_hub>& hub_of(const std::shared_ptr<cache_hub>& own) {
-  return unless_moved_from(own, [] {
-    return std::make_shared<cache_hub>(operations(), cache_settings{"cache", moved_from_path});
-  });
+[[nodiscard]] inline const std::shared_ptr<cache_hub>& hub_of(const std::unique_ptr<cache_handle>& own) {
+  const auto empty = [] {
+    return std::make_unique<cache_handle>(operations(), cache_settings{"cache", moved_from_path});
+  };
+  return unless_moved_from(own, empty)->hub;
 }
 
+/// The blocking and asynchronous forms of what a cache waits for, the same for all caches.
 result<void> start_cache(const std::shared_ptr<cache_hub>& hub, call_options wait);
 void async_start_cache(const std::shared_ptr<cache_hub>& hub, handler<void> done, call_options wait);
 result<void> wait_for_cache(const std::shared_ptr<cache_hub>& hub, std::int64_t zxid, call_options wait);

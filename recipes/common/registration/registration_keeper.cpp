@@ -55,9 +55,8 @@ void registration_keeper::begin(handler<void> ready) {
 }
 
 registration_status registration_keeper::status() const {
-  if (origin_.inherited()) return {presence::ended, 0, 0, error(errc::closed, "registration", path())};
-  const std::scoped_lock lock(mutex_);
-  return status_;
+  if (status_.inherited()) return {presence::ended, 0, 0, error(errc::closed, "registration", path())};
+  return *status_.load();
 }
 
 void registration_keeper::set_data(std::string data, handler<void> done) {
@@ -80,7 +79,7 @@ void registration_keeper::remove(handler<void> done) {
   if (!done && client_.session().state == session_state::closed) return;  // over already, or a forked child's copy
   {
     const std::scoped_lock lock(mutex_);
-    if (status_.presence != presence::ended) {
+    if (status_.load()->presence != presence::ended) {
       if (done) removals_.push_back(std::move(done));
       if (!leaving_ && settings_.mode == create_mode::persistent) open_ = keep_open(client_);
       const auto runs = driver_.lock();
@@ -92,27 +91,14 @@ void registration_keeper::remove(handler<void> done) {
 }
 
 subscription registration_keeper::observe(unique_function<void(const registration_status&)> handler) {
-  if (origin_.inherited()) {
+  if (status_.inherited()) {
     if (handler) handler(status());
     return {};
   }
   std::unique_lock lock(mutex_);
-  const auto forget = [weak = weak_from_this(), id = ++last_observer_] {
-    const auto self = weak.lock();
-    if (!self) return;
-    std::unique_lock forgetting(self->mutex_);
-    const auto ended = self->observers_.extract(id);
-    forgetting.unlock();
-  };
-  const observer added{report_gate(client_, forget), zkr::detail::shared_handler(client_, std::move(handler))};
-  const auto now = status_;
-  if (now.presence == presence::ended) {
-    lock.unlock();  // No report follows, and this one runs inside this call if the client is gone.
-  } else {
-    observers_.emplace(last_observer_, added);
-  }
-  report(added, now);
-  return added.gate.handle();
+  // No report follows the end, and the first one runs inside this call if the client is gone.
+  if (status_.load()->presence == presence::ended) lock.unlock();
+  return status_.subscribe(client_, std::move(handler));
 }
 
 // ---- what the machine says ------------------------------------------------------------------------------------------
@@ -164,7 +150,6 @@ void registration_keeper::on_finish() {
   std::map<std::int32_t, handler<void>> stores;
   std::vector<handler<void>> removals;
   std::shared_ptr<void> open;
-  std::map<std::uint64_t, observer> observers;
   {
     const std::scoped_lock lock(mutex_);
     ready = std::exchange(ready_, nullptr);
@@ -172,7 +157,6 @@ void registration_keeper::on_finish() {
     removals.swap(removals_);
     open.swap(open_);
     driver_.reset();
-    observers.swap(observers_);
   }
   judge_ = nullptr;
   on_present_ = nullptr;
@@ -211,14 +195,9 @@ void registration_keeper::judge(bool waited) {
 void registration_keeper::change(const registration_status& now) {
   const std::scoped_lock lock(mutex_);
   const auto code = [](const registration_status& of) { return of.problem ? of.problem->code() : errc::ok; };
-  const bool same = now.presence == status_.presence && now.czxid == status_.czxid && code(now) == code(status_);
-  status_ = now;
-  if (same) return;
-  for (const auto& one : observers_) report(one.second, now);
-}
-
-void registration_keeper::report(const observer& to, const registration_status& now) {
-  to.gate.run([handler = to.handler, now] { (*handler)(now); });
+  const auto before = status_.load();
+  status_.store(std::make_shared<const registration_status>(now));
+  if (now.presence != before->presence || now.czxid != before->czxid || code(now) != code(*before)) status_.notify();
 }
 
 void start_registration(const operations& client, registration_settings settings, rival_judge judge,

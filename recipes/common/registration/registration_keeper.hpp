@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "recipes/common/publisher.hpp"
 #include "recipes/common/registration/registration_machine.hpp"
-#include "zkrecipes/process_local.hpp"
 #include "zkrecipes/recipes/registration.hpp"
 
 namespace zkr::recipes {
@@ -47,12 +47,7 @@ class registration_keeper final : public driver::listener, public std::enable_sh
   void on_finish() override;
 
  private:
-  struct observer {
-    report_gate gate;
-    std::shared_ptr<unique_function<void(const registration_status&)>> handler;
-  };
   void change(const registration_status& now);
-  void report(const observer& to, const registration_status& now);
   void on_stored(std::int64_t serial, const std::optional<error>& problem);
   void judge(bool waited);
 
@@ -63,18 +58,16 @@ class registration_keeper final : public driver::listener, public std::enable_sh
   const std::shared_ptr<node> rival_ = std::make_shared<node>();
   std::optional<error> why_;
 
-  const zkr::detail::process_origin origin_;
-  mutable std::mutex mutex_;
+  /// It changes only under mutex_.
+  publisher<registration_status> status_{report_mode::each, std::make_shared<const registration_status>()};
+  std::mutex mutex_;
   std::weak_ptr<driver> driver_;  // guarded by mutex_, as all below
-  registration_status status_;
   handler<void> ready_;
   std::int32_t serial_ = 0;
   std::map<std::int32_t, handler<void>> stores_;
   std::vector<handler<void>> removals_;
   bool leaving_ = false;
   std::shared_ptr<void> open_;  // while a persistent znode is being deleted, which would outlive the session
-  std::map<std::uint64_t, observer> observers_;
-  std::uint64_t last_observer_ = 0;
 };
 
 /// `done` on the client's inner strand, or within this call: with the registration, or with the reason why there is none. Then

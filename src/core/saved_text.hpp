@@ -7,36 +7,15 @@
 
 #include "zkrecipes/result.hpp"
 
-// Decodes text files, whichever way an editor or a shell saved them.
+// Text files are UTF-8, with any line endings and with or without a byte order mark.
 namespace zkr::detail {
 
-/// How a file stores its characters.
-struct text_encoding {
-  std::size_t unit_bytes = 1;  ///< 1 for UTF-8 and other encodings that extend ASCII, 2 for UTF-16, 4 for UTF-32.
-  bool is_big_endian = false;
-  std::size_t mark_bytes = 0;  ///< The length of the byte order mark.
+inline constexpr const char* nul_byte_message =
+    "the file contains a NUL byte, so it is UTF-16 or is not text; save it as UTF-8";
 
-  /// Returns the code unit at the start of `bytes`, which must have at least `unit_bytes` bytes.
-  [[nodiscard]] std::uint32_t first_unit(std::string_view bytes) const noexcept;
-};
-
-/// The number of bytes that `detect_encoding` and `binary_format` need from the start of a file.
-inline constexpr std::size_t signature_bytes = 8;
-
-/// Detects the encoding from the byte order mark. Without a mark, two ASCII characters in UTF-16 identify UTF-16.
-[[nodiscard]] text_encoding detect_encoding(std::string_view start) noexcept;
-
-/// If `start` has the signature of a well-known format that is not plain text, such as gzip, returns a message that says
-/// so. Otherwise returns an empty string.
-[[nodiscard]] std::string binary_format(std::string_view start);
-
-/// Converts text to UTF-8. Text in a one-byte encoding stays unchanged.
-/// @par Errors  invalid_argument: the bytes are not valid UTF-16 or UTF-32.
-[[nodiscard]] result<std::string> to_utf8(std::string_view bytes, text_encoding from);
-
-/// Returns the text of a file as UTF-8 with line feeds. CRLF and CR become LF. Byte order marks are removed from the start
+/// Returns the text of a file with line feeds. CRLF and CR become LF. Byte order marks are removed from the start
 /// of every line, because joining two files leaves one there. Bytes that are not UTF-8 stay unchanged.
-/// @par Errors  invalid_argument: the detail says why the file is not text, and what to do.
+/// @par Errors  invalid_argument, with `nul_byte_message` as its detail.
 [[nodiscard]] result<std::string> decode_saved(std::string_view saved);
 
 /// Returns the length of the UTF-8 character at the start of `text`, or 0 if no valid character starts there.

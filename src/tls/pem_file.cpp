@@ -111,10 +111,6 @@ std::optional<std::string> read_pem_file(const std::string& path, std::string& p
   // certificates after such a place.
   replace_everywhere(*text, "\xEF\xBB\xBF", "");
   replace_everywhere(*text, "----------BEGIN ", "-----\n-----BEGIN ");
-  if (text->find(std::string_view("B\0E\0G\0I\0N", 9)) != std::string::npos) {
-    problem = "it mixes UTF-16 with another encoding; save each of its parts as UTF-8";
-    return std::nullopt;
-  }
   return text;
 }
 

@@ -99,10 +99,9 @@ class config_test(tool_test):
         self.publish(clean)
         printed = self.config("get", "--json")
         for data in (b"\xef\xbb\xbf" + clean.encode(), clean.replace("\n", "\r\n").encode(),
-                     clean.replace("\n", "\r").encode(), printed.encode(), clean.replace("\n", "\n  \n").encode(),
-                     clean.encode("utf-16"), b"\xfe\xff" + clean.encode("utf-16-be")):
+                     clean.replace("\n", "\r").encode(), printed.encode(), clean.replace("\n", "\n  \n").encode()):
             self.assertEqual(self.config("publish", data=data), "generation 1\n", data)
-        self.fails(1, "UTF-16", "config", "publish", PATH, data=clean.encode("utf-16")[:-1])
+        self.fails(1, "save it as UTF-8", "config", "publish", PATH, data=clean.encode("utf-16"))
         self.fails(1, "line 2 is not UTF-8", "config", "publish", PATH, data="a=1\nb=\u8868\n".encode("cp932"))
         done = self.zkr("config", "publish", PATH, data=clean.encode("latin-1"))
         self.assertIn(b"line 2 is not UTF-8", done.stderr)

@@ -29,16 +29,16 @@ SAVED = {
     "no final newline": lambda text: text.rstrip("\n").encode(),
     "empty lines at the end": lambda text: text.encode() + b"\n\r\n",
     "joined files with BOM": lambda text: b"".join(line.encode("utf-8-sig") for line in text.splitlines(True)),
+}
+# The ways that put NUL bytes into the file. All get the same message.
+SAVE_AS_UTF8 = "save it as UTF-8"
+UNREADABLE = {
     "UTF-16LE with CRLF": lambda text: ("\ufeff" + text.replace("\n", "\r\n")).encode("utf-16-le"),
     "UTF-16BE": lambda text: ("\ufeff" + text).encode("utf-16-be"),
     "UTF-16LE without BOM": lambda text: text.encode("utf-16-le"),
     "UTF-32": lambda text: text.encode("utf-32"),
-}
-# The ways that cannot be read, by the words that the message must have.
-UNREADABLE = {
     "gzip": lambda text: gzip.compress(text.encode()),
-    "invalid UTF-16": lambda text: text.encode("utf-16")[:-1],
-    "Rich Text Format": lambda text: b"{\\rtf1\\ansi " + text.encode() + b"}",
+    "a UTF-16 file appended": lambda text: text.encode() + text.encode("utf-16"),
 }
 
 
@@ -338,11 +338,11 @@ class saved_files(input_test):
 
     def check(self, name, text, result_of, expected, command):
         self.check_readable(name, text, result_of, expected)
-        for says, save in UNREADABLE.items():
-            with self.subTest(says):
+        for way, save in UNREADABLE.items():
+            with self.subTest(way):
                 run = self.zkr(*command, self.write(name, save(text)))
                 self.assertIn(run.returncode, (1, 2))
-                self.assertIn(says, run.stderr.decode())
+                self.assertIn(SAVE_AS_UTF8, run.stderr.decode())
 
     def test_configurations(self):
         def published(file):
@@ -408,11 +408,11 @@ class saved_files(input_test):
             self.check("saved.pem", Path(file).read_text("ascii"), functools.partial(is_authenticated, *words), True, words)
         text = Path(server).read_text("ascii")
         self.check_readable("saved.pem", text, lambda file: is_authenticated(*serve(file), "--cacert", ca, "--cert", client), True)
-        for says, save in UNREADABLE.items():
+        for save in UNREADABLE.values():
             started = self.start(TOOL, "server", "--port", "0", "--tls-port", "0", "--tls-clients", ca, "--tls-certificate",
                                  self.write("saved.pem", save(text)))
             wait_until(started.out, "the address")
-            self.assertRegex(started.err(), f"warn event=tls_files_unusable .*saved.pem.*{says}")
+            self.assertRegex(started.err(), f"warn event=tls_files_unusable .*saved.pem.*{SAVE_AS_UTF8}")
 
     def test_files_that_apache_zookeeper_reads(self):
         """The tool cannot decode these files for the server, so it names the cause before it starts one."""
@@ -429,11 +429,11 @@ class saved_files(input_test):
             for way, save in SAVED.items():
                 with self.subTest(way, file=name):
                     file = self.write(name, save(text))
-                    cause = re.search(r"UTF-16|UTF-32", way) or "BOM" in way and ["a byte order mark"]
-                    self.fails(1, f"{file}: Apache ZooKeeper cannot read {cause[0]}" if cause else "start member 2 first", *start)
-            for says, save in UNREADABLE.items():
+                    says = f"{file}: Apache ZooKeeper cannot read a byte order mark" if "BOM" in way else "start member 2 first"
+                    self.fails(1, says, *start)
+            for save in UNREADABLE.values():
                 self.write(name, save(text))
-                self.fails(1, says, *start)
+                self.fails(1, SAVE_AS_UTF8, *start)
             self.write(name, text)
         for text in ("1 \r\n", "", "\n1\n", "myid=1\n"):  # `echo 1 > myid` in cmd.exe writes the first of these
             self.write("member-1/data/myid", text)
@@ -448,9 +448,19 @@ class saved_files(input_test):
 
     def test_edit_removes_what_the_editor_adds(self):
         self.succeeds("create", "/a", "old")
-        for way in ("UTF-8 with BOM", "CRLF", "UTF-16LE with CRLF"):
+        for way in ("UTF-8 with BOM", "CRLF"):
             self.succeeds("edit", "/a", env={"VISUAL": "cp " + self.write("new", SAVED[way](way + "\n"))})
             self.assertEqual(self.succeeds("get", "/a"), way)
+
+    def test_edit_rejects_nul_bytes_unless_the_znode_has_some(self):
+        self.succeeds("create", "/a", "old")
+        editor = {"VISUAL": "cp " + self.write("new", "new".encode("utf-16")), "TMPDIR": str(self.folder)}
+        run = self.zkr("edit", "/a", env=editor)
+        self.assertEqual((run.returncode, self.succeeds("get", "/a")), (1, "old"))
+        self.assertIn(SAVE_AS_UTF8, run.stderr.decode())
+        self.succeeds("set", "/a", "--file", self.write("data", b"a\0b"))
+        self.succeeds("edit", "/a", env=editor)
+        self.assertEqual(self.zkr("get", "/a").stdout, "new".encode("utf-16"))
 
 
 class output(input_test):

@@ -40,17 +40,6 @@ class source {
   std::jthread writer_;
 };
 
-std::string encode(const std::u32string& text, detail::text_encoding as) {
-  std::string bytes;
-  for (const char32_t character : (as.mark_bytes > 0 ? U"\uFEFF" : U"") + text) {
-    if (as.unit_bytes == 1) detail::append_utf8(bytes, character);
-    for (std::size_t i = 0; as.unit_bytes > 1 && i < as.unit_bytes; ++i) {
-      bytes.push_back(static_cast<char>(character >> (8 * (as.is_big_endian ? as.unit_bytes - 1 - i : i))));
-    }
-  }
-  return bytes;
-}
-
 /// The message of the first error, or "" if the whole file can be read.
 std::string first_error(const std::string& bytes, std::size_t limit = max_line_bytes) {
   const source file(bytes);
@@ -84,22 +73,18 @@ void expect_lines(const std::string& bytes, bool is_pipe, const lines& expected)
   }
 }
 
-TEST(line_reader, every_encoding_and_line_ending_gives_the_same_lines) {
-  // U+0A0D consists of the bytes of CR and LF. The first line ends exactly where the first read does.
-  const std::vector<std::u32string> saved{std::u32string(4095, 'a'), U"\u00e9\u0a0d", U"", std::u32string(20000, 'b'),
-                                          U"z"};
-  lines expected;
+TEST(line_reader, every_line_ending_gives_the_same_lines) {
+  // Without a byte order mark, the first byte of the first line ending is the last byte of the first read.
+  const lines expected{std::string(4095, 'a'), "\xC3\xA9\xE9", "", std::string(20000, 'b'), "z"};
   std::string whole;
-  for (const auto& line : saved) whole += expected.emplace_back(encode(line, {})) + "\n";
-  const std::vector<detail::text_encoding> encodings{{1, false, 0}, {1, false, 3}, {2, false, 2}, {2, true, 2},
-                                                     {2, false, 0}, {2, true, 0},  {4, false, 4}, {4, true, 4}};
-  for (const auto& encoding : encodings) {
-    for (const std::u32string& ending : {U"\n"s, U"\r\n"s, U"\r"s}) {
-      std::u32string text;
-      for (const auto& line : saved) text += line + ending;
-      EXPECT_EQ(read_text(source(encode(text, encoding)).name()).value(), whole);
-      expect_lines(encode(text, encoding), true, expected);
-      expect_lines(encode(text.substr(0, text.size() - ending.size()), encoding), false, expected);
+  for (const auto& line : expected) whole += line + "\n";
+  for (const char* mark : {"", "\xEF\xBB\xBF"}) {
+    for (const std::string& ending : {"\n"s, "\r\n"s, "\r"s}) {
+      std::string text = mark;
+      for (const auto& line : expected) text += line + ending;
+      EXPECT_EQ(read_text(source(text).name()).value(), whole);
+      expect_lines(text, true, expected);
+      expect_lines(text.substr(0, text.size() - ending.size()), false, expected);
     }
   }
 }
@@ -116,10 +101,9 @@ TEST(line_reader, errors_name_the_cause) {
   EXPECT_EQ(first_error(""), "");
   EXPECT_EQ(first_error("12345\n", 5), "");
   EXPECT_PRED2(has, first_error("1\n123456\n", 5), "line 2: the line is longer than the limit");
-  EXPECT_PRED2(has, first_error("abc\nd\0"s), "line 2: the line contains a NUL byte");
-  EXPECT_PRED2(has, first_error("\xFF\xFEx\0\n\0y"s), "line 2: the file starts as UTF-16");
-  EXPECT_PRED2(has, first_error("\x1F\x8B\x08"), "gzip");
-  EXPECT_PRED2(has, line_reader::open("/").error().detail(), "cannot read /: Is a directory");
+  EXPECT_PRED2(has, first_error("abc\nd\0"s), "line 2: the file contains a NUL byte");
+  EXPECT_PRED2(has, first_error("\xFF\xFEx\0\n\0"s), "save it as UTF-8");
+  EXPECT_PRED2(has, line_reader::open("/").value().next().error().detail(), "cannot read /: Is a directory");
   EXPECT_PRED2(has, read_text("/dev/zero").error().detail(), "larger than the limit of 16 MiB");
 }
 

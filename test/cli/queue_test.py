@@ -60,10 +60,10 @@ class queue(tool_test):
     def test_lines_rejects_a_list_with_nul_bytes(self):
         put = ("queue", "put", "/q", "--lines", "--file", "-")
         for data in (b"1\x002\x003\0", b"1\x002\x003", b"./a\0./b\0", b"a\nb\0c\n"):
-            self.fails(1, "NUL bytes", *put, data=data)
-        for encoding in ("utf-16", "utf-16-le"):
-            self.succeeds(*put, data="12\r\n3\r\n".encode(encoding))
-        self.assertEqual(self.drain("--", "sh", "-c", "cat; echo").stdout, b"12\n3\n" * 2)
+            self.fails(1, "xargs -0", *put, data=data)
+        self.fails(1, "save it as UTF-8", *put, data="12\r\n3\r\n".encode("utf-16"))
+        self.succeeds(*put, data="12\r\n3\r\n".encode("utf-8-sig"))
+        self.assertEqual(self.drain("--", "sh", "-c", "cat; echo").stdout, b"12\n3\n")
 
     def test_a_broken_worker_costs_no_attempts(self):
         self.succeeds("queue", "put", "/q", "a", "b")

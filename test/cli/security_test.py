@@ -82,7 +82,7 @@ class security(tool_test):
         said = wait_until(lambda: server.out().endswith("\n") and server.out(), "its address")
         self.assertRegex(said, r"^listening on 127\.0\.0\.1:\d+, by TLS\n$")
         defaults = self.folder / "defaults"
-        defaults.write_text(f"servers = {said.split()[2][:-1]}\r\ncacert = {self.file('ca.pem')}\r\n", encoding="utf-16")
+        defaults.write_text(f"servers = {said.split()[2][:-1]}\r\ncacert = {self.file('ca.pem')}\r\n", encoding="utf-8-sig")
         self.env = {"ZKR_CONFIG": str(defaults)}
         self.succeeds("create", "/a", "1")
         self.assertEqual(self.succeeds("get", "/a"), "1")

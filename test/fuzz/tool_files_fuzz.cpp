@@ -40,12 +40,11 @@ void require(bool holds, const char* property) {
 /// The reader of single lines and the reader of whole files must agree.
 void fuzz_lines(std::string_view bytes) {
   const auto whole = detail::decode_saved(bytes);
-  const bool is_text = whole && whole->find('\0') == std::string::npos;
+  const bool is_text = whole.has_value();
   const detail::descriptor file(::memfd_create("fuzz", MFD_CLOEXEC));
   require(::write(file.get(), bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()), "the file is written");
   auto reader = cli::line_reader::open("/proc/self/fd/" + std::to_string(file.get()));
-  require(reader || !whole, "a text file can be opened");
-  if (!reader) return;
+  require(reader.has_value(), "the file can be opened");
   std::string_view rest = is_text ? std::string_view(*whole) : std::string_view();
   for (;;) {
     const auto start = reader->tell();

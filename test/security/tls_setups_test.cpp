@@ -42,9 +42,9 @@ std::string with_crlf(std::string_view text) {
   return made;
 }
 
-std::string as_utf16(std::string_view text, bool big_endian = false) {
-  std::string made;
-  for (const char c : text) made += big_endian ? std::string{'\0', c} : std::string{c, '\0'};
+std::string as_utf16(std::string_view text) {
+  std::string made = "\xFF\xFE";
+  for (const char c : text) made += std::string{c, '\0'};
   return made;
 }
 
@@ -129,12 +129,11 @@ TEST_F(tls_setup, files_saved_on_windows_work) {
     return refusal({.ca_file = write("ca", ca_bytes), .certificate_file = write("own", own_bytes)});
   };
   EXPECT_EQ(check(bom + ca, bom + own), "");
-  EXPECT_EQ(check("\xFF\xFE" + as_utf16(ca), "\xFE\xFF" + as_utf16(own, true)), "");
   auto other = with_crlf(contents_of(sibling.file()));
   EXPECT_EQ(check(bom + other + bom + ca, own), "") << "two files, concatenated";
   other.resize(other.size() - 2);
   EXPECT_EQ(check(other + ca, own), "") << "the first without a final line break";
-  EXPECT_EQ(check(as_utf16(ca), own), "") << "UTF-16 without a byte order mark";
+  EXPECT_NE(check(other + as_utf16(ca), own).find("save it as UTF-8"), std::string::npos);
 }
 
 TEST_F(tls_setup, other_formats_and_unhashed_directories_get_a_hint) {

@@ -124,7 +124,6 @@ result<std::vector<default_entry>> parse_defaults(std::string_view text) {
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = without_comment(take_first_line(text));
     if (line.empty()) continue;
-    if (line.find('\0') != std::string_view::npos) return error_in_line(number, "the line contains a NUL byte");
     if (line.starts_with('[') && line.ends_with(']')) {
       auto names = split_dotted_name(detail::trim(line, "[]"));
       if (!names) return error_in_line(number, "a section must name a command, such as [lock] or [config.set]");

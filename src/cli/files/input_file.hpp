@@ -23,7 +23,7 @@ void note_closed_stdin() noexcept;
 /// Returns the exact bytes of a file, up to `max_data_bytes`.
 [[nodiscard]] result<std::string> read_bytes(const std::string& name);
 
-/// Returns the text of a file as UTF-8 with line feeds; see `detail::decode_saved`.
+/// Returns the text of a file with line feeds; see `detail::decode_saved`.
 [[nodiscard]] result<std::string> read_text(const std::string& name, std::size_t max_bytes = max_settings_bytes);
 
 }  // namespace zkr::cli

@@ -13,6 +13,7 @@
 
 #include "cli/files/input_file.hpp"
 #include "cli/files/temporary_directory.hpp"
+#include "core/saved_text.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -42,39 +43,19 @@ result<line_reader> line_reader::open(const std::string& name, std::size_t line_
     ::unlink(copy.c_str());
     reader.pipe_ = std::move(*opened);
   }
-  if (const auto filled = reader.fill(detail::signature_bytes); !filled.has_value()) return filled.error();
-  if (const std::string format = detail::binary_format(reader.buffer_); !format.empty()) {
-    return error(errc::invalid_argument, {}, {}, reader.name_ + ": " + format);
-  }
-  reader.encoding_ = detail::detect_encoding(reader.buffer_);
-  reader.consumed_ = reader.encoding_.mark_bytes;
   return reader;
 }
 
 result<std::optional<std::string_view>> line_reader::next() {
   const auto length = measure_line();
   if (!length) return length.error();
-  const std::size_t unit = encoding_.unit_bytes;
   // A carriage return may be followed by a line feed that has not been read yet.
-  if (const auto filled = fill(*length + 2 * unit); !filled.has_value()) return filled.error();
+  if (const auto filled = fill(*length + 2); !filled.has_value()) return filled.error();
   const std::string_view rest = unconsumed();
   if (rest.empty()) return std::optional<std::string_view>();
-  const auto is_at = [&](std::size_t at, std::uint32_t character) {
-    return at + unit <= rest.size() && encoding_.first_unit(rest.substr(at)) == character;
-  };
-  std::size_t end = *length;
-  if (is_at(end, '\r')) end += unit;
-  if (is_at(end, '\n')) end += unit;
-
   std::string_view line = rest.substr(0, *length);
-  if (unit > 1) {
-    auto decoded = detail::to_utf8(line, encoding_);
-    if (!decoded) return error_at(line_, decoded.error().detail());
-    decoded_ = *std::move(decoded);
-    line = decoded_;
-  }
   while (line.starts_with(detail::utf8_byte_order_mark)) line.remove_prefix(detail::utf8_byte_order_mark.size());
-  consumed_ += end;
+  consumed_ += std::min(rest.size(), *length + (rest.substr(*length, 2) == "\r\n" ? 2 : 1));
   ++line_;
   return std::optional(line);
 }
@@ -96,17 +77,14 @@ error line_reader::error_at(std::size_t line, std::string_view what, errc code) 
 }
 
 result<std::size_t> line_reader::measure_line() {
-  const std::size_t unit = encoding_.unit_bytes;
   for (std::size_t length = 0;;) {
-    const auto has_more = fill(length + unit);
+    const auto has_more = fill(length + 1);
     if (!has_more.has_value()) return has_more.error();
     const std::string_view rest = unconsumed();
     if (!*has_more) return rest.size();
-    for (; length + unit <= rest.size(); length += unit) {
-      const std::uint32_t character =
-          unit == 1 ? static_cast<unsigned char>(rest[length]) : encoding_.first_unit(rest.substr(length));
-      if (character == '\n' || character == '\r') return length;
-      if (character == 0) return error_at(line_, "the line contains a NUL byte, so the file is damaged or is not text");
+    for (; length < rest.size(); ++length) {
+      if (rest[length] == '\n' || rest[length] == '\r') return length;
+      if (rest[length] == '\0') return error_at(line_, detail::nul_byte_message);
       if (length >= line_limit_) {
         return error_at(line_, fmt::format("the line is longer than the limit of {} MiB", line_limit_ >> 20U),
                         errc::too_large);

@@ -8,13 +8,12 @@
 
 #include "cli/files/limits.hpp"
 #include "core/descriptor.hpp"
-#include "core/saved_text.hpp"
 #include "zkrecipes/result.hpp"
 
 namespace zkr::cli {
 
-/// Reads a text file of any size line by line, and can return to a line that it has read. It accepts the same encodings
-/// and line endings as `read_text`. Input from a pipe is copied to a temporary file as it is read.
+/// Reads a text file of any size line by line, and can return to a line that it has read. It accepts the same
+/// text as `read_text`. Input from a pipe is copied to a temporary file as it is read.
 ///
 /// The detail of each error is a whole message that names the file and, if there is one, the line.
 class line_reader {
@@ -28,7 +27,7 @@ class line_reader {
   /// @param name  the file, or "-" for standard input.
   [[nodiscard]] static result<line_reader> open(const std::string& name, std::size_t line_limit = max_line_bytes);
 
-  /// Returns the next line as UTF-8 without its line ending, or nothing at the end of the file. The view is valid until the
+  /// Returns the next line without its line ending, or nothing at the end of the file. The view is valid until the
   /// next call of `next` or `seek`.
   /// @par Errors  io_error; too_large; invalid_argument: the file is not text.
   [[nodiscard]] result<std::optional<std::string_view>> next();
@@ -54,7 +53,6 @@ class line_reader {
 
   std::string name_;
   std::size_t line_limit_ = 0;
-  detail::text_encoding encoding_;
   detail::descriptor file_;   ///< The file itself, or the copy of the pipe.
   detail::descriptor pipe_;   ///< Set until the end of the pipe has been read.
   std::uint64_t copied_ = 0;  ///< The number of bytes copied from the pipe.
@@ -63,7 +61,6 @@ class line_reader {
   std::size_t consumed_ = 0;
   std::size_t read_bytes_ = first_read_bytes;  ///< Grows while the file is read in order.
   std::size_t line_ = 1;
-  std::string decoded_;
 };
 
 }  // namespace zkr::cli

@@ -77,26 +77,15 @@ Examples:
 
 call_options queue_wait(const connection_settings& with) { return {.timeout = with.timeout.value_or(default_timeout)}; }
 
-result<std::string> lines_in(std::string_view bytes) {
-  auto text = detail::decode_saved(bytes);
-  // A list such as "1 NUL 2 NUL" looks like UTF-16 without a byte order mark, except that it has no line ending.
-  const auto encoding = detail::detect_encoding(bytes);
-  const bool is_list =
-      encoding.unit_bytes > 1 && encoding.mark_bytes == 0 && (!text || text->find('\n') == std::string::npos);
-  if (!is_list && (!text || text->find('\0') == std::string::npos)) return text;
-  return error::with_detail(errc::invalid_argument,
-                            "the input contains NUL bytes, but --lines needs one task per line; for the output of find "
-                            "-print0, use xargs -0 -r -n 1000 zkr queue put PATH --");
-}
-
 std::optional<std::vector<std::string>> tasks_to_put(const queue_arguments& given) {
   if (given.file.empty()) return given.data;
   auto bytes = read_file(given.file);
   if (!bytes) return std::nullopt;
   if (!given.lines) return std::vector{*std::move(bytes)};
-  const auto text = lines_in(*bytes);
+  const auto text = detail::decode_saved(*bytes);
   if (!text) {
-    print_message("{}: {}", printable(input_name(given.file)), printable(text.error().detail()));
+    print_message("{}: {}; for the output of find -print0, use xargs -0 -r -n 1000 zkr queue put PATH --",
+                  printable(input_name(given.file)), text.error().detail());
     return std::nullopt;
   }
   std::vector<std::string> all;

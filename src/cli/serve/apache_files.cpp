@@ -15,18 +15,13 @@ namespace {
 constexpr const char* unreadable_mark =
     "Apache ZooKeeper cannot read a byte order mark; save the file as UTF-8 without one";
 
-/// @param check  returns what is wrong with the bytes of a text file in a one-byte encoding, or an empty string.
+/// @param check  returns what is wrong with the bytes of a text file, or an empty string.
 std::string apache_problem_with(const std::filesystem::path& file, std::string (*check)(std::string_view)) {
   if (std::error_code ignored; !std::filesystem::exists(file, ignored)) return {};
   if (const auto text = read_text(file.string()); !text) return text.error().detail();
   const auto bytes = read_bytes(file.string());
   if (!bytes) return bytes.error().detail();
-  const std::size_t unit_bytes = detail::detect_encoding(*bytes).unit_bytes;
-  const std::string problem =
-      unit_bytes == 1
-          ? check(*bytes)
-          : fmt::format("Apache ZooKeeper cannot read UTF-{}; save the file as UTF-8 without a byte order mark",
-                        8 * unit_bytes);
+  const std::string problem = check(*bytes);
   return problem.empty() ? problem : file.string() + ": " + problem;
 }
 

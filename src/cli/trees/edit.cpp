@@ -121,13 +121,11 @@ class editor_loop final : public command_loop {
   const std::string path_;
 };
 
-/// Removes what an editor adds on its own: a byte order mark, the encoding that the mark stands for, and a final line ending.
+/// Removes what an editor adds on its own: a byte order mark and a final line ending.
 void undo_editor_additions(const std::string& original, std::string& edited) {
-  const auto encoding = detail::detect_encoding(edited);
-  if (encoding.mark_bytes > 0 && detail::detect_encoding(original).mark_bytes == 0 && detail::is_utf8(original)) {
-    auto text = detail::to_utf8(std::string_view(edited).substr(encoding.mark_bytes), encoding);
-    if (text) edited = *std::move(text);
-  }
+  constexpr std::string_view mark = detail::utf8_byte_order_mark;
+  if (edited.starts_with(mark) && !original.starts_with(mark) && detail::is_utf8(original))
+    edited.erase(0, mark.size());
   if (edited == original || original.ends_with('\n') || !edited.ends_with('\n')) return;
   edited.pop_back();
   if (edited.ends_with('\r') && !original.ends_with('\r')) edited.pop_back();
@@ -164,6 +162,8 @@ int finish_edit(const connection_settings& settings, const std::string& path, ed
     return exit_with(exit_status::failure, "{}; nothing was written", why);
   }
   if (!is_changed) return exit_status::ok;
+  if (after->find('\0') != std::string::npos && before.data.find('\0') == std::string::npos)
+    return complain_of_text(file, fmt::format("edit: {}", detail::nul_byte_message));
 
   auto with = connect_for_trees(settings);
   if (!with) return complain_of_text(file, "edit: cannot connect to a server");

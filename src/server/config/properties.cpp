@@ -78,7 +78,6 @@ std::string unescape(std::string_view text, std::string& into) {
   while (!text.empty()) {
     const char c = text.front();
     text.remove_prefix(1);
-    if (c == '\0') return "the line contains a NUL character";
     if (c != '\\') {
       into.push_back(c);
       continue;
@@ -98,7 +97,6 @@ std::string unescape(std::string_view text, std::string& into) {
         detail::append_utf8(into, *point);
         break;
       }
-      case '\0': return "the line contains a NUL character";
       default: into.push_back(escaped);
     }
   }

@@ -2,6 +2,7 @@
 """Tests `zkr elect --http` and `zkr doctor --failover`. Usage: leader_port_test.py ZKR"""
 
 import json
+import select
 import signal
 import socket
 import unittest
@@ -59,11 +60,17 @@ class leader_port(tool_test):
 
     def test_silent_callers_do_not_delay_the_election(self):
         leader, first, successor, second = self.pair("/e")
-        for port in (first, second) * 100:  # They would occupy each port for a minute.
+        for port in (first, second) * 100:
             self.enterContext(socket.create_connection(("127.0.0.1", port)))
         leader.send(signal.SIGTERM)
         self.assertEqual(leader.wait(), 0)
         wait_until(lambda: successor.events("granted"), "the successor")
+
+    def test_idle_connections_do_not_delay_a_check(self):
+        _, port = self.candidate_with_port("/e", until=("/leader", 200))
+        idle = [self.enterContext(socket.create_connection(("127.0.0.1", port))) for _ in range(32)]
+        self.assertEqual(status(port, "/leader"), 200)
+        self.assertEqual(select.select(idle, [], [], 0)[0], [], "the check has waited until an idle connection was closed")
 
     def test_readiness_needs_the_check_and_a_server(self):
         _, port = self.candidate_with_port("/e", "--check", f"test -e {self.folder}/up", "--check-interval", "50ms", until=("/ready", 503))

@@ -25,7 +25,6 @@ struct http_answer {
   std::string type = "application/json";
   std::string body;
   std::map<std::string, std::string> headers = {};
-  bool large = false;  // who asked may have it, however long it takes him
 };
 
 /// Called from several threads.
@@ -34,9 +33,8 @@ using http_handler = std::function<http_answer(const http_request&)>;
 using http_gate = std::function<std::optional<http_answer>(const http_request&)>;
 
 /// Serves until its end, which ends at once what is being received or sent; handlers that wait must be ended before.
-/// Whoever talks to it, however slowly or however often, neither keeps the process from ending nor takes the descriptors
-/// that others need: few connections are taken in at a time, the others wait in the kernel; each has one request, and a
-/// few seconds to send it and to take the answer. Two servers on one port are an error.
+/// A connection carries one request, and is closed after five seconds of silence. The server closes connections beyond 128
+/// at once, so that they cannot use up the descriptors of the process. Two servers on one port are an error.
 ///
 /// @par Threads  its own.
 class http_server {

@@ -76,7 +76,7 @@ struct admin_port {
     if (auto refused = refusal(from, "snapshot")) return *std::move(refused);
     // It holds that one, and maybe some more.
     const std::int64_t zxid = zookeeper.statistics().last_zxid;
-    http_answer made{.type = "application/octet-stream", .body = zookeeper.snapshot(), .large = true};
+    http_answer made{.type = "application/octet-stream", .body = zookeeper.snapshot()};
     made.headers["last_zxid"] = fmt::format("{:#x}", zxid);
     made.headers["snapshot_size"] = std::to_string(made.body.size());
     return made;

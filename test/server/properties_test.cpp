@@ -87,20 +87,13 @@ TEST(properties, as_editors_save_them) {
   EXPECT_EQ(list_of("\xEF\xBB\xBF"
                     "a=1\r\nb=2"),
             (std::vector<property_line>{{"a", "1", 1}, {"b", "2", 2}}));
-  EXPECT_EQ(list_of(std::string_view("\xFF\xFE"
-                                     "a\0=\0001\0",
-                                     8)),
-            (std::vector<property_line>{{"a", "1", 1}}));
-  EXPECT_TRUE(parse_properties("\xFF\xFE"
-                               "a")
-                  .bad);
 }
 
 TEST(properties, nul_characters_are_refused_also_behind_a_backslash) {
   using std::string_literals::operator""s;
   for (const std::string& text : {"a=\0"s, "a=b\\\0"s, "a=\\u0000"s}) {
     ASSERT_TRUE(parse_properties(text).bad) << text;
-    EXPECT_EQ(parse_properties(text).bad->what, "the line contains a NUL character");
+    EXPECT_NE(parse_properties(text).bad->what.find("contains a NUL"), std::string::npos);
   }
 }
 

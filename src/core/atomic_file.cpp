@@ -12,6 +12,8 @@
 #include <system_error>
 #include <utility>
 
+#include "core/files/whole_file.hpp"
+
 namespace zkr::detail {
 namespace {
 
@@ -90,12 +92,7 @@ std::optional<file_failure> atomic_file::open() {
 }
 
 std::optional<file_failure> atomic_file::write(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const auto written = ::write(file_.get(), bytes.data(), bytes.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written <= 0) return temporary_failure("cannot be written");
-    bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
+  if (!write_all(file_.get(), bytes)) return temporary_failure("cannot be written");
   return std::nullopt;
 }
 

@@ -1,12 +1,8 @@
 #include "core/process_info.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <array>
 #include <sstream>
 
-#include "core/descriptor.hpp"
+#include "core/files/whole_file.hpp"
 
 namespace zkr::detail {
 
@@ -30,14 +26,6 @@ std::optional<process_info> read_process(pid_t pid) {
   return fields ? std::optional(process) : std::nullopt;
 }
 
-std::string read_proc_file(const std::string& path) {
-  const descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  std::string text;
-  std::array<char, 4096> buffer{};
-  for (ssize_t size = 0; file && (size = ::read(file.get(), buffer.data(), buffer.size())) > 0;) {
-    text.append(buffer.data(), static_cast<std::size_t>(size));
-  }
-  return text;
-}
+std::string read_proc_file(const std::string& path) { return read_whole_file(path).value_or(std::string()); }
 
 }  // namespace zkr::detail

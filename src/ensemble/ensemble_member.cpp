@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <fstream>
 #include <map>
@@ -26,20 +25,6 @@ constexpr std::string_view member_folder = "member-";
 
 error failed(const fs::path& file, std::string_view what) {
   return error(errc::io_error, "ensemble", file.string(), std::string(what));
-}
-
-/// Returns nothing if the file cannot be opened or read.
-std::optional<std::string> text_of(const fs::path& file) {
-  std::ifstream from(file, std::ios::binary);
-  std::string text;
-  std::array<char, 4096> part{};
-  // Unlike istreambuf_iterator, read() does not throw if the system call fails.
-  while (from) {
-    from.read(part.data(), static_cast<std::streamsize>(part.size()));
-    text.append(part.data(), static_cast<std::size_t>(from.gcount()));
-  }
-  if (from.bad() || !from.eof()) return std::nullopt;
-  return text;
 }
 
 std::string first_word(const fs::path& file) {
@@ -67,11 +52,11 @@ result<member_configs> read_configs(const fs::path& folder) {
     std::from_chars(name.data() + std::min(member_folder.size(), name.size()), name.data() + name.size(), number);
     if (name != fmt::format("{}{}", member_folder, number)) continue;
     const auto file = one->path() / "zoo.cfg";
-    auto text = text_of(file);
+    auto text = detail::read_whole_file(file);
     std::error_code unreadable;
     if (!text && (fs::exists(file, unreadable) || unreadable)) return failed(file, "cannot read the file");
     if (!text) continue;
-    const auto dynamic_text = text_of(member_config::parse(*text, {}).dynamic_file());
+    const auto dynamic_text = detail::read_whole_file(member_config::parse(*text, {}).dynamic_file());
     known[number] = member_config::parse(*std::move(text), dynamic_text.value_or(""));
   }
   return known;
@@ -300,7 +285,8 @@ result<void> ensemble_member::restore() const {
   }
   if (const auto bad = detail::make_private_directory(data_)) return failed(data_, bad.message());
   const auto write = [](const fs::path& file, std::string_view text) -> result<void> {
-    if (file.empty() || text_of(file) == text) return {};
+    if (file.empty()) return {};
+    if (const auto saved = detail::read_whole_file(file); saved && *saved == text) return {};
     // zoo.cfg may contain passwords, so only its owner may read it.
     const auto failure = detail::replace_file(file, text, {.suffix = {}});
     return failure ? result<void>(failed(file, failure->message())) : result<void>();

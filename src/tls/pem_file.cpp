@@ -1,17 +1,13 @@
 #include "tls/pem_file.hpp"
 
-#include <fcntl.h>
 #include <openssl/asn1.h>
 #include <openssl/err.h>
-#include <unistd.h>
 
-#include <array>
-#include <cerrno>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
 
-#include "core/descriptor.hpp"
+#include "core/files/whole_file.hpp"
 #include "core/saved_text.hpp"
 
 namespace zkr::tls {
@@ -19,20 +15,6 @@ namespace {
 
 /// Debian's bundle of all public CAs has 0.2 MB.
 constexpr std::size_t largest_pem_bytes = std::size_t{64} << 20U;
-
-std::optional<std::string> read_bytes_of(const std::string& path, std::string& problem) {
-  const detail::descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  std::string bytes;
-  std::array<char, 16384> piece{};
-  while (file && bytes.size() <= largest_pem_bytes) {
-    const auto got = ::read(file.get(), piece.data(), piece.size());
-    if (got == 0) return bytes;
-    if (got < 0 && errno != EINTR) break;
-    if (got > 0) bytes.append(piece.data(), static_cast<std::size_t>(got));
-  }
-  problem = bytes.size() > largest_pem_bytes ? "it is larger than 64 MiB" : std::generic_category().message(errno);
-  return std::nullopt;
-}
 
 void replace_everywhere(std::string& text, std::string_view from, std::string_view to) {
   std::string made;
@@ -93,8 +75,12 @@ bool is_hashed_name(std::string_view name) {
 }  // namespace
 
 std::optional<std::string> read_pem_file(const std::string& path, std::string& problem) {
-  const auto bytes = read_bytes_of(path, problem);
-  if (!bytes) return std::nullopt;
+  const auto bytes = detail::read_whole_file(path, largest_pem_bytes);
+  if (!bytes) {
+    const std::string& message = bytes.error().detail();
+    problem = message.substr(message.rfind(": ") + 2);  // The caller names the file.
+    return std::nullopt;
+  }
   const auto decoded = detail::decode_saved(*bytes);
   auto text = decoded ? std::optional(*decoded) : std::nullopt;
   if (!text || text->find("-----BEGIN ") == std::string::npos) {

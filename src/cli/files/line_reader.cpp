@@ -13,6 +13,7 @@
 
 #include "cli/files/input_file.hpp"
 #include "cli/files/temporary_directory.hpp"
+#include "core/files/whole_file.hpp"
 #include "core/saved_text.hpp"
 
 namespace zkr::cli {
@@ -116,11 +117,9 @@ result<std::size_t> line_reader::read_at(std::uint64_t offset, char* into, std::
   } while (got < 0 && errno == EINTR);
   if (got < 0) return detail::cannot_read(name_);
   if (from_pipe && got == 0) pipe_.reset();
-  for (ssize_t done = 0; from_pipe && done < got;) {
-    const ssize_t written = ::write(file_.get(), into + done, static_cast<std::size_t>(got - done));
-    if (written < 0) return cannot_copy_pipe(name_);
-    done += written;
-    copied_ += static_cast<std::uint64_t>(written);
+  if (from_pipe) {
+    if (!detail::write_all(file_.get(), {into, static_cast<std::size_t>(got)})) return cannot_copy_pipe(name_);
+    copied_ += static_cast<std::uint64_t>(got);
   }
   return static_cast<std::size_t>(got);
 }

@@ -14,22 +14,13 @@
 
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text_table.hpp"
+#include "core/files/whole_file.hpp"
 
 namespace zkr::cli {
 namespace {
 
 constexpr std::string_view other_screen = "\x1b[?1049h\x1b[?25l";  // and no cursor
 constexpr std::string_view own_screen = "\x1b[?25h\x1b[?1049l";
-
-bool write_all(std::string_view text) noexcept {
-  while (!text.empty()) {
-    const ssize_t written = ::write(STDOUT_FILENO, text.data(), text.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written <= 0) return false;
-    text.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return true;
-}
 
 }  // namespace
 
@@ -56,7 +47,7 @@ terminal_screen::terminal_screen() {
         got = ::read(ends[0], &farewell, 1);
       } while (got < 0 && errno == EINTR);
       if (got == 0) {
-        write_all(own_screen);
+        detail::write_all(STDOUT_FILENO, own_screen);
         // A shell that has its terminal back already has set it as it wants.
         if (::tcgetpgrp(STDOUT_FILENO) == us) ::tcsetattr(STDOUT_FILENO, TCSADRAIN, &before_);
       }
@@ -82,11 +73,11 @@ void terminal_screen::take() const {
   raw.c_cc[VMIN] = 1;
   raw.c_cc[VTIME] = 0;
   ::tcsetattr(STDOUT_FILENO, TCSADRAIN, &raw);
-  write_all(other_screen);
+  detail::write_all(STDOUT_FILENO, other_screen);
 }
 
 void terminal_screen::give_back() const {
-  write_all(own_screen);
+  detail::write_all(STDOUT_FILENO, own_screen);
   ::tcsetattr(STDOUT_FILENO, TCSAFLUSH, &before_);  // keys that nobody has read are not for the shell
 }
 
@@ -121,7 +112,7 @@ bool terminal_screen::show(const std::string& text) const {
     rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
   }
   if (row < rows) frame += "\r\n\x1b[J";
-  return write_all(frame);
+  return detail::write_all(STDOUT_FILENO, frame);
 }
 
 std::optional<int> live_display::wait(std::vector<pollfd> awaited, time_point until,

@@ -15,6 +15,7 @@
 #include "cli/run/command_loop.hpp"
 #include "cli/trees/config_guard.hpp"
 #include "cli/trees/tree_commands.hpp"
+#include "core/files/whole_file.hpp"
 #include "core/saved_text.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -49,12 +50,7 @@ class edited_file {
       is_kept_ = true;  // there is none
       return false;
     }
-    while (!data.empty()) {
-      const ssize_t written = ::write(file.get(), data.data(), data.size());
-      if (written < 0) return false;
-      data.remove_prefix(static_cast<std::size_t>(written));
-    }
-    return true;
+    return detail::write_all(file.get(), data);
   }
   [[nodiscard]] const std::string& name() const noexcept { return name_; }
   /// Whether it stays when this object goes.

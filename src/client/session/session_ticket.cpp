@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <charconv>
@@ -12,6 +11,7 @@
 #include "client/session/ticket_text.hpp"
 #include "core/atomic_file.hpp"
 #include "core/descriptor.hpp"
+#include "core/files/whole_file.hpp"
 
 namespace zkr {
 namespace {
@@ -95,15 +95,10 @@ result<session_ticket> session_ticket::load(const std::string& file) {
   struct stat about {};
   if (::fstat(opened.get(), &about) != 0) return failed("its status cannot be read", file);
   if ((about.st_mode & 077U) != 0) return refused("other users have access to the file; its mode must be 0600", file);
-  std::string text(most_ticket_bytes + 1, '\0');  // one more, so that a longer file is seen as such
-  std::size_t length = 0;
-  while (length < text.size()) {
-    const auto got = ::read(opened.get(), text.data() + length, text.size() - length);
-    if (got == 0) break;
-    if (got < 0 && errno != EINTR) return failed("cannot be read", file);
-    if (got > 0) length += static_cast<std::size_t>(got);
-  }
-  const auto content = std::string_view(text).substr(0, length);
+  const auto text = detail::read_to_end(opened.get(), file, most_ticket_bytes);
+  if (!text && text.error().code() == errc::io_error)
+    return error(errc::io_error, "session_ticket", {}, text.error().detail());
+  const auto content = text ? std::string_view(*text) : std::string_view();  // A longer file is no ticket.
   auto ticket = detail::parse_ticket(content.substr(0, line_bytes));
   const auto timeout = ticket ? parse_timeout(content.substr(line_bytes)) : std::nullopt;
   if (!timeout) return refused("the file is not a session ticket", file);

@@ -39,10 +39,24 @@ result<std::string> read_to_end(int file, const std::string& name, std::size_t m
   }
 }
 
-result<std::string> read_settings_file(const std::string& path) {
+result<std::string> read_whole_file(const std::string& path, std::size_t max_bytes) {
   const descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!file) return cannot_read(path);
-  auto bytes = read_to_end(file.get(), path, max_settings_bytes);
+  return read_to_end(file.get(), path, max_bytes);
+}
+
+bool write_all(int file, std::string_view bytes) noexcept {
+  while (!bytes.empty()) {
+    const ssize_t written = ::write(file, bytes.data(), bytes.size());
+    if (written < 0 && errno == EINTR) continue;
+    if (written <= 0) return false;
+    bytes.remove_prefix(static_cast<std::size_t>(written));
+  }
+  return true;
+}
+
+result<std::string> read_settings_file(const std::string& path) {
+  auto bytes = read_whole_file(path);
   if (!bytes) return bytes;
   auto text = decode_saved(*bytes);
   if (!text) return error(errc::invalid_argument, {}, {}, path + ": " + text.error().detail());

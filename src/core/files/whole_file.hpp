@@ -2,10 +2,11 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 
 #include "zkrecipes/result.hpp"
 
-// Reads a file into memory, up to a limit. The detail of each error is a whole message that names the file.
+// Reads a file into memory, up to a limit, and writes one. The detail of each error is a whole message that names the file.
 namespace zkr::detail {
 
 /// The limit for files of settings, such as zoo.cfg, a list of users or a password file.
@@ -15,6 +16,12 @@ inline constexpr std::size_t max_settings_bytes = std::size_t{16} << 20U;
 /// @param name  the name of the file in messages.
 /// @par Errors  io_error, too_large.
 [[nodiscard]] result<std::string> read_to_end(int file, const std::string& name, std::size_t max_bytes);
+
+/// Opens the file and calls `read_to_end`.
+[[nodiscard]] result<std::string> read_whole_file(const std::string& path, std::size_t max_bytes = max_settings_bytes);
+
+/// Writes all bytes to a blocking descriptor. If it returns false, `errno` has the reason. It is async-signal-safe.
+bool write_all(int file, std::string_view bytes) noexcept;
 
 /// Reads a file of settings and decodes it with `decode_saved`.
 /// @par Errors  io_error, too_large, invalid_argument.

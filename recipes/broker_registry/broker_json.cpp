@@ -49,9 +49,7 @@ std::optional<broker_endpoint> parse_endpoint(std::string_view uri) {
   auto host = uri.substr(slashes + 3, colon - slashes - 3);
   if (host.size() > 1 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
   found.host = host;
-  const auto digits = uri.substr(colon + 1);
-  const auto [stop, problem] = std::from_chars(digits.data(), digits.data() + digits.size(), found.port);
-  if (problem != std::errc() || stop != digits.data() + digits.size()) return std::nullopt;
+  if (!detail::parse_into(uri.substr(colon + 1), found.port)) return std::nullopt;
   found.protocol = found.listener;
   return found;
 }

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 
+#include "core/ascii.hpp"
 #include "core/files/session_file.hpp"
 #include "recipes/broker_registry/broker_record.hpp"
 #include "recipes/common/cache/differences.hpp"
@@ -147,10 +147,8 @@ broker_list list_of(const std::string& directory, const member_list& members, st
   std::vector<broker> all;
   for (const auto& one : members.members) {
     broker found;
-    const char* const end = one.id.data() + one.id.size();
-    const auto [stop, problem] = std::from_chars(one.id.data(), end, found.id);
     auto info = parse_broker(one.data);
-    if (problem != std::errc() || stop != end || !info) {
+    if (!zkr::detail::parse_into(one.id, found.id) || !info) {
       const auto why = info ? std::string("the znode's name is not a numeric broker ID") : info.error().detail();
       invalid.emplace_back(errc::data_inconsistency, broker_recipe, join_path(directory, one.id), why);
       continue;

@@ -1,9 +1,10 @@
 #pragma once
 
-#include <charconv>
 #include <limits>
 #include <optional>
 #include <string_view>
+
+#include "core/ascii.hpp"
 
 namespace zkr::recipes {
 
@@ -12,10 +13,8 @@ template <typename Integer>
 [[nodiscard]] std::optional<Integer> integer_in(std::string_view text,
                                                 Integer least = std::numeric_limits<Integer>::min(),
                                                 Integer most = std::numeric_limits<Integer>::max()) {
-  Integer value = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (problem != std::errc() || end != text.data() + text.size() || value < least || value > most) return std::nullopt;
-  return value;
+  const auto value = zkr::detail::parse_number<Integer>(text);
+  return value && *value >= least && *value <= most ? value : std::nullopt;
 }
 
 }  // namespace zkr::recipes

@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include "client/session/uuid_layout.hpp"
+#include "core/ascii.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
@@ -17,12 +17,6 @@ namespace uuid_layout = zkr::detail::uuid_layout;
 constexpr std::string_view index_magic = "zkr-config 1";
 constexpr std::string_view publisher_prefix = "publisher-";
 constexpr std::string_view part_prefix = "data-";
-
-template <typename Number>
-bool parse_number(std::string_view text, Number& into, int base = 10) {
-  const auto [stop, code] = std::from_chars(text.data(), text.data() + text.size(), into, base);
-  return code == std::errc() && stop == text.data() + text.size();
-}
 
 error inconsistent(const config_entry& of, const char* how) {
   return error(errc::data_inconsistency, "config_store", {},
@@ -56,9 +50,7 @@ std::vector<std::string_view> split(std::string_view text, char at) {
 std::string hexadecimal(std::uint64_t number) { return fmt::format("{:016x}", number); }
 
 std::optional<std::uint64_t> parse_hexadecimal(std::string_view text) {
-  std::uint64_t number = 0;
-  if (!parse_number(text, number, 16)) return std::nullopt;
-  return number;
+  return zkr::detail::parse_number<std::uint64_t>(text, 16);
 }
 
 std::string to_text(const config_entry& one) {
@@ -68,10 +60,11 @@ std::string to_text(const config_entry& one) {
 
 std::optional<config_entry> parse_entry(std::string_view line) {
   const auto words = split(line, ' ');
+  using zkr::detail::parse_into;
   config_entry one;
-  if (words.size() != 6 || words[1].empty() || !parse_number(words[0], one.generation) ||
-      !parse_number(words[2], one.parts) || !parse_number(words[3], one.bytes) ||
-      !parse_number(words[4], one.checksum, 16) || !parse_number(words[5], one.published_ms)) {
+  if (words.size() != 6 || words[1].empty() || !parse_into(words[0], one.generation) ||
+      !parse_into(words[2], one.parts) || !parse_into(words[3], one.bytes) || !parse_into(words[4], one.checksum, 16) ||
+      !parse_into(words[5], one.published_ms)) {
     return std::nullopt;
   }
   if (one.generation == 0 || one.parts == 0 || one.parts > config_limits::most_parts) return std::nullopt;

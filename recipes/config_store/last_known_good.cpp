@@ -6,9 +6,9 @@
 
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <system_error>
 
+#include "core/ascii.hpp"
 #include "core/atomic_file.hpp"
 #include "core/descriptor.hpp"
 #include "core/files/session_file.hpp"
@@ -50,9 +50,8 @@ std::optional<file_header> parse_header(std::string_view bytes) {
   fields = fields.substr(2, before_store - 2);
   const auto blank = fields.find(' ');
   if (blank == std::string_view::npos) return std::nullopt;
-  const auto [stop, code] = std::from_chars(fields.data(), fields.data() + blank, found.version.czxid);
   auto entry = parse_entry(fields.substr(blank + 1));
-  if (code != std::errc() || stop != fields.data() + blank || !entry) return std::nullopt;
+  if (!zkr::detail::parse_into(fields.substr(0, blank), found.version.czxid) || !entry) return std::nullopt;
   found.version.entry = *std::move(entry);
   return found;
 }

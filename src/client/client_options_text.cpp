@@ -33,9 +33,7 @@ const char* take(std::string_view value, duration& into) {
 const char* take(std::string_view value, std::optional<duration>& into) { return take(value, into.emplace()); }
 
 const char* take(std::string_view value, std::size_t& into) {
-  const char* end = value.data() + value.size();
-  const auto [rest, problem] = std::from_chars(value.data(), end, into);
-  return problem == std::errc() && rest == end ? nullptr : "must be an integer";
+  return detail::parse_into(value, into) ? nullptr : "must be an integer";
 }
 
 const char* take(std::string_view value, start_mode& into) {

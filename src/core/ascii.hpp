@@ -1,9 +1,11 @@
 #pragma once
 
+#include <charconv>
+#include <optional>
 #include <string>
 #include <string_view>
 
-// Case conversion and trimming that do not depend on the locale. Bytes outside ASCII stay unchanged.
+// Operations on text that do not depend on the locale. Bytes outside ASCII stay unchanged.
 namespace zkr::detail {
 
 [[nodiscard]] constexpr bool is_ascii_alphanumeric(char c) noexcept {
@@ -37,6 +39,22 @@ template <typename Predicate>
 /// Removes the characters in `spaces` from both ends of `text`.
 [[nodiscard]] constexpr std::string_view trim(std::string_view text, std::string_view spaces) noexcept {
   return trim_if(text, [spaces](char c) { return spaces.find(c) != std::string_view::npos; });
+}
+
+/// Parses all of `text`. An integer may have a base other than 10.
+template <typename Number, typename... Base>
+[[nodiscard]] std::optional<Number> parse_number(std::string_view text, Base... base) {
+  Number value{};
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value, base...);
+  return problem == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
+}
+
+/// Stores the result of `parse_number` in `into`. If there is none, returns false and leaves `into` unchanged.
+template <typename Number>
+[[nodiscard]] bool parse_into(std::string_view text, Number& into, int base = 10) {
+  const auto number = parse_number<Number>(text, base);
+  if (number) into = *number;
+  return number.has_value();
 }
 
 }  // namespace zkr::detail

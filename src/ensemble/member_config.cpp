@@ -1,7 +1,8 @@
 #include "ensemble/member_config.hpp"
 
-#include <charconv>
 #include <utility>
+
+#include "core/ascii.hpp"
 
 namespace zkr::testing {
 
@@ -26,10 +27,7 @@ std::string member_config::value(std::string_view key) const {
 }
 
 std::uint16_t member_config::port(std::string_view key) const {
-  const auto digits = value(key);
-  std::uint16_t number = 0;
-  const auto [end, problem] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  return problem == std::errc() && end == digits.data() + digits.size() ? number : std::uint16_t{0};
+  return detail::parse_number<std::uint16_t>(value(key)).value_or(0);
 }
 
 }  // namespace zkr::testing

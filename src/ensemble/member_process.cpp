@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
@@ -40,9 +39,8 @@ std::optional<pid_t> process_with(const fs::path& zoo_cfg) {
   std::error_code none;
   for (fs::directory_iterator one("/proc", none); !none && one != fs::directory_iterator(); one.increment(none)) {
     const auto name = one->path().filename().string();
-    pid_t pid = 0;
-    const auto [end, problem] = std::from_chars(name.data(), name.data() + name.size(), pid);
-    if (problem != std::errc() || end != name.data() + name.size()) continue;
+    const auto pid = detail::parse_number<pid_t>(name);
+    if (!pid) continue;
     if (detail::read_proc_file(one->path() / "cmdline").find(arguments) != std::string::npos) return pid;
   }
   return std::nullopt;

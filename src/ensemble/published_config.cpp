@@ -1,7 +1,6 @@
 #include "ensemble/published_config.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <utility>
 
@@ -17,17 +16,9 @@ std::string_view next_part(std::string_view& text, char separator) {
   return detail::trim(part, " \t\r");
 }
 
-template <typename Number>
-std::optional<Number> published_number(std::string_view text, int base = 10) {
-  Number value{};
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (problem != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
 /// Parses the start of "HOST:PORT..." or "[IPV6]:PORT...", or a single port.
 std::optional<host_and_port> published_address(std::string_view text) {
-  if (const auto port = published_number<std::uint16_t>(text)) return host_and_port{"0.0.0.0", *port};
+  if (const auto port = detail::parse_number<std::uint16_t>(text)) return host_and_port{"0.0.0.0", *port};
   std::string_view host;
   if (text.starts_with('[')) {
     host = next_part(text, ']').substr(1);
@@ -35,7 +26,7 @@ std::optional<host_and_port> published_address(std::string_view text) {
   } else {
     host = next_part(text, ':');
   }
-  const auto port = published_number<std::uint16_t>(next_part(text, ':'));
+  const auto port = detail::parse_number<std::uint16_t>(next_part(text, ':'));
   if (host.empty() || !port) return std::nullopt;
   return host_and_port{std::string(host), *port};
 }
@@ -52,7 +43,7 @@ std::optional<published_server> published_server_in(std::int64_t id, std::string
   if (first.starts_with('[')) next_part(first, ']');
   next_part(first, ':');
   next_part(first, ':');
-  server.election_port = published_number<std::uint16_t>(next_part(first, ':')).value_or(0);
+  server.election_port = detail::parse_number<std::uint16_t>(next_part(first, ':')).value_or(0);
   return server;
 }
 
@@ -72,10 +63,10 @@ published_config read_published_config(std::string_view text) {
   while (!text.empty()) {
     auto value = next_part(text, '\n');
     const auto name = next_part(value, '=');
-    if (name == "version") config.version = published_number<std::uint64_t>(value, 16).value_or(0);
+    if (name == "version") config.version = detail::parse_number<std::uint64_t>(value, 16).value_or(0);
     if (name.starts_with("group.")) config.weighted = true;
     const auto id =
-        name.starts_with(prefix) ? published_number<std::int64_t>(name.substr(prefix.size())) : std::nullopt;
+        name.starts_with(prefix) ? detail::parse_number<std::int64_t>(name.substr(prefix.size())) : std::nullopt;
     if (!id) continue;
     if (auto server = published_server_in(*id, value)) by_id.insert_or_assign(*id, *std::move(server));
   }

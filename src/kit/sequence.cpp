@@ -1,6 +1,6 @@
 #include <algorithm>
-#include <charconv>
 
+#include "core/ascii.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 
 namespace zkr::recipes {
@@ -16,9 +16,7 @@ std::int32_t sequence_distance(std::int32_t a, std::int32_t b) noexcept {
 
 std::optional<std::int32_t> parse_sequence_number(std::string_view text) {
   std::int32_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, problem] = std::from_chars(text.data(), end, number);
-  if (problem != std::errc() || stop != end) return std::nullopt;
+  if (!zkr::detail::parse_into(text, number)) return std::nullopt;
   // Only what the server writes: padded to ten characters, longer only where the number is.
   constexpr std::int32_t widest_in_ten = -999'999'999;
   const std::size_t width = number < widest_in_ten ? sequence_width + 1 : sequence_width;

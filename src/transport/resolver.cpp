@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -74,8 +73,7 @@ result<server_name> parse_entry(std::string_view entry) {
   }
   if (rest.empty()) return server;
   rest.remove_prefix(1);
-  const auto parsed = std::from_chars(rest.data(), rest.data() + rest.size(), server.port);
-  if (parsed.ec != std::errc() || parsed.ptr != rest.data() + rest.size() || server.port == 0) {
+  if (!detail::parse_into(rest, server.port) || server.port == 0) {
     return bad_entry(entry, "the port is not a number from 1 to 65535");
   }
   return server;

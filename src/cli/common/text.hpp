@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "core/ascii.hpp"
 #include "core/duration_text.hpp"
 #include "core/platform/system_calls.hpp"
 #include "core/shell_word.hpp"
@@ -17,6 +17,7 @@ namespace zkr::cli {
 
 using detail::format_duration;
 using detail::parse_duration;
+using detail::parse_number;
 
 /// Text of foreign origin made fit for a terminal and for one line: control characters and broken UTF-8 as "\x1b".
 [[nodiscard]] std::string printable(std::string_view text);
@@ -45,14 +46,6 @@ template <typename... Values>
 [[nodiscard]] int exit_with(int status, fmt::format_string<Values...> text, Values&&... values) {
   print_message(text, std::forward<Values>(values)...);
   return status;
-}
-
-/// Parses all of `text`. An integer may have a base other than 10.
-template <typename Number, typename... Base>
-[[nodiscard]] std::optional<Number> parse_number(std::string_view text, Base... base) {
-  Number value{};
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value, base...);
-  return problem == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
 }
 
 /// As in "1 task" and "2 tasks".

@@ -4,11 +4,11 @@
 #include <sys/stat.h>
 
 #include <cerrno>
-#include <charconv>
 #include <string_view>
 #include <system_error>
 
 #include "client/session/ticket_text.hpp"
+#include "core/ascii.hpp"
 #include "core/atomic_file.hpp"
 #include "core/descriptor.hpp"
 #include "core/files/whole_file.hpp"
@@ -38,19 +38,13 @@ void append_hex(std::string& to, Number number) {
   for (int shift = static_cast<int>(sizeof number) * 8 - 4; shift >= 0; shift -= 4) to += digits[number >> shift & 15U];
 }
 
-template <typename Number>
-bool read_hex(std::string_view digits, Number& into) {
-  const auto [end, problem] = std::from_chars(digits.data(), digits.data() + digits.size(), into, 16);
-  return problem == std::errc() && end == digits.data() + digits.size();
-}
-
 /// Parses the second line of a file. A file without that line does not tell the timeout.
 std::optional<duration> parse_timeout(std::string_view line) {
   if (line.empty()) return duration::max();
   if (!line.starts_with(timeout_key) || !line.ends_with('\n')) return std::nullopt;
   std::int32_t milliseconds = 0;
-  const auto [end, problem] = std::from_chars(line.data() + timeout_key.size(), &line.back(), milliseconds);
-  if (problem != std::errc() || end != &line.back() || milliseconds <= 0) return std::nullopt;
+  line.remove_suffix(1);
+  if (!detail::parse_into(line.substr(timeout_key.size()), milliseconds) || milliseconds <= 0) return std::nullopt;
   return std::chrono::milliseconds(milliseconds);
 }
 
@@ -69,10 +63,11 @@ std::optional<session_ticket> detail::parse_ticket(std::string_view line) {
   std::uint64_t id = 0;
   session_ticket::password secret{};
   bool good = line.size() == line_bytes && line.starts_with(magic) && line.back() == '\n' &&
-              line[magic.size() + id_digits] == ' ' && read_hex(line.substr(magic.size(), id_digits), id) && id != 0;
+              line[magic.size() + id_digits] == ' ' && parse_into(line.substr(magic.size(), id_digits), id, 16) &&
+              id != 0;
   for (std::size_t i = 0; good && i < secret.size(); ++i) {
     std::uint8_t byte = 0;
-    good = read_hex(line.substr(magic.size() + id_digits + 1 + 2 * i, 2), byte);
+    good = parse_into(line.substr(magic.size() + id_digits + 1 + 2 * i, 2), byte, 16);
     secret[i] = static_cast<char>(byte);
   }
   if (!good) return std::nullopt;

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <filesystem>
 #include <map>
 
+#include "core/ascii.hpp"
 #include "server/admin/figures.hpp"
 
 namespace zkr::backend {
@@ -228,8 +228,7 @@ json set_trace_mask(const question& of) {
   if (given == of.parameters.end()) return refused("setTraceMask requires long traceMask argument");
   const std::string& text = given->second;
   std::int64_t mask = 0;
-  const auto read = std::from_chars(text.data() + (text.starts_with('+') ? 1 : 0), text.data() + text.size(), mask);
-  if (read.ec != std::errc() || read.ptr != text.data() + text.size()) {
+  if (!detail::parse_into(text.substr(text.starts_with('+') ? 1 : 0), mask)) {
     return refused("setTraceMask requires long traceMask argument, got " + text);
   }
   of.facts.trace_mask = mask;

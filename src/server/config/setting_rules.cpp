@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
 
 #include "core/ascii.hpp"
@@ -27,9 +26,7 @@ std::string whole(text value, std::int64_t least, std::int64_t most, std::int64_
   const bool hex = value.starts_with("0x");
   const text digits = hex ? value.substr(2) : value;
   std::int64_t number = 0;
-  const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), number, hex ? 16 : 10);
-  const bool is_number = read.ec == std::errc() && read.ptr == digits.data() + digits.size();
-  if (!is_number || number < least || number > most) {
+  if (!detail::parse_into(digits, number, hex ? 16 : 10) || number < least || number > most) {
     return fmt::format("'{}' is not an integer between {} and {}", value, least, most);
   }
   into = number;

@@ -3,7 +3,6 @@
 #include <nettle/memops.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "core/ascii.hpp"
 
@@ -16,8 +15,7 @@ constexpr std::size_t proof_bytes = 32;
 
 bool is_number(std::string_view text, int base, std::optional<int> wanted) {
   int number = 0;
-  const auto read = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  return read.ec == std::errc() && read.ptr == text.data() + text.size() && (!wanted || number == *wanted);
+  return detail::parse_into(text, number, base) && (!wanted || number == *wanted);
 }
 
 }  // namespace

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "core/ascii.hpp"
 #include "server/state/paths.hpp"
 
 namespace zkr::backend {
@@ -80,8 +80,7 @@ quota_figures parse_quota(std::string_view text) noexcept {
     // Apache's own texts have a stray '=' behind a value.
     const std::string_view value = pair.substr(equals + 1, pair.find('=', equals + 1) - equals - 1);
     std::int64_t number = -1;
-    const auto read = std::from_chars(value.data(), value.data() + value.size(), number);
-    if (read.ec != std::errc() || read.ptr != value.data() + value.size()) continue;
+    if (!detail::parse_into(value, number)) continue;
     const std::string_view key = pair.substr(0, equals);
     if (key == "count") figures.count = number;
     if (key == "bytes") figures.bytes = number;

@@ -3,9 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <optional>
+
+#include "core/ascii.hpp"
 
 namespace zkr::backend {
 
@@ -25,8 +26,7 @@ std::optional<std::int64_t> zxid_in(std::string_view name, std::string_view kind
   std::string_view digits = name.substr(kind.size() + 1);
   digits = digits.substr(0, digits.find('.'));
   std::int64_t zxid = 0;
-  const auto [end, failed] = std::from_chars(digits.data(), digits.data() + digits.size(), zxid, 16);
-  if (failed != std::errc() || end != digits.data() + digits.size() || digits.empty() || zxid < 0) return std::nullopt;
+  if (!detail::parse_into(digits, zxid, 16) || zxid < 0) return std::nullopt;
   return zxid;
 }
 

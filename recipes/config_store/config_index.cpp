@@ -37,16 +37,6 @@ const config_entry* config_index::find_publication(std::string_view uuid) const 
   return found == entries.end() ? nullptr : &*found;
 }
 
-std::vector<std::string_view> split(std::string_view text, char at) {
-  std::vector<std::string_view> words;
-  for (;;) {
-    const auto end = text.find(at);
-    words.push_back(text.substr(0, end));
-    if (end == std::string_view::npos) return words;
-    text.remove_prefix(end + 1);
-  }
-}
-
 std::string hexadecimal(std::uint64_t number) { return fmt::format("{:016x}", number); }
 
 std::optional<std::uint64_t> parse_hexadecimal(std::string_view text) {
@@ -59,7 +49,7 @@ std::string to_text(const config_entry& one) {
 }
 
 std::optional<config_entry> parse_entry(std::string_view line) {
-  const auto words = split(line, ' ');
+  const auto words = zkr::detail::split(line, " ");
   using zkr::detail::parse_into;
   config_entry one;
   if (words.size() != 6 || words[1].empty() || !parse_into(words[0], one.generation) ||
@@ -82,7 +72,7 @@ std::string to_text(const config_index& all) {
 std::optional<config_index> parse_index(std::string_view data) {
   config_index all;
   if (data.empty()) return all;
-  auto lines = split(data, '\n');
+  auto lines = zkr::detail::split(data, "\n");
   if (lines.front() != index_magic || !lines.back().empty()) return std::nullopt;
   lines.pop_back();
   for (std::size_t i = 1; i < lines.size(); ++i) {

@@ -55,8 +55,6 @@ struct config_index {
 
 [[nodiscard]] std::string hexadecimal(std::uint64_t number);
 [[nodiscard]] std::optional<std::uint64_t> parse_hexadecimal(std::string_view text);
-/// The words between single blanks; "" for what stands between two.
-[[nodiscard]] std::vector<std::string_view> split(std::string_view text, char at);
 
 inline constexpr const char* no_config_key =
     "invalid key: a key must not be empty, begin with '#', begin or end with a space, or contain a control character "

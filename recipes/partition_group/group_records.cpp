@@ -3,19 +3,14 @@
 #include <algorithm>
 #include <limits>
 
+#include "core/ascii.hpp"
 #include "recipes/common/integer_in.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 
 namespace zkr::recipes::partitions {
 namespace {
 
-/// Removes the text up to the next separator from `rest`, and returns it.
-std::string_view take_until(std::string_view& rest, char separator) {
-  const auto end = std::min(rest.find(separator), rest.size());
-  const auto taken = rest.substr(0, end);
-  rest.remove_prefix(std::min(end + 1, rest.size()));
-  return taken;
-}
+using zkr::detail::take_until;
 
 std::string list_text(const number_list& numbers) {
   std::string text;

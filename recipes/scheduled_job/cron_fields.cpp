@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "core/ascii.hpp"
 #include "recipes/common/integer_in.hpp"
 
 namespace zkr::recipes {
@@ -39,14 +40,6 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 7> cron_shor
                                                                                         {"@midnight", "0 0 * * *"},
                                                                                         {"@hourly", "0 * * * *"}}};
 
-std::vector<std::string_view> cron_parts(std::string_view text, std::string_view separators) {
-  std::vector<std::string_view> parts;
-  for (std::size_t at = 0; at <= text.size(); at += parts.back().size() + 1) {
-    parts.push_back(text.substr(at, text.find_first_of(separators, at) - at));
-  }
-  return parts;
-}
-
 std::optional<int> cron_value(std::string_view text, const cron_field_kind& kind) {
   const auto same_letter = [](char given, char lower) { return (given | 0x20) == lower; };
   for (std::size_t at = 0; at < kind.names.size(); at += 3) {
@@ -64,8 +57,8 @@ result<std::uint64_t> cron_range(std::string_view text, const cron_field_kind& k
   const auto invalid = [&](std::string_view advice) {
     return error::with_detail(errc::invalid_argument, fmt::format("invalid {} '{}'; {}", kind.name, text, advice));
   };
-  const auto stepped = cron_parts(text, "/");
-  const auto ends = cron_parts(stepped.front(), "-");
+  const auto stepped = zkr::detail::split(text, "/");
+  const auto ends = zkr::detail::split(stepped.front(), "-");
   const bool all = stepped.front() == "*";
   const auto first = all ? kind.least : cron_value(ends.front(), kind);
   const auto last = all ? kind.most : cron_value(ends.back(), kind);
@@ -100,7 +93,7 @@ std::vector<std::int64_t> cron_instants(const local_reading& reading, bool fixed
 }  // namespace
 
 result<cron_fields> cron_fields::parse(std::string_view expression) {
-  auto words = cron_parts(expression, " \t");
+  auto words = zkr::detail::split(expression, " \t");
   std::erase(words, std::string_view());
   for (const auto& [name, meaning] : cron_shorthands) {
     if (words.size() == 1 && words.front() == name) return parse(meaning);
@@ -116,7 +109,7 @@ result<cron_fields> cron_fields::parse(std::string_view expression) {
   const std::array fields{&parsed.minutes_, &parsed.hours_, &parsed.days_, &parsed.months_, &parsed.weekdays_};
   for (std::size_t i = 0; i < fields.size(); ++i) {
     fields[i]->star = words[i].starts_with('*');
-    for (const auto element : cron_parts(words[i], ",")) {
+    for (const auto element : zkr::detail::split(words[i], ",")) {
       const auto values = cron_range(element, cron_field_kinds[i]);
       if (!values.has_value()) return values.error();
       fields[i]->values |= *values;

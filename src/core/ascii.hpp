@@ -1,9 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 // Operations on text that do not depend on the locale. Bytes outside ASCII stay unchanged.
 namespace zkr::detail {
@@ -39,6 +41,23 @@ template <typename Predicate>
 /// Removes the characters in `spaces` from both ends of `text`.
 [[nodiscard]] constexpr std::string_view trim(std::string_view text, std::string_view spaces) noexcept {
   return trim_if(text, [spaces](char c) { return spaces.find(c) != std::string_view::npos; });
+}
+
+/// Removes the text up to and including the first `separator` from `text`, and returns it without the separator. If there is
+/// no separator, it takes all of `text`.
+constexpr std::string_view take_until(std::string_view& text, char separator) noexcept {
+  const std::string_view taken = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(taken.size() + 1, text.size()));
+  return taken;
+}
+
+/// Splits `text` at each of the characters in `separators`. Empty parts are kept, so there is always at least one part.
+[[nodiscard]] inline std::vector<std::string_view> split(std::string_view text, std::string_view separators) {
+  std::vector<std::string_view> parts;
+  for (std::size_t at = 0; at <= text.size(); at += parts.back().size() + 1) {
+    parts.push_back(text.substr(at, text.find_first_of(separators, at) - at));
+  }
+  return parts;
 }
 
 /// Parses all of `text`. An integer may have a base other than 10.

@@ -11,9 +11,7 @@ namespace {
 
 /// Removes the text up to the first `separator` from `text`, and returns it without the separator.
 std::string_view next_part(std::string_view& text, char separator) {
-  const auto part = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(text.size(), part.size() + 1));
-  return detail::trim(part, " \t\r");
+  return detail::trim(detail::take_until(text, separator), " \t\r");
 }
 
 /// Parses the start of "HOST:PORT..." or "[IPV6]:PORT...", or a single port.

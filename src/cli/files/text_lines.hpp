@@ -23,9 +23,7 @@ using detail::is_ascii_alphanumeric;
 
 /// Removes the first line from `text`, and returns it without its line feed.
 [[nodiscard]] constexpr std::string_view take_first_line(std::string_view& text) noexcept {
-  const std::string_view line = text.substr(0, text.find('\n'));
-  text.remove_prefix(std::min(line.size() + 1, text.size()));
-  return line;
+  return detail::take_until(text, '\n');
 }
 
 /// Returns an error whose detail is "line LINE: WHAT".

@@ -7,6 +7,7 @@
 
 #include "client/core/start_call.hpp"
 #include "client/session/followed_servers.hpp"
+#include "core/ascii.hpp"
 #include "core/thread.hpp"
 
 // ZooKeeper's dynamic configuration (3.5): a node that every server has, outside of any chroot.
@@ -17,12 +18,6 @@ constexpr std::string_view configuration = "/zookeeper/config";
 /// It changes when somebody changes the ensemble.
 constexpr auto between_looks = std::chrono::minutes(1);
 
-std::string_view taken_until(std::string_view& from, char end) {
-  const auto piece = from.substr(0, from.find(end));
-  from.remove_prefix(std::min(piece.size() + 1, from.size()));
-  return piece;
-}
-
 /// The host of "host:2888:3888:participant", brackets and all.
 std::string_view host_of(std::string_view address) {
   if (!address.starts_with('[')) return address.substr(0, address.find(':'));
@@ -32,7 +27,7 @@ std::string_view host_of(std::string_view address) {
 /// The value of the line "version=", which changes with each `reconfig`. Without that line, the whole text stands for it.
 std::string version_of(std::string_view text) {
   for (auto rest = text; !rest.empty();) {
-    if (const auto line = taken_until(rest, '\n'); line.starts_with("version=")) return std::string(line);
+    if (const auto line = take_until(rest, '\n'); line.starts_with("version=")) return std::string(line);
   }
   return std::string(text);
 }
@@ -144,10 +139,10 @@ void follow_servers(const std::shared_ptr<client_core>& client) {
 std::optional<std::string> servers_of_configuration(std::string_view text) {
   std::string all;
   while (!text.empty()) {
-    auto line = taken_until(text, '\n');
+    auto line = take_until(text, '\n');
     if (!line.starts_with("server.")) continue;
-    taken_until(line, '=');
-    const auto own = taken_until(line, ';');
+    take_until(line, '=');
+    const auto own = take_until(line, ';');
     if (line.empty()) return std::nullopt;
     const auto colon = line.rfind(':');
     auto host = colon == std::string_view::npos ? std::string_view() : line.substr(0, colon);

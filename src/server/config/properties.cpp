@@ -22,30 +22,6 @@ std::string trimmed(const std::string& text) {
   return std::string(detail::trim_if(text, [](char c) { return static_cast<unsigned char>(c) <= ' '; }));
 }
 
-/// Lines that end with \n, \r or \r\n.
-class lines {
- public:
-  explicit lines(std::string_view text) : rest_(text) {}
-
-  bool take(std::string_view& line) {
-    if (rest_.empty()) return false;
-    const std::size_t end = rest_.find_first_of("\r\n");
-    line = rest_.substr(0, end);
-    ++number_;
-    if (end == std::string_view::npos) {
-      rest_ = {};
-    } else {
-      rest_.remove_prefix(end + (rest_.substr(end, 2) == "\r\n" ? 2 : 1));
-    }
-    return true;
-  }
-  [[nodiscard]] int number() const noexcept { return number_; }
-
- private:
-  std::string_view rest_;
-  int number_ = 0;
-};
-
 bool is_continued(std::string_view line) {
   std::size_t backslashes = 0;
   while (backslashes < line.size() && line[line.size() - 1 - backslashes] == '\\') ++backslashes;
@@ -138,18 +114,22 @@ properties parse_properties(std::string_view text, property_spaces spaces) {
     read.bad = {1, decoded.error().detail()};
     return read;
   }
-  lines from(*decoded);
-  std::string_view line;
-  while (from.take(line)) {
-    line = without_leading(line);
+  std::string_view rest = *decoded;
+  int number = 0;
+  const auto take_line = [&] {
+    ++number;
+    return without_leading(detail::take_until(rest, '\n'));
+  };
+  while (!rest.empty()) {
+    std::string_view line = take_line();
     if (line.empty() || line.front() == '#' || line.front() == '!') continue;
     property_line one;
-    one.line = from.number();
+    one.line = number;
     std::string whole(line);
     while (is_continued(line)) {
       whole.pop_back();
-      if (!from.take(line)) break;
-      whole.append(without_leading(line));
+      line = take_line();
+      whole.append(line);
     }
     if (whole.empty()) continue;
     if (std::string bad = split(whole, spaces, one); !bad.empty()) {

@@ -4,6 +4,8 @@
 #include <array>
 #include <limits>
 
+#include "core/ascii.hpp"
+
 namespace zkr::backend {
 
 namespace {
@@ -14,19 +16,9 @@ constexpr std::string_view digest_scheme = "digest";
 constexpr std::string_view ip_scheme = "ip";
 constexpr std::string_view super_scheme = "super";
 
-std::vector<std::string_view> split(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (true) {
-    const std::size_t at = text.find(separator);
-    parts.push_back(text.substr(0, at));
-    if (at == std::string_view::npos) return parts;
-    text.remove_prefix(at + 1);
-  }
-}
-
 // Apache splits with String.split, which drops empty parts at the end: "a:b:" is as good as "a:b".
 bool is_digest_id(std::string_view id) {
-  std::vector<std::string_view> parts = split(id, ':');
+  std::vector<std::string_view> parts = detail::split(id, ":");
   while (parts.size() > 1 && parts.back().empty()) parts.pop_back();
   return parts.size() == 2;
 }
@@ -46,7 +38,7 @@ std::optional<int> java_int(std::string_view text) {
 }
 
 std::optional<std::uint32_t> ipv4(std::string_view text) {
-  const std::vector<std::string_view> parts = split(text, '.');
+  const std::vector<std::string_view> parts = detail::split(text, ".");
   if (parts.size() != 4) return std::nullopt;
   std::uint32_t address = 0;
   for (const std::string_view part : parts) {

@@ -1,5 +1,6 @@
 #include "core/digest_md5.hpp"
 
+#include <fmt/format.h>
 #include <nettle/md5.h>
 
 #include <algorithm>
@@ -22,12 +23,8 @@ std::string md5(std::string_view of) {
 }
 
 std::string hex(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    text.append({digits[byte >> 4U], digits[byte & 15U]});
-  }
+  for (const char c : bytes) text += fmt::format("{:02x}", static_cast<unsigned char>(c));
   return text;
 }
 

@@ -51,8 +51,6 @@ std::string utc(std::int64_t milliseconds) {
   return fmt::format("{:%FT%T}.{:03}Z", broken, rest);
 }
 
-std::string hex(std::int64_t number) { return fmt::format("{:#x}", static_cast<std::uint64_t>(number)); }
-
 std::optional<std::int64_t> parse_session(std::string_view text) {
   if (text.starts_with('-')) return parse_number<std::int64_t>(text);
   return text.starts_with("0x") ? parse_number<std::uint64_t>(text.substr(2), 16) : parse_number<std::uint64_t>(text);

@@ -1,6 +1,7 @@
 #include "zkrecipes/session_ticket.hpp"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/stat.h>
 
 #include <cerrno>
@@ -32,12 +33,6 @@ error refused(const char* why, const std::string& file) {
   return error(errc::invalid_argument, "session_ticket", {}, file + ": " + why);
 }
 
-template <typename Number>
-void append_hex(std::string& to, Number number) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  for (int shift = static_cast<int>(sizeof number) * 8 - 4; shift >= 0; shift -= 4) to += digits[number >> shift & 15U];
-}
-
 /// Parses the second line of a file. A file without that line does not tell the timeout.
 std::optional<duration> parse_timeout(std::string_view line) {
   if (line.empty()) return duration::max();
@@ -51,10 +46,8 @@ std::optional<duration> parse_timeout(std::string_view line) {
 }  // namespace
 
 std::string detail::format_ticket(std::int64_t id, const session_ticket::password& secret) {
-  std::string text(magic);
-  append_hex(text, static_cast<std::uint64_t>(id));
-  text += ' ';
-  for (const char byte : secret) append_hex(text, static_cast<std::uint8_t>(byte));
+  std::string text = fmt::format("{}{:016x} ", magic, static_cast<std::uint64_t>(id));
+  for (const char byte : secret) text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   text += '\n';
   return text;
 }

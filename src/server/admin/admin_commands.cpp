@@ -8,6 +8,7 @@
 #include <map>
 
 #include "core/ascii.hpp"
+#include "core/log_line.hpp"
 #include "server/admin/figures.hpp"
 
 namespace zkr::backend {
@@ -94,8 +95,8 @@ json last_snapshot(const question& of) {
 
 // ---- connections and sessions ---------------------------------------------------------------------------------------
 
-/// Many JSON parsers round a 64-bit number, so each field with session IDs has a twin with these strings.
-std::string session_as_hex(session_id id) { return fmt::format("{:#x}", static_cast<std::uint64_t>(id)); }
+/// Many JSON parsers round a 64-bit number, so each field with session IDs has a twin with hexadecimal strings.
+using detail::hex;
 
 json connection_basics(const connection& one) {
   return {{"remote_socket_address", fmt::format("{}:{}", one.peer.address, one.peer.port)},
@@ -120,7 +121,7 @@ json connections(const question& of) {
     json shown = connection_basics(*one);
     if (one->session != nullptr) {
       shown["session_id"] = one->last_session;
-      shown["session_id_hex"] = session_as_hex(one->last_session);
+      shown["session_id_hex"] = hex(one->last_session);
       shown["last_operation"] = short_name(one->last_operation);
       shown["established"] = one->established_ms;
       shown["session_timeout"] = whole_ms(one->session->timeout);
@@ -148,14 +149,14 @@ json dump(const question& of) {
     std::sort(ids.begin(), ids.end());
     expiries[std::to_string(deadline)] = ids;
     json& strings = expiries_hex[std::to_string(deadline)];
-    for (const session_id id : ids) strings.push_back(session_as_hex(id));
+    for (const session_id id : ids) strings.push_back(hex(id));
   }
   json ephemerals = json::object();
   json ephemerals_hex = json::object();
   for (const auto& [id, nodes] : of.server.state().nodes().ephemerals_by_session()) {
     json& paths = ephemerals[std::to_string(id)] = json::array();
     for (const auto& [zxid, one] : nodes) paths.push_back(one->path);
-    ephemerals_hex[session_as_hex(id)] = paths;
+    ephemerals_hex[hex(id)] = paths;
   }
   return {{"expiry_time_to_session_ids", std::move(expiries)},
           {"expiry_time_to_session_ids_hex", std::move(expiries_hex)},
@@ -188,7 +189,7 @@ json watch_list(const question& of) {
   json shown = json::object();
   json shown_hex = json::object();
   for (auto& [id, paths] : by_session) {
-    shown_hex[session_as_hex(id)] = paths;
+    shown_hex[hex(id)] = paths;
     shown[std::to_string(id)] = std::move(paths);
   }
   return {{"session_id_to_watched_paths", std::move(shown)}, {"session_id_to_watched_paths_hex", std::move(shown_hex)}};
@@ -202,7 +203,7 @@ json watches_by_path(const question& of) {
   }
   json shown_hex = shown;
   for (json& ids : shown_hex) {
-    for (json& id : ids) id = session_as_hex(id.get<session_id>());
+    for (json& id : ids) id = hex(id.get<session_id>());
   }
   return {{"path_to_session_ids", std::move(shown)}, {"path_to_session_ids_hex", std::move(shown_hex)}};
 }

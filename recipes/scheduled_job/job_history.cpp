@@ -8,6 +8,8 @@
 #include <limits>
 #include <nlohmann/json.hpp>
 
+#include "core/duration_text.hpp"
+
 namespace zkr {
 namespace {
 
@@ -224,13 +226,8 @@ std::string job_history_text(const job_history& history) {
 }
 
 std::string job_time_text(job_time time) {
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  if (std::chrono::abs(day.time_since_epoch()) > std::chrono::years(10'000)) return "an invalid date";
-  const std::chrono::year_month_day date(day);
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(time - day).count();
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}Z", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), seconds / 3'600,
-                     seconds / 60 % 60, seconds % 60);
+  const std::string text = zkr::detail::utc(time.time_since_epoch().count());
+  return text.ends_with('Z') ? text.substr(0, text.find('.')) + 'Z' : "an invalid date";
 }
 
 }  // namespace recipes

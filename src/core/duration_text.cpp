@@ -1,7 +1,10 @@
 #include "core/duration_text.hpp"
 
+#include <fmt/format.h>
+
 #include <array>
 #include <charconv>
+#include <chrono>
 #include <cstdint>
 
 namespace zkr::detail {
@@ -42,6 +45,18 @@ std::string format_duration(duration span) {
     if (count % candidate.nanoseconds == 0) return std::to_string(count / candidate.nanoseconds).append(candidate.name);
   }
   return {};
+}
+
+std::string utc(std::int64_t milliseconds) {
+  const std::chrono::milliseconds since(milliseconds);
+  constexpr std::chrono::years limit(10'000);
+  if (since > limit || since < -limit) return fmt::format("{}ms", milliseconds);
+  const auto days = std::chrono::floor<std::chrono::days>(since);
+  const std::chrono::year_month_day date{std::chrono::sys_days(days)};
+  const std::chrono::hh_mm_ss time(since - days);
+  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", static_cast<int>(date.year()),
+                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), time.hours().count(),
+                     time.minutes().count(), time.seconds().count(), time.subseconds().count());
 }
 
 }  // namespace zkr::detail

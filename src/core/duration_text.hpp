@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,5 +15,9 @@ namespace zkr::detail {
 
 /// As people write it, in its largest exact unit: "10s", "1500ms", "0s".
 [[nodiscard]] std::string format_duration(duration span);
+
+/// Formats milliseconds since 1970 as "2026-01-31T23:59:59.999Z", or as a number with "ms" if they are more than 10,000 years.
+/// Unlike gmtime_r it takes no lock, so a forked child may call it.
+[[nodiscard]] std::string utc(std::int64_t milliseconds);
 
 }  // namespace zkr::detail

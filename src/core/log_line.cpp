@@ -11,6 +11,7 @@
 #include <mutex>
 #include <string>
 
+#include "core/duration_text.hpp"
 #include "core/per_process.hpp"
 
 namespace zkr::detail {
@@ -49,13 +50,8 @@ bool try_write(std::string line) {
 std::string dated(log_level level, std::string_view text) {
   constexpr std::array names = {"error", "warn", "info", "debug"};
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
-  const auto day = std::chrono::floor<std::chrono::days>(now);
-  const std::chrono::year_month_day date(day);
-  const std::chrono::hh_mm_ss time(now - day);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z {} {}\n", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), time.hours().count(),
-                     time.minutes().count(), time.seconds().count(), time.subseconds().count(),
-                     names.at(static_cast<std::size_t>(level)), text);
+  return fmt::format("{} {} {}\n", utc(now.time_since_epoch().count()), names.at(static_cast<std::size_t>(level)),
+                     text);
 }
 
 }  // namespace

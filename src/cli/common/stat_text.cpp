@@ -1,6 +1,5 @@
 #include "cli/common/stat_text.hpp"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -37,18 +36,6 @@ void add_base64_fields(nlohmann::ordered_json& value) {
 std::int64_t wall_clock_ms() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
-}
-
-std::string utc(std::int64_t milliseconds) {
-  auto seconds = static_cast<std::time_t>(milliseconds / 1000);
-  auto rest = milliseconds % 1000;
-  if (rest < 0) {
-    rest += 1000;
-    --seconds;
-  }
-  std::tm broken{};
-  if (gmtime_r(&seconds, &broken) == nullptr) return fmt::format("{}ms", milliseconds);
-  return fmt::format("{:%FT%T}.{:03}Z", broken, rest);
 }
 
 std::optional<std::int64_t> parse_session(std::string_view text) {

@@ -6,17 +6,17 @@
 #include <string>
 #include <string_view>
 
+#include "core/duration_text.hpp"
 #include "core/log_line.hpp"
 #include "zkrecipes/node.hpp"
 
 namespace zkr::cli {
 
 using detail::hex;
+using detail::utc;
 
 /// This host's clock, in milliseconds since 1970.
 [[nodiscard]] std::int64_t wall_clock_ms();
-/// A server's wall clock, ms since 1970, as RFC 3339 in UTC.
-[[nodiscard]] std::string utc(std::int64_t milliseconds);
 /// Parses a session ID as the tool prints it: "0x1f", or a signed decimal number.
 [[nodiscard]] std::optional<std::int64_t> parse_session(std::string_view text);
 /// Metadata as lines "name value", one each, times in UTC.

@@ -29,7 +29,7 @@ MAY_INCLUDE = {
     "companion": {"core": "", "wire": "", "tls": "", "client": "", "companion": ""},
     "recipes": {"core": PUBLIC_ONLY, "client": PUBLIC_ONLY, "kit": PUBLIC_ONLY, "recipes": ""},
     "server": {"core": "", "wire": "", "server": ""},
-    "ensemble": {"core": "", "wire": "", "server": "", "ensemble": ""},
+    "ensemble": {"core": "", "wire": "", "transport": "", "server": "", "ensemble": ""},
     "prometheus": {"core": PUBLIC_ONLY, "client": PUBLIC_ONLY, "prometheus": ""},
 }
 EVERYTHING = ["core", "wire", "tls", "kerberos", "transport", "client", "kit", "recipes", "server", "ensemble",

@@ -19,6 +19,7 @@ target_sources(
     pollable_executor.cpp
     process_info.cpp
     saved_text.cpp
+    servers/published_config.cpp
     thread.cpp
     files/whole_file.cpp)
 

@@ -176,10 +176,10 @@ result<void> write_ensemble(const fs::path& folder, const ensemble_plan& plan) {
 }
 
 result<ensemble_member> ensemble_member::from(const fs::path& folder, member_config config,
-                                              const published_config& current) {
+                                              const detail::published_config& current) {
   const auto file = folder / "zoo.cfg";
   if (const auto& bad = config.settings.bad) return failed(file, fmt::format("line {}: {}", bad->line, bad->what));
-  const published_config& quorum = current.version != 0 ? current : config.quorum;
+  const detail::published_config& quorum = current.version != 0 ? current : config.quorum;
   ensemble_member one = without_config(folder, quorum);
   one.data_ = config.value("dataDir");
   one.data_log_ = config.value("dataLogDir");
@@ -189,7 +189,7 @@ result<ensemble_member> ensemble_member::from(const fs::path& folder, member_con
   one.removed_ = listed == nullptr && current.version != 0 && !config.dynamic_file().empty();
 
   const auto* line = listed != nullptr ? listed : config.quorum.find(id);
-  host_and_port client{config.value("clientPortAddress"), config.port("clientPort")};
+  detail::host_and_port client{config.value("clientPortAddress"), config.port("clientPort")};
   if (client.port == 0 && line != nullptr && line->client) client = *line->client;
   one.tls_only_ = client.port == 0;
   if (one.tls_only_) client = {config.value("secureClientPortAddress"), config.port("secureClientPort")};
@@ -207,7 +207,7 @@ result<ensemble_member> ensemble_member::from(const fs::path& folder, member_con
   return one;
 }
 
-ensemble_member ensemble_member::without_config(const fs::path& folder, const published_config& current) {
+ensemble_member ensemble_member::without_config(const fs::path& folder, const detail::published_config& current) {
   ensemble_member one(folder);
   for (const auto& server : current.servers) {
     if (server.votes) ++one.voters_;
@@ -339,7 +339,7 @@ result<std::vector<ensemble_member>> open_ensemble(const fs::path& folder) {
     members.push_back(*std::move(one));
   }
   auto remote = newest.quorum.servers;
-  std::erase_if(remote, [&members](const published_server& server) {
+  std::erase_if(remote, [&members](const detail::published_server& server) {
     return !server.votes || std::any_of(members.begin(), members.end(), [&server](const ensemble_member& one) {
       return id_of(one.config(), one.number()) == server.id;
     });

@@ -58,10 +58,10 @@ class ensemble_member {
   /// @param current  The ensemble's newest configuration. If it has no version, `config` alone counts.
   /// @par Errors     io_error: zoo.cfg cannot be parsed. invalid_argument: it has no client port.
   [[nodiscard]] static result<ensemble_member> from(const std::filesystem::path& folder, member_config config,
-                                                    const published_config& current);
+                                                    const detail::published_config& current);
   /// Returns a member whose zoo.cfg is lost and cannot be derived. It has no port, and `restore()` fails.
   [[nodiscard]] static ensemble_member without_config(const std::filesystem::path& folder,
-                                                      const published_config& current);
+                                                      const detail::published_config& current);
 
   [[nodiscard]] std::size_t number() const;
 
@@ -82,7 +82,7 @@ class ensemble_member {
   /// Whether its folders hold transactions. An empty member that was started has an empty snapshot.
   [[nodiscard]] bool has_data() const;
   /// The voters whose directories are not on this host.
-  [[nodiscard]] const std::vector<published_server>& remote_voters() const noexcept { return remote_voters_; }
+  [[nodiscard]] const std::vector<detail::published_server>& remote_voters() const noexcept { return remote_voters_; }
   /// Whether `start()` tells Apache ZooKeeper not to vote without data. That is necessary if the data of some voters cannot
   /// be seen from here. The file data/initialize allows the vote once, and the server then deletes it.
   [[nodiscard]] bool needs_data_to_vote() const noexcept { return votes_ && !remote_voters_.empty(); }
@@ -131,7 +131,7 @@ class ensemble_member {
   std::filesystem::path data_log_;  ///< dataLogDir; empty: the same.
   bool votes_ = true;
   std::size_t voters_ = 0;
-  std::vector<published_server> remote_voters_;
+  std::vector<detail::published_server> remote_voters_;
 };
 
 /// The members whose folders are in `folder`, in the order of their numbers; also those of this machine whose folders are

@@ -15,7 +15,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-const published_server* server_line(const member_config& config, std::size_t number) {
+const detail::published_server* server_line(const member_config& config, std::size_t number) {
   return config.quorum.find(static_cast<std::int64_t>(number));
 }
 
@@ -60,7 +60,7 @@ std::string with_lines(std::string_view text, const std::map<int, std::string>& 
 
 }  // namespace
 
-bool is_local(const published_server& server, const member_configs& known) {
+bool is_local(const detail::published_server& server, const member_configs& known) {
   const auto& host = server.quorum.host;
   if (host.starts_with("127.") || host == "localhost" || host == "::1" || host == "0:0:0:0:0:0:0:1") return true;
   return std::any_of(known.begin(), known.end(), [&host](const auto& one) {

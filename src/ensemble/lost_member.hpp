@@ -10,7 +10,7 @@
 namespace zkr::testing {
 
 /// Whether a server of the ensemble belongs on this host.
-[[nodiscard]] bool is_local(const published_server& server, const member_configs& known);
+[[nodiscard]] bool is_local(const detail::published_server& server, const member_configs& known);
 
 /// Derives the configuration of a server whose zoo.cfg is lost from that of the server `model`, which must list it.
 ///

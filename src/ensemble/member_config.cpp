@@ -14,7 +14,7 @@ member_config member_config::parse(std::string text, std::string dynamic_text) {
   for (const auto& one : backend::parse_properties(config.dynamic_text).list) lines += one.key + "=" + one.value + "\n";
   const auto name = config.dynamic_file().filename().string();
   if (!config.dynamic_text.empty()) lines += "version=" + name.substr(name.rfind('.') + 1) + "\n";
-  config.quorum = read_published_config(lines);
+  config.quorum = detail::read_published_config(lines);
   return config;
 }
 

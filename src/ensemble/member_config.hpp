@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "ensemble/published_config.hpp"
+#include "core/servers/published_config.hpp"
 #include "server/config/properties.hpp"
 
 namespace zkr::testing {
@@ -18,7 +18,7 @@ struct member_config {
   std::string text;          ///< The content of zoo.cfg.
   std::string dynamic_text;  ///< The content of the dynamic configuration file. Empty if there is none, or it is lost.
   backend::properties settings;
-  published_config quorum;  ///< The `server.N` lines of either file.
+  detail::published_config quorum;  ///< The `server.N` lines of either file.
 
   [[nodiscard]] static member_config parse(std::string text, std::string dynamic_text);
 

@@ -60,9 +60,9 @@ class diagnosis {
 struct server_info {
   known_server server;
   server_state state;
-  testing::published_config membership;  ///< Has no servers if it is not a member, or has not told.
-  named_values figures;                  ///< The reply to mntr; empty if the server does not allow it.
-  named_values configuration;            ///< The reply to conf; empty if the server does not allow it.
+  detail::published_config membership;  ///< Has no servers if it is not a member, or has not told.
+  named_values figures;                 ///< The reply to mntr; empty if the server does not allow it.
+  named_values configuration;           ///< The reply to conf; empty if the server does not allow it.
 };
 
 /// A session timeout below which holders can lose their locks needlessly.

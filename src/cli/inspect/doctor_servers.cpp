@@ -60,8 +60,8 @@ void examine_entry(const ensemble_survey& survey, const surveyed_server& one, di
 void examine_membership(const std::vector<server_info>& servers, diagnosis& found) {
   const auto first =
       std::find_if(servers.begin(), servers.end(), [](const auto& one) { return !one.membership.servers.empty(); });
-  const auto first_difference = [](const testing::published_config& a, const testing::published_config& b) {
-    return std::find_if(a.servers.begin(), a.servers.end(), [&b](const testing::published_server& one) {
+  const auto first_difference = [](const detail::published_config& a, const detail::published_config& b) {
+    return std::find_if(a.servers.begin(), a.servers.end(), [&b](const detail::published_server& one) {
       const auto* other = b.find(one.id);
       if (other == nullptr || other->votes != one.votes || other->quorum.port != one.quorum.port) return true;
       return other->quorum.host != one.quorum.host && !other->quorum.is_wildcard() && !one.quorum.is_wildcard();

@@ -13,9 +13,9 @@
 namespace zkr::cli {
 namespace {
 
+using detail::published_config;
+using detail::published_server;
 using testing::member_role;
-using testing::published_config;
-using testing::published_server;
 
 bool is_same_host(const known_server& a, const known_server& b) {
   return std::find_first_of(a.addresses.begin(), a.addresses.end(), b.addresses.begin(), b.addresses.end()) !=
@@ -165,7 +165,7 @@ class surveyor {
   }
 
   /// The client address that a server has published for itself.
-  static std::optional<testing::host_and_port> own_client_address(const surveyed_server& one) {
+  static std::optional<detail::host_and_port> own_client_address(const surveyed_server& one) {
     const auto* entry = one.identity.id ? one.identity.config.find(*one.identity.id) : nullptr;
     return entry != nullptr ? entry->client : std::nullopt;
   }
@@ -181,7 +181,7 @@ class surveyor {
   }
 
   /// Servers behind sidecars all publish the same loopback address, which then leads to none of them.
-  [[nodiscard]] std::optional<testing::host_and_port> distinct_client_address(const published_server& entry) const {
+  [[nodiscard]] std::optional<detail::host_and_port> distinct_client_address(const published_server& entry) const {
     const auto& all = found_.config.servers;
     const auto users =
         std::count_if(all.begin(), all.end(), [&entry](const auto& one) { return one.client == entry.client; });

@@ -43,8 +43,8 @@ struct surveyed_server {
 };
 
 struct ensemble_survey {
-  std::vector<surveyed_server> servers;   ///< The listed servers in their order, and then the unlisted voters.
-  testing::published_config config = {};  ///< Has no servers if the membership is not known.
+  std::vector<surveyed_server> servers;  ///< The listed servers in their order, and then the unlisted voters.
+  detail::published_config config = {};  ///< Has no servers if the membership is not known.
   /// Why the list could not be compared with the membership. Empty if no server is serving or publishes a membership.
   std::string membership_problem = {};
   bool sessions_stall = false;  ///< No server has opened a session in time.

@@ -23,7 +23,7 @@ class protocol_observer final : public detail::notice_observer {
 };
 
 /// Apache ZooKeeper puts the low byte of its server ID into the top byte of each session ID.
-std::optional<std::int64_t> creator_of(std::int64_t session, const testing::published_config& config) {
+std::optional<std::int64_t> creator_of(std::int64_t session, const detail::published_config& config) {
   const auto low_byte = static_cast<std::int64_t>(static_cast<std::uint64_t>(session) >> 56U);
   std::optional<std::int64_t> found;
   for (const auto& one : config.servers) {
@@ -51,7 +51,7 @@ void identify_by_session(const connection_settings& with, const known_server& se
       into.problem = node.error().message();
       return;
     }
-    into.config = testing::read_published_config(node->data);
+    into.config = detail::read_published_config(node->data);
     into.is_from_znode = true;
     const bool is_apache = path == "/zookeeper/config" && !into.config.servers.empty();
     const bool is_this_server = !(with.tls || with.kerberos) || session_address(with, server) == server.name;
@@ -66,7 +66,7 @@ void identify_by_session(const connection_settings& with, const known_server& se
 
 server_identity identity_in(std::string_view conf) {
   server_identity identity;
-  identity.config = testing::read_published_config(conf);
+  identity.config = detail::read_published_config(conf);
   const auto values = read_values(conf, '=');
   for (const auto* name : {"serverId", "server_id"}) {  // The second is ClickHouse Keeper's.
     const auto found = values.find(name);

@@ -6,17 +6,17 @@
 #include <vector>
 
 #include "cli/inspect/four_letter_replies.hpp"
-#include "ensemble/published_config.hpp"
+#include "core/servers/published_config.hpp"
 
 namespace zkr::cli {
 
 /// What a server says about itself and about the membership of its ensemble.
 struct server_identity {
-  std::optional<std::int64_t> id;    ///< Its server ID (myid).
-  testing::published_config config;  ///< Has no servers if it publishes no membership, or if `problem` is set.
-  std::string problem;               ///< Why the membership could not be read.
-  bool stalled = false;              ///< It did not open a session in time, which requires a quorum.
-  bool is_from_znode = false;        ///< `config` was read from a znode, not with conf.
+  std::optional<std::int64_t> id;   ///< Its server ID (myid).
+  detail::published_config config;  ///< Has no servers if it publishes no membership, or if `problem` is set.
+  std::string problem;              ///< Why the membership could not be read.
+  bool stalled = false;             ///< It did not open a session in time, which requires a quorum.
+  bool is_from_znode = false;       ///< `config` was read from a znode, not with conf.
 };
 
 /// Parses the reply to conf.

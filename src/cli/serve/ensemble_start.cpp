@@ -154,7 +154,7 @@ class starter {
     return running;
   }
 
-  [[nodiscard]] const std::vector<testing::published_server>& remote_voters() const {
+  [[nodiscard]] const std::vector<detail::published_server>& remote_voters() const {
     return members_.front().remote_voters();
   }
 
@@ -177,7 +177,7 @@ class starter {
   [[nodiscard]] bool leads_here() const {
     auto local = members_.front().config().quorum.servers;
     std::erase_if(local, [this](const auto& one) {
-      return std::ranges::count(remote_voters(), one.id, &testing::published_server::id) > 0;
+      return std::ranges::count(remote_voters(), one.id, &detail::published_server::id) > 0;
     });
     return reaches_quorum(local, local.size() + 1);
   }

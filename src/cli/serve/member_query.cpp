@@ -65,7 +65,7 @@ bool accepts_connections(const std::string& host, std::uint16_t port) {
 
 }  // namespace
 
-bool reaches_quorum(const std::vector<testing::published_server>& remote, std::size_t needed) {
+bool reaches_quorum(const std::vector<detail::published_server>& remote, std::size_t needed) {
   std::vector<std::future<bool>> leads;
   std::vector<std::future<bool>> runs;
   for (const auto& one : remote) {

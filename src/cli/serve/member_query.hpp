@@ -28,6 +28,6 @@ class member_query {
 
 /// Whether a quorum can be reached from this host: one of the `remote` voters leads, or `needed` of them are running.
 /// Their client ports are unknown, so it connects to their other ports. Only a leader listens on its quorum port.
-[[nodiscard]] bool reaches_quorum(const std::vector<testing::published_server>& remote, std::size_t needed);
+[[nodiscard]] bool reaches_quorum(const std::vector<detail::published_server>& remote, std::size_t needed);
 
 }  // namespace zkr::cli

@@ -21,8 +21,8 @@
 #include "cli/common/text.hpp"
 #include "cli/inspect/ensemble_survey.hpp"
 #include "client/core/start_call.hpp"
+#include "core/servers/published_config.hpp"
 #include "ensemble/host_lookup.hpp"
-#include "ensemble/published_config.hpp"
 
 // `zkr reconfig`: shows and changes the servers of an ensemble.
 namespace zkr::cli {
@@ -63,13 +63,13 @@ bool add_server_line(std::string_view line, server_lines& lines) {
   const std::string value(line.substr(equals + 1));
   // The server splits the request at commas and line ends, and interprets backslashes.
   if (value.find_first_of(",=\\ ") != std::string::npos || printable(value) != value) return false;
-  return !testing::read_published_config(config_text_of({{id, value}})).servers.empty() &&
+  return !detail::read_published_config(config_text_of({{id, value}})).servers.empty() &&
          lines.emplace(id, value).second;
 }
 
 /// Whether each port in the value of a `server.N` line is between 1 and 65535.
 bool has_valid_ports(const std::string& value) {
-  const auto parsed = testing::read_published_config(config_text_of({{0, value}})).servers.front();
+  const auto parsed = detail::read_published_config(config_text_of({{0, value}})).servers.front();
   const auto semicolon = value.find(';');
   const bool has_client_part =
       semicolon != std::string::npos && semicolon + 1 < value.size() && value[semicolon + 1] != ';';
@@ -85,7 +85,7 @@ class host_matcher {
   host_matcher(const server_lines& added, const server_lines& kept, duration timeout) {
     std::map<std::string, testing::host_lookup> lookups;
     for (const auto* lines : {&added, &kept}) {
-      for (const auto& one : testing::read_published_config(config_text_of(*lines)).servers) {
+      for (const auto& one : detail::read_published_config(config_text_of(*lines)).servers) {
         lookups.try_emplace(one.quorum.host, one.quorum.host);
         if (one.client) lookups.try_emplace(one.client->host, one.client->host);
       }
@@ -135,7 +135,7 @@ result<void> send_reconfig(const operations& client, const std::string& members,
       });
 }
 
-bool has_same_servers(const testing::published_config& a, const testing::published_config& b) {
+bool has_same_servers(const detail::published_config& a, const detail::published_config& b) {
   return std::equal(
       a.servers.begin(), a.servers.end(), b.servers.begin(), b.servers.end(),
       [](const auto& x, const auto& y) { return x.id == y.id && x.quorum == y.quorum && x.votes == y.votes; });
@@ -144,8 +144,8 @@ bool has_same_servers(const testing::published_config& a, const testing::publish
 /// The servers that serve as the leader or as followers, by ID. Observers cannot acknowledge a change.
 using serving_voters = std::map<std::int64_t, known_server>;
 
-serving_voters find_serving_voters(const connection_settings& with, const testing::published_config& current,
-                                   const testing::published_config& next) {
+serving_voters find_serving_voters(const connection_settings& with, const detail::published_config& current,
+                                   const detail::published_config& next) {
   auto named = servers_in(with.servers).value_or(std::vector<transport::server_name>());
   std::map<std::size_t, std::int64_t> id_of_entry;
   for (const auto* config : {&current, &next}) {
@@ -173,8 +173,8 @@ serving_voters find_serving_voters(const connection_settings& with, const testin
 }
 
 /// Removes the servers from `serving` that get another quorum address, election port or client port.
-serving_voters without_moved(serving_voters serving, const testing::published_config& current,
-                             const testing::published_config& next) {
+serving_voters without_moved(serving_voters serving, const detail::published_config& current,
+                             const detail::published_config& next) {
   for (const auto& after : next.servers) {
     const auto* const before = current.find(after.id);
     if (before == nullptr) continue;
@@ -186,7 +186,7 @@ serving_voters without_moved(serving_voters serving, const testing::published_co
 }
 
 /// Returns why `config` has no quorum, or an empty string if it has one.
-std::string quorum_problem(const char* which, const testing::published_config& config, const serving_voters& serving) {
+std::string quorum_problem(const char* which, const detail::published_config& config, const serving_voters& serving) {
   std::size_t voters = 0;
   std::vector<std::int64_t> missing;
   for (const auto& one : config.servers) {
@@ -203,11 +203,11 @@ std::string quorum_problem(const char* which, const testing::published_config& c
 }
 
 /// Returns which address `next` gives to two listeners, or an empty string. A line need not name its server's client port.
-std::string address_problem(const testing::published_config& next, const serving_voters& serving,
+std::string address_problem(const detail::published_config& next, const serving_voters& serving,
                             const host_matcher& hosts) {
-  std::vector<std::pair<std::int64_t, testing::host_and_port>> taken;
+  std::vector<std::pair<std::int64_t, detail::host_and_port>> taken;
   for (const auto& one : next.servers) {
-    std::vector<testing::host_and_port> addresses{one.quorum, {one.quorum.host, one.election_port}};
+    std::vector<detail::host_and_port> addresses{one.quorum, {one.quorum.host, one.election_port}};
     auto client = one.client;
     if (const auto found = serving.find(one.id);
         !client && found != serving.end() && !found->second.addresses.empty()) {
@@ -254,9 +254,9 @@ int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t 
     if (!now) now = read_ensemble_config(client);  // A change of the leader can interrupt the first read.
     if (sent) return print_after_change(now ? *now + "\n" : members, change);
     if (!now) break;
-    const auto config = testing::read_published_config(*now);
+    const auto config = detail::read_published_config(*now);
     if (config.version != version) {
-      if (has_same_servers(config, testing::read_published_config(members)))
+      if (has_same_servers(config, detail::read_published_config(members)))
         return print_after_change(*now + "\n", change);
       return reject_reconfig("the reply was lost, and the configuration is now a different one; see zkr reconfig");
     }
@@ -266,9 +266,9 @@ int apply_reconfig(operations& client, const server_lines& lines, std::uint64_t 
 }
 
 /// Apache removes clientPort from the zoo.cfg of a server whose line names it, so a line without it would leave no port.
-void keep_client_addresses(server_lines& added, const server_lines& kept, const testing::published_config& current,
+void keep_client_addresses(server_lines& added, const server_lines& kept, const detail::published_config& current,
                            const host_matcher& hosts) {
-  const auto changed = testing::read_published_config(config_text_of(added));
+  const auto changed = detail::read_published_config(config_text_of(added));
   for (const auto& after : changed.servers) {
     const auto* const before = current.find(after.id);
     auto& line = added.at(after.id);
@@ -304,7 +304,7 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
   if (!client) return exit_status::failure;
   const auto text = read_ensemble_config(*client);
   if (!text) return complain(text.error());
-  const auto current = testing::read_published_config(*text);
+  const auto current = detail::read_published_config(*text);
   if (current.servers.empty()) return reject_reconfig("this is a standalone server, not part of an ensemble");
   if (given.add.empty() && given.remove.empty()) return print_raw(*text + "\n");
   if (current.weighted) return reject_reconfig("cannot change a configuration with hierarchical quorums (group.N)");
@@ -323,7 +323,7 @@ int reconfigure(connection_settings with, const reconfig_arguments& given) {
     if (!kept.contains(id)) return reject_reconfig(fmt::format("the configuration has no server {}", id));
     lines.erase(id);
   }
-  const auto next = testing::read_published_config(config_text_of(lines));
+  const auto next = detail::read_published_config(config_text_of(lines));
   const auto serving = find_serving_voters(with, current, next);
   for (const auto& problem : {address_problem(next, serving, hosts), quorum_problem("current", current, serving),
                               quorum_problem("new", next, serving)}) {

@@ -8,7 +8,9 @@
 #include "client/core/start_call.hpp"
 #include "client/session/followed_servers.hpp"
 #include "core/ascii.hpp"
+#include "core/servers/published_config.hpp"
 #include "core/thread.hpp"
+#include "transport/resolver.hpp"
 
 // ZooKeeper's dynamic configuration (3.5): a node that every server has, outside of any chroot.
 namespace zkr::detail {
@@ -17,12 +19,6 @@ namespace {
 constexpr std::string_view configuration = "/zookeeper/config";
 /// It changes when somebody changes the ensemble.
 constexpr auto between_looks = std::chrono::minutes(1);
-
-/// The host of "host:2888:3888:participant", brackets and all.
-std::string_view host_of(std::string_view address) {
-  if (!address.starts_with('[')) return address.substr(0, address.find(':'));
-  return address.substr(0, address.find(']') + 1);
-}
 
 /// The value of the line "version=", which changes with each `reconfig`. Without that line, the whole text stands for it.
 std::string version_of(std::string_view text) {
@@ -138,18 +134,10 @@ void follow_servers(const std::shared_ptr<client_core>& client) {
 
 std::optional<std::string> servers_of_configuration(std::string_view text) {
   std::string all;
-  while (!text.empty()) {
-    auto line = take_until(text, '\n');
-    if (!line.starts_with("server.")) continue;
-    take_until(line, '=');
-    const auto own = take_until(line, ';');
-    if (line.empty()) return std::nullopt;
-    const auto colon = line.rfind(':');
-    auto host = colon == std::string_view::npos ? std::string_view() : line.substr(0, colon);
-    const auto port = line.substr(colon == std::string_view::npos ? 0 : colon + 1);
-    if (host.empty() || host == "0.0.0.0" || host == "[::]" || host == "[0:0:0:0:0:0:0:0]") host = host_of(own);
+  for (const auto& server : read_published_config(text).servers) {
+    if (!server.client) return std::nullopt;
     if (!all.empty()) all += ',';
-    all.append(host).append(":").append(port);
+    all += transport::host_and_port(server.client->host, server.client->port);
   }
   return all.empty() ? std::nullopt : std::optional(all);
 }

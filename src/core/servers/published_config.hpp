@@ -7,7 +7,7 @@
 #include <vector>
 
 // The membership that a server publishes in /zookeeper/config, and in its reply to the four-letter command conf.
-namespace zkr::testing {
+namespace zkr::detail {
 
 struct host_and_port {
   std::string host;  ///< An IPv6 address has no brackets.
@@ -41,4 +41,4 @@ struct published_config {
 /// Accepts any text, and skips the lines that it does not understand. It also reads ClickHouse Keeper's /keeper/config.
 [[nodiscard]] published_config read_published_config(std::string_view text);
 
-}  // namespace zkr::testing
+}  // namespace zkr::detail

@@ -1,4 +1,4 @@
-#include "ensemble/published_config.hpp"
+#include "core/servers/published_config.hpp"
 
 #include <algorithm>
 #include <map>
@@ -6,17 +6,17 @@
 
 #include "core/ascii.hpp"
 
-namespace zkr::testing {
+namespace zkr::detail {
 namespace {
 
 /// Removes the text up to the first `separator` from `text`, and returns it without the separator.
 std::string_view next_part(std::string_view& text, char separator) {
-  return detail::trim(detail::take_until(text, separator), " \t\r");
+  return trim(take_until(text, separator), " \t\r");
 }
 
 /// Parses the start of "HOST:PORT..." or "[IPV6]:PORT...", or a single port.
 std::optional<host_and_port> published_address(std::string_view text) {
-  if (const auto port = detail::parse_number<std::uint16_t>(text)) return host_and_port{"0.0.0.0", *port};
+  if (const auto port = parse_number<std::uint16_t>(text)) return host_and_port{"0.0.0.0", *port};
   std::string_view host;
   if (text.starts_with('[')) {
     host = next_part(text, ']').substr(1);
@@ -24,7 +24,7 @@ std::optional<host_and_port> published_address(std::string_view text) {
   } else {
     host = next_part(text, ':');
   }
-  const auto port = detail::parse_number<std::uint16_t>(next_part(text, ':'));
+  const auto port = parse_number<std::uint16_t>(next_part(text, ':'));
   if (host.empty() || !port) return std::nullopt;
   return host_and_port{std::string(host), *port};
 }
@@ -32,7 +32,7 @@ std::optional<host_and_port> published_address(std::string_view text) {
 std::optional<published_server> published_server_in(std::int64_t id, std::string_view value) {
   auto addresses = next_part(value, ';');
   const auto client = next_part(value, ';');  // ClickHouse Keeper has the role here.
-  const bool votes = !detail::ascii_lower(addresses).ends_with(":observer") && client != "learner";
+  const bool votes = !ascii_lower(addresses).ends_with(":observer") && client != "learner";
   auto first = next_part(addresses, '|');
   auto quorum = published_address(first);
   if (!quorum) return std::nullopt;
@@ -41,7 +41,7 @@ std::optional<published_server> published_server_in(std::int64_t id, std::string
   if (first.starts_with('[')) next_part(first, ']');
   next_part(first, ':');
   next_part(first, ':');
-  server.election_port = detail::parse_number<std::uint16_t>(next_part(first, ':')).value_or(0);
+  server.election_port = parse_number<std::uint16_t>(next_part(first, ':')).value_or(0);
   return server;
 }
 
@@ -61,10 +61,9 @@ published_config read_published_config(std::string_view text) {
   while (!text.empty()) {
     auto value = next_part(text, '\n');
     const auto name = next_part(value, '=');
-    if (name == "version") config.version = detail::parse_number<std::uint64_t>(value, 16).value_or(0);
+    if (name == "version") config.version = parse_number<std::uint64_t>(value, 16).value_or(0);
     if (name.starts_with("group.")) config.weighted = true;
-    const auto id =
-        name.starts_with(prefix) ? detail::parse_number<std::int64_t>(name.substr(prefix.size())) : std::nullopt;
+    const auto id = name.starts_with(prefix) ? parse_number<std::int64_t>(name.substr(prefix.size())) : std::nullopt;
     if (!id) continue;
     if (auto server = published_server_in(*id, value)) by_id.insert_or_assign(*id, *std::move(server));
   }
@@ -72,4 +71,4 @@ published_config read_published_config(std::string_view text) {
   return config;
 }
 
-}  // namespace zkr::testing
+}  // namespace zkr::detail

@@ -124,8 +124,8 @@ std::string_view uuid_of_part(std::string_view name) {
     return wanted == 'x' ? (found >= '0' && found <= '9') || (found >= 'a' && found <= 'f') : wanted == found;
   };
   std::size_t part = 0;
-  const bool is_part =
-      std::ranges::equal(form, name.substr(0, form.size()), fits) && parse_number(name.substr(form.size()), part);
+  const bool is_part = std::ranges::equal(form, name.substr(0, form.size()), fits) &&
+                       zkr::detail::parse_into(name.substr(form.size()), part);
   return is_part ? name.substr(part_prefix.size(), form.size() - part_prefix.size() - 1) : std::string_view();
 }
 

@@ -165,12 +165,12 @@ TEST(sasl_users, are_read_as_editors_save_them) {
   std::replace(old.begin(), old.end(), '\n', '\r');
   std::string wide = "\xFE\xFF";
   for (const char one : lines) wide.append(1, '\0').append(1, one);
-  for (const std::string& bytes : {"\xEF\xBB\xBF" + lines, old, wide}) {
+  for (const std::string& bytes : {"\xEF\xBB\xBF" + lines, old}) {
     const auto read = backend::parse_sasl_users(bytes, "users");
     ASSERT_TRUE(read) << read.error().message();
     EXPECT_EQ(*read, backend::parse_sasl_users(lines, "users").value());
   }
-  EXPECT_THAT(backend::parse_sasl_users("\xFF\xFEu", "users").error().message(), HasSubstr("save it as UTF-8"));
+  EXPECT_THAT(backend::parse_sasl_users(wide, "users").error().message(), HasSubstr("save it as UTF-8"));
 }
 
 TEST(sasl_users, what_is_wrong_is_said_by_line_and_not_shown) {

@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include "client/session/uuid_layout.hpp"
+#include "core/ascii.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
@@ -17,12 +17,6 @@ namespace uuid_layout = zkr::detail::uuid_layout;
 constexpr std::string_view index_magic = "zkr-config 1";
 constexpr std::string_view publisher_prefix = "publisher-";
 constexpr std::string_view part_prefix = "data-";
-
-template <typename Number>
-bool parse_number(std::string_view text, Number& into, int base = 10) {
-  const auto [stop, code] = std::from_chars(text.data(), text.data() + text.size(), into, base);
-  return code == std::errc() && stop == text.data() + text.size();
-}
 
 error inconsistent(const config_entry& of, const char* how) {
   return error(errc::data_inconsistency, "config_store", {},
@@ -43,22 +37,10 @@ const config_entry* config_index::find_publication(std::string_view uuid) const 
   return found == entries.end() ? nullptr : &*found;
 }
 
-std::vector<std::string_view> split(std::string_view text, char at) {
-  std::vector<std::string_view> words;
-  for (;;) {
-    const auto end = text.find(at);
-    words.push_back(text.substr(0, end));
-    if (end == std::string_view::npos) return words;
-    text.remove_prefix(end + 1);
-  }
-}
-
 std::string hexadecimal(std::uint64_t number) { return fmt::format("{:016x}", number); }
 
 std::optional<std::uint64_t> parse_hexadecimal(std::string_view text) {
-  std::uint64_t number = 0;
-  if (!parse_number(text, number, 16)) return std::nullopt;
-  return number;
+  return zkr::detail::parse_number<std::uint64_t>(text, 16);
 }
 
 std::string to_text(const config_entry& one) {
@@ -67,11 +49,12 @@ std::string to_text(const config_entry& one) {
 }
 
 std::optional<config_entry> parse_entry(std::string_view line) {
-  const auto words = split(line, ' ');
+  const auto words = zkr::detail::split(line, " ");
+  using zkr::detail::parse_into;
   config_entry one;
-  if (words.size() != 6 || words[1].empty() || !parse_number(words[0], one.generation) ||
-      !parse_number(words[2], one.parts) || !parse_number(words[3], one.bytes) ||
-      !parse_number(words[4], one.checksum, 16) || !parse_number(words[5], one.published_ms)) {
+  if (words.size() != 6 || words[1].empty() || !parse_into(words[0], one.generation) ||
+      !parse_into(words[2], one.parts) || !parse_into(words[3], one.bytes) || !parse_into(words[4], one.checksum, 16) ||
+      !parse_into(words[5], one.published_ms)) {
     return std::nullopt;
   }
   if (one.generation == 0 || one.parts == 0 || one.parts > config_limits::most_parts) return std::nullopt;
@@ -89,7 +72,7 @@ std::string to_text(const config_index& all) {
 std::optional<config_index> parse_index(std::string_view data) {
   config_index all;
   if (data.empty()) return all;
-  auto lines = split(data, '\n');
+  auto lines = zkr::detail::split(data, "\n");
   if (lines.front() != index_magic || !lines.back().empty()) return std::nullopt;
   lines.pop_back();
   for (std::size_t i = 1; i < lines.size(); ++i) {
@@ -141,8 +124,8 @@ std::string_view uuid_of_part(std::string_view name) {
     return wanted == 'x' ? (found >= '0' && found <= '9') || (found >= 'a' && found <= 'f') : wanted == found;
   };
   std::size_t part = 0;
-  const bool is_part =
-      std::ranges::equal(form, name.substr(0, form.size()), fits) && parse_number(name.substr(form.size()), part);
+  const bool is_part = std::ranges::equal(form, name.substr(0, form.size()), fits) &&
+                       zkr::detail::parse_into(name.substr(form.size()), part);
   return is_part ? name.substr(part_prefix.size(), form.size() - part_prefix.size() - 1) : std::string_view();
 }
 

@@ -1,17 +1,18 @@
 #include "zkrecipes/session_ticket.hpp"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <cerrno>
-#include <charconv>
 #include <string_view>
 #include <system_error>
 
 #include "client/session/ticket_text.hpp"
+#include "core/ascii.hpp"
 #include "core/atomic_file.hpp"
 #include "core/descriptor.hpp"
+#include "core/files/whole_file.hpp"
 
 namespace zkr {
 namespace {
@@ -32,35 +33,21 @@ error refused(const char* why, const std::string& file) {
   return error(errc::invalid_argument, "session_ticket", {}, file + ": " + why);
 }
 
-template <typename Number>
-void append_hex(std::string& to, Number number) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  for (int shift = static_cast<int>(sizeof number) * 8 - 4; shift >= 0; shift -= 4) to += digits[number >> shift & 15U];
-}
-
-template <typename Number>
-bool read_hex(std::string_view digits, Number& into) {
-  const auto [end, problem] = std::from_chars(digits.data(), digits.data() + digits.size(), into, 16);
-  return problem == std::errc() && end == digits.data() + digits.size();
-}
-
 /// Parses the second line of a file. A file without that line does not tell the timeout.
 std::optional<duration> parse_timeout(std::string_view line) {
   if (line.empty()) return duration::max();
   if (!line.starts_with(timeout_key) || !line.ends_with('\n')) return std::nullopt;
   std::int32_t milliseconds = 0;
-  const auto [end, problem] = std::from_chars(line.data() + timeout_key.size(), &line.back(), milliseconds);
-  if (problem != std::errc() || end != &line.back() || milliseconds <= 0) return std::nullopt;
+  line.remove_suffix(1);
+  if (!detail::parse_into(line.substr(timeout_key.size()), milliseconds) || milliseconds <= 0) return std::nullopt;
   return std::chrono::milliseconds(milliseconds);
 }
 
 }  // namespace
 
 std::string detail::format_ticket(std::int64_t id, const session_ticket::password& secret) {
-  std::string text(magic);
-  append_hex(text, static_cast<std::uint64_t>(id));
-  text += ' ';
-  for (const char byte : secret) append_hex(text, static_cast<std::uint8_t>(byte));
+  std::string text = fmt::format("{}{:016x} ", magic, static_cast<std::uint64_t>(id));
+  for (const char byte : secret) text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   text += '\n';
   return text;
 }
@@ -69,10 +56,11 @@ std::optional<session_ticket> detail::parse_ticket(std::string_view line) {
   std::uint64_t id = 0;
   session_ticket::password secret{};
   bool good = line.size() == line_bytes && line.starts_with(magic) && line.back() == '\n' &&
-              line[magic.size() + id_digits] == ' ' && read_hex(line.substr(magic.size(), id_digits), id) && id != 0;
+              line[magic.size() + id_digits] == ' ' && parse_into(line.substr(magic.size(), id_digits), id, 16) &&
+              id != 0;
   for (std::size_t i = 0; good && i < secret.size(); ++i) {
     std::uint8_t byte = 0;
-    good = read_hex(line.substr(magic.size() + id_digits + 1 + 2 * i, 2), byte);
+    good = parse_into(line.substr(magic.size() + id_digits + 1 + 2 * i, 2), byte, 16);
     secret[i] = static_cast<char>(byte);
   }
   if (!good) return std::nullopt;
@@ -95,15 +83,10 @@ result<session_ticket> session_ticket::load(const std::string& file) {
   struct stat about {};
   if (::fstat(opened.get(), &about) != 0) return failed("its status cannot be read", file);
   if ((about.st_mode & 077U) != 0) return refused("other users have access to the file; its mode must be 0600", file);
-  std::string text(most_ticket_bytes + 1, '\0');  // one more, so that a longer file is seen as such
-  std::size_t length = 0;
-  while (length < text.size()) {
-    const auto got = ::read(opened.get(), text.data() + length, text.size() - length);
-    if (got == 0) break;
-    if (got < 0 && errno != EINTR) return failed("cannot be read", file);
-    if (got > 0) length += static_cast<std::size_t>(got);
-  }
-  const auto content = std::string_view(text).substr(0, length);
+  const auto text = detail::read_to_end(opened.get(), file, most_ticket_bytes);
+  if (!text && text.error().code() == errc::io_error)
+    return error(errc::io_error, "session_ticket", {}, text.error().detail());
+  const auto content = text ? std::string_view(*text) : std::string_view();  // A longer file is no ticket.
   auto ticket = detail::parse_ticket(content.substr(0, line_bytes));
   const auto timeout = ticket ? parse_timeout(content.substr(line_bytes)) : std::nullopt;
   if (!timeout) return refused("the file is not a session ticket", file);

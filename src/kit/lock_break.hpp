@@ -10,15 +10,10 @@
 // The procedure of `zkr break`, which the simulation runs too. docs/design/break.md explains why it is safe.
 namespace zkr::detail {
 
-enum class break_stage {
-  asked,    ///< The holder loses its grant at its next lease renewal.
-  blocked,  ///< The holder has not responded, so its znode is now unreadable, which makes renewals of any release fail.
-};
-
 enum class break_result {
   gone,        ///< The holder has deleted its znode, or its session has expired.
   deleted,     ///< The break has deleted the znode.
-  unanswered,  ///< The holder's session is alive and has not responded. The znode has its former data and ACL again.
+  unanswered,  ///< The holder's session is alive and has not responded. The znode has its former data again.
   /// As `unanswered`, but `lease` was given. Another client has written the znode, so the mark may not have reached the holder.
   overwritten,
 };
@@ -32,9 +27,8 @@ struct break_request {
   std::function<duration()> longest_session = {};
   /// The operator's statement of the holder's session timeout. Only with it is an ephemeral znode ever deleted.
   std::optional<duration> lease = std::nullopt;
-  /// If false, the znode is never made unreadable. With `lease`, that is safe only for a holder that has no lease.
-  bool may_block = true;
-  std::function<void(break_stage)> on_stage = {};
+  /// Called when the holder has been asked. It loses its grant at its next lease renewal.
+  std::function<void()> on_asked = {};
   std::stop_token stop = {};
   /// The czxid of the holder's znode, which tells it from a later one with the same path. With 0, the first read decides.
   std::int64_t czxid = 0;

@@ -7,7 +7,6 @@ import sys
 import unittest
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import NoAuthError
 from kazoo.security import make_acl
 from tool import FACTOR, SESSION_MS, TICK_MS, TOOL, tool_test, wait_until
 
@@ -67,25 +66,6 @@ class breaking(tool_test):
         self.assertIn("interrupted", run.err())
         self.assert_handed_over_safely(holder, waiter)
 
-    def test_the_renewals_of_a_holder_that_ignores_the_mark_are_blocked(self):
-        client = self.kazoo()
-        znode = client.create("/m/_c_0-lock-", b"earlier release", ephemeral=True, sequence=True, makepath=True)
-        waiter = self.library("mutex", "/m")
-        wait_until(lambda: len(self.contenders("/m")) == 2, "the waiter")
-        run = self.start(TOOL, "break", "/m", env=self.env)
-
-        def renewal_fails():
-            renewal = client.transaction()
-            renewal.check(znode, -1)
-            return isinstance(renewal.commit()[0], NoAuthError)
-
-        wait_until(renewal_fails, "the znode to be unreadable")
-        self.assertEqual(waiter.out(), "")
-        client.delete(znode)
-        self.assertEqual(run.wait(), 0, run.err())
-        self.assertIn("If the next waiter uses Curator or kazoo, restart it", run.err())
-        wait_until(waiter.out, "the waiter to get the lock")
-
     def test_lease_does_not_delete_a_znode_whose_mark_keeps_being_erased(self):
         client = self.kazoo()
         znode = client.create("/m/_c_0-lock-", ephemeral=True, sequence=True, makepath=True)
@@ -98,7 +78,7 @@ class breaking(tool_test):
     def test_without_permissions_it_says_what_it_needs(self):
         _, waiter = self.holder_and_waiter("mutex", "/m")
         self.succeeds("acl", "set", self.contenders("/m")[0]["node"], "world:anyone:r")
-        self.assert_refused("needs WRITE permission", "/m", "--lease", "100ms")
+        self.assert_refused("needs READ and WRITE permission", "/m", "--lease", "100ms")
         self.assertEqual((len(self.contenders("/m")), waiter.out()), (2, ""))
 
     def test_a_holder_without_a_lease_keeps_its_lock_and_its_znode_unless_lease_is_given(self):
@@ -132,23 +112,16 @@ class breaking(tool_test):
         self.assertEqual(self.zkr("break", "/p", "block-0000000000").returncode, 0)
         self.assertEqual(self.succeeds("ls", "/p"), "")
 
-    def test_the_predecessor_of_a_kazoo_waiter_stays_readable(self):
-        client = self.kazoo()
-        znode = client.create("/k/_c_0-lock-", ephemeral=True, sequence=True, makepath=True)
-        client.create(f"/k/{'0' * 32}__lock__", ephemeral=True, sequence=True)
-        self.assert_refused("Stop its process", "/k")
-        self.assertEqual(client.exists(znode).aversion, 0)
-
-    def test_two_breaks_at_once_restore_the_acl(self):
+    def test_two_breaks_at_once_leave_the_znode_as_it_was(self):
         client = self.kazoo()
         znode = client.create("/c/_c_0-lock-", b"curator", ephemeral=True, sequence=True, makepath=True)
         acl = [make_acl("world", "anyone", all=True), make_acl("ip", "127.0.0.1", write=True)]
         client.set_acls(znode, acl)
         first = self.start(TOOL, "break", "/c", env=self.env)
-        wait_until(lambda: "blocking" in first.err(), "the znode to be unreadable")
+        wait_until(lambda: "asking" in first.err(), "the mark")
         self.assert_refused("Stop its process", "/c")
         self.assertEqual(first.wait(), 1)
-        self.assertEqual((client.get(znode)[0], client.get_acls(znode)[0]), (b"curator", acl))
+        self.assertEqual((client.get(znode)[0], client.exists(znode).aversion), (b"curator", 1))
 
 
 if __name__ == "__main__":

@@ -160,7 +160,7 @@ class breaking(contenders_test):
         self.succeeds("set", holder, "__BREAK__ host-1")
         self.expect_being_broken(path, holder, waiters)
         self.succeeds("acl", "set", holder, "world:anyone:a")
-        self.expect_being_broken(path, holder, waiters)
+        self.assertNotIn("being broken", self.says("who", path)[1])
 
     def test_the_holder_of_a_lock(self):
         for version in ("3.8", "3.9"):  # 3.9 also hides the stat of an unreadable znode.

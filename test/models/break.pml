@@ -4,8 +4,7 @@
  * and a command that is killed. Another client overwrites the znode's data up to OVERWRITES times.
  *
  * FORCED     The operator has given --lease, with the holder's real timeout. Otherwise the command's idea of it is too short.
- * CLAIM      The holder leads a claim election, so `version` is that of the epoch znode, and a successor uses the same path.
- * OLD_HOLDER The holder ignores the mark, but ACLs apply to it. */
+ * CLAIM      The holder leads a claim election, so `version` is that of the epoch znode, and a successor uses the same path. */
 
 #define LEASE T /* In steps. A slow clock has used up the margin. */
 #define PATIENCE (FORCED && !NO_PATIENCE -> T + T / 10 : T / 2)
@@ -14,7 +13,7 @@
 mtype = { first, nobody, successor };
 mtype owner = first;
 byte version;
-bool marked, unreadable;
+bool marked;
 
 byte lease = LEASE; /* The holder may work until this runs out, even after it has learned of the break. */
 byte renewal;       /* The lease that the renewal in flight can prove. */
@@ -30,12 +29,12 @@ renew:
   atomic {
     renewal = LEASE;
     if
-    :: owner != first || unreadable || (CLAIM && version != known) -> renewal = 0; goto rejected
-    :: else -> if :: version == known || OLD_HOLDER -> goto passed :: else fi
+    :: owner != first || (CLAIM && version != known) -> renewal = 0; goto rejected
+    :: else -> if :: version == known -> goto passed :: else fi
     fi
   }
   atomic { /* The check has failed on the version, so the holder reads its znode. */
-    if :: marked || unreadable -> renewal = 0; goto rejected :: else -> known = version fi
+    if :: marked -> renewal = 0; goto rejected :: else -> known = version fi
   }
 
 passed:
@@ -67,11 +66,6 @@ ask:
 #else
   atomic { if :: owner == first -> marked = true; version++; seen = version; patience = PATIENCE :: else -> goto done fi }
   if :: version != seen -> goto ask :: patience == 0 fi;
-  if
-  :: atomic { !NO_BLOCK -> unreadable = true; patience = PATIENCE }
-     atomic { patience == 0 -> unreadable = false }
-  :: !OLD_HOLDER || NO_BLOCK /* The command skips this step, or the holder is a super user. */
-  fi;
 #endif
   atomic {
     if

@@ -30,9 +30,8 @@ struct reconnecting_leader : one_client {
 
   /// The leader is away when the break begins. It returns for so many replies, and is then partitioned.
   void break_around_a_reconnect(const leadership& term, std::string epoch_path, std::size_t replies) {
-    detail::async_break(
-        other, {.path = term.path(), .epoch_path = std::move(epoch_path), .lease = timeout, .may_block = false},
-        [](const result<detail::break_result>& ended) { EXPECT_TRUE(ended); });
+    detail::async_break(other, {.path = term.path(), .epoch_path = std::move(epoch_path), .lease = timeout},
+                        [](const result<detail::break_result>& ended) { EXPECT_TRUE(ended); });
     stay_away();
     zk.async_set("/", "a transaction that does not check the leader's znode", any_version, {});
     world.lose_next_reply(process, replies);

@@ -55,14 +55,8 @@ void queue_machine::on_watch_set(settled<reply_value> found) {
   if (found.is(errc::no_auth) && !std::exchange(use_exists_, true)) return set_watch();
   if (!found && !found.is(errc::no_auth)) return leave_with(found.error());  // Since 3.8.4, exists needs READ too.
   go_on(queue_state::waiting);
-  // Newer servers send no event for a znode that we may not read (CVE-2024-23944), so we poll such a znode. We also
-  // poll one that has been written to, because `zkr break` may make it unreadable next. The single write with which a
-  // ranked leader announces itself is no reason for that.
-  const auto* const read = found ? std::get_if<node>(&*found) : nullptr;
-  const bool only_announced = read != nullptr && read->stat.version == 1 && announces_itself(watched()) &&
-                              parse_sequence(watched(), latch_marker) && !zkr::detail::is_marked(*read);
-  if (use_exists_ || (read != nullptr && read->stat.version != 0 && !only_announced))
-    after(look_again_after, &queue_machine::set_watch);
+  // Newer servers send no event for a znode that we may not read (CVE-2024-23944), so we poll such a znode.
+  if (use_exists_) after(look_again_after, &queue_machine::set_watch);
   if (is_next_in_line() && !std::exchange(watches_own_znode_, true))
     after(watch_own_after, &queue_machine::watch_own_znode, lasting::session);
 }

@@ -28,12 +28,12 @@ NODE if there is only one holder.
 The command marks the holder's znode. A running holder finds the mark at its next lease renewal, within about a
 quarter of its session timeout, and loses the lock. The znode of a stopped or partitioned holder is deleted when its
 session expires. The command waits for either, so the next contender never holds the lock at the same time. It needs
-WRITE permission on the znode, and also ADMIN permission if the holder ignores the mark.
+READ and WRITE permission on the znode.
 
 If the holder's session stays alive and does not respond, the command fails and the holder keeps the lock. That is the
 case with Curator, kazoo and other clients that have no leases: stop the holder's process instead.
 
-With --lease, the command deletes the znode of such a holder after about twice DURATION. Two processes can then hold the
+With --lease, the command deletes the znode of such a holder after about DURATION. Two processes can then hold the
 lock at once, if the holder has no lease or its session timeout is longer than DURATION.
 
 Example:
@@ -118,7 +118,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
                      "owner's process",
                      printable(group));
   }
-  const auto found = read_lock_status(*with, given.path, {}, if_being_broken::include);
+  const auto found = read_lock_status(*with, given.path, {}, if_unreadable::include);
   if (!found) return complain(found.error());
   signal_source signals(activity::changing);
   if (found->contenders.empty() && is_work_queue(*with, given.path, found->unknown_names())) {
@@ -140,12 +140,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
         printable(node_name(holder->path)));
   }
 
-  const bool others_contend = std::any_of(found->contenders.begin(), found->contenders.end(),
-                                          [](const auto& one) { return is_shared(one.path); });
-  detail::break_request request{.path = holder->path,
-                                .lease = given.lease,
-                                .may_block = given.lease ? !is_shared(holder->path) : !others_contend,
-                                .czxid = holder->node.stat.czxid};
+  detail::break_request request{.path = holder->path, .lease = given.lease, .czxid = holder->node.stat.czxid};
   if (holder->path == given.path) {
     request.epoch_path = given.epoch_path.empty() ? recipes::default_epoch_path(given.path) : given.epoch_path;
     const auto epoch = with->exists(request.epoch_path);
@@ -176,14 +171,8 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
         *newer);
   }
 
-  bool blocked = false;
-  request.on_stage = [&](detail::break_stage stage) {
-    if (stage == detail::break_stage::asked) {
-      print_message("asking {} to give up {}; waiting until it does or its session expires", name, path);
-    } else {
-      blocked = true;
-      print_message("blocking the lease renewals of {} by making its znode unreadable", name);
-    }
+  request.on_asked = [&] {
+    print_message("asking {} to give up {}; waiting until it does or its session expires", name, path);
   };
   const auto outcome = run_breaks(settings, *with, {std::move(request)}, signals).front();
   if (!outcome && outcome.error().code() == errc::cancelled) {
@@ -193,10 +182,9 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   if (!outcome && outcome.error().code() == errc::no_auth) {
     return exit_with(
         exit_status::failure,
-        "break: {} still holds {}: permission denied on {}. The command needs WRITE permission on the holder's znode "
-        "(on the "
-        "epoch znode of a claim election), ADMIN permission if the holder ignores the mark, and DELETE permission on "
-        "the parent for --lease; {}",
+        "break: {} still holds {}: permission denied on {}. The command needs READ and WRITE permission on the "
+        "holder's "
+        "znode (on the epoch znode of a claim election), and DELETE permission on the parent for --lease; {}",
         name, path, printable(outcome.error().path()), permission_advice());
   }
   if (!outcome) return complain(outcome.error());
@@ -211,16 +199,10 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
     return exit_with(
         exit_status::failure,
         "break: {} still holds {}: its session {} is alive and has not responded. It may be a client without leases, "
-        "such as Curator or kazoo, {}or have a longer session timeout than the servers that answered allow. {}",
+        "such as Curator or kazoo, or have a longer session timeout than the servers that answered allow. {}",
         name, path, fmt::format("{:#x}", static_cast<std::uint64_t>(holder->node.stat.ephemeral_owner)),
-        others_contend ? "or an earlier release of zkrecipes, " : "",
         newer ? "If it acquired several permits at once, break its newest one, " + *newer
               : "Stop its process; the lock becomes free when its session expires");
-  }
-  if (blocked && *outcome == detail::break_result::gone && found->contenders.size() > 1) {
-    print_message(
-        "warning: the znode was deleted while it was unreadable, and servers may not report that. If the next waiter "
-        "uses Curator or kazoo, restart it; `zkr who` shows it as the holder");
   }
   return exit_with(exit_status::ok, "{} is taken from {}", path, name);
 }

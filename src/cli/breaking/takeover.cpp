@@ -186,15 +186,14 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
   const auto readers = std::find_if_not(ahead.begin(), ahead.end(), is_reader) - ahead.begin();
   const auto holders = std::min(ahead.size(), std::max<std::size_t>(1, static_cast<std::size_t>(readers)));
 
-  const bool may_block = std::none_of(queue.begin(), queue.end(), is_shared);
   if (parent_path(root) == directory) {
-    take_contender(directory, {.path = root, .may_block = may_block}, std::move(ahead), holders);
+    take_contender(directory, {.path = root}, std::move(ahead), holders);
     return;
   }
   // The first in a semaphore's queue is asked too, because it looks like the holder of a mutex. It goes on to a permit.
   for (std::size_t i = 0; i < holders; ++i) {
     if (!can_ask(directory, ahead[i])) return;
-    ask(directory, {.path = ahead[i], .may_block = may_block});
+    ask(directory, {.path = ahead[i]});
   }
   const auto blocked = is_blocked ? errc::ok : add_blockers(directory, blocker_marker(queue, kind), queue);
   if (blocked == errc::no_auth) leave_open(directory, kind, ahead.size() > holders);

@@ -32,7 +32,7 @@ contender_status contender_of(read_node& one, state now, mode wants) {
 /// Those who stand in `directory` under one of `markers`, in the order of their turn. Adds the others to `unknown`.
 result<std::vector<read_node>> read_queue(client& with, const std::string& directory, std::vector<std::string> markers,
                                           std::vector<std::string>& unknown, const call_options& wait,
-                                          if_being_broken unreadable) {
+                                          if_unreadable unreadable) {
   const auto children = with.children(directory, {}, wait);
   if (!children) {
     if (children.error().code() == errc::no_node) return std::vector<read_node>();
@@ -69,7 +69,7 @@ std::size_t leases_that_wait(const std::vector<read_node>& leases, const std::ve
 
 /// Who has leases has permits, unless it waits for others to give back theirs; who stands before the lock waits.
 result<lock_status> of_semaphore(client& with, const std::string& path, const call_options& wait,
-                                 if_being_broken unreadable) {
+                                 if_unreadable unreadable) {
   lock_status found;
   found.recipe = "semaphore";
   auto leases = read_queue(with, join_path(path, "leases"), {std::string(recipes::lease_marker)}, found.unknown, wait,
@@ -94,7 +94,7 @@ result<lock_status> of_semaphore(client& with, const std::string& path, const ca
 
 /// kazoo's: who holds a permit has a node below `path`, who wants one stands before the lock beside it.
 result<lock_status> of_kazoos_semaphore(client& with, const std::string& path, const std::vector<std::string>& names,
-                                        const call_options& wait, if_being_broken unreadable) {
+                                        const call_options& wait, if_unreadable unreadable) {
   lock_status found;
   found.recipe = "semaphore";
   std::vector<std::string> paths;
@@ -114,7 +114,7 @@ result<lock_status> of_kazoos_semaphore(client& with, const std::string& path, c
 
 /// The first holds, and where it is a reader, all readers up to the first that is none.
 result<lock_status> of_queue(client& with, const std::string& path, const call_options& wait,
-                             if_being_broken unreadable) {
+                             if_unreadable unreadable) {
   lock_status found;
   std::vector<std::string> markers(mutexes.begin(), mutexes.end());
   markers.insert(markers.end(), readers.begin(), readers.end());
@@ -201,7 +201,7 @@ result<void> find_stranger(client& with, lock_status& lock) {
   std::erase_if(earlier, [&](const std::string& one) {
     return !stranger_pattern(one) || number(one) > number(lock.contenders.back().path);
   });
-  const auto nodes = read_nodes(with, earlier, {}, if_being_broken::include_private);
+  const auto nodes = read_nodes(with, earlier, {}, if_unreadable::include);
   if (!nodes) return nodes.error();
   for (const auto& one : *nodes) {
     const bool may_be_ephemeral = one.node.stat.ephemeral_owner != 0 || one.node.stat.czxid == 0;
@@ -237,13 +237,10 @@ std::vector<std::string> lock_status::unknown_names() const {
   return names;
 }
 
-bool lock_status::is_being_broken(const contender_status& one) const {
-  if (one.readable) return detail::is_marked(one.node);
-  return !std::binary_search(unreadable.begin(), unreadable.end(), one.path);
-}
+bool contender_status::is_being_broken() const { return detail::is_marked(node); }
 
 result<lock_status> read_lock_status(client& with, const std::string& path, const call_options& wait,
-                                     if_being_broken unreadable) {
+                                     if_unreadable unreadable) {
   const auto own = with.get(path, {}, wait);
   if (!own) {
     // A claim election counts its leaders in a sibling znode, which exists even while there is no leader.
@@ -276,15 +273,15 @@ result<lock_status> read_lock_status(client& with, const std::string& path, cons
 }
 
 result<lock_status> read_contenders(client& with, const std::string& path) {
-  auto found = read_lock_status(with, path, {}, if_being_broken::include_private);
+  auto found = read_lock_status(with, path, {}, if_unreadable::include);
   if (found && has_undecided_leader(*found)) {
     (void)leader_election(with, {.path = path}).leader();  // It gives the candidate the time to decide.
-    found = read_lock_status(with, path, {}, if_being_broken::include_private);
+    found = read_lock_status(with, path, {}, if_unreadable::include);
     if (found && has_undecided_leader(*found)) found->contenders.front().now = state::waits;
   }
   if (!found) return found;
   for (const auto& one : found->contenders) {
-    if (!one.readable && !may_be_hidden_by_break(one.node.stat)) found->unreadable.push_back(one.path);
+    if (!one.readable) found->unreadable.push_back(one.path);
   }
   std::sort(found->unreadable.begin(), found->unreadable.end());
   if (const auto read = find_stranger(with, *found); !read) return read.error();
@@ -301,10 +298,8 @@ recipe_findings judge_lock(const std::string& path, const lock_status& lock, std
   recipe_findings found;
   for (const auto& one : lock.contenders) {
     if (!may_be_contender(one.path)) continue;
-    if (is_in_a_queue(one.path) && lock.is_being_broken(one)) {
-      found.push_back({recipe_level::warning, "being_broken", one.path,
-                       one.readable ? "is being broken by zkr break"
-                                    : "is being broken by zkr break, or its ACL denies READ permission",
+    if (is_in_a_queue(one.path) && one.is_being_broken()) {
+      found.push_back({recipe_level::warning, "being_broken", one.path, "is being broken by zkr break",
                        "wait until the holder releases it or its session expires, or stop the holder's process"});
     }
     if (!one.readable || one.node.stat.ephemeral_owner != 0) continue;

@@ -45,7 +45,7 @@ struct lock_status {
   std::string_view recipe;
   std::vector<contender_status> contenders;  ///< Holders first, then the waiters in queue order.
   std::vector<std::string> unknown;          ///< Paths of children that are no contenders.
-  /// The sorted paths of the znodes whose ACL denies READ permission, unless `zkr break` may be the reason.
+  /// The sorted paths of the znodes whose ACL denies READ permission.
   std::vector<std::string> unreadable = {};
   std::optional<pending_handoff> handoff = std::nullopt;
   std::int64_t created_ms = 0;  ///< When the znode was created that counts the contenders; 0 if it is unknown.
@@ -70,7 +70,7 @@ struct lock_status {
 ///                read.
 /// @par Blocking  yes, for a few round trips, within `wait`.
 [[nodiscard]] result<lock_status> read_lock_status(client& with, const std::string& path, const call_options& wait,
-                                                   if_being_broken unreadable = if_being_broken::fail);
+                                                   if_unreadable unreadable = if_unreadable::fail);
 
 /// Like read_lock_status(), but includes the contenders that may not be read, and an election's handoff and turnover.
 /// As for leader_election::leader(), a first candidate that may step aside does not lead.

@@ -123,7 +123,7 @@ class recipe_search {
   /// Only their data reveals the instances of a service that are not ephemeral.
   void read_samples() {
     if (!sampled_) return;
-    auto nodes = read_nodes(with_, std::exchange(samples_, {}), {}, if_being_broken::include_private);
+    auto nodes = read_nodes(with_, std::exchange(samples_, {}), {}, if_unreadable::include);
     if (!nodes) sampled_ = nodes.error();
     for (const auto& one : std::move(nodes).value_or(std::vector<read_node>())) {
       if (is_service_instance(one)) clues[std::string(parent_path(one.path))].members.emplace_back(node_name(one.path));
@@ -188,14 +188,9 @@ result<void> read_all_recipes(client& with, const std::map<std::string, recipe_c
   return outcome;
 }
 
-/// Names the znodes that could not be read, except for those that `zkr break` has hidden.
-void name_unread_znodes(std::map<std::string, error> unread, recipe_survey& survey) {
+/// Names the znodes that could not be read.
+void name_unread_znodes(const std::map<std::string, error>& unread, recipe_survey& survey) {
   constexpr std::size_t most_named = 20;
-  for (const auto& recipe : survey.recipes) {
-    for (const auto& one : recipe.findings) {
-      if (one.code == "being_broken") unread.erase(one.about);
-    }
-  }
   for (std::size_t named = 0; const auto& [path, why] : unread) {
     const auto more = ++named == most_named ? unread.size() - named : 0;
     survey.findings.push_back(

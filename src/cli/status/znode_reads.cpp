@@ -11,19 +11,16 @@ namespace {
 
 /// Returns what can be known of a znode that may not be read, if `unreadable` includes it. Otherwise returns `why`.
 result<read_node> read_hidden(client& with, const std::string& path, const error& why, const call_options& wait,
-                              if_being_broken unreadable) {
-  if (why.code() != errc::no_auth || unreadable == if_being_broken::fail) return why;
+                              if_unreadable unreadable) {
+  if (why.code() != errc::no_auth || unreadable == if_unreadable::fail) return why;
   const auto stat = with.exists(path, {}, wait);
   if (!stat && stat.error().code() != errc::no_auth) return stat.error();
   read_node hidden{path, {}, false};
   if (stat) hidden.node.stat = *stat;
-  if (unreadable == if_being_broken::include && !may_be_hidden_by_break(hidden.node.stat)) return why;
   return hidden;
 }
 
 }  // namespace
-
-bool may_be_hidden_by_break(const stat_t& stat) { return stat.czxid == 0 || stat.aversion != 0; }
 
 call_options operation_wait(const client& with) {
   const auto& core = recipe_access::core(with);
@@ -39,7 +36,7 @@ std::vector<std::string> paths_below(const std::string& path, const std::vector<
 }
 
 result<std::vector<read_node>> read_nodes(client& with, const std::vector<std::string>& paths, const call_options& wait,
-                                          if_being_broken unreadable) {
+                                          if_unreadable unreadable) {
   std::vector<read_node> found;
   request_window window(256);
   for (const auto& path : paths) {

@@ -8,15 +8,10 @@
 // How the readers of recipes read many znodes at once.
 namespace zkr::cli {
 
-/// Whether `zkr break` may be the reason why a znode is unreadable: its ACL was changed after it was created, or the server
-/// hides the stat as well.
-[[nodiscard]] bool may_be_hidden_by_break(const stat_t& stat);
-
-/// What to do about a contender whose READ permission `zkr break` has removed.
-enum class if_being_broken {
-  fail,             ///< Fail with no_auth. A caller that acts on the result needs the real stat of every contender.
-  include,          ///< Return it with `readable` set to false.
-  include_private,  ///< Do the same for every znode that may not be read, whatever the reason.
+/// What to do about a znode that this client may not read.
+enum class if_unreadable {
+  fail,     ///< Fail with no_auth. A caller that acts on the result needs the real stat of every contender.
+  include,  ///< Return it with `readable` set to false.
 };
 
 /// The timeout of the client's basic operations, which --timeout sets. The calls of recipes do not use it by default.
@@ -34,7 +29,7 @@ struct read_node {
 /// Reads znodes, and returns them in the order of `paths`. Leaves out those that no longer exist.
 [[nodiscard]] result<std::vector<read_node>> read_nodes(client& with, const std::vector<std::string>& paths,
                                                         const call_options& wait,
-                                                        if_being_broken unreadable = if_being_broken::fail);
+                                                        if_unreadable unreadable = if_unreadable::fail);
 
 /// Like read_nodes(), but many reads share a request. Also leaves out the znodes that may not be read.
 [[nodiscard]] result<std::vector<read_node>> read_small_nodes(client& with, const std::vector<std::string>& paths);

@@ -138,7 +138,7 @@ std::string contender_rows(const lock_status& what) {
 std::string lock_status_table(const lock_status& what) {
   auto text = contender_rows(what);
   for (const auto& one : what.contenders) {
-    if (!what.is_being_broken(one)) continue;
+    if (!one.is_being_broken()) continue;
     text += fmt::format("being broken{}: {}\n", one.readable ? "" : ", or its ACL denies READ permission",
                         printable(one.path));
   }
@@ -162,7 +162,7 @@ json lock_status_json(const std::string& path, const lock_status& what) {
     entry["since_ms"] = one.node.stat.ctime;
     entry["fencing_token"] = one.node.stat.czxid;
     put_data(entry, one.node.data);
-    if (what.is_being_broken(one)) entry["being_broken"] = true;
+    if (one.is_being_broken()) entry["being_broken"] = true;
     if (!one.readable) entry["readable"] = false;
     if (!one.host.empty()) entry["host"] = one.host;
     list.push_back(std::move(entry));

@@ -73,10 +73,8 @@ void simulated_operator::start(const operator_break& what, const contender& hold
   if (holder.guard() != request.path) {
     request.epoch_path = holder.guard();
   } else if (what.ignored) {
-    // To the tool, this is the same as a holder of an earlier release.
-    request.on_stage = [&run, path = request.path](detail::break_stage stage) {
-      if (stage == detail::break_stage::asked) run.connection.async_set(path, "__REVOKE__", any_version, {});
-    };
+    // Another client erases the first mark, as Curator's Revoker does.
+    request.on_asked = [&run, path = request.path] { run.connection.async_set(path, "__REVOKE__", any_version, {}); };
   }
   if (what.forced) request.lease = schedule_.session_timeout;
 

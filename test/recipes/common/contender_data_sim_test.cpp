@@ -148,26 +148,23 @@ TEST_F(contender_data, a_break_writes_an_erased_mark_again) {
       leader.path(), 50ms, [&] { return !leader.held(); }, timeout));
 }
 
-// The ACL stops neither a super user, nor this holder, which has no lease.
 TEST_F(contender_data, a_forced_break_does_not_delete_a_znode_whose_mark_has_not_stood) {
   const auto holder = create("/_c_a-latch-", "a", {.mode = create_mode::ephemeral_sequential}).value().path;
-  for (const bool may_block : {true, false}) {
-    broke.reset();
-    start_break({.path = holder, .lease = 1s, .may_block = may_block});
-    ASSERT_TRUE(erase_marks_until(
-        holder, 300ms, [&] { return broke.has_value(); }, 5s));
-    EXPECT_EQ(broke, break_result::overwritten);
-    EXPECT_TRUE(get(holder)) << "it is readable again";
-  }
+  start_break({.path = holder, .lease = 1s});
+  ASSERT_TRUE(erase_marks_until(
+      holder, 300ms, [&] { return broke.has_value(); }, 5s));
+  EXPECT_EQ(broke, break_result::overwritten);
+  EXPECT_TRUE(get(holder));
 }
 
-TEST_F(contender_data, a_forced_break_deletes_a_znode_that_an_earlier_break_has_left_unreadable) {
-  const acl_list unreadable{{perms::all & ~perms::read, "world", "anyone"}};
-  const auto holder =
-      create("/_c_a-latch-", "a", {.mode = create_mode::ephemeral_sequential, .acl = unreadable}).value().path;
-  start_break({.path = holder, .lease = 1s});
-  ASSERT_TRUE(world.run_until([&] { return broke.has_value(); }));
-  EXPECT_EQ(broke, break_result::deleted);
+TEST_F(contender_data, a_break_waits_as_long_as_a_session_can_take_to_expire_and_changes_no_acl) {
+  const auto holder = create("/_c_a-latch-", "a", {.mode = create_mode::ephemeral_sequential}).value().path;
+  start_break({.path = holder});
+  EXPECT_FALSE(world.run_until([&] { return broke.has_value(); }, timeout + timeout / 2));
+  ASSERT_TRUE(world.run_until([&] { return broke.has_value(); }, timeout / 4));
+  EXPECT_EQ(broke, break_result::unanswered);
+  EXPECT_EQ(data_of(holder), "a");
+  EXPECT_EQ(get(holder).value().stat.aversion, 0);
 }
 
 TEST_F(contender_data, a_break_spares_the_next_leader_at_the_same_path) {

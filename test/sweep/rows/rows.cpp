@@ -90,7 +90,7 @@ void start_break(party& p, const std::string& epoch_path) {
   auto& world = p.world;
   detail::break_request request{.path = p.target, .epoch_path = epoch_path, .lease = scene::session_timeout};
   // With --lease, the deletion of the znode is safe only because of this.
-  request.on_stage = [&world, token = p.number](detail::break_stage) {
+  request.on_asked = [&world, token = p.number] {
     world.always("a holder loses its grant within one session timeout after a break has asked it",
                  [&world, token, due = world.sim.now() + scene::session_timeout] {
                    return world.sim.now() <= due || !is_still_held(world, token);

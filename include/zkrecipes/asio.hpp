@@ -661,13 +661,6 @@ template <typename... Parameters>
   return detail::asio_function<const operations, decltype(which), std::tuple<>, Parameters...>(client, which);
 }
 
-/// Adapts grant::async_release(), in the same way as the other overloads. The callable also accepts call_options.
-template <typename Object>
-[[nodiscard]] auto async(Object& of, void (grant::* /*async_release*/)(handler<void>)) {
-  using function = decltype(&detail::async_release);
-  return detail::asio_function<Object, function, std::tuple<>, handler<void>, call_options>(of, &detail::async_release);
-}
-
 /// Adapts both forms of leader_election::async_hand_off(), in the same way as the other overloads.
 template <std::derived_from<leader_election> Object>
 [[nodiscard]] auto async(Object& of, void (leader_election::*which)(std::string, handler<participant>, call_options)) {

@@ -15,12 +15,6 @@ namespace zkr {
 /// errc::unsupported if the transport lacks the feature, or if the server is too old for it or has it disabled (TTL
 /// znodes need `extendedTypesEnabled`). The default values describe what every transport supports.
 struct capabilities {
-  bool transactions = true;  ///< Whether transactions (ZooKeeper's `multi`) are supported.
-  bool containers = true;    ///< Whether container znodes can be created outside a transaction.
-  bool ttl = true;           ///< Whether TTL znodes can be created outside a transaction.
-  /// Whether container and TTL znodes can be created inside a transaction. Neither transport supports this:
-  /// libzookeeper rejects the one, and aborts on the reply to the other.
-  bool extended_transactions = false;
   /// Whether persistent recursive watches (`addWatch`) are supported. tree_cache uses one if it can.
   /// operations::watch() always uses one-shot watches.
   bool persistent_watches = false;

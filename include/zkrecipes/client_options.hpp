@@ -119,8 +119,6 @@ struct client_options {
   /// checking it, and needs no other way to learn that the timeout has the two ticks that a lock needs on an ensemble.
   /// See docs/recipes/leases.md.
   time_limit tick_time = std::nullopt;
-  /// This option has no effect, and is accepted for compatibility. If it is set, it must be greater than 0.
-  time_limit follower_timeout = std::nullopt;
   /// Safety margin that is subtracted from every lease to allow for clocks that run at different rates. It must be less
   /// than `session_timeout`. The default, which is also the minimum, is a tenth of the session timeout. From about half
   /// of that timeout on (0.7 if `tick_time` is at most a quarter of it), no lease could be renewed, and acquisitions

@@ -21,8 +21,6 @@ namespace detail {
 class grant_state;
 struct share_access;
 struct grant_access;
-/// grant::async_release() with a timeout and a stop token.
-void async_release(grant& held, unique_function<void(result<void>)> done, call_options wait);
 }  // namespace detail
 
 /// A lock, permit or leadership that this process holds. Destroying the grant releases it.
@@ -89,9 +87,9 @@ class [[nodiscard]] grant {
   /// @par Blocking
   /// The call blocks until the znode is deleted or the session ends. By default there is no timeout.
   result<void> release(call_options wait);
-  /// Releases the grant. `done` receives the server's confirmation on the client's executor. For an empty grant, it
-  /// runs inside this call.
-  void async_release(unique_function<void(result<void>)> done);
+  /// Asynchronous form of release(). `done` receives the server's confirmation on the client's executor. For an empty
+  /// grant, it runs inside this call.
+  void async_release(unique_function<void(result<void>)> done, call_options wait = {});
 
  protected:
   /// Returns the operations of the client that holds the grant, or an empty object if the grant is empty.

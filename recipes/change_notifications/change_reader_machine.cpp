@@ -198,7 +198,7 @@ void change_reader_machine::refused(const error& why) {
 
 void change_reader_machine::tell(change_report what) {
   reports_->push_back(std::move(what));
-  act(emit{.what = emit_report_ready});
+  act(emit_action{.what = emit_report_ready});
 }
 
 }  // namespace zkr::recipes

@@ -26,7 +26,7 @@ void change_watch::on_begin(const std::weak_ptr<driver>& runs) {
   if (!gate_) driver_.lock()->post(release{});
 }
 
-void change_watch::on_emit(const emit& what) {
+void change_watch::on_emit(const emit_action& what) {
   if (what.what == emit_failed) return tell({.problem = what.problem});
   if (what.what != change_reader_machine::emit_report_ready) return;
   for (auto& one : *reports_) tell(std::move(one));

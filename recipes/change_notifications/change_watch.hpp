@@ -19,7 +19,7 @@ class change_watch final : public driver::listener, public std::enable_shared_fr
                                    std::optional<error> refusal, report_handler handler);
 
   void on_begin(const std::weak_ptr<driver>& runs) override;
-  void on_emit(const emit& what) override;
+  void on_emit(const emit_action& what) override;
   void on_wait_ended(const error&) override {}
   void on_finish() override {}
 

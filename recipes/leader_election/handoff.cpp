@@ -69,7 +69,7 @@ void start_ranked_campaign(const operations& client, const leader_election_optio
   auto make = [asked = yield.get_token(), grace = options.handoff_grace](verdict end) {
     return leadership(zkr::detail::make_yielding(std::move(end.held), asked, grace));
   };
-  auto notice = [client, options, yield](const emit& what) mutable {
+  auto notice = [client, options, yield](const emit_action& what) mutable {
     if (what.number == ranked_machine::notice_yield) yield.request_stop();
     if (const auto wanted = handoff_request::parse(what.text)) fail_back(client, options, *wanted);
   };
@@ -101,7 +101,7 @@ void start_handoff(const operations& client, const leader_election_options& opti
     run_machine(
         client, std::make_unique<handoff_machine>(options.path, std::move(wanted), options.acl), std::move(done),
         std::move(wait), [next](const verdict&) { return next; },
-        [release = std::move(release)](const emit&) mutable {
+        [release = std::move(release)](const emit_action&) mutable {
           if (release) release();
         });
   };

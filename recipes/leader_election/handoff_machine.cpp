@@ -76,7 +76,7 @@ void handoff_machine::on_request(settled<node> found) {
                                                      "to resign; the next candidate will lead"
                                                    : "the successor left the election, so the leader stays"));
   }
-  if (std::exchange(request_.stage, now->stage) != now->stage && accepted) act(emit{.what = emit_notice});
+  if (std::exchange(request_.stage, now->stage) != now->stage && accepted) act(emit_action{.what = emit_notice});
   if (!overdue_ || accepted) return;
   // The version decides between this deletion and the leader's acceptance.
   enter("withdrawing");

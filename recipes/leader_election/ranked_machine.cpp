@@ -130,7 +130,7 @@ void ranked_machine::answer_as_leader() {
 void ranked_machine::yield_for(const std::string& request) {
   if (!yields_for_.empty() || !holds_grant()) return;
   yields_for_ = request;
-  act(emit{.what = emit_notice, .number = notice_yield});
+  act(emit_action{.what = emit_notice, .number = notice_yield});
 }
 
 /// If the write is applied, the watch on the request reports it, unless the request is withdrawn right afterwards.
@@ -179,7 +179,7 @@ void ranked_machine::consider_failback(const std::vector<contender>& turns, std:
   retry_pause_ = std::clamp<duration>(2 * retry_pause_, shortest_failback_retry, longest_failback_retry);
   restart_stable_period();
   const handoff_request wanted{.uuid = {}, .leader = leader, .successor = ahead->name};
-  act(emit{.what = emit_notice, .text = wanted.text(), .number = notice_failback});
+  act(emit_action{.what = emit_notice, .text = wanted.text(), .number = notice_failback});
 }
 
 void ranked_machine::restart_stable_period() {

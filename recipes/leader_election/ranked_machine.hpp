@@ -10,9 +10,9 @@ namespace zkr::recipes {
 /// has the table that this class follows.
 class ranked_machine final : public queue_machine {
  public:
-  /// Values of emit::number in an emit_notice. This one says that the leader has accepted a handoff.
+  /// Values of emit_action::number in an emit_notice. This one says that the leader has accepted a handoff.
   static constexpr std::int64_t notice_yield = 1;
-  /// The candidate wants the leadership back. emit::text is the request to make.
+  /// The candidate wants the leadership back. emit_action::text is the request to make.
   static constexpr std::int64_t notice_failback = 2;
 
   /// `options` must have a priority.

@@ -41,7 +41,7 @@ class member_hub::lease_listener final : public driver::listener {
     const auto lease = std::make_shared<const grant>(std::move(given));
     for (const auto& one : claims_) hub_->hand_out(lease, one);
   }
-  void on_emit(const emit& /*what*/) override {}
+  void on_emit(const emit_action& /*what*/) override {}
   void on_wait_ended(const error& why) override {
     if (why.code() == errc::invalid_argument) report_problem(hub_->client_, why);
     hub_->leave_if_refused(why);
@@ -173,7 +173,7 @@ void member_hub::on_joined() {
 /// The server handles a session's requests in order, so the znode in the planner's election is gone before the member's last one.
 void member_hub::on_withdrawing() { planning_.request_stop(); }
 
-void member_hub::on_emit(const emit& what) {
+void member_hub::on_emit(const emit_action& what) {
   if (what.what == emit_failed && what.problem && verdict_) verdict_ = *what.problem;
 }
 

@@ -34,7 +34,7 @@ class member_hub final : public driver::listener,
   class lease_listener;
 
   void on_begin(const std::weak_ptr<driver>& runs) override;
-  void on_emit(const emit& what) override;
+  void on_emit(const emit_action& what) override;
   void on_wait_ended(const error& why) override;
   void on_finish() override;
 

@@ -14,11 +14,11 @@ std::string shared_mutex_machine::own_uuid() const {
 void shared_mutex_machine::on_downgrade() {
   if (!reader_.empty()) return;  // one answer is for all who asked
   if (!holds_grant()) {
-    return act(emit{.what = emit_downgraded, .problem = error(errc::ownership_lost, "downgrade", path())});
+    return act(emit_action{.what = emit_downgraded, .problem = error(errc::ownership_lost, "downgrade", path())});
   }
   std::string name(node_name(own_->path));
   const auto marker = name.rfind(writer_marker);
-  if (marker == std::string::npos) return act(emit{.what = emit_downgraded});
+  if (marker == std::string::npos) return act(emit_action{.what = emit_downgraded});
   reader_ = join_path(path(), name.replace(marker, writer_marker.size(), reader_marker));
   enter("downgrading");
   act(suspend_check{});
@@ -42,7 +42,7 @@ void shared_mutex_machine::on_changed(settled<committed> changed) {
   if (!holds_grant()) return leave();
   go_on("held");
   act(move_grant{own_->path, own_->path, any_version});
-  act(emit{.what = emit_downgraded, .problem = changed ? std::nullopt : std::optional(changed.error())});
+  act(emit_action{.what = emit_downgraded, .problem = changed ? std::nullopt : std::optional(changed.error())});
 }
 
 // During a downgrade its answer says which node is to be removed.

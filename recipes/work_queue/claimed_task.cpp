@@ -178,7 +178,7 @@ class claim_holder_machine final : public task_machine {
   /// The caller must not see the result before the driver has ended the grant.
   void answer_later(const std::shared_ptr<finish_call>& call, result<void> verdict) {
     link_->answer = [call, verdict = std::move(verdict)] { call->answer(verdict); };
-    act(emit{.what = emit_notice});
+    act(emit_action{.what = emit_notice});
   }
 
   void answer_in_doubt(errc code) {
@@ -240,7 +240,7 @@ class claim_listener final : public driver::listener {
     call_->tasks.push_back({claimed_task(std::move(given), link_), link_});
     leave_call();
   }
-  void on_emit(const emit& what) override {
+  void on_emit(const emit_action& what) override {
     if (what.what == emit_task_finished) release_();  // so that lost() does not fire
     if (what.what == emit_notice) std::exchange(link_->answer, nullptr)();
   }
@@ -340,8 +340,8 @@ result<void> claimed_task::fail(std::string reason, after_failure next, call_opt
 void claimed_task::async_fail(std::string reason, after_failure next, handler<void> done, call_options wait) {
   recipes::tasks::note_failure(link_, std::move(reason), next);
   if (!done && !valid()) return;
-  if (!done) return detail::async_release(*this, recipes::answer_or_report<void>(client(), {}), {});
-  detail::async_release(*this, std::move(done), recipes::tasks::with_default_timeout(std::move(wait)));
+  if (!done) return grant::async_release(recipes::answer_or_report<void>(client(), {}), {});
+  grant::async_release(std::move(done), recipes::tasks::with_default_timeout(std::move(wait)));
 }
 
 }  // namespace zkr

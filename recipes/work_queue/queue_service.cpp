@@ -25,7 +25,7 @@ class inbox_listener final : public driver::listener {
     const std::scoped_lock lock(inbox_->mutex);
     inbox_->receiver = runs;
   }
-  void on_emit(const emit& /*what*/) override {}
+  void on_emit(const emit_action& /*what*/) override {}
   void on_wait_ended(const error& why) override { why_ = why; }
   void on_finish() override {
     is_finished_ = true;

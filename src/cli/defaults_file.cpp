@@ -113,7 +113,7 @@ class defaults_reader final : public CLI::ConfigINI {
 
   /// As a list, `[ ! -e FILE ]` would lose its brackets and become another command.
   static bool is_unquoted_shell_test(const CLI::Option& option, std::string_view value) {
-    return takes_shell_command(option) && may_be_shell_test(value);
+    return takes_shell_command(option) && value.starts_with('[');
   }
 
   static bool is_repeatable(const CLI::Option& option) {

@@ -91,7 +91,6 @@ zkr_public_headers(
   grant.hpp
   idempotent.hpp
   node_lease.hpp
-  native.hpp
   node.hpp
   observer.hpp
   operations.hpp

@@ -18,7 +18,6 @@
 #include "transport/native_transport.hpp"
 #include "wire/sasl.hpp"
 #include "wire/tls.hpp"
-#include "zkrecipes/native.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/timer.hpp"
 
@@ -202,16 +201,6 @@ void client::async_connect(client_options options, handler<client> done, call_op
     deliver(how.error());
   };
   await_first_session(*core, std::move(connected), std::move(wait));
-}
-
-result<client> connect_natively(client_options options, call_options wait) {
-  options.transport = client_transport::native;
-  return client::connect(std::move(options), wait);
-}
-
-void async_connect_natively(client_options options, handler<client> done, call_options wait) {
-  options.transport = client_transport::native;
-  client::async_connect(std::move(options), std::move(done), std::move(wait));
 }
 
 client& client::operator=(client&& other) noexcept {

@@ -43,7 +43,6 @@ result<void> client_options::validate() const {
     return bad("max_request_bytes: must be between 262144 and 1000000000, not " + std::to_string(max_request_bytes));
   if (close_timeout < 0s) return bad("close_timeout: must be between 0 and 292 years");
   if (tick_time && *tick_time <= 0s) return bad("tick_time: must be greater than 0");
-  if (follower_timeout && *follower_timeout <= 0s) return bad("follower_timeout: must be greater than 0");
   if (lease_margin && *lease_margin < 0s) return bad("lease_margin: must not be negative");
   if (lease_margin && *lease_margin >= session_timeout)
     return bad("lease_margin: must be less than session_timeout; otherwise no lock could ever be held");

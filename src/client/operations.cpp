@@ -370,8 +370,7 @@ capabilities operations::capabilities() const {
   const auto& core = recipe_access::core(*this);
   if (!core) return {};
   const auto can = core->read(&detail::session_course::capabilities);
-  return {.extended_transactions = can.extended_multi,
-          .persistent_watches = can.persistent_watches,
+  return {.persistent_watches = can.persistent_watches,
           .multi_read = can.multi_read,
           .tls = can.tls,
           .sasl = can.sasl,

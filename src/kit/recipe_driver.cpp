@@ -127,7 +127,7 @@ class machine_driver final : public driver,
     stop_waiting();
     core_->observer().on_grant(grant_->from().path, grant_->from().fencing_token, true);
     feed(grant_given{});
-    if (grant_) listener_->on_grant(grant_);
+    if (grant_) listener_->on_granted(grant(grant_));
   }
 
   void on_no_lease(const std::string& reason) override {
@@ -505,7 +505,7 @@ class machine_driver final : public driver,
     if (std::exchange(warm_, asked.on) != asked.on) core_->keep_warm(asked.on ? +1 : -1);
   }
 
-  void perform(const emit& said) {
+  void perform(const emit_action& said) {
     if (said.what == emit_adopted || said.what == emit_disowned) return core_->resolve_create(session_id_, said);
     if (said.what == emit_released) {
       releasing().verdict = said.problem ? result<void>(*said.problem) : result<void>();

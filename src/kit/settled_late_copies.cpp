@@ -242,7 +242,7 @@ void settled_machine::disown_creates(const std::function<bool(const open_create&
 }
 
 void settled_machine::disown(std::string path, std::int64_t creates) {
-  act(emit{.what = emit_disowned, .text = std::move(path), .number = creates});
+  act(emit_action{.what = emit_disowned, .text = std::move(path), .number = creates});
 }
 
 }  // namespace zkr::recipes

@@ -81,7 +81,7 @@ void settled_machine::finish_event() {
   if (life_ == life::ending && writes_.empty() && discarding_ == 0 && stopping_copies_ == 0) {
     forget(lasting::session);
     disown_creates([](const open_create& open) { return !open.may_be_in_use; });
-    conclude(emit{.what = was_granted_ ? emit_released : emit_failed, .problem = blamed()});
+    conclude(emit_action{.what = was_granted_ ? emit_released : emit_failed, .problem = blamed()});
     act(finish{});
     life_ = life::ended;
     go_on("ended");
@@ -201,11 +201,11 @@ void settled_machine::end() {
   keep_warm(false);
 }
 
-void settled_machine::conclude(emit verdict) {
+void settled_machine::conclude(emit_action verdict) {
   if (!std::exchange(concluded_, true)) act(std::move(verdict));
 }
 
-void settled_machine::succeed(emit verdict) {
+void settled_machine::succeed(emit_action verdict) {
   ZKRECIPES_EXPECT(verdict.what > 0);
   conclude(std::move(verdict));
   end();

@@ -320,7 +320,7 @@ void settled_machine::settled_write::account_for_lost_attempts(const result<repl
   if (is<commit>() && is_open) leave_open(lost_attempts_);
   if (!creation() || !is_ephemeral()) return;
   const bool is_numbered = is_sequential(*creation());
-  if (was_found && is_numbered) of_.act(emit{.what = emit_adopted, .text = std::get<created>(*value).path});
+  if (was_found && is_numbered) of_.act(emit_action{.what = emit_adopted, .text = std::get<created>(*value).path});
   // The machine keeps at most one znode with its prefix, so any other that a lost attempt makes is a stray.
   if (is_numbered || (!value && !is_open)) of_.disown(witness(), lost_attempts_);
 }

@@ -21,8 +21,7 @@ class simulation::world {
  public:
   explicit world(const simulation_options& options)
       : base{.random = std::mt19937_64(options.seed),
-             .rules = {options.tick_time, options.least_latency, options.most_latency,
-                       options.old_servers ? server_compatibility::apache_3_5 : options.compatibility,
+             .rules = {options.tick_time, options.least_latency, options.most_latency, options.compatibility,
                        options.first_server_id, options.first_sequence, options.mixed_versions, options.load_balancer,
                        options.users, options.super_user, options.min_session_timeout, options.max_session_timeout,
                        options.bytes_per_second}},

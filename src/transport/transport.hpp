@@ -32,7 +32,6 @@ struct capabilities {
   bool persistent_watches = false;  ///< addWatch.
   bool tls = false;
   bool sasl = false;
-  bool extended_multi = false;  ///< create2, container and TTL creates inside a transaction.
   bool multi_read = false;
   bool exact_zxid = false;       ///< reply_info::zxid is the reply header's; else what its stat proves, or 0.
   bool times_handshake = false;  ///< session_event::handshake_submitted is exact; else an earlier moment stands for it.

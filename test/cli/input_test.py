@@ -184,17 +184,10 @@ class defaults(input_test):
 
     def test_a_shell_test_is_not_a_list(self):
         for key in ("elect.check", "lock.command", "watch.exec"):
-            for value in ("[ ! -e / ]", '[ "$A" ]', "[[ -e / ]]", "[ -e / ] && true", "[ -e / ] && true\n[lock]", "[ $A ]", "[ $A = b ]",
-                          "[ a -nt b ]", "[ ! a ]", "[ ! a = b ]", "[ a -a -e b ]", "[ \\( a \\) ]", "[ $(cat a) -gt 1 ]", '[ x"$A $B" != x ]',
-                          "[ a ] && [ b ]"):
+            for value in ("[ ! -e / ]", "[[ -e / ]]", "[ -e / ] && true", "[ -e / ] && true\n[lock]", '[ "a" = b ]', "[ echo yes ]", '["echo yes"]'):
                 self.fails(2, "in quotes", "--config", self.write("defaults", f"{key} = {value}"), "ls", "/")
-        for value in ("'[ -e / ] && echo yes'", '["echo yes"]', '[ "echo yes" ]', '[\n  "echo yes"\n]', "[ echo yes ]", "[\n  echo yes\n]",
-                      "[ ${A-echo} yes ]", "[ ! false -x && echo yes ]", "[ ls -a >/dev/null && echo yes ]"):
-            self.assertEqual(self.succeeds("--config", self.write("defaults", f"lock.command = {value}"), "lock", "/l"), "yes\n")
-
-    def test_a_shell_test_that_begins_like_a_list_is_rejected(self):
-        for value in ('[ "a" = "$B" ]', '[ "a" = b ]', "[ 'a' != 'b' ]"):
-            self.fails(2, "command", "--config", self.write("defaults", f"lock.command = {value}"), "lock", "/l")
+        defaults = self.write("defaults", "lock.command = '[ -e / ] && echo yes'")
+        self.assertEqual(self.succeeds("--config", defaults, "lock", "/l"), "yes\n")
 
     def test_a_flag_that_is_off_conflicts_with_nothing(self):
         self.succeeds("--config", self.write("defaults", "lock.shared = false"), "lock", "/l", "--permits", "2", "--", "true")

@@ -82,12 +82,11 @@ class membership(fake_ensemble):
         servers = self.make()
         for number, server in servers.items():
             server.answers["conf"] += f"\ntickTime={number}000\nsyncLimit=5\nminSessionTimeout=4000\nmaxSessionTimeout={number}0000\n"
-        uri = f"zk://{','.join(one.address for one in servers.values())}?tick_time=2s&follower_timeout=10s"
+        uri = f"zk://{','.join(one.address for one in servers.values())}?tick_time=2s"
         said = self.zkr(*SHORT, "--servers", uri, "doctor").stdout.decode()
         for text in ("less than twice its tickTime", "use tick_time=3000ms", "differ in tickTime",
                      "differ in maxSessionTimeout", "option tick_time"):
             self.assertEqual(said.count(text), 1, (text, said))
-        self.assertNotIn("follower_timeout", said)
 
     def test_a_removed_server_and_an_unlisted_voter(self):
         servers = self.make(4, members=(1, 2, 4))

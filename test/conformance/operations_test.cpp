@@ -5,8 +5,8 @@
 
 #include "conformance/any_server.hpp"
 #include "support/eventually.hpp"
+#include "support/native_client.hpp"
 #include "zkrecipes/client.hpp"
-#include "zkrecipes/native.hpp"
 #include "zkrecipes/path.hpp"
 
 // Every operation of the client against a server, bundled or Apache's: the same results.

@@ -215,7 +215,7 @@ void small_world::perform(int who, const action& what) {
     one.held = grant{*wanted};
   } else if (std::holds_alternative<end_grant>(what)) {
     one.held.reset();
-  } else if (const auto* said = std::get_if<emit>(&what)) {
+  } else if (const auto* said = std::get_if<emit_action>(&what)) {
     if (said->what == emit_report || said->what == emit_adopted || said->what == emit_disowned) return;
     if (std::exchange(one.verdict, true)) fail("two verdicts");
     if (said->what == emit_failed && one.was_given) fail("`failed` after a grant");

@@ -11,8 +11,8 @@
 #include <string>
 
 #include "support/eventually.hpp"
+#include "support/native_client.hpp"
 #include "support/transport_choice.hpp"
-#include "zkrecipes/native.hpp"
 #include "zkrecipes/server.hpp"
 
 // The client on real threads and libzookeeper, against a bundled server that misbehaves.

@@ -155,8 +155,6 @@ TEST_F(compound, handlers_run_where_the_clients_handlers_run) {
 
 TEST_F(compound, capabilities_are_those_of_the_transport) {
   const auto can = zk.capabilities();
-  EXPECT_TRUE(can.transactions && can.containers && can.ttl);
-  EXPECT_FALSE(can.extended_transactions);
   const char* const by = std::getenv("ZKRECIPES_TRANSPORT");
   const bool natively = by == nullptr || std::string_view(by) != "libzookeeper";
   EXPECT_EQ(can.persistent_watches, natively);
@@ -174,7 +172,7 @@ TEST_F(compound, capabilities_are_those_of_the_transport) {
     EXPECT_NE(refused.error().message().find("libzookeeper"), std::string::npos) << refused.error().message();
   }
   auto unconnected = client::connect({.hosts = "127.0.0.1:1", .start = start_mode::background}).value();
-  EXPECT_TRUE(unconnected.capabilities().transactions) << "known before there is a connection";
+  EXPECT_EQ(unconnected.capabilities().multi_read, natively) << "known before there is a connection";
 }
 
 }  // namespace

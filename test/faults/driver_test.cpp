@@ -22,7 +22,7 @@ class brief final : public machine {
   explicit brief(bool at_once) : at_once_(at_once) {}
   void on(const event& what, context&, actions& out) override {
     const bool told = std::holds_alternative<cancel>(what);
-    if (told) out.emplace_back(emit{.what = emit_failed, .problem = error(std::get<cancel>(what).why, "brief")});
+    if (told) out.emplace_back(emit_action{.what = emit_failed, .problem = error(std::get<cancel>(what).why, "brief")});
     if (at_once_ || told) out.emplace_back(finish{});
   }
 
@@ -47,11 +47,11 @@ class listening final : public driver::listener {
     if (std::exchange(begun_, true)) ++all_.out_of_order;
     if (cancels_) runs.lock()->post(cancel{});
   }
-  void on_emit(const emit&) override {
+  void on_emit(const emit_action&) override {
     if (!begun_) ++all_.out_of_order;
     ++all_.cancelled;
   }
-  void on_grant(std::shared_ptr<zkr::detail::grant_state>) override {}
+  void on_granted(grant) override {}
   void on_wait_ended(const error&) override {}
   void on_finish() override {
     if (!begun_) ++all_.out_of_order;

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "support/eventually.hpp"
+#include "support/native_client.hpp"
 #include "unit/transport/scripted_server.hpp"
 #include "zkrecipes/client.hpp"
-#include "zkrecipes/native.hpp"
 #include "zkrecipes/recipes/barrier.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 #include "zkrecipes/server.hpp"

@@ -6,7 +6,7 @@
 #include "security/kerberos_realm.hpp"
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
-#include "zkrecipes/native.hpp"
+#include "support/native_client.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
 // Logins by Kerberos, at Apache's server.

@@ -7,8 +7,8 @@
 #include "security/secure_server.hpp"
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
+#include "support/native_client.hpp"
 #include "zkrecipes/client.hpp"
-#include "zkrecipes/native.hpp"
 
 // Logins by SASL DIGEST-MD5.
 namespace zkr::testing {

@@ -3,8 +3,8 @@
 
 #include "security/secure_server.hpp"
 #include "support/code_of.hpp"
+#include "support/native_client.hpp"
 #include "zkrecipes/client.hpp"
-#include "zkrecipes/native.hpp"
 #include "zkrecipes/recipes/barrier.hpp"
 #include "zkrecipes/recipes/broker_registry.hpp"
 #include "zkrecipes/recipes/change_notifications.hpp"

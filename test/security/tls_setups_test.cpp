@@ -14,7 +14,7 @@
 
 #include "security/secure_server.hpp"
 #include "support/code_of.hpp"
-#include "zkrecipes/native.hpp"
+#include "support/native_client.hpp"
 
 // In this program, every host name is 127.0.0.1, and no query is sent.
 extern "C" __attribute__((visibility("default"))) int getaddrinfo(const char* /*name*/, const char* service,

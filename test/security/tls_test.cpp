@@ -9,9 +9,9 @@
 #include "security/secure_server.hpp"
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
+#include "support/native_client.hpp"
 #include "wire/tcp.hpp"
 #include "zkrecipes/client.hpp"
-#include "zkrecipes/native.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 
 // Clients that speak TLS: whom they trust, who is trusted, and what they say where it does not work.

@@ -25,7 +25,7 @@ class own_node final : public machine {
       out.push_back(request{making, create_node{"/own", "", {.mode = create_mode::ephemeral}}});
     } else if (const auto* answer = std::get_if<reply>(&what)) {
       if (answer->tag == removing || !answer->value) {
-        if (answer->tag == removing) out.push_back(emit{.what = emit_released, .problem = verdict_});
+        if (answer->tag == removing) out.push_back(emit_action{.what = emit_released, .problem = verdict_});
         out.push_back(finish{});
         return;
       }
@@ -53,9 +53,9 @@ struct holder final : driver::listener {
   std::stop_token lost;
   std::stop_token at_risk;
 
-  void on_emit(const emit&) override {}
-  void on_grant(std::shared_ptr<zkr::detail::grant_state> state) override {
-    held = grant(std::move(state));
+  void on_emit(const emit_action&) override {}
+  void on_granted(grant given) override {
+    held = std::move(given);
     lost = held.lost();
     at_risk = held.at_risk();
   }

@@ -84,13 +84,6 @@ TEST(sim_options, tick_time_lets_heartbeats_go_out_twice_as_often) {
   EXPECT_LT((leading({.session_timeout = 8s, .tick_time = 4s}).least()), usual + 8s / 8) << "too long to be of use";
 }
 
-TEST(sim_options, follower_timeout_has_no_effect) {
-  leading usual({.session_timeout = 8s});
-  leading trusting({.session_timeout = 8s, .follower_timeout = 4s});
-  EXPECT_EQ(trusting.least(), usual.least());
-  EXPECT_EQ(trusting.transactions(), usual.transactions());
-}
-
 TEST(sim_options, lease_margin_is_taken_off_each_lease) {
   const auto usual = leading({.session_timeout = 8s}).least();
   const auto wider = leading({.session_timeout = 8s, .lease_margin = 2s}).least();
@@ -154,7 +147,7 @@ TEST(simulation_effects, tick_time_is_how_late_sessions_end_at_most) {
 
 TEST(simulation_effects, old_servers_know_no_watch_for_a_tree) {
   for (const bool old : {false, true}) {
-    simulation world({.old_servers = old});
+    simulation world({.compatibility = old ? server_compatibility::apache_3_5 : server_compatibility::apache_3_8});
     auto zk = world.add_process().connect({.session_timeout = 4s}).value();
     const auto watching = std::make_shared<const char>();
     std::optional<errc> code;

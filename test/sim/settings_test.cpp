@@ -64,7 +64,6 @@ struct settings {
     world.max_session_timeout = most;
     client.session_timeout = wants_fast_failover ? least : between(random, tick / 8, 60 * tick);
     timeout = std::clamp(client.session_timeout, least, most);
-    if (random.one_in(4)) client.follower_timeout = tick * static_cast<int>(world.sync_limit);
     if (random.one_in(4)) client.lease_margin = random.until(client.session_timeout);
     if (random.one_in(4)) client.warn_before = random.until(timeout);
     if (random.one_in(2))
@@ -95,13 +94,12 @@ struct settings {
     const auto ms = [](std::optional<duration> span) { return span ? std::to_string(*span / 1ms) : "-"; };
     return fmt::format(
         "seed {}: servers {}, observers {}, syncLimit {}; in ms: tick {}, limits {} to {}, timeout {} (requested {}), "
-        "latency {}, tick_time {}, follower_timeout {}, margin {}, warn {}, operation {}, handshake {}, loss {}, close "
+        "latency {}, tick_time {}, margin {}, warn {}, operation {}, handshake {}, loss {}, close "
         "{}",
         world.seed, world.servers, world.observers, world.sync_limit, ms(world.tick_time),
         ms(world.min_session_timeout), ms(world.max_session_timeout), ms(timeout), ms(client.session_timeout),
-        ms(world.most_latency), ms(client.tick_time), ms(client.follower_timeout), ms(client.lease_margin),
-        ms(client.warn_before), ms(client.operation_timeout), ms(client.handshake_timeout), ms(client.loss_timeout),
-        ms(client.close_timeout));
+        ms(world.most_latency), ms(client.tick_time), ms(client.lease_margin), ms(client.warn_before),
+        ms(client.operation_timeout), ms(client.handshake_timeout), ms(client.loss_timeout), ms(client.close_timeout));
   }
 };
 

@@ -123,7 +123,6 @@ PUBLIC_HEADERS = {
     "client_options.hpp": "client",
     "create_options.hpp": "client",
     "grant.hpp": "client",
-    "native.hpp": "client",
     "node.hpp": "client",
     "observer.hpp": "client",
     "operations.hpp": "client",

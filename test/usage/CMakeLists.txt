@@ -36,7 +36,6 @@ if(ZKRECIPES_SANITIZE MATCHES "address" AND TARGET zkr AND TARGET example_electi
     target_link_libraries(${program} PRIVATE zkrecipes)  # Some examples link only a part of it.
     target_link_options(
       ${program} PRIVATE LINKER:--wrap=_ZN3zkr6client7connectENS_14client_optionsENS_12call_optionsE
-      LINKER:--wrap=_ZN3zkr16connect_nativelyENS_14client_optionsENS_12call_optionsE
       LINKER:--wrap=_ZStlsISt11char_traitsIcEERSt13basic_ostreamIcT_ES5_c
       LINKER:--wrap=_ZStlsISt11char_traitsIcEERSt13basic_ostreamIcT_ES5_PKc)
     list(APPEND files $<TARGET_FILE:${program}>)

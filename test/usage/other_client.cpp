@@ -27,13 +27,11 @@
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/tree.hpp"
 
-// The names are those of client::connect, connect_natively and two overloads of operator<<, as the linker sees them.
+// The names are those of client::connect and two overloads of operator<<, as the linker sees them.
 #define ZKRECIPES_CONNECT_SYMBOL "_ZN3zkr6client7connectENS_14client_optionsENS_12call_optionsE"
-#define ZKRECIPES_NATIVELY_SYMBOL "_ZN3zkr16connect_nativelyENS_14client_optionsENS_12call_optionsE"
 #define ZKRECIPES_PRINT_SYMBOL "_ZStlsISt11char_traitsIcEERSt13basic_ostreamIcT_ES5_"
 zkr::result<zkr::client> real_connect(zkr::client_options, zkr::call_options) asm("__real_" ZKRECIPES_CONNECT_SYMBOL);
 zkr::result<zkr::client> wrap_connect(zkr::client_options, zkr::call_options) asm("__wrap_" ZKRECIPES_CONNECT_SYMBOL);
-zkr::result<zkr::client> wrap_natively(zkr::client_options, zkr::call_options) asm("__wrap_" ZKRECIPES_NATIVELY_SYMBOL);
 std::ostream& real_print(std::ostream&, char) asm("__real_" ZKRECIPES_PRINT_SYMBOL "c");
 std::ostream& wrap_print(std::ostream&, char) asm("__wrap_" ZKRECIPES_PRINT_SYMBOL "c");
 std::ostream& real_print(std::ostream&, const char*) asm("__real_" ZKRECIPES_PRINT_SYMBOL "PKc");
@@ -145,11 +143,6 @@ zkr::result<zkr::client> wrap_connect(zkr::client_options options, zkr::call_opt
   if (other != nullptr && connected && options.start == zkr::start_mode::wait)
     other->follow(*connected, std::move(options));
   return connected;
-}
-
-zkr::result<zkr::client> wrap_natively(zkr::client_options options, zkr::call_options wait) {
-  options.transport = zkr::client_transport::native;
-  return wrap_connect(std::move(options), std::move(wait));
 }
 
 std::ostream& wrap_print(std::ostream& to, char letter) {

@@ -26,7 +26,7 @@ class [[nodiscard]] leadership : public grant {
   result<void> resign(call_options wait = {}) { return release(std::move(wait)); }
   /// Asynchronous form of resign(). `done` runs on the client's executor, or inside this call if the object is empty.
   void async_resign(handler<void> done, call_options wait = {}) {
-    detail::async_release(*this, std::move(done), std::move(wait));
+    grant::async_release(std::move(done), std::move(wait));
   }
 
   /// Replaces the data of the leader's znode, which other clients see as participant::id. The data is deleted with the

@@ -242,7 +242,7 @@ class settled_machine : public machine {
 
   // ---- Helpers ----
 
-  /// Issues an action that has no function of its own: emit, suspend_check or move_grant.
+  /// Issues an action that has no function of its own: emit_action, suspend_check or move_grant.
   void act(action&& what);
   /// Passes an error to observer::on_background_error().
   void report(error problem) { act(emit_action{.what = emit_report, .problem = std::move(problem)}); }

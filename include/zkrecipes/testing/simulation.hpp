@@ -40,8 +40,6 @@ struct simulation_options {
   /// The percentage of cancelled timers that still fire within 20 ms, from 0 to 100. It models a timer that is
   /// cancelled just as its thread is about to run it.
   int late_cancels = 0;
-  /// If true, the servers have the profile server_compatibility::apache_3_5, whatever `compatibility` says.
-  bool old_servers = false;
   /// The `myid` of the first server; the others count up from it, to at most 254. It is the top byte of session IDs, which
   /// are negative from 128 on.
   std::int32_t first_server_id = 1;

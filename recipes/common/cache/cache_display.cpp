@@ -38,7 +38,8 @@ void cache_display::tell(const tree_snapshot& before, bool newly_settled, action
   const bool differs = shown.root != before.root || shown.state != before.state || shown.as_of != before.as_of ||
                        !have_same_problem(shown, before);
   if (newly_settled || differs) {
-    out.emplace_back(emit{.what = emit_changed, .text = std::string(to_string(shown.state)), .number = shown.as_of});
+    out.emplace_back(
+        emit_action{.what = emit_changed, .text = std::string(to_string(shown.state)), .number = shown.as_of});
   }
 }
 
@@ -46,7 +47,7 @@ void cache_display::end(std::optional<error> why, actions& out) {
   view_->settled = false;
   view_->shown.state = freshness::suspended;
   view_->shown.problem = std::move(why);
-  out.emplace_back(emit{.what = emit_failed, .problem = view_->shown.problem});
+  out.emplace_back(emit_action{.what = emit_failed, .problem = view_->shown.problem});
   out.emplace_back(finish{});
 }
 

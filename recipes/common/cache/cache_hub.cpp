@@ -219,7 +219,7 @@ void cache_hub::on_begin(const std::weak_ptr<driver>& runs) {
   if (stopped_) driver_.lock()->post(cancel{errc::closed});
 }
 
-void cache_hub::on_emit(const emit& what) {
+void cache_hub::on_emit(const emit_action& what) {
   if (what.what == cache_machine::emit_changed) return publish();
   if (what.what == cache_machine::emit_comparing) return on_comparing();
   if (what.what != emit_failed) return;

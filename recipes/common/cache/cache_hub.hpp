@@ -41,7 +41,7 @@ class cache_hub final : public driver::listener, public std::enable_shared_from_
   [[nodiscard]] const std::string& path() const noexcept { return settings_.path; }
 
   void on_begin(const std::weak_ptr<driver>& runs) override;
-  void on_emit(const emit& what) override;
+  void on_emit(const emit_action& what) override;
   void on_wait_ended(const error& why) override;
   void on_finish() override;
 

@@ -89,7 +89,7 @@ void cache_machine::proceed(actions& out) {
   }
   pump(out);
   show(out);
-  if (compares) out.emplace_back(emit{.what = emit_comparing});
+  if (compares) out.emplace_back(emit_action{.what = emit_comparing});
 }
 
 // ---- sessions and connections ---------------------------------------------------------------------------------------
@@ -410,7 +410,7 @@ void cache_machine::on_exists(const question& asked, const stat_t& now) {
 void cache_machine::on_refused(const question& asked, const error& why, actions& out) {
   const bool caller_is_told = watch_by_ == cache_watch::nothing && (settings_.members || is_root(asked.path));
   const bool is_new = refused_.emplace(asked.path, why).second;
-  if (is_new && !caller_is_told) out.emplace_back(emit{.what = emit_report, .problem = why});
+  if (is_new && !caller_is_told) out.emplace_back(emit_action{.what = emit_report, .problem = why});
   arm_round(out);
   if (settings_.members && asked.what == kind::read) return want(kind::bare, asked.path);
   display_.leave_out();

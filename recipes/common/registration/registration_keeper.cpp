@@ -123,7 +123,7 @@ void registration_keeper::on_begin(const std::weak_ptr<driver>& runs) {
   if (leaving_) driver_.lock()->post(release{});
 }
 
-void registration_keeper::on_emit(const emit& what) {
+void registration_keeper::on_emit(const emit_action& what) {
   auto now = status();
   switch (what.what) {
     case registration_machine::emit_present: {

@@ -42,7 +42,7 @@ class registration_keeper final : public driver::listener, public std::enable_sh
   [[nodiscard]] subscription observe(unique_function<void(const registration_status&)> handler);
 
   void on_begin(const std::weak_ptr<driver>& runs) override;
-  void on_emit(const emit& what) override;
+  void on_emit(const emit_action& what) override;
   void on_wait_ended(const error& why) override;
   void on_finish() override;
 

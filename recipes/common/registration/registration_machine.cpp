@@ -46,7 +46,7 @@ void registration_machine::on_cancel() {
 void registration_machine::on_suspended() {
   unconfirmed_ = true;
   if (sent_) node_.note_lost_write(session_id());  // The machine may leave its state before that reply is due.
-  if (node_.czxid() && was_present_ && !is_over()) act(emit{.what = emit_suspended});
+  if (node_.czxid() && was_present_ && !is_over()) act(emit_action{.what = emit_suspended});
 }
 
 /// Where it was removed meanwhile, its watch says so.
@@ -239,7 +239,7 @@ void registration_machine::meet(const node& rival) {
   go_on("judging");
   stage_ = stage::judging;
   *rival_ = rival;
-  act(emit{.what = emit_rival, .text = wait_.is_over ? "waited" : "", .number = owner});
+  act(emit_action{.what = emit_rival, .text = wait_.is_over ? "waited" : "", .number = owner});
 }
 
 void registration_machine::await(const stat_t& rival, duration at_most) {
@@ -286,7 +286,7 @@ void registration_machine::take(const node& found) {
   if (is_new) stored_ = found.data;
   if (is_new && (stored_ != wanted_.data || (is_exposed && has_stored_))) return store();
   if (is_exposed && !sent_) raise_version(path(), found.stat.version, [] {});
-  if (is_new) act(emit{.what = emit_stored, .number = wanted_.serial});
+  if (is_new) act(emit_action{.what = emit_stored, .number = wanted_.serial});
 }
 
 /// A persistent znode that exists already becomes ours only when it has our data.
@@ -318,18 +318,19 @@ void registration_machine::on_stored(settled<reply_value> stored) {
   } else if (sent.serial == wanted_.serial) {
     wanted_.data = stored_;  // what cannot be stored now could not be stored in the next session either
   }
-  act(emit{
+  act(emit_action{
       .what = emit_stored, .problem = stored ? std::nullopt : std::optional(stored.error()), .number = sent.serial});
   if (sent.serial != wanted_.serial) store();
 }
 
 void registration_machine::say_present() {
   const auto generation = node_.generation();
-  act(emit{.what = emit_present, .text = generation ? std::to_string(*generation) : "", .number = *node_.czxid()});
+  act(emit_action{
+      .what = emit_present, .text = generation ? std::to_string(*generation) : "", .number = *node_.czxid()});
 }
 
 void registration_machine::lose_claim() {
-  if (node_.czxid() && was_present_) act(emit{.what = emit_absent});
+  if (node_.czxid() && was_present_) act(emit_action{.what = emit_absent});
   node_.let_go();
 }
 

@@ -1,8 +1,6 @@
 #include "cli/files/defaults_text.hpp"
 
 #include <algorithm>
-#include <array>
-#include <span>
 #include <utility>
 
 #include "cli/files/text_lines.hpp"
@@ -81,42 +79,7 @@ bool starts_array(std::string_view value) {
          first.substr(0, first.find('%')).find_first_not_of("0123456789abcdefABCDEF:.") != std::string_view::npos;
 }
 
-bool is_test_comparison(std::string_view word) {
-  constexpr std::array<std::string_view, 14> operators{"=",   "==",  "!=",  "<",   ">",   "-eq", "-ne",
-                                                       "-lt", "-le", "-gt", "-ge", "-nt", "-ot", "-ef"};
-  return std::ranges::find(operators, detail::trim(word, "\\'\"")) != operators.end();
-}
-
-/// Whether test(1) might accept these words. It accepts any single word.
-bool is_test_expression(std::span<const std::string_view> words) {
-  while (words.size() > 1) {
-    const std::string_view first = words.front();
-    if (first.starts_with('-') || first.find_first_of("(`") != std::string_view::npos) return true;
-    if (words.size() > 2 && is_test_comparison(words[1])) return true;
-    // The first operand may contain spaces, as x"$A $B" does.
-    if (first.find_first_of("$'\"\\") != std::string_view::npos && std::ranges::any_of(words, is_test_comparison))
-      return true;
-    if (first != "!" && words[1] != "-a" && words[1] != "-o") return false;
-    words = words.subspan(first == "!" ? 1 : 2);
-  }
-  return !words.empty();
-}
-
 }  // namespace
-
-bool may_be_shell_test(std::string_view value) {
-  if (value.starts_with("[[")) return true;
-  if (!value.starts_with("[ ") && !value.starts_with("[\t")) return false;
-  std::string_view rest = skip_spaces(value.substr(1, value.size() - (value.ends_with(']') ? 2 : 1)));
-  if (rest.empty()) return false;
-  if (is_quote(rest.front())) return rest.starts_with("\"$") || rest.starts_with("\"`");
-  std::vector<std::string_view> words;
-  for (; !rest.empty(); rest = skip_spaces(rest.substr(words.back().size()))) {
-    words.push_back(rest.substr(0, rest.find_first_of(spaces_and_tabs)));
-    if (words.back().starts_with(']')) return true;  // as in [ a ] && [ b ]
-  }
-  return words.size() == 1 ? words.front().find_first_of("$`") != std::string_view::npos : is_test_expression(words);
-}
 
 result<std::vector<default_entry>> parse_defaults(std::string_view text) {
   std::vector<default_entry> entries;

@@ -21,10 +21,6 @@ struct default_entry {
 /// @par Errors  invalid_argument: the detail starts with "line N: ".
 [[nodiscard]] result<std::vector<default_entry>> parse_defaults(std::string_view text);
 
-/// Whether a value in square brackets may be a call of test(1), such as `[ -e FILE ]`. `[ cmd arg ]` is a list, because
-/// test(1) would reject it. So is `[ cmd ]`, because a test of one constant would be pointless.
-[[nodiscard]] bool may_be_shell_test(std::string_view value);
-
 /// Where an unquoted value is split into several.
 enum class list_kind {
   single,       ///< Nowhere.

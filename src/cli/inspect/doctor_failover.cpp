@@ -79,7 +79,7 @@ std::optional<ensemble_timing> read_timing(const check_context& context) {
 }
 
 /// Returns the user's servers and options as a quoted URI, with `timing` in the place of their own timing options.
-/// It leaves out `follower_timeout`, which is unsafe in old releases, and secrets, which the text names instead.
+/// It leaves out secrets, which the text names instead.
 std::string uri_with(const connection_settings& with, std::string_view timing) {
   std::string_view given = with.uri;
   std::string uri(given.substr(0, given.find('?')));
@@ -99,7 +99,7 @@ std::string uri_with(const connection_settings& with, std::string_view timing) {
     const auto name = option.substr(0, option.find('='));
     if (name == "auth" || name.starts_with("login_") || name.ends_with("_password")) {
       secrets.insert(name);
-    } else if (!name.empty() && name != "session_timeout" && name != "tick_time" && name != "follower_timeout") {
+    } else if (!name.empty() && name != "session_timeout" && name != "tick_time") {
       uri += fmt::format("&{}", option);
     }
   }

@@ -267,7 +267,7 @@ std::string client_core::make_recipe_uuid() {
   return made;
 }
 
-void client_core::resolve_create(std::int64_t session_id, const recipes::emit& said) {
+void client_core::resolve_create(std::int64_t session_id, const recipes::emit_action& said) {
   const std::scoped_lock lock(mutex_);
   if (session_id != course_.info().id) return;
   said.what == recipes::emit_adopted ? ephemerals_.adopt(said.text) : ephemerals_.disown(said.text, said.number);

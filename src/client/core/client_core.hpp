@@ -90,7 +90,7 @@ class client_core final : private session_effects, public std::enable_shared_fro
   /// Returns a random UUID by which the ephemeral_ledger recognizes the znodes of this client's recipes.
   [[nodiscard]] std::string make_recipe_uuid();
   /// Passes recipes::emit_adopted or recipes::emit_disowned to the ephemeral_ledger, unless that session is over.
-  void resolve_create(std::int64_t session_id, const recipes::emit& said);
+  void resolve_create(std::int64_t session_id, const recipes::emit_action& said);
 
   /// See detail::client_object().
   [[nodiscard]] std::shared_ptr<void> object_of_recipes(const void* key, std::shared_ptr<void> (*make)());

@@ -114,17 +114,13 @@ result<void> grant::release(call_options wait) {
   });
 }
 
-void detail::async_release(grant& held, handler<void> done, call_options wait) {  // NOLINT: as all asynchronous forms
-  const auto state = grant_access::state(held);
-  if (!state || state->forked()) return held.async_release(std::move(done));
-  recipes::limit_write(state->client(), "release", recipes::on_handlers(state->client(), std::move(done)), wait,
-                       [&](handler<void> limited) { (void)state->release(std::move(limited)); });
-}
-
-void grant::async_release(unique_function<void(result<void>)> done) {
+void grant::async_release(handler<void> done, call_options wait) {  // NOLINT: as all asynchronous forms
   if (!state_) return done(error(errc::ownership_lost, "release"));
   const auto state = state_;
-  (void)state->release(recipes::on_handlers(state->client(), std::move(done)));
+  auto deliver = recipes::on_handlers(state->client(), std::move(done));
+  const auto start = [&](handler<void> then) { (void)state->release(std::move(then)); };
+  if (state->forked()) return start(std::move(deliver));  // A forked child has no timers.
+  recipes::limit_write(state->client(), "release", std::move(deliver), wait, start);
 }
 
 }  // namespace zkr

@@ -90,8 +90,8 @@ void settle(client_options& options) {
   constexpr duration longest = std::chrono::years(100);
   options.operation_timeout = std::min(options.operation_timeout, longest);
   options.close_timeout = std::min(options.close_timeout, longest);
-  for (auto* const one : {&options.handshake_timeout, &options.loss_timeout, &options.tick_time,
-                          &options.follower_timeout, &options.lease_margin, &options.warn_before}) {
+  for (auto* const one : {&options.handshake_timeout, &options.loss_timeout, &options.tick_time, &options.lease_margin,
+                          &options.warn_before}) {
     if (*one) *one = std::min(**one, longest);
   }
 }

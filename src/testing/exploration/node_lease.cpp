@@ -31,7 +31,7 @@ void elect_and_lease(const operations& client, const std::string& id, handler<gr
     if (deadline == no_deadline) return {.stop = stop};
     return {.timeout = std::max(deadline - recipes::clock_now(client), duration::zero()), .stop = stop};
   };
-  handler<recipes::emit> elected = [=, done = std::move(done)](result<recipes::emit> first) mutable {
+  handler<recipes::emit_action> elected = [=, done = std::move(done)](result<recipes::emit_action> first) mutable {
     if (!first) return done(std::move(first).error());
     auto leased = [=, own = *first, done = std::move(done)](result<grant> lease) mutable {
       if (lease) return done(std::move(lease));

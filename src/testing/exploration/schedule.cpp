@@ -105,7 +105,7 @@ exploration_schedule draw_with_tick(std::uint64_t seed, const schedule_limits& w
   if (within.contenders != 0) drawn.contenders = within.contenders;
   if (within.servers != 0) drawn.world.servers = within.servers;
   drawn.world.seed = seed;
-  drawn.world.old_servers = !within.compatibility && seed % 8 >= 6;
+  if (seed % 8 >= 6) drawn.world.compatibility = server_compatibility::apache_3_5;
   if (within.compatibility) drawn.world.compatibility = *within.compatibility;
   drawn.world.late_cancels = random.one_in(2) ? static_cast<int>(random.below(101)) : 0;
   if (random.one_in(4)) drawn.world.most_latency = milliseconds(2 + static_cast<int>(random.below(80)));

@@ -20,7 +20,6 @@ exploration_schedule shrink(const exploration_subject& recipe, exploration_sched
     if (still_fails(simpler)) failing = std::move(simpler);
   };
   simplify([](exploration_schedule& one) { one.world.late_cancels = 0; });
-  simplify([](exploration_schedule& one) { one.world.old_servers = false; });
   simplify([](exploration_schedule& one) { one.world.compatibility = server_compatibility::apache_3_8; });
   simplify([](exploration_schedule& one) { one.clock_rates.clear(); });
   simplify([](exploration_schedule& one) {

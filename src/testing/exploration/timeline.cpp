@@ -114,11 +114,10 @@ std::string describe(const history_entry& one, const exploration_schedule& of) {
 }
 
 std::string timeline(const exploration_run& of) {
-  std::string text = fmt::format("seed {}, {} the assumptions, {} contenders, {} {}server{}, session timeout {} s\n",
-                                 of.schedule.world.seed, of.schedule.where == regime::inside ? "inside" : "outside",
-                                 of.schedule.contenders, of.schedule.world.servers,
-                                 of.schedule.world.old_servers ? "old " : "", of.schedule.world.servers == 1 ? "" : "s",
-                                 std::chrono::duration<double>(of.schedule.session_timeout).count());
+  std::string text = fmt::format(
+      "seed {}, {} the assumptions, {} contenders, {} server{}, session timeout {} s\n", of.schedule.world.seed,
+      of.schedule.where == regime::inside ? "inside" : "outside", of.schedule.contenders, of.schedule.world.servers,
+      of.schedule.world.servers == 1 ? "" : "s", std::chrono::duration<double>(of.schedule.session_timeout).count());
   if (const auto profile = of.schedule.world.compatibility; profile != server_compatibility::apache_3_8) {
     text += fmt::format("the servers have the profile {}\n", to_string(profile));
   }

@@ -146,7 +146,7 @@ class downgrade_acquisition final : public queue_campaign {
     if (std::exchange(asked_, true)) {
       const auto& said = world.said(candidate);
       const auto answers =
-          std::count_if(said.begin(), said.end(), [](const emit& it) { return it.what == emit_downgraded; });
+          std::count_if(said.begin(), said.end(), [](const emit_action& it) { return it.what == emit_downgraded; });
       EXPECT_EQ(answers, 1) << world.history();
       return queue_campaign::on_held();
     }

@@ -48,7 +48,7 @@ class metered_cache final : public machine {
 };
 
 struct no_listener final : driver::listener {
-  void on_emit(const emit&) override {}
+  void on_emit(const emit_action&) override {}
   void on_wait_ended(const error&) override {}
   void on_finish() override {}
 };

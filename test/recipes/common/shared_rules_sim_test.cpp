@@ -266,7 +266,7 @@ TEST_P(every_grant, has_ended_after_it_was_moved_from) {
 TEST_P(every_grant, says_that_a_release_that_has_timed_out_may_still_be_applied) {
   process.cut();
   const auto end =
-      wait_for<void>(world, [&](auto done) { detail::async_release(*got.held, std::move(done), {.timeout = 100ms}); });
+      wait_for<void>(world, [&](auto done) { got.held->async_release(std::move(done), {.timeout = 100ms}); });
   ASSERT_EQ(code_of(end), errc::timed_out);
   EXPECT_EQ(end.error().outcome(), outcome::unknown);
 }

@@ -75,7 +75,7 @@ struct action_text {
   }
   std::string operator()(const end_grant&) const { return "end_grant"; }
   std::string operator()(const keep_lease_warm& it) const { return it.on ? "warm" : "cold"; }
-  std::string operator()(const emit& it) const {
+  std::string operator()(const emit_action& it) const {
     std::string text = "emit ";
     switch (it.what) {
       case emit_failed: text += "failed"; break;

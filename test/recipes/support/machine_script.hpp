@@ -82,7 +82,7 @@ class machine_script {
     lines said;
     for (const auto& it : out) {
       // These concern only the client's search for strays.
-      const auto* const note = std::get_if<emit>(&it);
+      const auto* const note = std::get_if<emit_action>(&it);
       if (note != nullptr && note->what == emit_disowned)
         disowned.push_back(note->text + ' ' + std::to_string(note->number));
       if (note != nullptr && (note->what == emit_adopted || note->what == emit_disowned)) continue;

@@ -87,7 +87,7 @@ void machine_world::perform(int which, const action& what) {
     grant_moved(which, *moved);
   } else if (std::holds_alternative<end_grant>(what)) {
     one.grant.reset();
-  } else if (const auto* said = std::get_if<emit>(&what)) {
+  } else if (const auto* said = std::get_if<emit_action>(&what)) {
     if (said->what == emit_adopted || said->what == emit_disowned) return;  // These are for the client.
     one.said.push_back(*said);
     if (said->what == emit_report || said->what == emit_downgraded || remarks.count(said->what) != 0) return;

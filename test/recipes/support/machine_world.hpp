@@ -82,7 +82,7 @@ class machine_world {
   }
   [[nodiscard]] int client_of(int player) const { return at(player).client; }
   [[nodiscard]] std::size_t writes_under_way(int client) const;
-  [[nodiscard]] const std::vector<emit>& said(int player) const { return at(player).said; }
+  [[nodiscard]] const std::vector<emit_action>& said(int player) const { return at(player).said; }
   /// The path of a node that the player made in its present session; empty where there is none.
   [[nodiscard]] std::string node_of(int player) const;
   /// The first rule that a machine broke, with the history that led to it; empty where none was.
@@ -103,7 +103,7 @@ class machine_world {
     unique_function<std::string()> make_uuid;
     std::optional<grant_state> grant;
     std::vector<tag> timers;
-    std::vector<emit> said;
+    std::vector<emit_action> said;
     bool was_given = false;
     bool verdict = false;
     bool finished = false;

@@ -37,7 +37,7 @@ TEST(client_options_uri, names_hosts_chroot_and_options) {
       "zk://h1,[::1]:2182/app/%C3%A4?session_timeout=20s&operation_timeout=1500ms&handshake_timeout=1s&loss_timeout=30s"
       "&start=background&on_session_loss=stay_closed&chroot=create&auth=digest:user:pass%26word&auth=ip:&max_in_flight="
       "7&max_request_bytes=2000000&max_watch_bytes=9"
-      "&close_timeout=0s&tick_time=2s&follower_timeout=10s&lease_margin=3s&warn_before=4s&transport=libzookeeper");
+      "&close_timeout=0s&tick_time=2s&lease_margin=3s&warn_before=4s&transport=libzookeeper");
   ASSERT_TRUE(made) << made.error().message();
   EXPECT_EQ(made->hosts, "h1,[::1]:2182/app/\xc3\xa4");
   EXPECT_EQ(made->session_timeout, 20s);
@@ -56,10 +56,21 @@ TEST(client_options_uri, names_hosts_chroot_and_options) {
   EXPECT_EQ(made->max_watch_bytes, 9U);
   EXPECT_EQ(made->close_timeout, 0s);
   EXPECT_EQ(made->tick_time, 2s);
-  EXPECT_EQ(made->follower_timeout, 10s);
   EXPECT_EQ(made->lease_margin, 3s);
   EXPECT_EQ(made->warn_before, 4s);
   EXPECT_EQ(made->transport, client_transport::libzookeeper);
+}
+
+TEST(client_options_uri, a_removed_option_is_rejected_with_the_step_to_take) {
+  const auto in_uri = client_options::from_uri("zk://h?follower_timeout=10s");
+  ASSERT_FALSE(in_uri);
+  EXPECT_EQ(in_uri.error().detail(), "uri: follower_timeout: this option no longer exists; remove it");
+  ::setenv("REMOVED_FOLLOWER_TIMEOUT", "10s", 1);  // NOLINT(concurrency-mt-unsafe)
+  const auto in_variable = client_options::from_env("REMOVED_");
+  ::unsetenv("REMOVED_FOLLOWER_TIMEOUT");  // NOLINT(concurrency-mt-unsafe)
+  ASSERT_FALSE(in_variable);
+  EXPECT_EQ(in_variable.error().detail(),
+            "environment: REMOVED_FOLLOWER_TIMEOUT: this option no longer exists; remove it");
 }
 
 TEST(client_options_uri, what_is_not_named_has_its_default) {

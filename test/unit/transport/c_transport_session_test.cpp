@@ -20,8 +20,8 @@ TEST_F(c_transport_session, can_do_what_it_says) {
   tested = made(sink);
   const auto can = tested->what_it_can();
   EXPECT_TRUE(can.rearms_watches && can.resends_auth && can.can_leave_server);
-  EXPECT_FALSE(can.persistent_watches || can.tls || can.sasl || can.extended_multi || can.multi_read ||
-               can.exact_zxid || can.times_handshake);
+  EXPECT_FALSE(can.persistent_watches || can.tls || can.sasl || can.multi_read || can.exact_zxid ||
+               can.times_handshake);
 }
 
 // The library would free what it never allocated: an operation's path that it has not come to.

@@ -135,33 +135,28 @@ struct end_grant {};
 struct keep_lease_warm {
   bool on = true;  ///< True to start renewing, and false to stop.
 };
-/// A value of emit::what: the machine ended without a grant, and `problem` gives the reason.
+/// A value of emit_action::what: the machine ended without a grant, and `problem` gives the reason.
 inline constexpr int emit_failed = -1;
-/// A value of emit::what: the release of a grant is complete. `problem` is set if the grant had been lost.
+/// A value of emit_action::what: the release of a grant is complete. `problem` is set if the grant had been lost.
 inline constexpr int emit_released = -2;
-/// A value of emit::what: `problem` has no caller to go to, and is passed to observer::on_background_error().
+/// A value of emit_action::what: `problem` has no caller to go to, and is passed to observer::on_background_error().
 inline constexpr int emit_report = -3;
-/// A value of emit::what: the response to a release of release_of::exclusivity. The grant is now shared, unless
+/// A value of emit_action::what: the response to a release of release_of::exclusivity. The grant is now shared, unless
 /// `problem` is set, in which case it is unchanged.
 inline constexpr int emit_downgraded = -4;
-/// A value of emit::what: a message that is not the machine's result. run_machine() passes it to its `notice` function.
+/// A value of emit_action::what: a message that is not the machine's result. run_machine() passes it to its `notice` function.
 inline constexpr int emit_notice = -5;
 /// Tells the client that the machine uses the ephemeral sequential znode `text`, whose create has lost its reply.
 inline constexpr int emit_adopted = -6;
 /// Tells the client that the machine has given up `number` lost creates of `text`. See settled_machine::disown().
 inline constexpr int emit_disowned = -7;
-#pragma push_macro("emit")
-#undef emit
 /// Action: sends a message to the recipe's driver::listener.
-struct emit {
+struct emit_action {
   int what = 0;  ///< The kind of message: a positive value that the recipe defines, or one of the `emit_` constants.
   std::string text = {};                        ///< A string whose meaning the recipe defines.
   std::optional<error> problem = std::nullopt;  ///< The error, if the message reports one.
   std::int64_t number = 0;                      ///< A number whose meaning the recipe defines.
 };
-/// Another name for emit, for programs in which Qt defines that word as a macro.
-using emit_action = emit;
-#pragma pop_macro("emit")
 /// Action: ends the machine, which receives no more events. Its znodes must be gone, or be ephemeral znodes of a
 /// session that is ending.
 struct finish {};

@@ -39,8 +39,6 @@ class driver {
     virtual void on_emit(const emit_action& what) = 0;
     /// Called when the grant is acquired. If the listener does not keep the grant, it is released.
     virtual void on_granted(grant /*given*/) {}
-    /// Calls on_granted(). A listener may override this form instead.
-    virtual void on_grant(std::shared_ptr<zkr::detail::grant_state> state) { on_granted(grant(std::move(state))); }
     /// Called at most once, if the caller's wait times out or is cancelled before there is a grant. The machine
     /// receives a cancel event.
     virtual void on_wait_ended(const error& why) = 0;

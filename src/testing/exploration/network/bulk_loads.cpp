@@ -74,7 +74,8 @@ bool bulk_loads::start(const step& one, participant& whom) {
   const call_options wait{.timeout = std::chrono::seconds(30)};
   if (one.count == 0) {
     const auto& world = schedule_.world;
-    const bool has_one_watch = !world.old_servers && world.compatibility <= server_compatibility::apache_3_9;
+    const bool has_one_watch = world.compatibility != server_compatibility::apache_3_5 &&
+                               world.compatibility <= server_compatibility::apache_3_9;
     // Otherwise each znode takes two requests, of which the cache keeps 32 to 64 in flight.
     if (!has_one_watch) started.allowed += time_for(0, sizes_.size() / 16);
     started.cache.emplace(whom.client(), tree_cache_options{.path = "/bulk"}).async_start(done, wait);

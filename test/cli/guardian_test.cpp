@@ -10,14 +10,14 @@
 #include <fstream>
 #include <sstream>
 
-#include "cli/former_names.hpp"
+#include "cli/supervisor/supervisor.hpp"
 #include "support/eventually.hpp"
 
 namespace zkr::cli {
 namespace {
 
 using namespace std::chrono_literals;
-using kind = guardian::report::kind;
+using kind = supervisor::report::kind;
 
 /// Real processes under a guardian, without a server: the test plays the tool.
 class guardian_processes : public ::testing::Test {
@@ -31,7 +31,7 @@ class guardian_processes : public ::testing::Test {
   /// Starts a shell script under a lease of `lease`, KILL 200 ms before its end, and waits until it says `begin`.
   void run(const std::string& script, duration lease) {
     const auto prelude = "exec 2>/dev/null; cd '" + folder_ + "'; begin() { echo >begun.tmp; mv begun.tmp begun; }\n";
-    auto started = guardian::start({"/bin/sh", "-c", prelude + script}, signals_);
+    auto started = supervisor::start({"/bin/sh", "-c", prelude + script}, signals_);
     ASSERT_TRUE(started) << started.error().message();
     guardian_.emplace(std::move(*started));
     valid_until_ = boot_clock::now() + lease;
@@ -42,7 +42,7 @@ class guardian_processes : public ::testing::Test {
     ASSERT_TRUE(testing::eventually([&] { return exists("begun"); }));
   }
 
-  guardian::report next() {
+  supervisor::report next() {
     for (;;) {
       if (auto report = guardian_->read()) return *report;
       pollfd polled{guardian_->fd(), POLLIN, 0};
@@ -69,7 +69,7 @@ class guardian_processes : public ::testing::Test {
 
   const inherited_signals signals_ = inherited_signals::take_over();
   std::string folder_;
-  std::optional<guardian> guardian_;
+  std::optional<supervisor> guardian_;
   time_point valid_until_;
   pid_t group_ = 0;
 };
@@ -86,7 +86,7 @@ TEST_F(guardian_processes, hands_on_environment_and_exit_status) {
 
 TEST_F(guardian_processes, the_command_has_no_descriptor_of_ours) {
   // One of ours without CLOEXEC, as libzookeeper's sockets are: opened after the guardian was forked, so never inherited.
-  auto started = guardian::start(
+  auto started = supervisor::start(
       {"/bin/sh", "-c", "ls -l /proc/self/fd | grep -c 'socket\\|timerfd\\|signalfd\\|eventfd' >" + folder_ + "/fds"},
       signals_);
   ASSERT_TRUE(started);
@@ -213,7 +213,7 @@ TEST_F(guardian_processes, death_by_a_signal_is_reported) {
 }
 
 TEST_F(guardian_processes, nothing_is_started_under_a_lease_that_is_over) {
-  auto started = guardian::start({"/bin/sh", "-c", "echo x >" + folder_ + "/begun"}, signals_);
+  auto started = supervisor::start({"/bin/sh", "-c", "echo x >" + folder_ + "/begun"}, signals_);
   ASSERT_TRUE(started);
   guardian_.emplace(std::move(*started));
   guardian_->run(boot_clock::now() + 190ms, {200ms, 200ms, 1s}, {});
@@ -225,7 +225,7 @@ TEST_F(guardian_processes, nothing_is_started_under_a_lease_that_is_over) {
 }
 
 TEST_F(guardian_processes, a_command_that_does_not_exist) {
-  auto started = guardian::start({"/no/such/program"}, signals_);
+  auto started = supervisor::start({"/no/such/program"}, signals_);
   ASSERT_TRUE(started);
   guardian_.emplace(std::move(*started));
   guardian_->run(boot_clock::now() + 60s, {}, {});

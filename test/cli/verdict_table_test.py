@@ -43,8 +43,6 @@ HEALTHY = {
 PRIVATE_ZNODE = HEALTHY | {
     "doctor": (3, "no READ permission"), "who": (1, "1 holds, 1 waits"), "watchers": (1, "no READ permission"),
 }
-# Newer servers also hide the stat, so the tool cannot tell a private znode from one that is being broken.
-HIDDEN_ZNODE = HEALTHY | dict.fromkeys(("doctor", "who", "watchers"), (0, "or its ACL denies READ permission"))
 ONE_FROZEN = HEALTHY | {
     "status": (0, TWO_SERVE), "check": (1, TWO_SERVE), "metrics": (0, "zkr_check_status 1\n"),
     "sessions": (1, r"\d sessions?.*incomplete"), "top": (0, TWO_SERVE), "doctor": (1, SILENT),
@@ -157,7 +155,7 @@ class verdict_table(local_ensemble):
 
         private = self.start(TOOL, "lock", "/job", "--acl", only("ann"), "--", "true", env=self.env | as_user("ann"))
         wait_until(lambda: "1 waits" in self.run_tool("who", "/job").stdout, "the private contender")
-        self.expect("a private znode", PRIVATE_ZNODE if apache_version() == "3.8.0" else HIDDEN_ZNODE)
+        self.expect("a private znode", PRIVATE_ZNODE if apache_version() == "3.8.0" else PRIVATE_ZNODE)
         private.send(signal.SIGTERM)
         private.wait()
 

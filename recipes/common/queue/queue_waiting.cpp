@@ -4,7 +4,6 @@
 #include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/common/queue/queue_machine.hpp"
 #include "zkrecipes/path.hpp"
-#include "zkrecipes/recipes/kit/contender_data.hpp"
 
 // How a contender waits. The nearest earlier contender that blocks it is its *predecessor*, and the one before that is
 // its *second*.

@@ -32,6 +32,8 @@ struct contender_status {
   zkr::node node;
   std::string host = {};  ///< Address and port of its client; empty: not known.
   bool readable = true;   ///< If false, the data is unknown. So is the stat, if the server hides it (`czxid` is 0).
+
+  [[nodiscard]] bool is_being_broken() const;
 };
 
 struct pending_handoff {
@@ -57,7 +59,6 @@ struct lock_status {
 
   [[nodiscard]] std::size_t holders() const;
   [[nodiscard]] std::vector<std::string> unknown_names() const;
-  [[nodiscard]] bool is_being_broken(const contender_status& one) const;
   [[nodiscard]] bool is_election() const { return recipe.ends_with("_election"); }
   [[nodiscard]] bool lacks_leader() const { return is_election() && holders() == 0; }
   [[nodiscard]] bool lacks_brokers() const { return recipe == "broker_registry" && contenders.empty(); }

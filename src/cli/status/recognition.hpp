@@ -28,7 +28,6 @@ enum class certainty { no, possible, certain };
 [[nodiscard]] bool is_kazoos(std::string_view path);
 /// The `own_lock_pattern` of a contender, or an empty string.
 [[nodiscard]] std::string_view own_pattern_of(std::string_view path);
-/// Whether the contender's name shows that a client of another library may use its queue.
 /// Returns `markers`, followed by the other own patterns that occur in `names`.
 [[nodiscard]] std::vector<std::string> with_own_patterns(std::vector<std::string> markers,
                                                          const std::vector<std::string>& names);

@@ -93,9 +93,9 @@ void run_broker(zkr::client& client, std::int32_t id, std::int32_t port, const s
   const auto owned = std::make_shared<logs>(name);  // shared with the callbacks, which run on another thread
   zkr::partition_group group(client, {.path = topic,
                                       .id = std::to_string(id),
-                                      .count = 6,
                                       .address = "127.0.0.1:" + std::to_string(port),
-                                      .id_wait = 1s});
+                                      .id_wait = 1s,
+                                      .initial_count = 6});
   group
       .join({.on_assigned = [owned](zkr::partition one) { owned->open(std::move(one)); },
              .on_revoked = [owned](int number) { owned->close(number); }})

@@ -431,10 +431,10 @@ class async_operations {
   /// Reads a znode's ACL. See operations::get_acl().
   template <typename Token, detail::call_options_like Wait = detail::call_options_in_place>
   auto get_acl(std::string path, Token&& token, Wait wait = {}) const {
-    auto start = [of = of_, path = std::move(path)](handler<acl_list> done, call_options how) mutable {
+    auto start = [of = of_, path = std::move(path)](handler<node_acl> done, call_options how) mutable {
       of.async_get_acl(std::move(path), std::move(done), std::move(how));
     };
-    return async_start<acl_list>(std::move(start), std::forward<Token>(token), std::move(wait), cancels_read);
+    return async_start<node_acl>(std::move(start), std::forward<Token>(token), std::move(wait), cancels_read);
   }
   /// Replaces a znode's ACL. See operations::set_acl().
   template <typename Token, detail::call_options_like Wait = detail::call_options_in_place>

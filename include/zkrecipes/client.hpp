@@ -62,14 +62,15 @@ class client : public operations {
   /// again until it has reconnected.
   ///
   /// @param hosts A list in the format of client_options::hosts, but without a chroot. The chroot cannot be changed.
+  /// @param wait Timeout (default: none) and stop token.
   /// @par Errors
-  /// `invalid_argument`, `resolve_failed` (no host has an address), `closed` or `would_deadlock`. After an error, the
-  /// old list stays in effect.
+  /// - `invalid_argument`, `resolve_failed` (no host has an address), `closed`, `would_deadlock`: the old list stays in effect.
+  /// - `timed_out`, `cancelled`: the new list may still take effect.
   /// @par Blocking
   /// The call blocks while it resolves the host names.
-  result<void> set_servers(const std::string& hosts);
+  result<void> set_servers(const std::string& hosts, call_options wait = {});
   /// Asynchronous form of set_servers(). `done` runs on the client's executor. If calls overlap, it is unspecified which
-  /// list stays in effect. After `timed_out` or `cancelled`, the new list may still take effect.
+  /// list stays in effect.
   void async_set_servers(std::string hosts, handler<void> done, call_options wait = {});
 
   /// Returns the ticket with which another process can resume this session (see client_options::resume).

@@ -27,14 +27,6 @@ enum class outcome {
   unknown,
 };
 
-namespace detail {
-/// Matches every kind of string except a view and an array of constant characters, such as a literal.
-template <typename Text>
-concept computed_text =
-    std::is_convertible_v<Text, std::string_view> && !std::is_same_v<std::remove_cvref_t<Text>, std::string_view> &&
-    !(std::is_array_v<std::remove_reference_t<Text>> && std::is_const_v<std::remove_reference_t<Text>>);
-}  // namespace detail
-
 /// Describes why a call failed, and whether it may have taken effect anyway.
 ///
 /// An error is safe to log. It contains no credentials and no payload, although a recipe may name a peer's ID or address.
@@ -48,29 +40,16 @@ class error {
   /// Creates an error for a request that was not sent.
   ///
   /// @param code The error code.
-  /// @param operation The name of the operation, such as "create". A literal or a view of one word is not copied, so it
-  ///   must have static storage duration. Any other text is copied.
+  /// @param operation The name of the operation, such as "create". For your own text, use with_detail().
   /// @param path The path that the operation concerned.
   /// @param detail An explanation that replaces the code's standard description in message().
   explicit error(errc code, std::string_view operation = {}, std::string path = {}, std::string detail = {})
-      : code_(code), operation_(operation), path_(std::move(path)), detail_(std::move(detail)) {
-    if (operation.find(' ') != std::string_view::npos)
-      copied_operation_ = std::make_shared<const std::string>(operation);
-  }
-  /// Like the other overload, for a `std::string`, a pointer or a buffer. The error keeps a copy of the text.
-  template <detail::computed_text Text>
-  explicit error(errc code, Text&& operation, std::string path = {}, std::string detail = {})
-      : code_(code),
-        copied_operation_(std::make_shared<const std::string>(std::string_view(operation))),
-        path_(std::move(path)),
-        detail_(std::move(detail)) {}
+      : code_(code), operation_(operation), path_(std::move(path)), detail_(std::move(detail)) {}
 
   /// Returns the error code.
   [[nodiscard]] errc code() const noexcept { return code_; }
   /// Returns the name of the operation that failed, such as "create". It may be empty.
-  [[nodiscard]] std::string_view operation() const noexcept {
-    return copied_operation_ ? std::string_view(*copied_operation_) : operation_;
-  }
+  [[nodiscard]] std::string_view operation() const noexcept ZKRECIPES_LIFETIME_BOUND { return operation_; }
   /// Returns the path that the operation concerned. It may be empty.
   [[nodiscard]] const std::string& path() const noexcept ZKRECIPES_LIFETIME_BOUND { return path_; }
   /// Returns the specific explanation of this error. It may be empty.
@@ -103,8 +82,7 @@ class error {
   zkr::outcome outcome_ = zkr::outcome::not_applied;
   bool sent_ = false;
   std::optional<std::size_t> failed_operation_;
-  std::string_view operation_;
-  std::shared_ptr<const std::string> copied_operation_;  // Replaces operation_ if it is set.
+  std::string operation_;
   std::string path_;
   std::string detail_;
 };

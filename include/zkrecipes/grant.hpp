@@ -94,6 +94,8 @@ class [[nodiscard]] grant {
  protected:
   /// Returns the operations of the client that holds the grant, or an empty object if the grant is empty.
   [[nodiscard]] operations client() const;
+  /// Makes fencing_token() keep its present value after this object has given its state away.
+  void keep_fencing_token() noexcept { kept_token_ = fencing_token(); }
 
  private:
   friend struct detail::share_access;
@@ -101,6 +103,7 @@ class [[nodiscard]] grant {
   friend struct detail::grant_access;
   std::shared_ptr<void> client_share_;
   std::shared_ptr<detail::grant_state> state_;
+  std::int64_t kept_token_ = 0;
 };
 
 }  // namespace zkr

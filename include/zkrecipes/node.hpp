@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "zkrecipes/acl.hpp"
 #include "zkrecipes/error.hpp"
 #include "zkrecipes/stat.hpp"
 #include "zkrecipes/unique_function.hpp"
@@ -18,6 +19,12 @@ namespace zkr {
 struct node {
   std::string data;  ///< The data. Null data on the server is returned as an empty string.
   stat_t stat;       ///< The metadata.
+};
+
+/// A znode's ACL and metadata, as read at one moment.
+struct node_acl {
+  acl_list acl;  ///< The ACL.
+  stat_t stat;   ///< The metadata. Pass its `aversion` to operations::set_acl().
 };
 
 /// The result of creating a znode.

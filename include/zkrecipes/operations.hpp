@@ -160,10 +160,10 @@ class operations {
   /// Asynchronous form of sync(). `done` runs on the client's executor.
   void async_sync(std::string path, handler<void> done, call_options wait = {});
 
-  /// Reads a znode's ACL.
-  result<acl_list> get_acl(std::string path, call_options wait = {});
+  /// Reads a znode's ACL and metadata.
+  result<node_acl> get_acl(std::string path, call_options wait = {});
   /// Asynchronous form of get_acl(). `done` runs on the client's executor.
-  void async_get_acl(std::string path, handler<acl_list> done, call_options wait = {});
+  void async_get_acl(std::string path, handler<node_acl> done, call_options wait = {});
 
   /// Replaces a znode's ACL. `version` is compared with the ACL version, stat_t::aversion.
   result<void> set_acl(std::string path, acl_list acl, std::int32_t version = any_version, call_options wait = {});

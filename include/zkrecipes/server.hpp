@@ -148,6 +148,12 @@ struct recovery_report {
   std::vector<std::string> notes = {};
 };
 
+/// Whether server::restore() waits before it replaces the znodes.
+enum class restore_wait {
+  for_leases,  ///< It waits until no client can believe that it still holds a lock.
+  none,        ///< It does not wait, so two clients can hold one lock. Use it only in tests.
+};
+
 /// The counters and current sizes of a server.
 struct server_statistics {
   /// The number of requests, answered or not, by opcode (`ZooDefs.OpCode`; `getData` is 4, for example).
@@ -238,19 +244,19 @@ class server {
   /// this to start from a known state. With a data directory, the new state is also written to disk, and no existing
   /// file is deleted.
   ///
+  /// If any session owns an ephemeral znode, the server first closes all connections and answers no request until the
+  /// leases of those sessions have ended. That takes at most the longest of their timeouts.
+  ///
   /// @param snapshot The result of snapshot() or the contents of a snapshot file, optionally gzip-compressed.
+  /// @param wait Whether to wait for those leases.
   /// @return The zxid of the restored state. No client has seen a higher one.
   /// @par Errors
   /// - `invalid_argument`: the input is not a complete snapshot.
   /// - `io_error`: the state could not be written to disk.
   /// - `closed`: the server has stopped.
   ///
-  /// After an error, nothing has changed.
-  result<std::int64_t> restore(std::string_view snapshot);
-  /// Like restore(), but safe while clients hold locks. If any session owns an ephemeral znode, the server first closes
-  /// all connections and answers no request until the leases of those sessions have ended. That takes at most the
-  /// longest of their timeouts. The sessions can expire even if the call then fails.
-  result<std::int64_t> restore_after_leases(std::string_view snapshot);
+  /// After an error, nothing has changed, except that sessions may have expired during the wait.
+  result<std::int64_t> restore(std::string_view snapshot, restore_wait wait = restore_wait::for_leases);
   /// Checks whether a caller of the AdminServer API may take or restore a snapshot. That requires all permissions on
   /// the root znode.
   ///

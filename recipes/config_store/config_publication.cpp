@@ -75,8 +75,8 @@ void config_publication::read_index() {
   if (has_acl) return;
   client.async_get_acl(
       path(),
-      [both, proceed](result<acl_list> acl) {
-        both->acl.emplace(std::move(acl));
+      [both, proceed](result<node_acl> read) {
+        both->acl.emplace(read ? result<acl_list>(std::move(read->acl)) : read.error());
         proceed();
       },
       step_options());

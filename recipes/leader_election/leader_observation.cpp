@@ -1,6 +1,7 @@
 #include "recipes/leader_election/leader_observation.hpp"
 
 #include "recipes/common/queue/queue_listing.hpp"
+#include "recipes/common/queue/survey_machine.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -65,7 +66,7 @@ void leader_observation::on_leader_node(const node_change& now) {
 void leader_observation::report_first() {
   if (!first_) return;  // If it is gone, the list says who follows.
   if (may_step_aside_ && first_->stat.version == 0 && !reports_.has_named(leader_path_)) return report({});
-  report({.leader = participant{first_->data, leader_path_, first_->stat.czxid, true}, .problem = std::nullopt});
+  report({.leader = participant_of(*first_, leader_path_, true), .problem = std::nullopt});
 }
 
 void leader_observation::report(leader_change now) {

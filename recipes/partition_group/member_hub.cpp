@@ -86,7 +86,7 @@ void member_hub::look_at_acls(const call_options& wait) {
   const group_paths paths{options_.path};
   auto on_listed = [self = shared_from_this(), paths, wait](const result<child_list>& members) {
     if (!members || members->names.empty()) return self->start(false);
-    auto on_read = [self](const result<acl_list>& found) { self->start(found && is_open_to_members(*found)); };
+    auto on_read = [self](const result<node_acl>& found) { self->start(found && is_open_to_members(found->acl)); };
     on_machine_thread(self->client_)
         .async_get_acl(paths.of("members", members->names.front()), std::move(on_read), wait);
   };

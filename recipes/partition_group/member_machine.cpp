@@ -208,7 +208,7 @@ void member_machine::open_group() {
     const auto& stored = found[0];
     const auto& members = found[1];
     if (!stored && phase_ == phase::joining)
-      return first_count() != 0 ? check_path_is_free() : finish_with(no_group(path()));
+      return options_.initial_count != 0 ? check_path_is_free() : finish_with(no_group(path()));
     // A running member does not create the group again, because its count may be older than the deleted one.
     if (!stored) {
       assign({});
@@ -294,10 +294,11 @@ void member_machine::create_in_group(std::string_view name, std::string data, on
 }
 
 void member_machine::create_config() {
-  create_in_group("config", to_text(group_config{first_count(), options_.standbys}), [this](settled<created> made) {
-    if (made || made.is(errc::node_exists)) return job_done();
-    on_group_not_created(made.is(errc::no_node) ? why_missing(path()) : made.error());
-  });
+  create_in_group("config", to_text(group_config{options_.initial_count, options_.standbys}),
+                  [this](settled<created> made) {
+                    if (made || made.is(errc::node_exists)) return job_done();
+                    on_group_not_created(made.is(errc::no_node) ? why_missing(path()) : made.error());
+                  });
 }
 
 /// @param why  Unset if another attempt may succeed.
@@ -312,11 +313,12 @@ void member_machine::admit(const group_config& config, int members) {
                                                       std::to_string(theirs) + "; use the group's value" + advice));
   };
   if (phase_ == phase::joining) {
-    if (options_.count != 0 && options_.count != config.count) {
-      return differs("count", options_.count, config.count,
-                     options_.count > config.count ? ", or grow the group first" : ", or leave the count unset");
+    if (options_.requires_count && options_.initial_count != config.count) {
+      return differs(
+          "count", options_.initial_count, config.count,
+          options_.initial_count > config.count ? ", or grow the group first" : ", or leave the count unset");
     }
-    if (options_.count != 0 && options_.standbys != config.standbys) {
+    if (options_.requires_count && options_.standbys != config.standbys) {
       return differs("standbys", options_.standbys, config.standbys, "");
     }
     if (members >= partition_limits::members) {

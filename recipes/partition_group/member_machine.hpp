@@ -97,7 +97,6 @@ class member_machine final : public group_machine {
   void finish_with(std::optional<error> problem);
 
   /// The count with which this member creates the group, or 0 if it does not.
-  [[nodiscard]] int first_count() const noexcept { return std::max(options_.count, options_.initial_count); }
   void open_group();
   void check_path_is_free();
   void check_directories_are_empty(const std::vector<std::string>& names);

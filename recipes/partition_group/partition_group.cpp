@@ -27,7 +27,6 @@ std::optional<error> why_not_join(const partition_group_options& options, const 
   const auto wrong = [&](const char* what) { return error(errc::invalid_argument, group_recipe, path, what); };
   for (auto& why :
        {why_not_group_path(path), why_not_member_id(path, options.id),
-        why_out_of_range(path, "count", options.count, 0, limits::partitions),
         why_out_of_range(path, "initial_count", options.initial_count, 0, limits::partitions),
         why_out_of_range(path, "standbys", options.standbys, 0, limits::standbys),
         why_out_of_range(path, "weight", options.weight, 1, limits::weight),
@@ -36,7 +35,7 @@ std::optional<error> why_not_join(const partition_group_options& options, const 
         why_not_span(path, "crash_grace", options.crash_grace), why_not_span(path, "id_wait", options.id_wait)}) {
     if (why) return why;
   }
-  if (options.count != 0 && options.initial_count != 0) return wrong("set either count or initial_count, not both");
+  if (options.requires_count && options.initial_count == 0) return wrong("requires_count needs an initial_count");
   if ((options.zone + options.address).find('\n') != std::string::npos) {
     return wrong("zone and address must not contain a line break");
   }

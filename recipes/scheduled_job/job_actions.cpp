@@ -29,7 +29,6 @@ void skip_paused_firings(job_history& history, const job_schedule& schedule, job
                          .scheduled = schedule.latest_at(paused).value_or(*open),
                          .first_missed = *open,
                          .started = resume.started,
-                         .status = job_status::missed,
                          .schedule = resume.schedule});
   }
   resume.scheduled = *last;
@@ -98,7 +97,7 @@ const job_record* current_pause(const std::vector<job_record>& records) {
 std::optional<job_time> pending_retry(const std::vector<job_record>& records) {
   for (const auto& one : records) {
     if (one.action == job_action::retry) return one.first_missed;
-    if (one.status == 0 || (is_unsuccessful_run(one) && !one.given_back)) break;
+    if (one.exit_status == 0 || (is_unsuccessful_run(one) && !one.given_back)) break;
   }
   return std::nullopt;
 }
@@ -122,10 +121,8 @@ void request_action(const operations& client, const scheduled_job_options& optio
     bool has_tried = false;
     std::optional<job_record> missed = std::nullopt;  // The entry that a `resume` has added.
   };
-  const auto state = std::make_shared<progress>(progress{{.id = options.id.substr(0, longest_job_id),
-                                                          .outcome = job_outcome::registered,
-                                                          .status = job_status::registered,
-                                                          .action = which}});
+  const auto state = std::make_shared<progress>(
+      progress{{.id = options.id.substr(0, longest_job_id), .outcome = job_outcome::registered, .action = which}});
   // A date in the future would hold the job up, so the earlier clock counts. The date also identifies the request.
   const auto now = [client, clock = options.clock] { return clock ? clock() : wall_clock_now(client); };
   const auto read_clock = [state, client, now, path = options.path] {

@@ -81,6 +81,8 @@ std::optional<job_record> parse_job_record(const nlohmann::json& entry) {
       std::find(job_action_names.begin(), job_action_names.end(), job_string(entry, "action").value_or(""));
   const auto action =
       named == job_action_names.end() ? job_action::none : static_cast<job_action>(named - job_action_names.begin());
+  const bool has_result =
+      outcome == job_outcome::succeeded || outcome == job_outcome::failed || outcome == job_outcome::timed_out;
   return job_record{.id = *id,
                     .outcome = outcome,
                     .scheduled = *scheduled,
@@ -89,7 +91,7 @@ std::optional<job_record> parse_job_record(const nlohmann::json& entry) {
                                         : job_time(),
                     .started = *started,
                     .took = std::chrono::milliseconds(*took),
-                    .status = static_cast<int>(*status),
+                    .exit_status = has_result ? std::optional(static_cast<int>(*status)) : std::nullopt,
                     .fencing_token = job_number(entry, "fencing_token", 9.2e18).value_or(0),
                     .schedule = job_string(entry, "schedule").value_or(""),
                     .misdated = job_flag(entry, "misdated"),
@@ -150,14 +152,23 @@ void keep_success(std::vector<firing_range>& ranges, job_time firing, job_time p
 
 }  // namespace
 
+int stored_status(const job_record& record) noexcept {
+  if (record.exit_status) return *record.exit_status;
+  if (record.outcome == job_outcome::missed) return job_status::missed;
+  return record.outcome == job_outcome::registered ? job_status::registered : job_status::unfinished;
+}
+
 bool closes_firing(const job_record& record) noexcept { return !record.misdated && !is_unsuccessful_run(record); }
 
 bool is_unsuccessful_run(const job_record& record) noexcept {
-  return record.status != 0 && record.status != job_status::missed && record.status != job_status::registered;
+  const int status = stored_status(record);
+  return status != 0 && status != job_status::missed && status != job_status::registered;
 }
 
 bool has_succeeded(const job_history& history, job_time firing) {
-  const auto is_its_success = [firing](const job_record& one) { return one.status == 0 && one.scheduled == firing; };
+  const auto is_its_success = [firing](const job_record& one) {
+    return one.exit_status == 0 && one.scheduled == firing;
+  };
   return covers_firing(history.succeeded, firing) ||
          std::any_of(history.records.begin(), history.records.end(), is_its_success);
 }
@@ -176,7 +187,7 @@ void add_record(job_history& history, job_record record, job_time past) {
   const auto closing = std::find_if(all.begin(), all.end(), closes_firing);
   if (closing != all.end() && closing > last_kept) std::iter_swap(closing, last_kept);
   for (auto dropped = std::next(last_kept); dropped != all.end(); ++dropped) {
-    if (dropped->status == 0) keep_success(history.succeeded, dropped->scheduled, past);
+    if (dropped->exit_status == 0) keep_success(history.succeeded, dropped->scheduled, past);
   }
   all.resize(job_records_kept);
 }
@@ -207,7 +218,7 @@ std::string job_history_text(const job_history& history) {
     entry["scheduled_ms"] = one.scheduled.time_since_epoch().count();
     entry["started_ms"] = one.started.time_since_epoch().count();
     entry["took_ms"] = one.took.count();
-    entry["status"] = one.status;
+    entry["status"] = stored_status(one);
     entry["outcome"] = std::string(to_string(one.outcome));
     if (one.action != job_action::none) entry["action"] = std::string(to_string(one.action));
     if (one.outcome == job_outcome::missed || one.action == job_action::retry)

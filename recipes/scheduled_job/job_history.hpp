@@ -18,6 +18,9 @@ inline constexpr int registered = -3;
 inline constexpr int timed_out = 124;  ///< As with timeout(1).
 }  // namespace job_status
 
+/// Returns the field `status` of the stored entry, which is negative if the entry has no result.
+[[nodiscard]] int stored_status(const job_record& record) noexcept;
+
 inline constexpr std::size_t job_records_kept = 100;
 /// Keeps a history of 100 entries far below the limit of a znode's size.
 inline constexpr std::size_t longest_job_id = 1024;

@@ -106,7 +106,7 @@ class job_planner {
     const auto latest = schedule_.latest_at(now_);
     if (!latest) return;
     auto closed = closed_until(plan_.history, schedule_);
-    if (!closed && at_.stays && is_late(*latest)) return add(job_outcome::registered, job_status::registered, *latest);
+    if (!closed && at_.stays && is_late(*latest)) return add(job_outcome::registered, *latest);
     if (!closed) closed = *latest - job_tick;
     if (*latest <= *closed) return record_new_schedule(*closed);
     if (const auto earlier = last_firing_before_change(*closed, *latest); earlier && *earlier > *closed) {
@@ -163,7 +163,7 @@ class job_planner {
   void give_up(job_time closed, job_time last) {
     const auto first = schedule_.next_after(closed);
     if (!first || *first > last) return;
-    add(job_outcome::missed, job_status::missed, schedule_.latest_at(last).value_or(*first));
+    add(job_outcome::missed, schedule_.latest_at(last).value_or(*first));
     records().front().first_missed = *first;
     plan_.missed.push_back(records().front());
   }
@@ -217,7 +217,7 @@ class job_planner {
 
   /// Closes the firings up to `last` as neither run nor missed.
   void pass_over(job_time last) {
-    add(job_outcome::registered, job_status::registered, last);
+    add(job_outcome::registered, last);
     // Hosts that disagree must not push the runs out of the history.
     if (records().size() > 2 && records()[1].outcome == job_outcome::registered &&
         records()[1].action == job_action::none)
@@ -272,12 +272,12 @@ class job_planner {
       return;
     }
     plan_.attempt = counted(tried) + 1;
-    add(job_outcome::running, job_status::unfinished, firing);
+    add(job_outcome::running, firing);
     records().front().fencing_token = at_.fencing_token;
     plan_.history.polled.reset();
   }
 
-  void add(job_outcome outcome, int status, job_time scheduled) {
+  void add(job_outcome outcome, job_time scheduled) {
     auto text = schedule_.text();
     if (is_schedule_new()) {
       const auto host = std::find_if(records().begin(), records().end() - 1,
@@ -292,7 +292,6 @@ class job_planner {
                 .outcome = outcome,
                 .scheduled = scheduled,
                 .started = now_,
-                .status = status,
                 .schedule = std::move(text),
                 .dated_by_server = follows_server_},
                past);

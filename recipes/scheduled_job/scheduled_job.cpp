@@ -106,10 +106,6 @@ job_time job_run::scheduled() const noexcept { return run_ ? run_->record.schedu
 
 std::int32_t job_run::attempt() const noexcept { return run_ ? run_->attempt : 0; }
 
-std::int64_t job_run::fencing_token() const noexcept {
-  return run_ ? run_->record.fencing_token : grant::fencing_token();
-}
-
 void job_run::give_back_attempt() noexcept {
   if (run_) run_->record.given_back = true;
 }
@@ -125,7 +121,7 @@ void job_run::start_finish(int status, handler<job_outcome> done, call_options w
   const auto now = recipes::clock_now(run_->client);
   auto record = run_->record;
   record.took = std::chrono::floor<std::chrono::milliseconds>(now - run_->began);
-  record.status = now >= run_->limit ? recipes::job_status::timed_out : status;
+  record.exit_status = now >= run_->limit ? recipes::job_status::timed_out : status;
   record.outcome = now >= run_->limit ? job_outcome::timed_out
                    : status == 0      ? job_outcome::succeeded
                                       : job_outcome::failed;

@@ -41,7 +41,11 @@ void read_permit_contenders(const operations& client, const semaphore_options& o
       const auto named = semaphore_machine::permits_in(node_name(one.path));
       if (named) lowest = std::min(lowest, *named);
       const bool holds = std::ssize(all) < std::min(lowest, named.value_or(permits));
-      all.push_back({std::move(one.id), std::move(one.path), one.fencing_token, holds});
+      all.push_back({.id = std::move(one.id),
+                     .path = std::move(one.path),
+                     .fencing_token = one.fencing_token,
+                     .holds = holds,
+                     .being_broken = one.being_broken});
     }
     return all;
   };

@@ -215,15 +215,11 @@ client& client::operator=(client&& other) noexcept {
   return *this;
 }
 
-result<void> client::set_servers(const std::string& hosts) {
-  const auto& core = recipe_access::core(*this);
-  if (!core) return error(errc::closed, "set_servers");
-  return replace_servers(*core, hosts);
-}
+namespace {
 
-void client::async_set_servers(std::string hosts, handler<void> done, call_options wait) {
-  const auto& core = recipe_access::core(*this);
-  if (!core || core->closed()) return recipes::on_handlers(*this, std::move(done))(error(errc::closed, "set_servers"));
+void start_set_servers(const client& of, std::string hosts, handler<void> deliver, const call_options& wait) {
+  const auto& core = recipe_access::core(of);
+  if (!core || core->closed()) return deliver(error(errc::closed, "set_servers"));
   // A name lookup cannot be interrupted. The caller therefore waits on an endless timer, which ends with the client, with
   // `wait` or when the lookup has finished.
   struct lookup {
@@ -235,7 +231,6 @@ void client::async_set_servers(std::string hosts, handler<void> done, call_optio
     state->outcome = replace_servers(*core, hosts);
     state->finished.request_stop();
   };
-  auto deliver = recipes::on_handlers(*this, std::move(done));
   if (!core->runtime().may_block()) {
     core->runtime().clock().post(std::move(change));
   } else {
@@ -246,12 +241,26 @@ void client::async_set_servers(std::string hosts, handler<void> done, call_optio
           error(errc::overloaded, "set_servers", {}, std::string("cannot start a thread: ") + problem.what()));
     }
   }
-  recipes::limit_write(*this, "set_servers", std::move(deliver), wait, [&](handler<void> limited) {
+  recipes::limit_write(of, "set_servers", std::move(deliver), wait, [&](handler<void> limited) {
     auto ended = [state, limited = std::move(limited)](const result<void>&) mutable {
       limited(state->finished.stop_requested() ? state->outcome : error(errc::closed, "set_servers"));
     };
-    detail::start_wait(*this, duration::max(), std::move(ended), {.stop = state->finished.get_token()});
+    detail::start_wait(of, duration::max(), std::move(ended), {.stop = state->finished.get_token()});
   });
+}
+
+}  // namespace
+
+result<void> client::set_servers(const std::string& hosts, call_options wait) {
+  const auto& core = recipe_access::core(*this);
+  if (!core) return error(errc::closed, "set_servers");
+  if (!wait.timeout && !wait.stop.stop_possible()) return replace_servers(*core, hosts);
+  return recipes::block_on<void>(*this, "set_servers",
+                                 [&](handler<void> done) { start_set_servers(*this, hosts, std::move(done), wait); });
+}
+
+void client::async_set_servers(std::string hosts, handler<void> done, call_options wait) {
+  start_set_servers(*this, std::move(hosts), recipes::on_handlers(*this, std::move(done)), wait);
 }
 
 result<session_ticket> client::ticket() const {

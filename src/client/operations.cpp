@@ -148,12 +148,15 @@ void start_sync(client_core& core, std::string path, handler<void> done, deliver
   send(core, one, std::move(refused), std::move(to), wait);
 }
 
-void start_get_acl(client_core& core, std::string path, handler<acl_list> done, delivery to, const call_options& wait) {
+void start_get_acl(client_core& core, std::string path, handler<node_acl> done, delivery to, const call_options& wait) {
   auto refused = detail::why_refuse_path("get_acl", path);
-  auto one = make_call<acl_list>(
+  auto one = make_call<node_acl>(
       wire::opcode::get_acl, "get_acl", std::move(path), std::move(done),
       [](const call& self) -> wire::request { return wire::get_acl_request{.path = self.path}; },
-      [](const wire::reply& body) { return std::get<wire::get_acl_reply>(body).acl; });
+      [](const wire::reply& body) {
+        const auto& reply = std::get<wire::get_acl_reply>(body);
+        return node_acl{reply.acl, reply.stat};
+      });
   send(core, one, std::move(refused), std::move(to), wait);
 }
 
@@ -296,14 +299,14 @@ void operations::async_sync(std::string path, handler<void> done, call_options w
   });
 }
 
-result<acl_list> operations::get_acl(std::string path, call_options wait) {
-  return blocking<acl_list>(*this, "get_acl", [&](const auto& core, handler<acl_list> done, delivery to) {
+result<node_acl> operations::get_acl(std::string path, call_options wait) {
+  return blocking<node_acl>(*this, "get_acl", [&](const auto& core, handler<node_acl> done, delivery to) {
     start_get_acl(*core, std::move(path), std::move(done), std::move(to), wait);
   });
 }
 
-void operations::async_get_acl(std::string path, handler<acl_list> done, call_options wait) {
-  handled<acl_list>(*this, "get_acl", std::move(done), [&](const auto& core, handler<acl_list> handle, delivery to) {
+void operations::async_get_acl(std::string path, handler<node_acl> done, call_options wait) {
+  handled<node_acl>(*this, "get_acl", std::move(done), [&](const auto& core, handler<node_acl> handle, delivery to) {
     start_get_acl(*core, std::move(path), std::move(handle), std::move(to), wait);
   });
 }

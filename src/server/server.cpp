@@ -127,9 +127,9 @@ std::string server::snapshot() const {
   return impl_->call([this] { return snapshot_text(impl_->core.state()); });
 }
 
-result<std::int64_t> server::restore(std::string_view snapshot) { return impl_->restore(snapshot, false); }
-
-result<std::int64_t> server::restore_after_leases(std::string_view snapshot) { return impl_->restore(snapshot, true); }
+result<std::int64_t> server::restore(std::string_view snapshot, restore_wait wait) {
+  return impl_->restore(snapshot, wait == restore_wait::for_leases);
+}
 
 result<std::int64_t> server::impl::restore(std::string_view snapshot, bool after_leases) {
   database state;

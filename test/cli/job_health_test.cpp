@@ -11,9 +11,9 @@ using level = recipe_level;
 
 constexpr job_time midnight{20'000 * 24h};
 
-job_record entry(job_outcome outcome, int status, int day = 0, const char* schedule = "@every 24h") {
+job_record entry(job_outcome outcome, std::optional<int> status, int day = 0, const char* schedule = "@every 24h") {
   const job_time firing = midnight + day * 24h;
-  return {.outcome = outcome, .scheduled = firing, .started = firing + 1s, .status = status, .schedule = schedule};
+  return {.outcome = outcome, .scheduled = firing, .started = firing + 1s, .exit_status = status, .schedule = schedule};
 }
 
 level judged(job_runs runs, std::chrono::milliseconds after, bool is_locked = false) {
@@ -49,7 +49,7 @@ TEST(judge_job, a_job_that_fails_at_every_firing_stays_critical_until_it_succeed
 }
 
 job_record request(job_action action, std::chrono::milliseconds after, int closed_day = -1) {
-  auto one = entry(job_outcome::registered, recipes::job_status::registered, closed_day);
+  auto one = entry(job_outcome::registered, std::nullopt, closed_day);
   one.action = action;
   one.started = midnight + after;
   return one;
@@ -63,7 +63,7 @@ TEST(judge_job, a_pause_excuses_a_firing_that_it_has_overtaken) {
   EXPECT_EQ(judged(resumed, 24h), level::ok);
   EXPECT_EQ(judged(resumed, 25h), level::problem);
 
-  auto missed = entry(job_outcome::missed, recipes::job_status::missed);
+  auto missed = entry(job_outcome::missed, std::nullopt);
   missed.first_missed = missed.scheduled;
   missed.started = midnight + 30h;
   const job_runs resumed_next_day{request(job_action::resume, 30h, 1), missed, pause, yesterday};

@@ -155,7 +155,7 @@ class verdict_table(local_ensemble):
 
         private = self.start(TOOL, "lock", "/job", "--acl", only("ann"), "--", "true", env=self.env | as_user("ann"))
         wait_until(lambda: "1 waits" in self.run_tool("who", "/job").stdout, "the private contender")
-        self.expect("a private znode", PRIVATE_ZNODE if apache_version() == "3.8.0" else PRIVATE_ZNODE)
+        self.expect("a private znode", PRIVATE_ZNODE)
         private.send(signal.SIGTERM)
         private.wait()
 

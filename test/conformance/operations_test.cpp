@@ -127,13 +127,14 @@ TEST_F(operations_conformance, sync_waits) {
 TEST_F(operations_conformance, acl_and_digest_auth) {
   auto owner = connect({.auth = {{"digest", "ann:secret"}}});
   (void)owner.create(at("private"), "x", {.acl = creator_all_acl()}).value();
-  const auto list = owner.get_acl(at("private")).value();
+  const auto list = owner.get_acl(at("private")).value().acl;
   EXPECT_EQ(list, (acl_list{{perms::all, "digest", digest_id("ann", "secret")}}));
   EXPECT_EQ(zk.get(at("private")).error().code(), errc::no_auth);
   EXPECT_EQ(zk.set(at("private"), "y").error().code(), errc::no_auth);
   EXPECT_TRUE(zk.add_auth("digest", "ann:secret"));
   EXPECT_EQ(zk.get(at("private"))->data, "x");
   EXPECT_TRUE(zk.set_acl(at("private"), read_acl(), 0));
+  EXPECT_EQ(zk.get_acl(at("private")).value().stat.aversion, 1);
   EXPECT_EQ(zk.exists(at("private"))->aversion, 1);
   EXPECT_EQ(zk.set_acl(at("private"), open_acl(), 0).error().code(), errc::no_auth);
   // ADMIN is gone with the list that gave it; reading is everybody's.

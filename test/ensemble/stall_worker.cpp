@@ -159,7 +159,7 @@ void use_checkpoints(team& all) {
   all.run([&](member& one, std::size_t number) {
     const auto path = all.path + "/" + std::to_string(number);
     std::promise<zkr::partition> assigned;
-    zkr::partition_group group(one.client, {.path = path, .id = "only", .count = 1, .drain_timeout = 1s});
+    zkr::partition_group group(one.client, {.path = path, .id = "only", .drain_timeout = 1s, .initial_count = 1});
     auto keep_first = [&assigned, is_first = true](zkr::partition given) mutable {
       if (std::exchange(is_first, false)) assigned.set_value(std::move(given));
     };

@@ -69,7 +69,7 @@ TEST_F(asio_form, futures_of_all_operations) {
   EXPECT_EQ(as.set("/a", "2", 0, use_future).get().value().version, 1);
   EXPECT_EQ(as.exists("/a", use_future).get().value().version, 1);
   EXPECT_EQ(as.children("/", use_future).get().value().names.size(), 2U);
-  EXPECT_EQ(as.get_acl("/a", use_future).get().value(), open_acl());
+  EXPECT_EQ(as.get_acl("/a", use_future).get().value().acl, open_acl());
   EXPECT_TRUE(as.set_acl("/a", open_acl(), 0, use_future).get());
   EXPECT_TRUE(as.sync("/", use_future).get());
   EXPECT_TRUE(as.add_auth("digest", "me:secret", use_future).get());
@@ -148,7 +148,7 @@ TEST_F(asio_form, options_are_written_in_place_in_a_coroutine) {
           co_await as.create(path, "", {.acl = mine}, use_awaitable, {.timeout = 1min, .stop = stop.get_token()}));
       EXPECT_TRUE(co_await as.get(path, use_awaitable, {.watch_owner = owner}, {.stop = stop.get_token()}));
       EXPECT_TRUE(co_await as.commit(transaction{}.create(path + "+", "", {.acl = mine}), use_awaitable));
-      EXPECT_EQ((co_await as.get_acl(path + "+", use_awaitable)).value(), mine);
+      EXPECT_EQ((co_await as.get_acl(path + "+", use_awaitable)).value().acl, mine);
     }
     EXPECT_EQ(mine, open_acl());
   };
@@ -164,7 +164,7 @@ TEST_F(asio_form, options_are_written_in_place_with_other_tokens) {
   EXPECT_TRUE(
       as.create("/a", "", {.acl = {{perms::all, "world", "anyone"}, {perms::read, "ip", "127.0.0.1"}}}, use_future)
           .get());
-  EXPECT_EQ(as.get_acl("/a", use_future).get().value(), expected);
+  EXPECT_EQ(as.get_acl("/a", use_future).get().value().acl, expected);
   auto tell = [to = std::move(promised)](const watch_event& event) mutable { to.set_value(event); };
   EXPECT_TRUE(as.get("/a", use_future, {.watch = std::move(tell)}).get());
   EXPECT_TRUE(as.remove("/a", any_version, use_future).get());

@@ -76,7 +76,7 @@ TEST_F(busy_server, a_restore_does_not_make_a_contender_wait_behind_itself) {
     auto held = lock.acquire().value();
     const auto backup = zookeeper.snapshot();
     ASSERT_TRUE(held.release({}));
-    ASSERT_TRUE(zookeeper.restore(backup));
+    ASSERT_TRUE(zookeeper.restore(backup, restore_wait::none));
     EXPECT_TRUE(lock.acquire({.timeout = 5s * time_factor()}));
     EXPECT_EQ(zk.session().generation, 1U);
   }

@@ -60,7 +60,7 @@ TEST(host_process, has_one_call_at_a_time_for_a_partition_that_comes_back) {
   const auto log = std::make_shared<waits>();
   auto zookeeper = server::start({}).value();
   auto zk = client::connect({.hosts = zookeeper.connect_string(), .observer = log}).value();
-  partition_group group(zk, {.path = "/g", .id = "a", .count = 1});
+  partition_group group(zk, {.path = "/g", .id = "a", .initial_count = 1});
   std::atomic<int> calls = 0;
   std::promise<void> batch;
   const auto work = [&calls, done = batch.get_future().share()](partition&) {

@@ -161,7 +161,7 @@ struct crowd {
         }
         break;
       case 10: zk->async_sync("/data", note<void>(thread, which), how); break;
-      case 11: zk->async_get_acl("/data", note<acl_list>(thread, which), how); break;
+      case 11: zk->async_get_acl("/data", note<node_acl>(thread, which), how); break;
       case 12: {
         transaction writes;
         writes.check("/data").create("/made/" + std::to_string(which) + "-", "x");

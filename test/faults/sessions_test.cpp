@@ -127,6 +127,8 @@ TEST(changed_servers, a_bad_list_is_named_and_changes_nothing) {
   auto zk = client::connect({.hosts = zookeeper.connect_string(), .session_timeout = 1s}).value();
   EXPECT_EQ(zk.set_servers("h:99999").error().message(),
             "set_servers: invalid_argument (host list: \"h:99999\": the port is not a number from 1 to 65535)");
+  EXPECT_EQ(code_of(zk.set_servers("127.0.0.1/app", {.timeout = 60s})), errc::invalid_argument);
+  EXPECT_TRUE(zk.set_servers(zookeeper.connect_string(), {.timeout = 60s}));
   EXPECT_EQ(zk.set_servers("127.0.0.1/app").error().code(), errc::invalid_argument);
   EXPECT_EQ(zk.set_servers("no-such-host..invalid").error().code(), errc::resolve_failed);
   zookeeper.drop_connections();

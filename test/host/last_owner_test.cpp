@@ -138,7 +138,7 @@ TEST_F(last_owner, may_be_a_function_of_a_wrapper_or_a_recipe) {
     return config_store(threaded, {.path = "/store", .validate = validate});
   });
   expect_safe_assignment("partition_group", [&](const owner& kept) {
-    partition_group group(zk, {.path = new_path(), .id = "a", .count = 1});
+    partition_group group(zk, {.path = new_path(), .id = "a", .initial_count = 1});
     EXPECT_TRUE(group.join({.on_assigned = keeping(kept)}));
     return group;
   });

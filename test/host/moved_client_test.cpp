@@ -215,7 +215,7 @@ TEST_F(moved_client, has_stored_a_checkpoint_when_its_group_is_destroyed) {
   for (const auto* const expected : {"", "42"}) {
     std::promise<partition> assigned;
     {
-      partition_group group(connect(), {.path = "/g", .id = "a", .count = 1});
+      partition_group group(connect(), {.path = "/g", .id = "a", .initial_count = 1});
       ASSERT_TRUE(group.join({.on_assigned = [&, is_first = true](partition one) mutable {
         if (std::exchange(is_first, false)) assigned.set_value(std::move(one));
       }}));

@@ -318,7 +318,7 @@ class program {
     const auto callbacks = expect(made.of, "a callback of " + made.name, runs::repeatedly, captive(made.of));
     made.subscriber = callbacks.get();
     const auto calling = call("create " + made.name + " on " + made.of.record.name, callbacks.get());
-    partition_group group(made.of.handle, {.path = "/group", .id = std::to_string(last_number_), .count = 1});
+    partition_group group(made.of.handle, {.path = "/group", .id = std::to_string(last_number_), .initial_count = 1});
     group.async_join({.on_assigned = [callbacks](const partition&) { callbacks->on_call(); }}, {});
     made.value = assignable(std::move(group), [] { return partition_group(operations(), {.path = "/", .id = "-"}); });
   }

@@ -147,7 +147,7 @@ TEST_F(durable_server, restores_only_after_the_leases_of_the_holders) {
   holder.greet();
   const auto sent = std::chrono::steady_clock::now();
   EXPECT_EQ(create(holder, "/lock", 1), errc::ok);
-  EXPECT_TRUE(one.restore_after_leases(empty));
+  EXPECT_TRUE(one.restore(empty));
   EXPECT_GE(std::chrono::steady_clock::now() - sent, options.max_session_timeout.value());
   EXPECT_TRUE(holder.is_closed());
   raw_client next(one.port());

@@ -59,7 +59,7 @@ TEST(server, goes_back_to_what_it_was_with_its_sessions) {
   EXPECT_EQ(client.receive_code(), errc::ok);
   EXPECT_EQ(one.statistics().nodes, 6U);
   for (int i = 0; i < 2; ++i) {
-    EXPECT_TRUE(one.restore(saved));
+    EXPECT_TRUE(one.restore(saved, restore_wait::none));
     EXPECT_EQ(one.statistics().nodes, 5U);
     EXPECT_EQ(one.sessions(), std::vector<std::int64_t>{session});
   }

@@ -17,7 +17,7 @@ struct anns_client : one_client {
       : one_client({.auth = {{"digest", "ann:secret"}}, .default_acl = std::move(acl)}) {}
 
   acl_list acl_of(const std::string& path) {
-    return wait<acl_list>([&](auto done) { zk.async_get_acl(path, std::move(done)); }).value();
+    return wait<node_acl>([&](auto done) { zk.async_get_acl(path, std::move(done)); }).value().acl;
   }
 };
 
@@ -91,8 +91,8 @@ TEST(default_acl, without_write_permission_still_allows_a_downgrade) {
 TEST(default_acl, must_not_shut_the_running_members_out_of_a_partition_group) {
   anns_client at;
   auto plain = at.world.add_process().connect().value();
-  partition_group running(plain, {.path = "/group", .id = "plain", .count = 2});
-  partition_group joining(at.zk, {.path = "/group", .id = "ann", .count = 2});
+  partition_group running(plain, {.path = "/group", .id = "plain", .initial_count = 2});
+  partition_group joining(at.zk, {.path = "/group", .id = "ann", .initial_count = 2});
   const auto join = [&](partition_group& member) {
     return at.wait<void>([&](auto done) { member.async_join({.on_assigned = [](partition) {}}, std::move(done)); });
   };

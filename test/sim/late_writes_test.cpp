@@ -118,7 +118,7 @@ TEST_F(late_copy, of_a_claim_is_no_stray_if_its_campaign_finds_it_after_another_
 }
 
 TEST_F(late_copy, of_a_checkpoint_does_not_replace_a_newer_one) {
-  partition_group group(zk, {.path = "/g", .id = "a", .count = 1});
+  partition_group group(zk, {.path = "/g", .id = "a", .initial_count = 1});
   partition own;
   group.async_join({.on_assigned = [&](partition given) { own = std::move(given); }}, {});
   ASSERT_TRUE(world.run_until([&] { return own.held(); }));
@@ -143,7 +143,7 @@ struct late_copy_of_an_operator : late_copy {
   }
 
   partition own;
-  partition_group group{other, {.path = "/g", .id = "a", .count = 1}};
+  partition_group group{other, {.path = "/g", .id = "a", .initial_count = 1}};
   partition_admin admin{zk, "/g"};
 };
 

@@ -152,7 +152,7 @@ class applicant {
         return queue.async_take(keep);
       }
       default: {
-        partition_group_options options{.path = "/g", .id = id_, .count = 1};
+        partition_group_options options{.path = "/g", .id = id_, .initial_count = 1};
         draw_some(random, options.drain_timeout, options.crash_grace, options.id_wait);
         partition_handlers handlers;
         handlers.on_assigned = [keep](partition one) { keep(result<partition>(std::move(one))); };

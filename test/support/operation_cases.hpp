@@ -113,7 +113,7 @@ inline std::vector<operation_case> all_operations() {
   add_read("sync",
            [](client& zk, handler<void> done, call_options how) { zk.async_sync("/node", std::move(done), how); });
   add_read("get_acl", [](client& zk, handler<void> done, call_options how) {
-    zk.async_get_acl("/node", without_value<acl_list>(std::move(done)), how);
+    zk.async_get_acl("/node", without_value<node_acl>(std::move(done)), how);
   });
   add_read("add_auth", [](client& zk, handler<void> done, call_options how) {
     zk.async_add_auth("digest", "someone:secret", std::move(done), how);

@@ -152,10 +152,10 @@ int main(int argc, char** argv) try {
     if (command != "join") continue;
     zkr::partition_group_options options{.path = argv[1],
                                          .id = id,
-                                         .count = std::stoi(argv[2]),
                                          .standbys = std::stoi(argv[3]),
                                          .drain_timeout = std::nullopt,
-                                         .id_wait = 2min};
+                                         .id_wait = 2min,
+                                         .initial_count = std::stoi(argv[2])};
     std::cin >> options.weight >> options.zone;
     members.emplace(id, std::make_unique<member>(std::move(options), checkpoints));
   }

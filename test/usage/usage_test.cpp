@@ -66,6 +66,13 @@ TEST_F(usages, a_temporary_client_lives_as_long_as_the_recipe_and_its_lock) {
   EXPECT_TRUE(has_sessions(2));
 }
 
+TEST(UsageOfErrors, an_error_keeps_a_copy_of_a_view_of_one_word) {
+  std::string word = "parse";
+  const zkr::error failure(zkr::errc::invalid_argument, std::string_view(word));
+  word.assign("other");
+  EXPECT_EQ(failure.operation(), "parse");
+}
+
 TEST(UsageOfErrors, an_error_keeps_a_copy_of_a_computed_text) {
   std::string text = "there is no value for the key partitions";
   std::string word = "partitions";

@@ -32,6 +32,7 @@ struct lock_contender {
   /// True if mutex::request_revocation() or Curator's `Revoker` asked it to release the lock. The request overwrites
   /// `id`.
   bool asked_to_leave = false;
+  bool being_broken = false;  ///< True if `zkr break` has marked its znode, so it is about to lose the lock.
 
   /// Compares all members.
   friend bool operator==(const lock_contender&, const lock_contender&) = default;

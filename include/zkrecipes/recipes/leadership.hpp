@@ -56,6 +56,7 @@ struct participant {
   std::int64_t fencing_token = 0;  ///< The fencing token that the candidate has, or will have as the leader.
   /// True if the znodes show it as the leader. Only the leader's own grant::held() is authoritative.
   bool leads = false;
+  bool being_broken = false;  ///< True if `zkr break` has marked its znode, so it is about to lose its leadership.
 
   /// Compares all members.
   friend bool operator==(const participant&, const participant&) = default;

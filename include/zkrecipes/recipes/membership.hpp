@@ -26,9 +26,10 @@ class member_watch;
 /// member or another process.
 struct member {
   std::string id;          ///< The member's ID, which is the name of its znode.
-  std::string data;        ///< The znode's data. It is also empty if this client may not read it.
+  std::string data;        ///< The znode's data. It is empty if `readable` is false.
   std::int64_t czxid = 0;  ///< The zxid that created the znode.
   std::int64_t mzxid = 0;  ///< The zxid that last set the data.
+  bool readable = true;    ///< False if an ACL hides the data from this client.
 
   /// Compares all members.
   friend bool operator==(const member&, const member&) = default;

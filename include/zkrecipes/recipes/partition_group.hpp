@@ -113,10 +113,7 @@ struct partition_group_options {
   std::string path = {};
   /// This member's name, which is required. It must be a valid znode name and unique in the group.
   std::string id = {};
-  /// The number of partitions. The first member stores it, and a member with another number cannot join. With 0, the
-  /// member accepts the count and the standbys of an existing group. See also partition_admin::grow().
-  int count = 0;
-  int standbys = 0;  ///< The number of standbys per partition. It is stored and compared together with `count`.
+  int standbys = 0;  ///< The number of standbys per partition. It is stored together with `initial_count`.
   int weight = 1;    ///< The member's share of the partitions is its weight divided by the sum of all weights.
   /// The member's rack or availability zone. Standbys are placed in other zones than the owner if possible. A member
   /// with an empty zone shares it with no other member.
@@ -137,8 +134,10 @@ struct partition_group_options {
   /// ACL for all znodes that the member creates. If it is empty, client_options::default_acl is used.
   acl_list acl = {};
   /// The number of partitions with which the member creates the group if it does not exist. Otherwise the member accepts
-  /// the stored count and standbys, so the same value works after partition_admin::grow(). Leave `count` at 0.
+  /// the stored count and standbys, so the same value works after partition_admin::grow(). With 0, the group must exist.
   int initial_count = 0;
+  /// If true, the member cannot join a group whose count or standbys differ from `initial_count` and `standbys`.
+  bool requires_count = false;
 };
 
 /// One member of a group that shares numbered partitions.
@@ -185,9 +184,9 @@ class partition_group {
   /// @param handlers The callbacks.
   /// @param wait Timeout (default: 15 s plus `id_wait`) and stop token.
   /// @par Errors
-  /// - `invalid_argument`: an option is invalid, or `count` or `standbys` differs from the group's.
+  /// - `invalid_argument`: an option is invalid, or `requires_count` is set and the group has other numbers.
   /// - `node_exists`: another member has this ID.
-  /// - `no_node`: `count` and `initial_count` are 0, and the group does not exist.
+  /// - `no_node`: `initial_count` is 0, and the group does not exist.
   /// - `too_large`: the group has partition_limits::members members.
   /// - `data_inconsistency`: the path holds something other than a partition group.
   /// - `invalid_state`: this object has already joined.

@@ -151,7 +151,7 @@ class partition_admin {
   void async_resume(handler<void> done, call_options wait = {});
 
   /// Raises the number of partitions to `count`. Running members take on the new partitions. Members that join later
-  /// must use the new count, or 0. The call fails with `invalid_argument` if `count` is below the current number or
+  /// with `requires_count` must use the new count. The call fails with `invalid_argument` if `count` is below the current number or
   /// above partition_limits::partitions.
   result<void> grow(int count, call_options wait = {});
   /// Asynchronous form of grow(). `done` runs on the client's executor.

@@ -95,8 +95,8 @@ struct job_record {
   job_time first_missed = {};                  ///< For job_outcome::missed, the first of the missed firings.
   job_time started = {};                       ///< When the run started, or the entry was written.
   std::chrono::milliseconds took = {};         ///< How long the run took, if it has finished.
-  /// The status given to job_run::finish(). It is 124 after a timeout, and negative if the entry has no result.
-  int status = 0;
+  /// The status given to job_run::finish(). It is 124 after a timeout, and unset if the entry has no result.
+  std::optional<int> exit_status = std::nullopt;
   std::int64_t fencing_token = 0;  ///< The run's fencing token, or 0 if it is unknown.
   std::string schedule = {};       ///< The job_schedule::text() of the host. It is empty if the entry names none.
   /// True if another host found that the entry was dated in the future. Such an entry has no effect on the schedule,
@@ -112,6 +112,7 @@ struct job_record {
 };
 
 /// One attempt to run a firing. It holds the job's lock; zkr::grant has `held()`, `at_risk()` and `fencing_token()`.
+/// The token keeps its value after finish().
 ///
 /// Call finish() when the work has ended. If you destroy the run without that, it counts as interrupted.
 class [[nodiscard]] job_run : public grant {
@@ -131,14 +132,14 @@ class [[nodiscard]] job_run : public grant {
   }
   /// Combines a lock and a run. The library calls this constructor; applications do not need it.
   job_run(grant&& lock, std::shared_ptr<recipes::started_run> run) noexcept
-      : grant(std::move(lock)), run_(std::move(run)) {}
+      : grant(std::move(lock)), run_(std::move(run)) {
+    keep_fencing_token();
+  }
 
   /// Returns the instant of the firing. It is the same for all attempts, so it can serve as an idempotency key.
   [[nodiscard]] job_time scheduled() const noexcept;
   /// Returns the number of this attempt, starting at 1.
   [[nodiscard]] std::int32_t attempt() const noexcept;
-  /// Returns the fencing token of the run's lock, also after finish().
-  [[nodiscard]] std::int64_t fencing_token() const noexcept;
 
   /// Keeps this run from counting towards scheduled_job_options::max_attempts if finish() then records it as
   /// job_outcome::failed. Call it if this host is the reason, for example because it is shutting down.

@@ -40,7 +40,8 @@ member_list members_of(const tree_snapshot& shown, unreadable_members are) {
   all.members.reserve(shown.root->children.size());
   for (const auto& one : shown.root->children) {
     if (are == unreadable_members::left_out && is_unreadable(*one)) continue;
-    all.members.push_back({one->name, one->node->data, one->node->stat.czxid, one->node->stat.mzxid});
+    all.members.push_back(
+        {one->name, one->node->data, one->node->stat.czxid, one->node->stat.mzxid, !is_unreadable(*one)});
   }
   return all;
 }

@@ -77,7 +77,13 @@ void start_contenders(const operations& client, const queue_settings& at, handle
   const auto convert = [](std::vector<participant> found) {
     std::vector<lock_contender> all;
     all.reserve(found.size());
-    for (auto& one : found) all.push_back({std::move(one.id), std::move(one.path), one.fencing_token, one.leads});
+    for (auto& one : found) {
+      all.push_back({.id = std::move(one.id),
+                     .path = std::move(one.path),
+                     .fencing_token = one.fencing_token,
+                     .holds = one.leads,
+                     .being_broken = one.being_broken});
+    }
     return all;
   };
   start_survey(client, at.path, at.markers, survey_scope::everybody,

@@ -4,8 +4,18 @@
 
 #include "recipes/common/queue/queue_listing.hpp"
 #include "zkrecipes/path.hpp"
+#include "zkrecipes/recipes/kit/contender_data.hpp"
 
 namespace zkr::recipes {
+
+participant participant_of(const node& znode, std::string path, bool leads) {
+  const bool is_marked = zkr::detail::is_marked(znode);
+  return {.id = is_marked ? std::string(zkr::detail::payload_of(znode)) : znode.data,
+          .path = std::move(path),
+          .fencing_token = znode.stat.czxid,
+          .leads = leads,
+          .being_broken = is_marked};
+}
 
 survey_machine::survey_machine(std::string directory, std::vector<std::string> markers, survey_scope scope,
                                std::shared_ptr<std::vector<participant>> found, confirmation_rule must_confirm)
@@ -39,7 +49,7 @@ void survey_machine::on_listed(settled<child_list> children) {
 void survey_machine::on_read(std::size_t which, settled<node> seen) {
   if (!seen && !seen.is(errc::no_node)) return fail(seen.error());
   auto& one = found_->at(which);
-  one = seen ? participant{seen->data, std::move(one.path), seen->stat.czxid} : participant{};
+  one = seen ? participant_of(*seen, std::move(one.path)) : participant{};
   if (which == 0 && seen && seen->stat.version != 0) is_undecided_ = false;
   if (--unread_ != 0) return;
   std::erase(*found_, participant{});

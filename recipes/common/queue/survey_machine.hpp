@@ -15,6 +15,9 @@ enum class survey_scope { leader, everybody };
 /// Returns whether the first contender of a queue counts as its leader only once it has written to its znode.
 using confirmation_rule = bool (*)(const std::vector<contender>& queue);
 
+/// Returns the contender that a znode in a queue stands for.
+[[nodiscard]] participant participant_of(const node& znode, std::string path, bool leads = false);
+
 /// Lists a directory of contenders and reads them, all in one flight. Changes nothing.
 /// A contender that is gone by then is left out; where that is the leader, and others stood behind it, it lists again.
 class survey_machine final : public settled_machine {

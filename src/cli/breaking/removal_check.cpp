@@ -62,18 +62,18 @@ void delete_permission_check::read_acls() {
 
 void delete_permission_check::read_acl(std::string path) {
   if (!window_.admit()) return;
-  auto take = [this, path](const result<acl_list>& acl) {
+  auto take = [this, path](const result<node_acl>& acl) {
     if (!acl && code_of(acl) != errc::no_auth) {
       if (code_of(acl) != errc::no_node) window_.fail(acl.error());
       return;
     }
-    if (acl && std::any_of(acl->begin(), acl->end(), lets_anyone_delete)) return;
+    if (acl && std::any_of(acl->acl.begin(), acl->acl.end(), lets_anyone_delete)) return;
     std::string text;
-    for (const auto& entry : acl.value_or(acl_list())) text += acl_text(entry) + ' ';
+    for (const auto& entry : acl ? acl->acl : acl_list()) text += acl_text(entry) + ' ';
     const std::size_t unused = groups_.size();
     groups_.emplace(path, acl ? group_of_acl_.try_emplace(std::move(text), unused).first->second : unused);
   };
-  on_.async_get_acl(std::move(path), window_.then<acl_list>(std::move(take)), window_.wait());
+  on_.async_get_acl(std::move(path), window_.then<node_acl>(std::move(take)), window_.wait());
 }
 
 // A failed transaction costs the servers a write. So the function tries one child for each group of parents.

@@ -93,7 +93,8 @@ void warn_of_open_znodes(operations& client, const acl_list& acl, const std::vec
   const auto own = client.who_am_i(wait);
   for (const auto& path : paths) {
     std::vector<std::string> wider;
-    for (auto entry : client.get_acl(path, wait).value_or(acl_list())) {
+    const auto found = client.get_acl(path, wait).value_or(node_acl());
+    for (auto entry : found.acl) {
       entry.perms &= ~(perms::read | permissions_for(entry, acl, own));
       if (entry.perms != 0) wider.push_back(printable(acl_text(entry)));
     }
@@ -117,12 +118,12 @@ int inherit_acl(operations& client, acl_list& acl, const acl_use& use, const cal
     return complain(above.error(),
                     is_denied ? "if this client may create znodes there, give their ACL with --acl" : "");
   }
-  const auto anyone = public_permissions(*above);
+  const auto anyone = public_permissions(above->acl);
   if (anyone == perms::all) return exit_status::ok;
 
-  auto copy = detail::can_be_copied(*above)
-                  ? std::optional(*above)
-                  : detail::acl_for_readers(*above, client.who_am_i(wait).value_or(std::vector<identity>()));
+  auto copy = detail::can_be_copied(above->acl)
+                  ? std::optional(above->acl)
+                  : detail::acl_for_readers(above->acl, client.who_am_i(wait).value_or(std::vector<identity>()));
   if (copy) {
     const auto failure = probe_acl_near(client, *copy, use, wait);
     if (!shows_lockout(failure)) {
@@ -133,7 +134,7 @@ int inherit_acl(operations& client, acl_list& acl, const acl_use& use, const cal
   // Such an ACL protects only its own znode, because any client can list, delete and replace the children.
   constexpr std::int32_t over_children = perms::create | perms::remove | perms::read;
   if ((anyone & over_children) == over_children) return exit_status::ok;
-  const auto why = detail::can_be_copied(*above)
+  const auto why = detail::can_be_copied(above->acl)
                        ? fmt::format("it does not give this client the permissions {}", permission_letters(use.needed))
                        : std::string("copying its password hashes requires ADMIN permission");
   return exit_with(exit_status::failure,

@@ -33,7 +33,7 @@ int print_acl(const connection_settings& settings, const std::string& path) {
   const auto list = with->get_acl(path);
   if (!list) return complain(list.error());
   std::string lines;
-  for (const acl_entry& one : *list) lines += printable(acl_text(one)) + "\n";
+  for (const acl_entry& one : list->acl) lines += printable(acl_text(one)) + "\n";
   return print_raw(lines);
 }
 

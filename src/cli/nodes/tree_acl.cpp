@@ -120,7 +120,7 @@ class tree_acl_setter {
     add_problem(one.path, "the reply was lost, and this client may no longer check whether the ACL was set");
   }
 
-  [[nodiscard]] bool is_new_acl(const result<acl_list>& acl) const { return acl && *acl == acl_; }
+  [[nodiscard]] bool is_new_acl(const result<node_acl>& acl) const { return acl && acl->acl == acl_; }
 
   void list_again(std::vector<std::string> paths) {
     std::sort(paths.begin(), paths.end());
@@ -138,7 +138,7 @@ class tree_acl_setter {
   /// A denied write is no failure if the znode has the ACL already, for example from an interrupted run.
   result<void> check_denied() {
     for (const auto& path : denied_) {
-      const auto take = [&](const result<acl_list>& acl) {
+      const auto take = [&](const result<node_acl>& acl) {
         if (is_new_acl(acl)) {
           ++set_;
         } else if (code_of(acl) == errc::no_node) {
@@ -149,7 +149,7 @@ class tree_acl_setter {
           add_problem(path, "cannot set the ACL without the ADMIN permission (no_auth)");
         }
       };
-      if (window_.admit()) client_.async_get_acl(path, window_.then<acl_list>(take));
+      if (window_.admit()) client_.async_get_acl(path, window_.then<node_acl>(take));
     }
     return window_.finish();
   }

@@ -129,12 +129,15 @@ int run_observe(const connection_settings& connection, const holder_settings& se
       connection, begin,
       [&](const observation& next) {
         if (next.change.problem) return complain(*next.change.problem);
-        const auto before = std::exchange(last, next.change);
+        auto before = std::exchange(last, next.change);
         if (before && before->state != next.change.state) {
           print_message("{}", next.change.state == freshness::fresh
                                   ? "following the election again"
                                   : "cannot follow the election at the moment, so the leader may have changed");
         }
+        // The mark of a break changes nothing that is printed.
+        if (before && before->leader && next.change.leader)
+          before->leader->being_broken = next.change.leader->being_broken;
         if (before && before->leader == next.change.leader) return exit_status::ok;
         printer.leads(next.change.leader, next.at);
         return printer.works() ? exit_status::ok : exit_status::failure;

@@ -84,7 +84,7 @@ struct admin_port {
 
   http_answer restore(const http_request& from) {
     if (auto refused = refusal(from, "restore")) return *std::move(refused);
-    const auto zxid = zookeeper.restore_after_leases(from.body);
+    const auto zxid = zookeeper.restore(from.body);
     if (!zxid) return refuse(400, zxid.error().message());
     return say(nlohmann::ordered_json{{"last_zxid", *zxid}, {"command", "restore"}, {"error", nullptr}});
   }

@@ -69,7 +69,7 @@ void add_shard_command(CLI::App& app, command_line& line) {
   auto& group = given->group;
   group.id_wait = std::chrono::seconds(2);
   add_path(*command, group.path)->description("Path of the partition group");
-  add_integer(*command, "--count", group.count, 1, partition_limits::partitions,
+  add_integer(*command, "--count", group.initial_count, 1, partition_limits::partitions,
               "Number of partitions, the same for all members (default: that of the existing group)");
   command->add_option("--id", group.id, "Name of this member, unique in the group (default: HOST-PID)")
       ->type_name("ID");
@@ -89,6 +89,7 @@ void add_shard_command(CLI::App& app, command_line& line) {
     if (const char* problem = find_shard_usage_error(*given))
       return exit_with(exit_status::usage, "shard: {}", problem);
     set_default_id(given->group.id);
+    given->group.requires_count = given->group.initial_count != 0;
     return run_shard(line.with, *given, line.signals);
   });
 }

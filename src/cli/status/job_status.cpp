@@ -27,8 +27,9 @@ std::string describe_record(const job_record& one) {
   const auto result = one.outcome == job_outcome::succeeded   ? "succeeded"
                       : one.outcome == job_outcome::running   ? "is still going on"
                       : one.outcome == job_outcome::timed_out ? "exceeded its time limit"
-                      : one.outcome == job_outcome::failed    ? fmt::format("failed with status {}", one.status)
-                                                              : "was interrupted";
+                      : one.outcome == job_outcome::failed
+                          ? fmt::format("failed with status {}", recipes::stored_status(one))
+                          : "was interrupted";
   return fmt::format("the run that {} started at {} {}", one.id.empty() ? "a host" : one.id, job_time_text(one.started),
                      result);
 }
@@ -50,7 +51,7 @@ std::optional<job_time> overtaking_pause(const job_runs& runs, job_time firing, 
 std::optional<job_time> next_due(job_runs runs, const job_runs& registrations, const job_schedule& schedule,
                                  duration grace) {
   const bool is_retry = runs.size() > 1 && runs[1].scheduled == runs[0].scheduled;
-  if (runs.front().outcome == job_outcome::running && !is_retry) runs.front().status = 0;
+  if (runs.front().outcome == job_outcome::running && !is_retry) runs.front().exit_status = 0;
   const auto period = schedule.approximate_period();
   if (!period) {
     runs.insert(runs.end(), registrations.begin(), registrations.end());  // They close firings too.

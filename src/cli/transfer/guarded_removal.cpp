@@ -70,7 +70,7 @@ class guarded_remover {
   struct reading {
     std::future<result<stat_t>> stat;
     std::future<result<detail::nullable_node>> content;  ///< Instead of `stat`, for a znode that is recreated.
-    std::future<result<acl_list>> acl;
+    std::future<result<node_acl>> acl;
   };
   struct creation {
     std::size_t which;
@@ -242,8 +242,8 @@ class guarded_remover {
     auto acl = read.acl.get();
     auto found = read.content.get();
     if (!acl || !found) return found ? acl.error() : found.error();
-    (*adjust_)(which, *acl);
-    again = creation{which, found->is_null ? std::nullopt : std::optional(std::move(found->data)), *std::move(acl)};
+    (*adjust_)(which, acl->acl);
+    again = creation{which, found->is_null ? std::nullopt : std::optional(std::move(found->data)), std::move(acl->acl)};
     return found->stat;
   }
 

@@ -167,7 +167,7 @@ result<void> importer::examine_root() {
   if (wanted->acl != open_acl()) {
     const auto list = with_.get_acl("/");
     if (!list && list.error().code() != errc::no_auth) return list.error();
-    if (!list || *list != wanted->acl) return {};
+    if (!list || list->acl != wanted->acl) return {};
   }
   const bool has_data = wanted->data && !wanted->data->empty();
   const auto found = get_nullable(with_, "/");
@@ -365,10 +365,10 @@ void importer::keep(std::size_t which) {
   if (!list) return window_.fail(list.error());
   const auto wanted = from_.acl(which);
   if (!wanted) return window_.fail(wanted.error());
-  if (has_temporary_acl(*list, *wanted)) {
+  if (has_temporary_acl(list->acl, *wanted)) {
     deferred_acls_.push_back(which);
-  } else if (!list->empty() && *list != *wanted && login_.is_temporary(list->back()) &&
-             detail::hides_its_hash(list->back())) {
+  } else if (!list->acl.empty() && list->acl != *wanted && login_.is_temporary(list->acl.back()) &&
+             detail::hides_its_hash(list->acl.back())) {
     window_.fail(
         error(errc::no_auth, verb_, entry(which).path,
               "an interrupted run left a temporary entry in this ACL; continue as the same user on the same host, or "
@@ -411,7 +411,7 @@ bool importer::was_unnecessary(const request& denied) {
   if (denied.then == effect::acl_set) {
     const auto list = with_.get_acl(path);
     const auto wanted = from_.acl(denied.which);
-    return list && wanted && *list == *wanted;
+    return list && wanted && list->acl == *wanted;
   }
   if (!denied.fallback) return false;
   auto found = get_nullable(with_, path);
@@ -442,7 +442,8 @@ bool importer::may_reveal_login() const {
   for (std::size_t i = 0; i < states_.size(); ++i) {
     if (!entry(i).is_restricted()) continue;
     const auto list = from_.acl(i);
-    if (!list || std::ranges::any_of(*list, [](const acl_entry& one) { return one.scheme != "world"; })) return false;
+    if (!list || std::ranges::any_of(list->acl, [](const acl_entry& one) { return one.scheme != "world"; }))
+      return false;
   }
   return true;
 }

@@ -35,12 +35,13 @@ class list_index {
 };
 
 /// A list that could not be given to another node is an error.
-result<acl_list> whole(result<acl_list> list, const std::string& path) {
-  if (list && !detail::can_be_copied(*list)) {
+result<acl_list> whole(result<node_acl> read, const std::string& path) {
+  if (!read) return std::move(read).error();
+  if (!detail::can_be_copied(read->acl)) {
     return error(errc::no_auth, "get_acl", path,
                  "the server hides the password hashes in this ACL from clients without the ADMIN permission");
   }
-  return list;
+  return std::move(read->acl);
 }
 
 }  // namespace
@@ -98,7 +99,7 @@ result<void> live_tree::read_lists(progress& shown) {
   lists.find_or_add(open_acl());  // of those that are gone
   request_window window;
   for (std::size_t i = 0; i < entries_.size() && window.admit(); ++i) {
-    const auto take = [&, i](result<acl_list> reply) {
+    const auto take = [&, i](result<node_acl> reply) {
       auto list = whole(std::move(reply), source_path(i));
       shown.add();
       if (code_of(list) == errc::no_node) return;  // nor will it be there to be read
@@ -106,7 +107,7 @@ result<void> live_tree::read_lists(progress& shown) {
       entries_[i].public_perms = public_permissions(*list);
       known_[i].list = lists.find_or_add(*std::move(list));
     };
-    from_.async_get_acl(source_path(i), window.then<acl_list>(take));
+    from_.async_get_acl(source_path(i), window.then<node_acl>(take));
   }
   return window.finish();
 }

@@ -71,7 +71,7 @@ result<void> check_move_permissions(const tree_end& from, const live_tree& tree)
   using step = move_permission_check::step;
   const auto above = operations(from.session).get_acl(std::string(parent_path(from.path)));
   if (!above && above.error().code() != errc::no_auth) return above.error();
-  const move_permission_check check(from, tree, above ? public_permissions(*above) : 0);
+  const move_permission_check check(from, tree, above ? public_permissions(above->acl) : 0);
   std::vector<std::size_t> all(tree.entries().size());
   std::iota(all.begin(), all.end(), std::size_t{0});
 

@@ -29,7 +29,7 @@ result<nearest_znode> find_nearest_znode(const importer& work, std::string_view 
       if (work.is_missing(*which) || entry.has_acl) return nearest_znode{path, protects(entry.public_perms)};
     }
     const auto acl = target.get_acl(std::string(path));
-    if (acl) return nearest_znode{path, protects(public_permissions(*acl))};
+    if (acl) return nearest_znode{path, protects(public_permissions(acl->acl))};
     if (acl.error().code() == errc::no_auth) return nearest_znode{path, true};
     if (acl.error().code() != errc::no_node || path == "/") return acl.error();
   }

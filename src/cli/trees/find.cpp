@@ -50,12 +50,12 @@ result<std::vector<tree_node*>> keep_world_writable(operations client, const std
   std::vector<tree_node*> kept;
   request_window window;
   for (auto* const one : nodes) {
-    const auto take = [&, one](const result<acl_list>& acl) {
-      if (acl && std::any_of(acl->begin(), acl->end(), lets_anyone_write)) kept.push_back(one);
+    const auto take = [&, one](const result<node_acl>& acl) {
+      if (acl && std::any_of(acl->acl.begin(), acl->acl.end(), lets_anyone_write)) kept.push_back(one);
       if (code_of(acl) == errc::no_auth) one->is_readable = false;
       if (!acl && code_of(acl) != errc::no_auth && code_of(acl) != errc::no_node) window.fail(acl.error());
     };
-    if (window.admit()) client.async_get_acl(one->path, window.then<acl_list>(take));
+    if (window.admit()) client.async_get_acl(one->path, window.then<node_acl>(take));
   }
   if (auto read = window.finish(); !read) return read.error();
   return kept;

@@ -25,7 +25,7 @@ std::string runs_table(const job_runs& runs) {
     std::vector<std::string> cells{
         utc(epoch_ms(one.started)),
         has_duration ? fmt::format("{:.1f}s", static_cast<double>(one.took.count()) / 1000) : "-",
-        has_status ? std::to_string(one.status)
+        has_status ? std::to_string(recipes::stored_status(one))
                    : std::string(one.action == job_action::none ? to_string(one.outcome) : to_string(one.action)),
         fmt::format("{}{}{}", printable(one.id),
                     is_range ? "  (all since " + recipes::job_time_text(one.first_missed) + ")" : "",
@@ -42,7 +42,7 @@ nlohmann::ordered_json run_json(const job_record& run) {
                                {"scheduled_ms", epoch_ms(run.scheduled)},
                                {"started_ms", epoch_ms(run.started)},
                                {"took_ms", run.took.count()},
-                               {"status", run.status},
+                               {"status", recipes::stored_status(run)},
                                {"outcome", to_string(run.outcome)},
                                {"fencing_token", run.fencing_token},
                                {"schedule", run.schedule},

@@ -50,11 +50,11 @@ class chroot_maker final : public session_listener, public std::enable_shared_fr
   /// Other chroots may share the missing parents, so these stay open, unless the znode above the first of them is protected.
   void choose_parent_acl(const std::string& first_missing) {
     if (first_missing == chroot_) return create_all();
-    const auto choose = [self = shared_from_this()](const result<acl_list>& above) {
+    const auto choose = [self = shared_from_this()](const result<node_acl>& above) {
       const auto is_open = [](const acl_entry& one) {
         return one.scheme == "world" && (one.perms & perms::create) != 0;
       };
-      if (!above || std::none_of(above->begin(), above->end(), is_open)) self->parent_acl_ = self->acl_;
+      if (!above || std::none_of(above->acl.begin(), above->acl.end(), is_open)) self->parent_acl_ = self->acl_;
       self->create_all();
     };
     operations(core_, core_->inner_executor(), 0)

@@ -58,6 +58,7 @@ grant::grant(grant&&) noexcept = default;
 grant& grant::operator=(grant&& other) noexcept {
   if (this != &other) {
     const grant former(std::move(*this));  // Its destructor releases the previous grant.
+    kept_token_ = other.kept_token_;
     state_ = std::move(other.state_);
     client_share_ = std::move(other.client_share_);
   }
@@ -88,7 +89,7 @@ bool detail::was_told_to_stop(const grant& held) noexcept {
 }
 
 std::stop_token grant::lost() const noexcept { return state_ ? state_->lost() : std::stop_token(); }
-std::int64_t grant::fencing_token() const noexcept { return state_ ? state_->from().fencing_token : 0; }
+std::int64_t grant::fencing_token() const noexcept { return state_ ? state_->from().fencing_token : kept_token_; }
 
 const std::string& grant::path() const noexcept {
   static const std::string none;

@@ -76,14 +76,14 @@ TEST_F(Barriers, acls_of_barriers_are_those_of_the_options) {
   const acl_list parents{{perms::all, "world", "anyone"}, {perms::admin, "ip", "127.0.0.1"}};
   zkr::barrier set(one, {.path = path, .acl = mine, .parent_acl = parents});
   ASSERT_TRUE(set.set());
-  EXPECT_EQ(one.get_acl(path).value(), mine);
-  EXPECT_EQ(one.get_acl(folder + "/deep").value(), parents);
+  EXPECT_EQ(one.get_acl(path).value().acl, mine);
+  EXPECT_EQ(one.get_acl(folder + "/deep").value().acl, parents);
   const auto directory = folder + "/other/round";
   zkr::double_barrier alone(one, {.path = directory, .member_count = 1, .id = "a", .acl = mine, .parent_acl = parents});
   const auto inside = alone.enter({.timeout = 30s}).value();
-  EXPECT_EQ(one.get_acl(inside.path()).value(), mine);
-  EXPECT_EQ(one.get_acl(directory + "/ready").value(), mine);
-  EXPECT_EQ(one.get_acl(directory).value(), parents);
+  EXPECT_EQ(one.get_acl(inside.path()).value().acl, mine);
+  EXPECT_EQ(one.get_acl(directory + "/ready").value().acl, mine);
+  EXPECT_EQ(one.get_acl(directory).value().acl, parents);
 }
 
 TEST_F(Barriers, a_barrier_that_may_not_be_read_is_not_waited_for) {

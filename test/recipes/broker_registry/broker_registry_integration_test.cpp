@@ -200,9 +200,9 @@ TEST_F(Brokers, brokers_and_directories_have_their_acls) {
   const acl_list own = {{perms::all, "world", "anyone"}};
   broker_registry with(one, {.root = folder, .acl = own, .parent_acl = parents});
   const auto registered = with.register_broker(7, listening_at("h")).value();
-  EXPECT_EQ(one.get_acl(path()).value(), own);
-  EXPECT_EQ(one.get_acl(folder + "/brokers").value(), parents);
-  EXPECT_EQ(one.get_acl(folder + "/brokers/generations/7").value(), parents);
+  EXPECT_EQ(one.get_acl(path()).value().acl, own);
+  EXPECT_EQ(one.get_acl(folder + "/brokers").value().acl, parents);
+  EXPECT_EQ(one.get_acl(folder + "/brokers/generations/7").value().acl, parents);
 }
 
 TEST_F(Brokers, refuses_what_makes_no_sense) {

@@ -179,11 +179,12 @@ TEST_F(Changes, acl_is_that_of_the_nodes_and_parent_acl_that_of_their_parents) {
       one,
       {.path = path, .prefix = "config_change_", .receipts = folder + "/here", .acl = nodes, .parent_acl = parents});
   ASSERT_TRUE(mine.publish("x"));
-  EXPECT_EQ(one.get_acl(path + "/" + names().front()).value(), nodes);
+  EXPECT_EQ(one.get_acl(path + "/" + names().front()).value().acl, nodes);
   const auto receipts = one.children(folder + "/here").value().names;
   ASSERT_EQ(receipts.size(), 1U) << "receipts are where the option says";
-  EXPECT_EQ(one.get_acl(folder + "/here/" + receipts.front()).value(), nodes);
-  for (const auto& made : {folder + "/config", path, folder + "/here"}) EXPECT_EQ(one.get_acl(made).value(), parents);
+  EXPECT_EQ(one.get_acl(folder + "/here/" + receipts.front()).value().acl, nodes);
+  for (const auto& made : {folder + "/config", path, folder + "/here"})
+    EXPECT_EQ(one.get_acl(made).value().acl, parents);
 }
 
 TEST_F(Changes, prefix_is_what_the_names_begin_with_and_must_be_one) {

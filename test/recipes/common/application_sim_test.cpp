@@ -48,7 +48,7 @@ struct application : ::testing::Test {
 
 TEST_F(application, a_restart_without_a_confirmed_reservation_is_an_error) {
   std::map<int, partition> owned;
-  partition_group group(zk, {.path = "/g", .id = "a", .count = 2});
+  partition_group group(zk, {.path = "/g", .id = "a", .initial_count = 2});
   ASSERT_EQ(join(group, owned), errc::ok);
   process.cut();
   const auto left = call([&](auto done) { group.async_leave_for_restart(5min, std::move(done)); });
@@ -58,7 +58,7 @@ TEST_F(application, a_restart_without_a_confirmed_reservation_is_an_error) {
 
 TEST_F(application, a_member_that_drains_cannot_reserve_its_partitions_any_more) {
   std::map<int, partition> owned;
-  partition_group group(zk, {.path = "/g", .id = "a", .count = 2});
+  partition_group group(zk, {.path = "/g", .id = "a", .initial_count = 2});
   ASSERT_EQ(join(group, owned), errc::ok);
   group.async_drain({});
   EXPECT_EQ(code_of(call([&](auto done) { group.async_leave_for_restart(5min, std::move(done)); })),
@@ -74,8 +74,8 @@ TEST_F(application, a_member_with_an_initial_count_creates_the_group_or_accepts_
     EXPECT_TRUE(call([&](auto done) { group.async_drain(std::move(done)); }));
     EXPECT_TRUE(call([&](auto done) { partition_admin(zk, "/g").async_grow(5, std::move(done)); }));
   }
-  partition_group both(zk, {.path = "/g", .id = "a", .count = 5, .initial_count = 2});
-  EXPECT_EQ(join(both, owned), errc::invalid_argument);
+  partition_group strict(zk, {.path = "/g", .id = "a", .initial_count = 2, .requires_count = true});
+  EXPECT_EQ(join(strict, owned), errc::invalid_argument);
 }
 
 TEST_F(application, a_member_that_restarts_waits_for_the_companion_of_its_predecessor) {
@@ -83,13 +83,13 @@ TEST_F(application, a_member_that_restarts_waits_for_the_companion_of_its_predec
   auto& host = world.add_process();
   const auto before = host.connect(options).value();
   std::map<int, partition> earlier;
-  partition_group predecessor(before, {.path = "/g", .id = "a", .count = 2});
+  partition_group predecessor(before, {.path = "/g", .id = "a", .initial_count = 2});
   ASSERT_EQ(join(predecessor, earlier), errc::ok);
   host.restart();
   const auto crashed = world.now();
   const auto after = host.connect(options).value();
   std::map<int, partition> owned;
-  partition_group successor(after, {.path = "/g", .id = "a", .count = 2});
+  partition_group successor(after, {.path = "/g", .id = "a", .initial_count = 2});
   EXPECT_EQ(join(successor, owned), errc::ok);
   EXPECT_EQ(owned.size(), 2U);
   EXPECT_GT(world.now() - crashed, 3s);
@@ -142,7 +142,7 @@ TEST_F(application, a_closing_client_puts_back_a_task_that_may_be_discarded_and_
 
 TEST_F(application, a_closing_client_accepts_no_checkpoint_that_it_would_not_store) {
   std::map<int, partition> owned;
-  partition_group group(zk, {.path = "/g", .id = "a", .count = 2});
+  partition_group group(zk, {.path = "/g", .id = "a", .initial_count = 2});
   ASSERT_EQ(join(group, owned), errc::ok);
   EXPECT_TRUE(owned[0].set_checkpoint("in time"));
   zk.close();
@@ -224,7 +224,7 @@ TEST_F(application, work_without_a_handler_is_stored_or_reported_when_the_client
       auto own = host.connect({.session_timeout = 20s, .observer = seen}).value();
       const std::string top = "/" + name + (is_cut ? "-cut" : "");
       std::map<int, partition> owned;
-      partition_group group(own, {.path = top + "/g", .id = "a", .count = 1});
+      partition_group group(own, {.path = top + "/g", .id = "a", .initial_count = 1});
       ASSERT_EQ(join(group, owned), errc::ok);
       scheduled_job job(own, {.path = top + "/job", .schedule = job_schedule::every(2s).value()});
       held_things at{work_queue(own, {.path = top + "/q"}), {}, {}, std::move(owned.at(0))};

@@ -66,6 +66,23 @@ struct holder_world : one_client {
 
 struct contender_data : ::testing::Test, holder_world {};
 
+TEST_F(contender_data, a_leader_that_is_being_broken_keeps_its_id) {
+  const auto leader = lead();
+  mark(leader.path());
+  const auto seen = wait<std::vector<participant>>(
+      [&](auto done) { leader_election(other, {.path = "/e"}).async_participants(std::move(done)); });
+  EXPECT_EQ(seen.value().at(0), (participant{"a", leader.path(), leader.fencing_token(), true, true}));
+}
+
+TEST_F(contender_data, a_holder_that_is_being_broken_keeps_its_id) {
+  mutex lock(zk, {.path = "/m", .id = "a"});
+  const auto held = wait<held_lock>([&](auto done) { lock.async_acquire(std::move(done)); }).value();
+  mark(held.path());
+  const auto seen = wait<std::vector<lock_contender>>([&](auto done) { lock.async_contenders(std::move(done)); });
+  EXPECT_EQ(seen.value().at(0).id, "a");
+  EXPECT_TRUE(seen.value().at(0).being_broken);
+}
+
 // ---- writers keep the mark ----
 
 TEST_F(contender_data, set_data_keeps_the_mark_of_a_break) {

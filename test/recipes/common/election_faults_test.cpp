@@ -38,7 +38,7 @@ class campaign_world {
   /// A little of what comes next. @return false where nothing does.
   bool advance() {
     if (world.step()) return true;
-    // A waiter polls a predecessor that has been written to, so rivals also give way after many timers.
+    // A waiter polls an unreadable predecessor, so rivals also give way after many timers.
     if ((++idle_steps < 50 || rivals_leave.empty()) && world.idle_step()) return true;
     idle_steps = 0;
     if (world.finished(candidate)) return false;

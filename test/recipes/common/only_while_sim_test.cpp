@@ -22,7 +22,7 @@ struct guarded_writes : reporting_world, ::testing::WithParamInterface<owned> {
       claim_election election(zk, {.path = "/app/leader"});
       return wait_for<leadership>(world, [&](auto done) { election.async_campaign(std::move(done)); }).value();
     }
-    groups.emplace_back(zk, partition_group_options{.path = "/app", .id = "member", .count = 1})
+    groups.emplace_back(zk, partition_group_options{.path = "/app", .id = "member", .initial_count = 1})
         .async_join({[this](partition given) { assigned = std::move(given); }, [](int) {}}, nullptr);
     EXPECT_TRUE(world.run_until([&] { return assigned.held(); }));
     return std::move(assigned);

@@ -115,8 +115,8 @@ TEST_F(Registered, takes_acls_from_the_options) {
   const acl_list world_reads = {{perms::all, "world", "anyone"}};
   const acl_list parents = {{perms::all & ~perms::admin, "world", "anyone"}};
   const auto kept = persistent_node(one, {.path = path(), .acl = world_reads, .parent_acl = parents}).start().value();
-  EXPECT_EQ(two.get_acl(path()).value(), world_reads);
-  EXPECT_EQ(two.get_acl(folder + "/group").value(), parents);
+  EXPECT_EQ(two.get_acl(path()).value().acl, world_reads);
+  EXPECT_EQ(two.get_acl(folder + "/group").value().acl, parents);
   EXPECT_EQ(code_of(persistent_node(one, {.path = folder + "/denied", .acl = {{perms::all, "digest", "x:y"}}}).start()),
             errc::no_auth)
       << "a node that we may not read cannot be kept";
@@ -199,7 +199,7 @@ TEST_F(Members, a_join_gives_way_where_it_shall) {
 TEST_F(Members, the_groups_directory_has_its_acl) {
   const acl_list parents = {{perms::all & ~perms::admin, "world", "anyone"}};
   const auto first = membership(one, {.path = folder + "/group", .parent_acl = parents}).join("a").value();
-  EXPECT_EQ(two.get_acl(folder + "/group").value(), parents);
+  EXPECT_EQ(two.get_acl(folder + "/group").value().acl, parents);
 }
 
 TEST_F(Members, members_that_may_not_be_read_are_members) {
@@ -211,6 +211,7 @@ TEST_F(Members, members_that_may_not_be_read_are_members) {
   EXPECT_EQ(all[0].id, "hidden");
   EXPECT_EQ(all[0].data, "");
   EXPECT_EQ(all[0].czxid, since_3_8_4() ? 0 : hidden.status().czxid);  // those servers hide the stat
+  EXPECT_FALSE(all[0].readable);
 }
 
 TEST_F(Members, a_thousand_members_are_seen) {

@@ -76,7 +76,8 @@ TEST_F(run_loops, record_what_the_work_says_whether_or_not_it_has_asked_for_at_r
       scheduled_job job(zk, {.path = "/j" + std::to_string(number), .schedule = job_schedule::every(1s).value()});
       EXPECT_EQ(code_of(job.run(work, {.stop = (stop = {}).get_token()})), errc::cancelled);
       const auto all = job.history().value();
-      const auto own = std::find_if(all.begin(), all.end(), [](const job_record& one) { return one.status >= 0; });
+      const auto own =
+          std::find_if(all.begin(), all.end(), [](const job_record& one) { return one.exit_status.has_value(); });
       ASSERT_NE(own, all.end());
       EXPECT_EQ(own->outcome, said == work_outcome::done ? job_outcome::succeeded : job_outcome::failed);
       EXPECT_EQ(own->given_back, said == work_outcome::stopped);
@@ -192,7 +193,7 @@ TEST_F(run_loops, share_one_deadline_while_the_server_is_silent) {
           .run(work, {.stop = end});
     });
     loops.emplace_back([&, name](const std::stop_token& end) {
-      (void)partition_group(own, {.path = "/g" + name, .id = "a", .count = 1}).run(work, {.stop = end});
+      (void)partition_group(own, {.path = "/g" + name, .id = "a", .initial_count = 1}).run(work, {.stop = end});
     });
     loops.emplace_back([&, name](const std::stop_token& end) {
       (void)leader_election(own, {.path = "/e" + name}).run([&](grant& mine) { work(mine); }, {.stop = end});
@@ -210,7 +211,7 @@ TEST_F(run_loops, share_one_deadline_while_the_server_is_silent) {
 }
 
 TEST_F(run_loops, a_drain_does_not_succeed_if_the_partitions_stay_reserved) {
-  partition_group group(zk, {.path = "/g", .id = "a", .count = 1});
+  partition_group group(zk, {.path = "/g", .id = "a", .initial_count = 1});
   ASSERT_TRUE(group.join({.on_assigned = [](const partition&) {}}));
   host.pause();
   EXPECT_EQ(code_of(group.leave_for_restart(1h, {.timeout = 10ms})), errc::timed_out);
@@ -369,7 +370,7 @@ TEST_F(run_loops, each_ends_with_its_timeout_or_its_client_and_needs_a_function)
   scheduled_job job(zk, {.path = "/j", .schedule = job_schedule::every(1h).value(), .start_within = 1ms});
   const auto all = [&](const auto& work, const call_options& wait) {
     return std::vector{code_of(queue.run(work, wait)), code_of(job.run(work, wait)),
-                       code_of(partition_group(zk, {.path = "/g", .id = "a", .count = 1}).run(work, wait))};
+                       code_of(partition_group(zk, {.path = "/g", .id = "a", .initial_count = 1}).run(work, wait))};
   };
   const auto nothing = [](grant&) { return work_outcome::done; };
   EXPECT_EQ(all(nothing, {.timeout = 100ms}), std::vector(3, errc::timed_out));
@@ -452,7 +453,8 @@ TEST_F(run_loops, a_group_ends_when_another_thread_makes_the_member_leave) {
 }
 
 TEST_F(run_loops, a_group_ends_when_its_object_is_destroyed) {
-  auto group = std::make_unique<partition_group>(zk, partition_group_options{.path = "/g", .id = "a", .count = 1});
+  auto group =
+      std::make_unique<partition_group>(zk, partition_group_options{.path = "/g", .id = "a", .initial_count = 1});
   const auto work = [&](partition& owned) {
     group.reset();
     await(owned.at_risk());
@@ -469,7 +471,7 @@ TEST_F(run_loops, close_stores_the_checkpoints_of_released_and_of_held_partition
     auto own = open();
     std::mutex mutex;
     std::vector<partition> owned;
-    partition_group group(own, {.path = "/g", .id = round, .count = 2});
+    partition_group group(own, {.path = "/g", .id = round, .initial_count = 2});
     const auto keep = [&](partition given) {
       const std::scoped_lock lock(mutex);
       if (owned.size() < 2) owned.push_back(std::move(given));

@@ -312,13 +312,13 @@ TEST_F(ConfigStores, acl_is_that_of_all_nodes_and_parent_acl_that_of_their_paren
   const acl_list parents{{perms::all, "world", "anyone"}, {perms::admin, "ip", "127.0.0.1"}};
   config_store store(one, {.path = path, .part_bytes = 64, .acl = mine, .parent_acl = parents});
   ASSERT_TRUE(store.publish({{"k", std::string(100, 'x')}}));
-  EXPECT_EQ(one.get_acl(path).value(), mine);
-  EXPECT_EQ(one.get_acl(path.substr(0, path.rfind('/'))).value(), parents);
+  EXPECT_EQ(one.get_acl(path).value().acl, mine);
+  EXPECT_EQ(one.get_acl(path.substr(0, path.rfind('/'))).value().acl, parents);
   const auto names = one.children(path).value().names;
   EXPECT_GE(names.size(), 2U);
   for (const auto& name : names) {
     if (!name.starts_with("data-")) continue;  // a mark may be gone by now
-    EXPECT_EQ(one.get_acl(path + "/" + name).value(), mine);
+    EXPECT_EQ(one.get_acl(path + "/" + name).value().acl, mine);
   }
 }
 

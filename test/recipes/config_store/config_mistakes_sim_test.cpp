@@ -52,7 +52,7 @@ struct mistaken_store : ::testing::Test {
     ASSERT_TRUE(wait_for<void>(world, [&](auto done) { zk.async_set_acl("/c", acl, any_version, std::move(done)); }));
   }
   acl_list acl_of(const std::string& path) {
-    return wait_for<acl_list>(world, [&](auto done) { zk.async_get_acl(path, std::move(done)); }).value();
+    return wait_for<node_acl>(world, [&](auto done) { zk.async_get_acl(path, std::move(done)); }).value().acl;
   }
 
   simulation world;

@@ -53,7 +53,8 @@ TEST_F(partition_samples, member) {
 
 TEST_F(partition_samples, routing) {
   std::map<int, zkr::partition> owned;
-  zkr::partition_group group(client, {.path = "/app/orders", .id = "worker-1", .count = 4, .address = "10.0.0.7:9092"});
+  zkr::partition_group group(client,
+                             {.path = "/app/orders", .id = "worker-1", .address = "10.0.0.7:9092", .initial_count = 4});
   group.join({.on_assigned = [&](zkr::partition one) { owned.emplace(one.number(), std::move(one)); }}).value();
   zkr::partition_admin admin(client, "/app/orders");
   ASSERT_TRUE(zkr::testing::eventually([&] { return admin.status().value().settled(); }));

@@ -56,7 +56,8 @@ struct partitions : ::testing::Test {
     one.zk = one.process->connect({.session_timeout = 4s, .observer = seen}).value();
     if (options.path.empty()) options.path = "/g";
     if (options.id.empty()) options.id = "b" + std::to_string(brokers.size() - 1);
-    options.count = options.count == 0 ? count : options.count;
+    options.initial_count = options.initial_count == 0 ? count : options.initial_count;
+    options.requires_count = options.initial_count != 0;
     auto assigned = [this, &one](partition given) {
       ++assignments;
       const auto number = given.number();
@@ -324,7 +325,7 @@ TEST_F(partitions, of_a_deleted_group_are_not_created_again_by_a_running_member)
   world.run_for(3s);
   EXPECT_FALSE(world.find("/g/config").has_value());
   EXPECT_NE(std::count(seen->problems.begin(), seen->problems.end(), errc::data_inconsistency), 0);
-  add({.count = 14});
+  add({.initial_count = 14});
   world.run_for(1s);
   EXPECT_EQ(loads(), (std::vector{7, 7}));
 }
@@ -586,12 +587,13 @@ TEST_F(partitions, are_claimed_again_after_a_release_and_freed_by_the_destructor
 TEST_F(partitions, bad_members_are_refused_with_a_reason) {
   count = 0;
   refusal({}, errc::no_node);
-  add({.id = "a", .count = 12});
-  EXPECT_EQ(refusal({.count = 13}, errc::invalid_argument),
+  add({.id = "a", .initial_count = 12});
+  EXPECT_EQ(refusal({.initial_count = 13}, errc::invalid_argument),
             "count is 13, but the group has 12; use the group's value, or grow the group first");
-  EXPECT_TRUE(refusal({.count = 12, .standbys = 1}, errc::invalid_argument).starts_with("standbys is 1"));
+  EXPECT_TRUE(refusal({.standbys = 1, .initial_count = 12}, errc::invalid_argument).starts_with("standbys is 1"));
   EXPECT_TRUE(refusal({.id = "a"}, errc::node_exists).starts_with("another member has the ID \"a\""));
-  EXPECT_EQ(refusal({.count = 20'001}, errc::invalid_argument), "count is 20001, but must be between 0 and 20000");
+  EXPECT_EQ(refusal({.initial_count = 20'001}, errc::invalid_argument),
+            "initial_count is 20001, but must be between 0 and 20000");
   using options = partition_group_options;
   for (const auto& bad :
        {options{.id = "a/b"}, options{.id = std::string(129, 'x')}, options{.weight = 0}, options{.zone = "a\nb"},
@@ -599,13 +601,14 @@ TEST_F(partitions, bad_members_are_refused_with_a_reason) {
     refusal(bad, errc::invalid_argument);
   }
   refusal({.path = "g"}, errc::invalid_path);
-  EXPECT_TRUE(refusal({.path = "/g/members", .count = 1}, errc::invalid_argument).starts_with("the path is used"));
+  EXPECT_TRUE(
+      refusal({.path = "/g/members", .initial_count = 1}, errc::invalid_argument).starts_with("the path is used"));
   for (const auto* path : {"/team", "/team/members", "/team/members/alice"}) outsider.async_create(path, "", {}, {});
   world.run_for(100ms);
-  EXPECT_TRUE(refusal({.path = "/team", .count = 1}, errc::invalid_argument).starts_with("the path is used"));
+  EXPECT_TRUE(refusal({.path = "/team", .initial_count = 1}, errc::invalid_argument).starts_with("the path is used"));
   EXPECT_FALSE(world.find("/team/owners").has_value());
   EXPECT_EQ(call([&](auto done) { brokers.back().group->async_drain(std::move(done)); }), errc::invalid_state);
-  refusal({.path = "/secret", .count = 1, .acl = read_acl()}, errc::no_auth);
+  refusal({.path = "/secret", .acl = read_acl(), .initial_count = 1}, errc::no_auth);
   EXPECT_EQ(assignments, 12);
   EXPECT_EQ(add().owned.size(), 6U);
   for (int i = 2; i < partition_limits::members; ++i)

@@ -29,7 +29,7 @@ class job_planning : public ::testing::Test {
     plan = plan_job(history, options, {.clocks = {.host = now, .server = now - clock_ahead}, .stays = stays});
     history = plan.history;
     if (plan.attempt > 0) {
-      history.records.front().status = status;
+      history.records.front().exit_status = status;
       history.records.front().outcome = status == 0 ? job_outcome::succeeded : job_outcome::failed;
     }
     if (history.records.size() <= 2) history = parse_job_history(job_history_text(history)).value();  // it is slow
@@ -39,7 +39,7 @@ class job_planning : public ::testing::Test {
   /// What `zkr lock --once-per 24h` of version 0.1 does. It writes back only the fields that it knows.
   bool old_call(job_time now) {
     auto& all = history.records;
-    const auto last = std::find_if(all.begin(), all.end(), [](const auto& one) { return one.status == 0; });
+    const auto last = std::find_if(all.begin(), all.end(), [](const auto& one) { return one.exit_status == 0; });
     auto scheduled = now;
     if (last != all.end()) {
       const auto periods = static_cast<int>(std::floor((now - last->scheduled) / 24.0h + 0.25));
@@ -48,7 +48,8 @@ class job_planning : public ::testing::Test {
     }
     all.insert(all.begin(), {.outcome = job_outcome::succeeded, .scheduled = scheduled, .started = now});
     for (auto& one : all) {
-      one = {.outcome = one.outcome, .scheduled = one.scheduled, .started = one.started, .status = one.status};
+      one = {
+          .outcome = one.outcome, .scheduled = one.scheduled, .started = one.started, .exit_status = one.exit_status};
     }
     return true;
   }
@@ -179,7 +180,6 @@ TEST_F(job_planning, entries_that_continue_from_a_misdated_one_hold_back_no_firi
     history.records.insert(history.records.begin(), {.outcome = job_outcome::missed,
                                                      .scheduled = day_one + firing,
                                                      .started = day_one + ahead + 1min,
-                                                     .status = job_status::missed,
                                                      .schedule = options.schedule.text()});
   }
   EXPECT_TRUE(call(day_one + 1min));

@@ -191,8 +191,12 @@ TEST_F(simulated_job, a_run_past_its_limit_has_failed_but_keeps_the_lock) {
   EXPECT_FALSE(run.at_risk().stop_requested());
   world.run_for(2s);
   EXPECT_TRUE(run.at_risk().stop_requested() && run.held());
+  EXPECT_EQ(history().at(0).exit_status, std::nullopt);
+  const grant& lock = run;
+  const auto token = lock.fencing_token();
   EXPECT_EQ(finish(run, 0).value(), job_outcome::timed_out);
-  EXPECT_EQ(history().at(0).status, 124);
+  EXPECT_EQ(history().at(0).exit_status, 124);
+  EXPECT_EQ(lock.fencing_token(), token) << "finish() leaves the token";
 }
 
 TEST_F(simulated_job, a_run_whose_lock_was_deleted_cannot_report_success) {
@@ -267,7 +271,7 @@ TEST_F(simulated_job, gives_its_znodes_the_acls) {
   options.parent_acl = {{perms::all & ~perms::write, "world", "anyone"}};
   const auto run = started();
   const auto acl_of = [&](const std::string& path) {
-    return wait_for<acl_list>(world, [&](auto done) { zk.async_get_acl(path, std::move(done)); }).value();
+    return wait_for<node_acl>(world, [&](auto done) { zk.async_get_acl(path, std::move(done)); }).value().acl;
   };
   EXPECT_EQ(acl_of("/jobs/a-runs"), options.acl);
   EXPECT_EQ(acl_of(run.path()), options.acl);

@@ -278,8 +278,8 @@ TEST_F(Services, instances_and_directories_have_their_acls) {
   const acl_list parents = {{perms::all & ~perms::admin, "world", "anyone"}};
   service_discovery guarded(one, {.base_path = base, .acl = nodes, .parent_acl = parents});
   const auto kept = guarded.register_service(shop("a")).value();
-  EXPECT_EQ(two.get_acl(kept.path()).value(), nodes);
-  EXPECT_EQ(two.get_acl(base + "/shop").value(), parents);
+  EXPECT_EQ(two.get_acl(kept.path()).value().acl, nodes);
+  EXPECT_EQ(two.get_acl(base + "/shop").value().acl, parents);
   service_discovery forbidden(one, {.base_path = base, .acl = {{perms::all, "digest", "x:y"}}});
   EXPECT_EQ(code_of(forbidden.register_service(shop("b"))), errc::no_auth) << "a node that we may not read";
 }

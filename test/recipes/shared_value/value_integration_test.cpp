@@ -53,15 +53,15 @@ TEST_F(Values, acl_is_that_of_the_nodes_and_parent_acl_that_of_their_parents) {
   const acl_list parents{{perms::all, "world", "anyone"}, {perms::admin, "ip", "127.0.0.1"}};
   shared_value one_value(one, {.path = path, .acl = mine, .parent_acl = parents});
   ASSERT_TRUE(one_value.set("x"));
-  EXPECT_EQ(one.get_acl(path).value(), mine);
-  EXPECT_EQ(one.get_acl(folder + "/deep").value(), parents);
+  EXPECT_EQ(one.get_acl(path).value().acl, mine);
+  EXPECT_EQ(one.get_acl(folder + "/deep").value().acl, parents);
   const auto receipts = one.children(path).value().names;
   ASSERT_EQ(receipts.size(), 1U);
-  EXPECT_EQ(one.get_acl(path + "/" + receipts.front()).value(), mine);
+  EXPECT_EQ(one.get_acl(path + "/" + receipts.front()).value().acl, mine);
   zkr::counter one_counter(one, {.path = folder + "/of/counter", .acl = mine, .parent_acl = parents});
   ASSERT_TRUE(one_counter.add());
-  EXPECT_EQ(one.get_acl(folder + "/of/counter").value(), mine);
-  EXPECT_EQ(one.get_acl(folder + "/of").value(), parents);
+  EXPECT_EQ(one.get_acl(folder + "/of/counter").value().acl, mine);
+  EXPECT_EQ(one.get_acl(folder + "/of").value().acl, parents);
 }
 
 TEST_F(Values, one_of_two_who_have_seen_the_same_is_first) {

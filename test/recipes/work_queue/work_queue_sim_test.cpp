@@ -279,8 +279,8 @@ TEST(WorkQueue, every_znode_of_a_queue_gets_the_acl) {
   at.fail(at.take(), after_failure::dead_letter);
   const auto held = at.take();
   for (const auto& path : at.world.nodes("/app")) {
-    const auto found = at.wait<acl_list>([&](auto done) { at.zk.async_get_acl(path, std::move(done)); });
-    EXPECT_EQ(found.value(), path == "/app" ? parent_acl : acl) << path;
+    const auto found = at.wait<node_acl>([&](auto done) { at.zk.async_get_acl(path, std::move(done)); });
+    EXPECT_EQ(found.value().acl, path == "/app" ? parent_acl : acl) << path;
   }
 }
 

@@ -63,8 +63,8 @@ void get_all(party& p) {
 void sync(party& p) { p.client.async_sync("/n", p.done(), p.wait); }
 
 void get_acl(party& p) {
-  p.client.async_get_acl("/n", p.done<acl_list>([&p](acl_list& found) { p.expect(!found.empty(), "there is an ACL"); }),
-                         p.wait);
+  p.client.async_get_acl(
+      "/n", p.done<node_acl>([&p](node_acl& found) { p.expect(!found.acl.empty(), "there is an ACL"); }), p.wait);
 }
 
 void count_below(party& p) {

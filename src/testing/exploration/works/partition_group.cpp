@@ -171,13 +171,13 @@ class partition_work final : public exploration_work {
     one.group.emplace(one.at.client,
                       partition_group_options{.path = "/g",
                                               .id = one.id,
-                                              .count = world_.find("/g/config") ? 0 : first_partition_count,
                                               .standbys = standbys_,
                                               .weight = static_cast<int>(weight_of(one)),
                                               .zone = one.at.number < 2 ? "a" : "b",
                                               .drain_timeout = std::chrono::milliseconds(200),
                                               .crash_grace = std::chrono::milliseconds(random_.one_in(4) ? 500 : 0),
-                                              .id_wait = std::chrono::seconds(5)});
+                                              .id_wait = std::chrono::seconds(5),
+                                              .initial_count = world_.find("/g/config") ? 0 : first_partition_count});
     partition_handlers handlers{
         .on_assigned = [this, &one](partition given) { take(one, std::move(given)); },
         .on_revoked = [this, &one](int number) { give_up(one, number); },

@@ -17,7 +17,6 @@ from unittest import mock
 from ensemble_config_test import local_ensemble
 from faulty_relay import fault, relays
 from prometheus_tools import prometheus
-from servers import apache_version
 from tool import FACTOR, PLAIN, TOOL, wait_until
 from tree_acl_test import as_user, digest_id, only
 

@@ -118,7 +118,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
                      "owner's process",
                      printable(group));
   }
-  const auto found = read_lock_status(*with, given.path, {}, if_unreadable::include);
+  const auto found = read_lock_status(*with, given.path, {}, if_private::include);
   if (!found) return complain(found.error());
   signal_source signals(activity::changing);
   if (found->contenders.empty() && is_work_queue(*with, given.path, found->unknown_names())) {

@@ -36,7 +36,7 @@ result<std::optional<config_status>> read_config_status(client& with, const std:
     }
   }
   std::erase_if(children->names, [](const auto& name) { return !name.starts_with(recipes::publisher_node("")); });
-  auto marks = read_nodes(with, paths_below(path, children->names), {}, if_unreadable::include);
+  auto marks = read_nodes(with, paths_below(path, children->names), {}, if_private::include);
   if (!marks) return std::move(marks).error();
   config.publishers.recipe = "config_store";
   for (auto& one : *marks) {

@@ -32,7 +32,7 @@ contender_status contender_of(read_node& one, state now, mode wants) {
 /// Those who stand in `directory` under one of `markers`, in the order of their turn. Adds the others to `unknown`.
 result<std::vector<read_node>> read_queue(client& with, const std::string& directory, std::vector<std::string> markers,
                                           std::vector<std::string>& unknown, const call_options& wait,
-                                          if_unreadable unreadable) {
+                                          if_private unreadable) {
   const auto children = with.children(directory, {}, wait);
   if (!children) {
     if (children.error().code() == errc::no_node) return std::vector<read_node>();
@@ -69,7 +69,7 @@ std::size_t leases_that_wait(const std::vector<read_node>& leases, const std::ve
 
 /// Who has leases has permits, unless it waits for others to give back theirs; who stands before the lock waits.
 result<lock_status> of_semaphore(client& with, const std::string& path, const call_options& wait,
-                                 if_unreadable unreadable) {
+                                 if_private unreadable) {
   lock_status found;
   found.recipe = "semaphore";
   auto leases = read_queue(with, join_path(path, "leases"), {std::string(recipes::lease_marker)}, found.unknown, wait,
@@ -94,7 +94,7 @@ result<lock_status> of_semaphore(client& with, const std::string& path, const ca
 
 /// kazoo's: who holds a permit has a node below `path`, who wants one stands before the lock beside it.
 result<lock_status> of_kazoos_semaphore(client& with, const std::string& path, const std::vector<std::string>& names,
-                                        const call_options& wait, if_unreadable unreadable) {
+                                        const call_options& wait, if_private unreadable) {
   lock_status found;
   found.recipe = "semaphore";
   std::vector<std::string> paths;
@@ -113,8 +113,7 @@ result<lock_status> of_kazoos_semaphore(client& with, const std::string& path, c
 }
 
 /// The first holds, and where it is a reader, all readers up to the first that is none.
-result<lock_status> of_queue(client& with, const std::string& path, const call_options& wait,
-                             if_unreadable unreadable) {
+result<lock_status> of_queue(client& with, const std::string& path, const call_options& wait, if_private unreadable) {
   lock_status found;
   std::vector<std::string> markers(mutexes.begin(), mutexes.end());
   markers.insert(markers.end(), readers.begin(), readers.end());
@@ -201,7 +200,7 @@ result<void> find_stranger(client& with, lock_status& lock) {
   std::erase_if(earlier, [&](const std::string& one) {
     return !stranger_pattern(one) || number(one) > number(lock.contenders.back().path);
   });
-  const auto nodes = read_nodes(with, earlier, {}, if_unreadable::include);
+  const auto nodes = read_nodes(with, earlier, {}, if_private::include);
   if (!nodes) return nodes.error();
   for (const auto& one : *nodes) {
     const bool may_be_ephemeral = one.node.stat.ephemeral_owner != 0 || one.node.stat.czxid == 0;
@@ -240,7 +239,7 @@ std::vector<std::string> lock_status::unknown_names() const {
 bool contender_status::is_being_broken() const { return detail::is_marked(node); }
 
 result<lock_status> read_lock_status(client& with, const std::string& path, const call_options& wait,
-                                     if_unreadable unreadable) {
+                                     if_private unreadable) {
   const auto own = with.get(path, {}, wait);
   if (!own) {
     // A claim election counts its leaders in a sibling znode, which exists even while there is no leader.
@@ -273,10 +272,10 @@ result<lock_status> read_lock_status(client& with, const std::string& path, cons
 }
 
 result<lock_status> read_contenders(client& with, const std::string& path) {
-  auto found = read_lock_status(with, path, {}, if_unreadable::include);
+  auto found = read_lock_status(with, path, {}, if_private::include);
   if (found && has_undecided_leader(*found)) {
     (void)leader_election(with, {.path = path}).leader();  // It gives the candidate the time to decide.
-    found = read_lock_status(with, path, {}, if_unreadable::include);
+    found = read_lock_status(with, path, {}, if_private::include);
     if (found && has_undecided_leader(*found)) found->contenders.front().now = state::waits;
   }
   if (!found) return found;

@@ -71,7 +71,7 @@ struct lock_status {
 ///                read.
 /// @par Blocking  yes, for a few round trips, within `wait`.
 [[nodiscard]] result<lock_status> read_lock_status(client& with, const std::string& path, const call_options& wait,
-                                                   if_unreadable unreadable = if_unreadable::fail);
+                                                   if_private unreadable = if_private::fail);
 
 /// Like read_lock_status(), but includes the contenders that may not be read, and an election's handoff and turnover.
 /// As for leader_election::leader(), a first candidate that may step aside does not lead.

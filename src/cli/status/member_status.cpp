@@ -26,7 +26,7 @@ bool is_numbered(const read_node& one) {
 result<std::vector<read_node>> read_child_nodes(client& with, const std::string& path) {
   const auto children = with.children(path);
   if (!children) return children.error();
-  return read_nodes(with, paths_below(path, children->names), {}, if_unreadable::include);
+  return read_nodes(with, paths_below(path, children->names), {}, if_private::include);
 }
 
 /// Those for whom `belongs` holds, and the others as unknown.
@@ -112,7 +112,7 @@ bool is_service_instance(const read_node& znode) { return parse_service_instance
 
 result<lock_status> read_members(client& with, const std::string& path, std::vector<std::string> names) {
   if (std::find(names.begin(), names.end(), "ready") == names.end()) names.emplace_back("ready");
-  auto nodes = read_nodes(with, paths_below(path, names), {}, if_unreadable::include);
+  auto nodes = read_nodes(with, paths_below(path, names), {}, if_private::include);
   if (nodes && std::any_of(nodes->begin(), nodes->end(), is_service_instance)) nodes = read_child_nodes(with, path);
   if (!nodes) return std::move(nodes).error();
   return of_children(path, *std::move(nodes));

@@ -215,7 +215,7 @@ result<lock_status> read_group_owners(client& with, const std::string& path) {
     if (is_claim) {  // in the order of the numbers
       std::stable_sort(paths->begin(), paths->end(), [](const auto& a, const auto& b) { return a.size() < b.size(); });
     }
-    auto nodes = read_nodes(with, *paths, {}, if_unreadable::include);
+    auto nodes = read_nodes(with, *paths, {}, if_private::include);
     if (!nodes) return std::move(nodes).error();
     for (auto& one : *nodes) {
       if (!one.readable) found.unreadable.push_back(one.path);

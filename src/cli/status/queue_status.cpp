@@ -103,7 +103,7 @@ std::int64_t queue_status::stalled_ms(std::int64_t now_ms) const {
 
 result<queue_status> read_queue_status(client& with, const std::string& path) {
   const auto all = recipes::tasks::layout(path).directories();
-  auto directories = read_nodes(with, all, {}, if_unreadable::include);
+  auto directories = read_nodes(with, all, {}, if_private::include);
   if (!directories) return std::move(directories).error();
   queue_status queue{.counts = work_queue(with, {.path = path}).status(operation_wait(with))};
   std::copy_if(all.begin(), all.end(), std::back_inserter(queue.missing), [&](const std::string& one) {

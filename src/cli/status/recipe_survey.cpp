@@ -123,7 +123,7 @@ class recipe_search {
   /// Only their data reveals the instances of a service that are not ephemeral.
   void read_samples() {
     if (!sampled_) return;
-    auto nodes = read_nodes(with_, std::exchange(samples_, {}), {}, if_unreadable::include);
+    auto nodes = read_nodes(with_, std::exchange(samples_, {}), {}, if_private::include);
     if (!nodes) sampled_ = nodes.error();
     for (const auto& one : std::move(nodes).value_or(std::vector<read_node>())) {
       if (is_service_instance(one)) clues[std::string(parent_path(one.path))].members.emplace_back(node_name(one.path));

@@ -11,8 +11,8 @@ namespace {
 
 /// Returns what can be known of a znode that may not be read, if `unreadable` includes it. Otherwise returns `why`.
 result<read_node> read_hidden(client& with, const std::string& path, const error& why, const call_options& wait,
-                              if_unreadable unreadable) {
-  if (why.code() != errc::no_auth || unreadable == if_unreadable::fail) return why;
+                              if_private unreadable) {
+  if (why.code() != errc::no_auth || unreadable == if_private::fail) return why;
   const auto stat = with.exists(path, {}, wait);
   if (!stat && stat.error().code() != errc::no_auth) return stat.error();
   read_node hidden{path, {}, false};
@@ -36,7 +36,7 @@ std::vector<std::string> paths_below(const std::string& path, const std::vector<
 }
 
 result<std::vector<read_node>> read_nodes(client& with, const std::vector<std::string>& paths, const call_options& wait,
-                                          if_unreadable unreadable) {
+                                          if_private unreadable) {
   std::vector<read_node> found;
   request_window window(256);
   for (const auto& path : paths) {

@@ -9,7 +9,7 @@
 namespace zkr::cli {
 
 /// What to do about a znode that this client may not read.
-enum class if_unreadable {
+enum class if_private {
   fail,     ///< Fail with no_auth. A caller that acts on the result needs the real stat of every contender.
   include,  ///< Return it with `readable` set to false.
 };
@@ -29,7 +29,7 @@ struct read_node {
 /// Reads znodes, and returns them in the order of `paths`. Leaves out those that no longer exist.
 [[nodiscard]] result<std::vector<read_node>> read_nodes(client& with, const std::vector<std::string>& paths,
                                                         const call_options& wait,
-                                                        if_unreadable unreadable = if_unreadable::fail);
+                                                        if_private unreadable = if_private::fail);
 
 /// Like read_nodes(), but many reads share a request. Also leaves out the znodes that may not be read.
 [[nodiscard]] result<std::vector<read_node>> read_small_nodes(client& with, const std::vector<std::string>& paths);

@@ -442,8 +442,7 @@ bool importer::may_reveal_login() const {
   for (std::size_t i = 0; i < states_.size(); ++i) {
     if (!entry(i).is_restricted()) continue;
     const auto list = from_.acl(i);
-    if (!list || std::ranges::any_of(list->acl, [](const acl_entry& one) { return one.scheme != "world"; }))
-      return false;
+    if (!list || std::ranges::any_of(*list, [](const acl_entry& one) { return one.scheme != "world"; })) return false;
   }
   return true;
 }

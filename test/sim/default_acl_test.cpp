@@ -1,4 +1,5 @@
 #include "sim/one_client.hpp"
+#include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"
 #include "zkrecipes/recipes/shared_mutex.hpp"

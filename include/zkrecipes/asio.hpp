@@ -431,10 +431,10 @@ class async_operations {
   /// Reads a znode's ACL. See operations::get_acl().
   template <typename Token, detail::call_options_like Wait = detail::call_options_in_place>
   auto get_acl(std::string path, Token&& token, Wait wait = {}) const {
-    auto start = [of = of_, path = std::move(path)](handler<acl_list> done, call_options how) mutable {
+    auto start = [of = of_, path = std::move(path)](handler<node_acl> done, call_options how) mutable {
       of.async_get_acl(std::move(path), std::move(done), std::move(how));
     };
-    return async_start<acl_list>(std::move(start), std::forward<Token>(token), std::move(wait), cancels_read);
+    return async_start<node_acl>(std::move(start), std::forward<Token>(token), std::move(wait), cancels_read);
   }
   /// Replaces a znode's ACL. See operations::set_acl().
   template <typename Token, detail::call_options_like Wait = detail::call_options_in_place>
@@ -659,13 +659,6 @@ template <typename Object, typename Class, typename... Parameters>
 template <typename... Parameters>
 [[nodiscard]] auto async(const operations& client, void (*which)(const operations&, Parameters...)) {
   return detail::asio_function<const operations, decltype(which), std::tuple<>, Parameters...>(client, which);
-}
-
-/// Adapts grant::async_release(), in the same way as the other overloads. The callable also accepts call_options.
-template <typename Object>
-[[nodiscard]] auto async(Object& of, void (grant::* /*async_release*/)(handler<void>)) {
-  using function = decltype(&detail::async_release);
-  return detail::asio_function<Object, function, std::tuple<>, handler<void>, call_options>(of, &detail::async_release);
 }
 
 /// Adapts both forms of leader_election::async_hand_off(), in the same way as the other overloads.

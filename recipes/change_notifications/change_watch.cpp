@@ -20,7 +20,7 @@ void change_watch::on_begin(const std::weak_ptr<driver>& runs) {
   if (stopped_) driver_.lock()->post(release{});
 }
 
-void change_watch::on_emit(const emit& what) {
+void change_watch::on_emit(const emit_action& what) {
   if (what.what == emit_failed) return changes_.publish({.problem = what.problem});
   if (what.what != change_reader_machine::emit_report_ready) return;
   for (auto& one : *reports_) changes_.publish(std::move(one));

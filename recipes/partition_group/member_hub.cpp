@@ -41,7 +41,7 @@ class member_hub::lease_listener final : public driver::listener {
     const auto lease = std::make_shared<const grant>(std::move(given));
     for (const auto& one : claims_) hub_->hand_out(lease, one);
   }
-  void on_emit(const emit& /*what*/) override {}
+  void on_emit(const emit_action& /*what*/) override {}
   void on_wait_ended(const error& why) override {
     if (why.code() == errc::invalid_argument) report_problem(hub_->client_, why);
     hub_->leave_if_refused(why);
@@ -86,7 +86,7 @@ void member_hub::look_at_acls(const call_options& wait) {
   const group_paths paths{options_.path};
   auto on_listed = [self = shared_from_this(), paths, wait](const result<child_list>& members) {
     if (!members || members->names.empty()) return self->start(false);
-    auto on_read = [self](const result<acl_list>& found) { self->start(found && is_open_to_members(*found)); };
+    auto on_read = [self](const result<node_acl>& found) { self->start(found && is_open_to_members(found->acl)); };
     on_machine_thread(self->client_)
         .async_get_acl(paths.of("members", members->names.front()), std::move(on_read), wait);
   };
@@ -173,7 +173,7 @@ void member_hub::on_joined() {
 /// The server handles a session's requests in order, so the znode in the planner's election is gone before the member's last one.
 void member_hub::on_withdrawing() { planning_.request_stop(); }
 
-void member_hub::on_emit(const emit& what) {
+void member_hub::on_emit(const emit_action& what) {
   if (what.what == emit_failed && what.problem && verdict_) verdict_ = *what.problem;
 }
 

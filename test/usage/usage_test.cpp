@@ -46,6 +46,13 @@ TEST_F(usages, a_recipe_that_outlives_its_client_fails_with_closed) {
   EXPECT_EQ(code_of(orphan.acquire()), errc::closed);
 }
 
+TEST(UsageOfErrors, an_error_keeps_a_copy_of_a_view_of_one_word) {
+  std::string word = "parse";
+  const zkr::error failure(zkr::errc::invalid_argument, std::string_view(word));
+  word.assign("other");
+  EXPECT_EQ(failure.operation(), "parse");
+}
+
 TEST(UsageOfErrors, an_error_keeps_a_copy_of_a_computed_text) {
   std::string text = "there is no value for the key partitions";
   std::string word = "partitions";

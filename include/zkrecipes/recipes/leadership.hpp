@@ -26,7 +26,7 @@ class [[nodiscard]] leadership : public grant {
   result<void> resign(call_options wait = {}) { return release(std::move(wait)); }
   /// Asynchronous form of resign(). `done` runs on the client's executor, or inside this call if the object is empty.
   void async_resign(handler<void> done, call_options wait = {}) {
-    detail::async_release(*this, std::move(done), std::move(wait));
+    grant::async_release(std::move(done), std::move(wait));
   }
 
   /// Replaces the data of the leader's znode, which other clients see as participant::id. The data is deleted with the
@@ -56,6 +56,7 @@ struct participant {
   std::int64_t fencing_token = 0;  ///< The fencing token that the candidate has, or will have as the leader.
   /// True if the znodes show it as the leader. Only the leader's own grant::held() is authoritative.
   bool leads = false;
+  bool being_broken = false;  ///< True if `zkr break` has marked its znode, so it is about to lose its leadership.
 
   /// Compares all members.
   friend bool operator==(const participant&, const participant&) = default;

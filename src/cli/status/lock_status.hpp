@@ -32,6 +32,8 @@ struct contender_status {
   zkr::node node;
   std::string host = {};  ///< Address and port of its client; empty: not known.
   bool readable = true;   ///< If false, the data is unknown. So is the stat, if the server hides it (`czxid` is 0).
+
+  [[nodiscard]] bool is_being_broken() const;
 };
 
 struct pending_handoff {
@@ -45,7 +47,7 @@ struct lock_status {
   std::string_view recipe;
   std::vector<contender_status> contenders;  ///< Holders first, then the waiters in queue order.
   std::vector<std::string> unknown;          ///< Paths of children that are no contenders.
-  /// The sorted paths of the znodes whose ACL denies READ permission, unless `zkr break` may be the reason.
+  /// The sorted paths of the znodes whose ACL denies READ permission.
   std::vector<std::string> unreadable = {};
   std::optional<pending_handoff> handoff = std::nullopt;
   std::int64_t created_ms = 0;  ///< When the znode was created that counts the contenders; 0 if it is unknown.
@@ -57,7 +59,6 @@ struct lock_status {
 
   [[nodiscard]] std::size_t holders() const;
   [[nodiscard]] std::vector<std::string> unknown_names() const;
-  [[nodiscard]] bool is_being_broken(const contender_status& one) const;
   [[nodiscard]] bool is_election() const { return recipe.ends_with("_election"); }
   [[nodiscard]] bool lacks_leader() const { return is_election() && holders() == 0; }
   [[nodiscard]] bool lacks_brokers() const { return recipe == "broker_registry" && contenders.empty(); }
@@ -70,7 +71,7 @@ struct lock_status {
 ///                read.
 /// @par Blocking  yes, for a few round trips, within `wait`.
 [[nodiscard]] result<lock_status> read_lock_status(client& with, const std::string& path, const call_options& wait,
-                                                   if_being_broken unreadable = if_being_broken::fail);
+                                                   if_private unreadable = if_private::fail);
 
 /// Like read_lock_status(), but includes the contenders that may not be read, and an election's handoff and turnover.
 /// As for leader_election::leader(), a first candidate that may step aside does not lead.

@@ -66,6 +66,23 @@ struct holder_world : one_client {
 
 struct contender_data : ::testing::Test, holder_world {};
 
+TEST_F(contender_data, a_leader_that_is_being_broken_keeps_its_id) {
+  const auto leader = lead();
+  mark(leader.path());
+  const auto seen = wait<std::vector<participant>>(
+      [&](auto done) { leader_election(other, {.path = "/e"}).async_participants(std::move(done)); });
+  EXPECT_EQ(seen.value().at(0), (participant{"a", leader.path(), leader.fencing_token(), true, true}));
+}
+
+TEST_F(contender_data, a_holder_that_is_being_broken_keeps_its_id) {
+  mutex lock(zk, {.path = "/m", .id = "a"});
+  const auto held = wait<held_lock>([&](auto done) { lock.async_acquire(std::move(done)); }).value();
+  mark(held.path());
+  const auto seen = wait<std::vector<lock_contender>>([&](auto done) { lock.async_contenders(std::move(done)); });
+  EXPECT_EQ(seen.value().at(0).id, "a");
+  EXPECT_TRUE(seen.value().at(0).being_broken);
+}
+
 // ---- writers keep the mark ----
 
 TEST_F(contender_data, set_data_keeps_the_mark_of_a_break) {
@@ -148,26 +165,23 @@ TEST_F(contender_data, a_break_writes_an_erased_mark_again) {
       leader.path(), 50ms, [&] { return !leader.held(); }, timeout));
 }
 
-// The ACL stops neither a super user, nor this holder, which has no lease.
 TEST_F(contender_data, a_forced_break_does_not_delete_a_znode_whose_mark_has_not_stood) {
   const auto holder = create("/_c_a-latch-", "a", {.mode = create_mode::ephemeral_sequential}).value().path;
-  for (const bool may_block : {true, false}) {
-    broke.reset();
-    start_break({.path = holder, .lease = 1s, .may_block = may_block});
-    ASSERT_TRUE(erase_marks_until(
-        holder, 300ms, [&] { return broke.has_value(); }, 5s));
-    EXPECT_EQ(broke, break_result::overwritten);
-    EXPECT_TRUE(get(holder)) << "it is readable again";
-  }
+  start_break({.path = holder, .lease = 1s});
+  ASSERT_TRUE(erase_marks_until(
+      holder, 300ms, [&] { return broke.has_value(); }, 5s));
+  EXPECT_EQ(broke, break_result::overwritten);
+  EXPECT_TRUE(get(holder));
 }
 
-TEST_F(contender_data, a_forced_break_deletes_a_znode_that_an_earlier_break_has_left_unreadable) {
-  const acl_list unreadable{{perms::all & ~perms::read, "world", "anyone"}};
-  const auto holder =
-      create("/_c_a-latch-", "a", {.mode = create_mode::ephemeral_sequential, .acl = unreadable}).value().path;
-  start_break({.path = holder, .lease = 1s});
-  ASSERT_TRUE(world.run_until([&] { return broke.has_value(); }));
-  EXPECT_EQ(broke, break_result::deleted);
+TEST_F(contender_data, a_break_waits_as_long_as_a_session_can_take_to_expire_and_changes_no_acl) {
+  const auto holder = create("/_c_a-latch-", "a", {.mode = create_mode::ephemeral_sequential}).value().path;
+  start_break({.path = holder});
+  EXPECT_FALSE(world.run_until([&] { return broke.has_value(); }, timeout + timeout / 2));
+  ASSERT_TRUE(world.run_until([&] { return broke.has_value(); }, timeout / 4));
+  EXPECT_EQ(broke, break_result::unanswered);
+  EXPECT_EQ(data_of(holder), "a");
+  EXPECT_EQ(get(holder).value().stat.aversion, 0);
 }
 
 TEST_F(contender_data, a_break_spares_the_next_leader_at_the_same_path) {

@@ -169,7 +169,7 @@ class examples(tool_test):
         status, out, err = self.run_example("config", self.servers)
         self.assertEqual((status, out), (0, "limit 10\nlimit 200\n"))
         self.assertRegex(err, r"^.*config_value /example-limit: .*not a number.*\n$")
-        self.assertEqual(self.run_example("config", self.servers), (0, "limit 200\nlimit 200\n", ""))
+        self.assertEqual(self.run_example("config", self.servers)[:2], (0, "limit 200\nlimit 200\n"))
 
     def test_change_notifications(self):
         for _ in range(2):

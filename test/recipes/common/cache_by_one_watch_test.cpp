@@ -242,13 +242,14 @@ TEST_F(cache_by_one_watch_test, keeps_a_deleted_znode_until_its_replacement_is_r
 TEST_F(cache_by_one_watch_test, runs_one_comparison_for_all_that_ask_during_another) {
   known();
   const lines compares{"read /t", "list /t", "emit 2 0 ''"};
+  const lines again{"read /t", "list /t", "emit 1 3 'fresh'", "emit 2 0 ''"};
   EXPECT_EQ(m.message(cache_machine::compare_all{}), compares);
   for (int i = 0; i < 3; ++i) EXPECT_EQ(m.message(cache_machine::compare_all{}), lines{});
   for (const bool is_last : {false, true}) {
     m.answer("read /t", root);
     m.answer("list /t", listed({"a", "b"}, root));
     m.answer("read /t/a", leaf(2));
-    EXPECT_EQ(m.answer("read /t/b", leaf(3)), is_last ? lines{"emit 1 3 'fresh'"} : compares);
+    EXPECT_EQ(m.answer("read /t/b", leaf(3)), is_last ? lines{"emit 1 3 'fresh'"} : again);
   }
 }
 

@@ -71,7 +71,10 @@ struct keep_the_pointer_in_a_variable<tree_snapshot> {
 /// Returns the problem that snapshot() reports until start() is called.
 [[nodiscard]] error not_started(std::string_view recipe, std::string path);
 /// Returns the problem that a view reports in a forked child.
-[[nodiscard]] error inherited_view();
+[[nodiscard]] inline error inherited_view() {
+  return error(errc::closed, "snapshot", {},
+               "this process has inherited the view through fork; create a new client and a new view");
+}
 
 /// Passes the newest immutable snapshot from one thread to many. The mutex is held only while a pointer is copied. It
 /// does not use `std::atomic<std::shared_ptr>`, which in libstdc++ 12 unlocks without ordering the preceding reads.

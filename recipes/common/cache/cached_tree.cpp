@@ -10,11 +10,6 @@ error detail::not_started(std::string_view recipe, std::string path) {
   return error(errc::invalid_state, recipe, std::move(path), "nothing has been read; call start() first");
 }
 
-error detail::inherited_view() {
-  return error(errc::closed, "snapshot", {},
-               "this process has inherited the view through fork; create a new client and a new view");
-}
-
 const cached_node* tree_snapshot::find(std::string_view at) const noexcept {
   if (!root || !at.starts_with(path)) return nullptr;
   at.remove_prefix(path == "/" ? 0 : path.size());

@@ -34,6 +34,7 @@ foreach(
         fenced_writer
         brokers
         cluster
+        controller
         login)
   add_executable(example_${name} ${name}.cpp)
   set_target_properties(example_${name} PROPERTIES CXX_EXTENSIONS OFF)

@@ -12,6 +12,7 @@
 #include <mutex>
 #include <optional>
 #include <stop_token>
+#include <string_view>
 #include <tuple>
 #include <type_traits>
 #include <utility>
@@ -35,6 +36,19 @@ inline constexpr auto cancels_write = asio::cancellation_type::terminal | asio::
 inline constexpr auto cancels_read = cancels_write | asio::cancellation_type::total;
 
 namespace detail {
+
+/// Returns true if a token belongs to Boost.Asio although standalone Asio is selected. Only the type's name can show that
+/// without Boost's headers.
+template <typename Token>
+constexpr bool needs_boost_asio() noexcept {
+#ifdef ZKRECIPES_BOOST_ASIO
+  return false;
+#else
+  const std::string_view name = __PRETTY_FUNCTION__;
+  return name.find("= boost::asio::") != std::string_view::npos ||
+         name.find("throwing_t<boost::asio::") != std::string_view::npos;
+#endif
+}
 
 /// A handler that is waiting for its operation on behalf of an Asio execution context.
 class asio_waiter : public std::enable_shared_from_this<asio_waiter> {
@@ -322,8 +336,12 @@ concept read_options_like = std::is_convertible_v<T, read_options>;
 /// context, as a suspended coroutine is, the operation is cancelled and the handler is not called.
 template <typename T, typename Start, typename Token, detail::call_options_like Wait = detail::call_options_in_place>
 auto async_start(Start start, Token&& token, Wait wait = {}, asio::cancellation_type cancels = cancels_write) {
-  return asio::async_initiate<Token, void(result<T>)>(
-      detail::asio_initiation<T, Start>{std::move(start), std::move(wait), cancels}, token);
+  constexpr bool is_usable = !detail::needs_boost_asio<std::remove_cvref_t<Token>>();
+  static_assert(is_usable, "this token belongs to Boost.Asio; define ZKRECIPES_BOOST_ASIO in every source file");
+  if constexpr (is_usable) {
+    return asio::async_initiate<Token, void(result<T>)>(
+        detail::asio_initiation<T, Start>{std::move(start), std::move(wait), cancels}, token);
+  }
 }
 
 /// A watch_stream that takes Asio completion tokens.

@@ -16,6 +16,10 @@
 #pragma push_macro("emit")
 #undef emit
 #ifdef ZKRECIPES_BOOST_ASIO
+#include <boost/version.hpp>
+#if BOOST_VERSION < 108100
+#error "zkrecipes needs Boost 1.81 or later; upgrade Boost, or use standalone Asio without ZKRECIPES_BOOST_ASIO"
+#endif
 #include <boost/asio/associated_allocator.hpp>
 #include <boost/asio/associated_cancellation_slot.hpp>
 #include <boost/asio/associated_executor.hpp>
@@ -35,6 +39,9 @@ namespace asio = boost::asio;
 /// The namespace of the selected Asio library.
 #define ZKRECIPES_ASIO boost::asio
 #else
+#if !__has_include(<asio/associator.hpp>)
+#error "zkrecipes needs standalone Asio 1.22 or later; to use Boost.Asio instead, define ZKRECIPES_BOOST_ASIO"
+#endif
 #include <asio/associated_allocator.hpp>
 #include <asio/associated_cancellation_slot.hpp>
 #include <asio/associated_executor.hpp>

@@ -60,8 +60,8 @@ struct client_options {
   std::string hosts = {};
   /// If true, the client follows the ensemble's dynamic configuration (`reconfig`) and replaces `hosts` with the
   /// servers listed there. If it cannot reach one of them at the listed address, it adds the others to `hosts` instead.
-  /// The configuration must include the client ports. This option requires the native transport, and it cannot be
-  /// combined with `tls` because the configuration does not list TLS ports.
+  /// The configuration must include the client ports. With `tls`, it must include the TLS ports, which needs a release
+  /// after ZooKeeper 3.9, and a client that checks host names only adds servers. This option requires the native transport.
   bool follow_servers = false;
   /// The session timeout to request. The server clamps it to its own limits, which are 2 to 20 ticks by default.
   ///

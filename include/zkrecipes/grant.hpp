@@ -7,6 +7,7 @@
 #include <memory>
 #include <stop_token>
 #include <string>
+#include <string_view>
 
 #include "zkrecipes/call_options.hpp"
 #include "zkrecipes/result.hpp"
@@ -21,6 +22,25 @@ namespace detail {
 class grant_state;
 struct grant_access;
 }  // namespace detail
+
+/// Why a grant has ended or is about to end. `zkr lock` and `zkr elect` report the same causes with `--events`.
+enum class grant_cause : std::uint8_t {
+  none,    ///< The grant is held and has had no warning, or it is empty.
+  server,  ///< The lease was not renewed in time, because the server was slow or unreachable.
+  /// The lease was not renewed in time, because this process was paused. The client concludes that if its timers ran
+  /// at least a tenth of the session timeout late.
+  paused,
+  taken_away,    ///< The znode was deleted or broken, or the session was ended from outside.
+  health_check,  ///< The watchdog has expired or failed.
+  handoff,       ///< The leadership or the partition is to move to another process.
+  finished,      ///< The holder has released the grant, or has closed its client.
+  signal,        ///< The stop token of a `run` function has fired. In the tool, a signal has arrived.
+  time_limit,    ///< The timeout of a `run` function, or the time limit of a job or a task, has passed.
+  error,         ///< The client cannot go on, because its authentication has failed or it is a copy in a forked child.
+};
+
+/// Returns the name of a cause, such as "handoff".
+[[nodiscard]] std::string_view to_string(grant_cause cause) noexcept;
 
 /// A lock, permit or leadership that this process holds. Destroying the grant releases it.
 ///
@@ -51,16 +71,20 @@ class [[nodiscard]] grant {
   /// clock, so the answer is correct even immediately after the process was paused. It can be wrong if the clock
   /// itself has stopped, as in a paused virtual machine. Only fencing protects you then.
   [[nodiscard]] bool held() const noexcept;
-  /// Returns how much of the lease remains if the server stops responding now, or zero if held() is false.
+  /// Returns how much of the lease remains if the server stops responding now, or zero if held() is false. A grace
+  /// period that has begun, a timeout of `run` and a watchdog limit the result.
   [[nodiscard]] duration remaining() const noexcept;
   /// Returns the current time plus remaining(). Each lease renewal moves this time forward.
   [[nodiscard]] time_point valid_until() const noexcept;
   /// Returns a stop token that fires client_options::warn_before ahead of the end of the lease, or together with
-  /// lost(). A later renewal does not reset it.
+  /// lost(). It also fires when the holder is asked to stop; see cause(). A later renewal does not reset it.
   [[nodiscard]] std::stop_token at_risk() const noexcept;
   /// Returns a stop token that fires when the lease runs out, or as soon as the client learns that the grant is lost.
   /// Its callbacks run on the runtime's loss thread, so keep them short.
   [[nodiscard]] std::stop_token lost() const noexcept;
+  /// Returns why at_risk() or lost() has fired. While the grant is held, this is the cause of the latest warning. Once
+  /// held() is false, it is what has ended the grant, and it no longer changes. A release keeps the cause of a warning.
+  [[nodiscard]] grant_cause cause() const noexcept;
   /// Returns a number that increases with each exclusive grant on a path: the czxid of the grant's znode. Send it along
   /// to the resource that you protect. If the resource rejects tokens lower than the highest it has seen, it rejects
   /// all former holders.

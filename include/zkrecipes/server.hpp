@@ -287,7 +287,16 @@ class server {
   /// Ends the simulated lag. The follower catches up and stays up to date, and new connections go to the main server
   /// again.
   void end_lag();
+  /// Partitions the client of a session from the server until the session has expired. The client's connection stays
+  /// open but silent, and so do its reconnects. As in production, its locks and leaderships end when their lease runs
+  /// out, before another client can acquire them. The call returns immediately, and the client can start a new session.
+  ///
+  /// @return True if the session existed.
+  bool cut_off(std::int64_t session_id);
   /// Expires a session immediately, which deletes its ephemeral znodes and closes its connection.
+  ///
+  /// A real server never expires a session before its timeout. After this call, another client can acquire a lock while
+  /// grant::held() is still true for the former holder. To test a lost lock or leadership, use cut_off().
   ///
   /// @return True if the session existed.
   bool expire_session(std::int64_t session_id);

@@ -21,6 +21,8 @@ namespace zkr::detail {
 [[nodiscard]] bool was_told_to_stop(const grant& held) noexcept;
 /// Returns true if the holder has asked for grant::at_risk().
 [[nodiscard]] bool follows_risk(const grant& held) noexcept;
+/// Returns the grant's take_grant::epoch, or 0 if the grant is empty.
+[[nodiscard]] std::int64_t epoch_of(const grant& held) noexcept;
 /// Returns a function that releases the grant. The function may outlive the grant.
 [[nodiscard]] unique_function<void()> releaser_of(const grant& held);
 
@@ -58,7 +60,7 @@ namespace zkr::recipes {
 /// leader_election::run() does.
 ///
 /// At that moment, `at_risk()` fires. After `grace`, `held()` becomes false and `lost()` fires; with `std::nullopt`,
-/// that never happens. The underlying grant, and so its znode, is kept until the holder releases the result.
+/// that never happens. `remaining()` does not reach beyond that end once it is known. The underlying grant, and so its znode, is kept until the holder releases the result.
 ///
 /// @param of The underlying grant, which must not be empty.
 /// @param until The timeout, measured from this call, and the stop token.

@@ -22,6 +22,8 @@ void await_health(const operations& client, const watchdog& health, bool healthy
                   call_options wait);
 /// Derives a grant that ends when the watchdog expires or fails. The underlying grant is then released.
 [[nodiscard]] grant make_watched(grant of, const watchdog& health);
+/// Derives a grant that ends after `limit`. The underlying grant is then released.
+[[nodiscard]] grant make_timed(grant of, duration limit);
 }  // namespace detail
 
 /// Selects when the application has to feed a watchdog.

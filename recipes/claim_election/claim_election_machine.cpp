@@ -184,7 +184,8 @@ void claim_election_machine::on_settled(settled<node> found) {
 void claim_election_machine::lead() {
   leading_ = true;
   const auto guard = guard_ ? guard_->path() : std::string();
-  ask_for_grant(take_grant{options_.path, claim_->czxid, options_.epoch_path, claim_->epoch_version, guard});
+  ask_for_grant(
+      take_grant{options_.path, claim_->czxid, options_.epoch_path, claim_->epoch_version, guard, attempt_.value});
   watch_own_node();
 }
 

@@ -2,8 +2,11 @@
 
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/machine.hpp"
+#include "zkrecipes/turn.hpp"
 
 namespace zkr {
+
+std::int64_t leadership::epoch() const noexcept { return detail::epoch_of(*this); }
 
 result<void> leadership::set_data(std::string data, call_options wait) {
   if (!held()) return error(errc::ownership_lost, "set_data", path());

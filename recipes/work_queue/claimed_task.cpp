@@ -234,7 +234,7 @@ class claim_listener final : public driver::listener {
   void on_granted(grant given) override {
     const auto& setup = *call_->service->setup();
     if (const auto limit = setup.options.task_time_limit) {
-      given = zkr::detail::make_watched(std::move(given), watchdog(setup.client, *limit, watchdog_scope::always));
+      given = zkr::detail::make_timed(std::move(given), *limit);
     }
     release_ = zkr::detail::releaser_of(given);
     call_->tasks.push_back({claimed_task(std::move(given), link_), link_});

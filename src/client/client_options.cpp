@@ -53,8 +53,6 @@ result<void> client_options::validate() const {
   if (kerberos && kerberos->service.empty()) return bad("kerberos: the service name must not be empty");
   if ((tls || login || kerberos) && transport == client_transport::libzookeeper)
     return bad("transport: libzookeeper does not support tls, login or kerberos; use the native transport");
-  if (follow_servers && tls)
-    return bad("follow_servers: cannot be combined with tls, because an ensemble does not publish its TLS ports");
   if (follow_servers && transport == client_transport::libzookeeper)
     return bad("follow_servers: requires the native transport, because libzookeeper cannot read outside its chroot");
   if (resume && (close_on_crash || !session_file.empty())) {

@@ -13,7 +13,7 @@ time_point grant_limit::now() const noexcept { return recipes::clock_now(client_
 
 bool grant_limit::has_passed() const noexcept {
   const auto at = now();  // move_to() relies on this order
-  return at >= until_.load();
+  return at >= end_.at.load();
 }
 
 std::stop_token grant_limit::changed() {
@@ -25,7 +25,7 @@ std::stop_token grant_limit::changed() {
 void grant_limit::move_to(time_point until) noexcept {
   for (auto known = furthest_.load(); known < until && !furthest_.compare_exchange_weak(known, until);) {
   }
-  const auto before = until_.exchange(until);
+  const auto before = end_.at.exchange(until);
   // The clock is read after the exchange, so that this call knows about every reader that saw the old deadline pass.
   if (until == before || (until > before && now() < before)) return;
   std::stop_source waiting(std::nostopstate);
@@ -57,7 +57,7 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
       (void)grant_access::state(self->base_)->release(std::move(done));
     };
     auto derived = std::make_shared<grant_state>(base, std::move(give_back), nullptr,
-                                                 grant_state::deadline(limit_, &limit_->until()));
+                                                 grant_state::deadline(limit_, &limit_->end()));
     derived_ = derived;
     base->set_derived(derived);
     (void)at(limit_->now(), &limit_guard::check);
@@ -111,7 +111,7 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
     const auto lease_end = base_.valid_until();
     if (!base_.held()) return;  // the underlying grant reports its own loss, and decides when its znode is deleted
     lost_ = true;
-    derived.end();
+    derived.end(limit_->end().cause);
     derived.lose();
     timer_ = at(std::min(lease_end, promised_.value_or(limit_->furthest())), &limit_guard::resign);
   }
@@ -122,7 +122,7 @@ class limit_guard : public std::enable_shared_from_this<limit_guard> {
       promised_ = std::max(limit_->until().load(), base_.valid_until());
     }
     derived.mark_yielding();
-    derived.warn();
+    derived.warn(grant_cause::handoff);
   }
 
   void resign(grant_state& /*derived*/) { (void)grant_access::state(base_)->release({}); }
@@ -148,7 +148,7 @@ grant make_limited(grant of, std::shared_ptr<grant_limit> limit) {
 }
 
 grant make_yielding(grant of, const std::stop_token& asked, time_limit grace) {
-  auto limit = std::make_shared<grant_limit>(grant_access::state(of)->client(), no_deadline);
+  auto limit = std::make_shared<grant_limit>(grant_access::state(of)->client(), no_deadline, grant_cause::handoff);
   const auto guard = std::make_shared<limit_guard>(std::move(of), std::move(limit));
   auto derived = guard->derive();
   guard->yield_when(asked, grace);

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <stop_token>
 
+#include "client/lease/grant_state.hpp"
 #include "zkrecipes/grant.hpp"
 #include "zkrecipes/operations.hpp"
 
@@ -16,9 +17,11 @@ class grant_limit {
   /// A value of until() that has always passed.
   static constexpr time_point passed{};
 
-  grant_limit(operations client, time_point until) : client_(std::move(client)), until_(until), furthest_(until) {}
+  grant_limit(operations client, time_point until, grant_cause cause)
+      : client_(std::move(client)), end_{until, cause}, furthest_(until) {}
 
-  [[nodiscard]] const std::atomic<time_point>& until() const noexcept { return until_; }
+  [[nodiscard]] const std::atomic<time_point>& until() const noexcept { return end_.at; }
+  [[nodiscard]] const early_end& end() const noexcept { return end_; }
   /// The latest value that until() has ever had.
   [[nodiscard]] time_point furthest() const noexcept { return furthest_.load(); }
   [[nodiscard]] time_point now() const noexcept;
@@ -30,7 +33,7 @@ class grant_limit {
 
  private:
   const operations client_;
-  std::atomic<time_point> until_;
+  early_end end_;
   std::atomic<time_point> furthest_;
   std::mutex mutex_;
   std::stop_source changed_{std::nostopstate};  // guarded by mutex_

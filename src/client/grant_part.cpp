@@ -34,10 +34,10 @@ class part_guard {
     }
   };
 
-  static void warn(const std::shared_ptr<grant_state>& part) { part->warn(); }
+  static void warn(const std::shared_ptr<grant_state>& part) { part->warn_with_base(); }
   static void lose(const std::shared_ptr<grant_state>& part) { part->lose(); }
   static void end(const std::shared_ptr<grant_state>& part) {
-    part->end();
+    part->end(grant_cause::taken_away);
     if (const auto& core = recipe_access::core(part->client()))
       core->dispatch().post_to_loss_thread([part] { lose(part); });
   }

@@ -18,8 +18,8 @@ struct watchdog_state {
       : client(std::move(of)),
         timeout(span),
         scope(when),
-        candidate(
-            std::make_shared<grant_limit>(client, scope == watchdog_scope::always ? next_deadline() : no_deadline)) {}
+        candidate(std::make_shared<grant_limit>(client, scope == watchdog_scope::always ? next_deadline() : no_deadline,
+                                                grant_cause::health_check)) {}
 
   [[nodiscard]] time_point next_deadline() const noexcept {
     return deadline_after(recipes::clock_now(client), timeout);
@@ -31,7 +31,8 @@ struct watchdog_state {
     if (scope == watchdog_scope::always) return candidate;
     const std::scoped_lock lock(mutex);
     std::erase_if(terms, [](const auto& one) { return one.expired(); });
-    auto own = std::make_shared<grant_limit>(client, candidate->has_passed() ? grant_limit::passed : next_deadline());
+    auto own = std::make_shared<grant_limit>(client, candidate->has_passed() ? grant_limit::passed : next_deadline(),
+                                             grant_cause::health_check);
     terms.emplace_back(own);
     return own;
   }
@@ -77,6 +78,13 @@ void await_health(const operations& client, const watchdog& health, bool healthy
 
 grant make_watched(grant of, const watchdog& health) {
   return make_limited(std::move(of), watchdog_access::state(health).begin_term());
+}
+
+grant make_timed(grant of, duration limit) {
+  const auto& client = grant_access::state(of)->client();
+  auto end =
+      std::make_shared<grant_limit>(client, deadline_after(recipes::clock_now(client), limit), grant_cause::time_limit);
+  return make_limited(std::move(of), std::move(end));
 }
 
 }  // namespace detail

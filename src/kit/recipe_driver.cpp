@@ -461,7 +461,8 @@ class machine_driver final : public driver,
   /// The holder may keep the grant after the machine has finished, so the grant has only a weak pointer to the driver.
   void perform(const take_grant& asked) {
     grant_ = std::make_shared<grant_state>(
-        grant_state::origin{asked.path, asked.fencing_token, asked.check_path, asked.check_version, asked.guard_path},
+        grant_state::origin{asked.path, asked.fencing_token, asked.check_path, asked.check_version, asked.guard_path,
+                            asked.epoch},
         client_, core_->runtime().clock(), core_->lease_of(generation_), generation_,
         [self = weak_from_this(), client = client_, path = asked.path](release_of what, handler<void> done) {
           if (const auto one = self.lock()) {
@@ -515,7 +516,7 @@ class machine_driver final : public driver,
   }
 
   void forget_grant() {
-    grant_->end();
+    grant_->end(shut_down_ ? grant_cause::finished : grant_cause::taken_away);
     core_->drop_grant(*grant_);
     // The holder has not released the grant, so its lost() has to fire.
     if (!grant_->released()) core_->dispatch().post_to_loss_thread([grant = grant_] { grant->lose(); });

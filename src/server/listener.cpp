@@ -122,6 +122,14 @@ void listener::drop_connections() {
   for (const connection_id id : all) drop(id);
 }
 
+bool listener::cut_off(session_id which) {
+  const session* const found = server_.sessions().find(which);
+  if (found == nullptr) return false;
+  faults_.ignore_handshakes(which);
+  if (const auto on = links_.find(found->connection); on != links_.end()) on->second->faults.deaf = true;
+  return true;
+}
+
 void listener::shut() {
   acceptors_.clear();
   drop_connections();
@@ -373,6 +381,7 @@ void listener::left(link& on) {
 // Into `sending`, which is empty, as much as may be sent.
 bool listener::take_output(link& on) {
   std::string& output = server_.output(on.id);
+  if (on.faults.deaf) output.clear();
   on.sending_zxid = on.output_zxid;
   if (on.faults.output.empty()) {
     std::swap(on.sending, output);

@@ -59,6 +59,8 @@ class listener {
   [[nodiscard]] std::size_t connections() const noexcept { return links_.size(); }
   /// Closes every connection; sessions live on.
   void drop_connections();
+  /// See server::cut_off().
+  bool cut_off(session_id which);
   /// Closes every connection and the port, for good.
   void shut();
   /// To be called after anything was done to the processor from outside.

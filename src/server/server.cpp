@@ -204,6 +204,10 @@ errc server::may_do_all(std::string_view authorization, std::string_view address
   });
 }
 
+bool server::cut_off(std::int64_t session_id) {
+  return impl_->call([this, session_id] { return impl_->door != nullptr && impl_->door->cut_off(session_id); });
+}
+
 bool server::expire_session(std::int64_t session_id) {
   return impl_->call([this, session_id] {
     if (impl_->door == nullptr) return false;

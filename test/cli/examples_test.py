@@ -8,6 +8,7 @@ import sys
 import unittest
 from pathlib import Path
 
+from node_requests import delete_unasked
 from servers import reserve_port
 from tool import FACTOR, TOOL, signal, tool_test, wait_until
 
@@ -152,6 +153,17 @@ class examples(tool_test):
         status, out, err = self.run_example("broker_registry", self.servers, "7")
         self.assertEqual((status, err), (0, ""))
         self.assertRegex(out, r"^broker 7, epoch \d+, registered 1 times\nbroker 7 at 10\.0\.0\.7:9092\n$")
+
+    def test_controller(self):
+        first = self.start(str(FOLDER / "example_controller"), self.servers, "1")
+        epoch = int(wait_until(lambda: re.search(r"epoch (\d+): broker 1 ", first.out()), "the first controller")[1])
+        second = self.start(str(FOLDER / "example_controller"), self.servers, "2")
+        wait_until(lambda: f"epoch {epoch}: broker 2 " in first.out(), "the second broker")
+        first.send(signal.SIGTERM)
+        self.assertEqual((first.wait(), first.out().splitlines()[-1], first.err()), (0, "draining: signal", ""))
+        wait_until(lambda: f"controller, epoch {epoch + 1}\n" in second.out(), "the second controller")
+        delete_unasked(self.servers, "/controller")
+        wait_until(lambda: f"aborting: taken_away\ncontroller, epoch {epoch + 2}\n" in second.out(), "the next term")
 
     def test_service_discovery(self):
         self.assertEqual(self.run_example("service_discovery", self.servers, "8080"), (0, "use 10.0.0.7:8080\n", ""))

@@ -43,6 +43,14 @@ class patterns(contenders_test):
                 wait_until(aware.out, "the command")
                 self.assertNotIn("warning", aware.err())
 
+    def test_an_observer_names_the_pattern_of_a_stranger(self):
+        self.succeeds("create", "/e")
+        self.create_all(self.session(), ["/e/primary_"])
+        unaware = self.zkr("elect", "/e", "--observe", "--once")
+        self.assertEqual((unaware.returncode, unaware.stdout), (0, b"nobody leads\n"))
+        self.assertRegex(unaware.stderr.decode(), r"^zkr: warning: [^\n]*/e/primary_\d+ [^\n]*--extra-pattern primary_ [^\n]*\n$")
+        self.assertIn("host-1 leads", self.succeeds("elect", "/e", "--observe", "--once", "--extra-pattern", "primary_"))
+
     def test_a_lock_and_a_semaphore_do_not_run_beside_each_other(self):
         permit = ("lock", "--permits", "1")
         pairs = [(permit, mode) for mode in MODES] + [(mode, permit) for mode in MODES[:3]]

@@ -105,6 +105,7 @@ zkr_add_test(
   recipes_rules_sim
   ONE_THREAD
   common/application_sim_test.cpp
+  common/causes_sim_test.cpp
   common/shared_rules_sim_test.cpp
   LIBS
   zkrecipes_testing)
@@ -245,6 +246,7 @@ set_tests_properties(
 zkr_add_test(
   recipes_bundled_server
   broker_registry/second_call_test.cpp
+  common/cut_off_test.cpp
   common/lost_replies_test.cpp
   common/places_test.cpp
   common/run_loops_test.cpp

@@ -4,8 +4,10 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <thread>
 
+#include "client/core/access.hpp"
 #include "security/secure_server.hpp"
 #include "support/code_of.hpp"
 #include "support/eventually.hpp"
@@ -65,6 +67,37 @@ TEST_F(tls, client_with_a_certificate_is_known_by_it) {
   auto by_address = options(zookeeper.hosts());
   by_address.hosts.replace(0, 9, "127.0.0.1");
   EXPECT_TRUE(connect(by_address));
+}
+
+TEST_F(tls, follow_servers_adds_the_published_tls_ports_and_warns_if_there_are_none) {
+  struct warning_counter : observer {
+    void on_log(log_level, std::string_view line) override {
+      count += line.find("TLS port") != std::string_view::npos ? 1 : 0;
+    }
+    std::atomic<int> count = 0;
+  };
+  const server_options settings{.tick_time = 200ms,
+                                .super_digest = digest_id("super", "secret"),
+                                .tls = tls_options{.ca_file = ours.file(), .certificate_file = server_file}};
+  auto one = server::start(settings).value();
+  const auto next = server::start(settings).value();
+  auto admin = connect({.hosts = one.connect_string(), .auth = {{"digest", "super:secret"}}}).value();
+  const std::string line = "server.1=localhost:1:2:participant;0.0.0.0:" + std::to_string(next.port());
+  ASSERT_TRUE(admin.set("/zookeeper/config", line + "\nversion=1"));
+
+  auto how = options("localhost:" + std::to_string(one.secure_port()));
+  const auto warnings = std::make_shared<warning_counter>();
+  how.observer = warnings;
+  how.follow_servers = true;
+  how.session_timeout = 2s;
+  const auto unaware = connect(how).value();
+  EXPECT_TRUE(eventually([&] { return warnings->count == 1; }));
+
+  ASSERT_TRUE(admin.set("/zookeeper/config", line + ";0.0.0.0:" + std::to_string(next.secure_port()) + "\nversion=2"));
+  const auto zk = connect(how).value();
+  const auto listed = how.hosts + ",localhost:" + std::to_string(next.secure_port());
+  const auto& core = recipe_access::core(zk);
+  EXPECT_TRUE(eventually([&] { return core->read(&detail::session_course::servers) == listed; }));
 }
 
 TEST_F(tls, a_folder_of_authorities_will_do) {

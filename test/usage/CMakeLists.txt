@@ -19,6 +19,11 @@ if(NOT ZKRECIPES_SANITIZE)
   set_tests_properties(usage.host_macros PROPERTIES LABELS usage COST 10 TIMEOUT ${timeout})
 endif()
 
+if(ZKRECIPES_HAS_ASIO_ADAPTER AND NOT ZKRECIPES_SANITIZE)
+  zkr_add_unittest(usage.boost_messages boost_messages_test.py "${CMAKE_CXX_COMPILER}")
+  set_tests_properties(usage.boost_messages PROPERTIES LABELS usage COST 10 TIMEOUT ${timeout})
+endif()
+
 add_library(zkr_other_client OBJECT EXCLUDE_FROM_ALL other_client.cpp)
 target_link_libraries(zkr_other_client PRIVATE zkrecipes)
 add_executable(dangling_sample EXCLUDE_FROM_ALL dangling_sample.cpp)

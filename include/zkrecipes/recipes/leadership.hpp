@@ -22,6 +22,11 @@ class [[nodiscard]] leadership : public grant {
   /// Takes over a grant.
   explicit leadership(grant&& given) noexcept : grant(std::move(given)) {}
 
+  /// Returns the number that this leader of a claim_election has written to the epoch znode, which is Kafka's controller
+  /// epoch. It is at least 1, and stays the same after the leadership has ended. The result is 0 for an empty object,
+  /// and for a leader_election, which has no epochs. Unlike fencing_token(), epochs restart if their znode is deleted.
+  [[nodiscard]] std::int64_t epoch() const noexcept;
+
   /// Gives up the leadership and waits for the server to confirm it. This is the same as `release(wait)`.
   result<void> resign(call_options wait = {}) { return release(std::move(wait)); }
   /// Asynchronous form of resign(). `done` runs on the client's executor, or inside this call if the object is empty.

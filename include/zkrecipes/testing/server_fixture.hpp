@@ -5,11 +5,13 @@
 ///
 /// See docs/client/testing.md.
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <string>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "zkrecipes/client.hpp"
@@ -38,6 +40,21 @@ class server_fixture : public Test {
   [[nodiscard]] zkr::client connect(client_options options = {}) const {
     options.hosts = hosts_;
     return zkr::client::connect(std::move(options)).value();
+  }
+  /// Lets a client's session expire as in production: partitions the client with server::cut_off(), and waits until the
+  /// server has expired the session. That takes about one session timeout. The client's locks and leaderships end before
+  /// another client can acquire them, and the client then starts a new session.
+  void expire_session(const zkr::client& whose) {
+    const auto session = whose.session();
+    if (!server_.cut_off(session.id))
+      zkr::detail::raise(error(errc::invalid_state, "expire_session", {}, "the client has no session on this server"));
+    const auto deadline = std::chrono::steady_clock::now() + session.timeout + std::chrono::minutes(1);
+    for (auto live = server_.sessions(); std::binary_search(live.begin(), live.end(), session.id);
+         live = server_.sessions()) {
+      if (std::chrono::steady_clock::now() > deadline)
+        zkr::detail::raise(error(errc::timed_out, "expire_session", {}, "the server must not be paused or stopped"));
+      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    }
   }
   /// Stops the server if it is running, and starts it again on the same port, with its znodes and sessions.
   void restart_server() {

@@ -11,6 +11,7 @@
 #include "cli/run/crash_options.hpp"
 #include "cli/run/event_printer.hpp"
 #include "cli/run/holder.hpp"
+#include "cli/run/rival_check.hpp"
 #include "cli/status/recognition.hpp"
 
 namespace zkr::cli {
@@ -106,6 +107,14 @@ void add_ranking_options(CLI::App& command, candidate_options& candidate) {
   for (auto* one : options) one->excludes("--claim")->excludes("--observe");
 }
 
+/// An election that seems to have no leader may be in use by a library whose znodes have other names.
+void warn_of_strangers(const operations& on, const contender_options& observed, holder_place place) {
+  const auto alone = check_for_rivals(on, observed, place, {.timeout = std::chrono::seconds(2)});
+  if (alone || alone.error().code() != errc::invalid_state) return;
+  print_message("warning: a candidate could not use the leadership of {}: {}", printable(observed.path),
+                printable(alone.error().detail()));
+}
+
 /// Prints the leader, at the start and after every change, until a signal arrives.
 int run_observe(const connection_settings& connection, const holder_settings& settings, election_kind kind) {
   struct observation {
@@ -114,8 +123,10 @@ int run_observe(const connection_settings& connection, const holder_settings& se
   };
   event_printer printer(settings.events ? event_printer::style::events : event_printer::style::text,
                         event_printer::output::standard, settings.acquisition, settings.path, {});
+  contender_options observed = static_cast<const contender_options&>(settings);
+  const client* reader = nullptr;
   const auto begin = [&](client& connected, inbox<observation>& seen) {
-    contender_options observed = static_cast<const contender_options&>(settings);
+    reader = &connected;
     if (kind == election_kind::queue) {
       const auto children = connected.children(settings.path);  // The observation reports a lasting error.
       if (children) observed.extra_patterns = with_own_patterns(settings.extra_patterns, children->names);
@@ -140,6 +151,7 @@ int run_observe(const connection_settings& connection, const holder_settings& se
           before->leader->being_broken = next.change.leader->being_broken;
         if (before && before->leader == next.change.leader) return exit_status::ok;
         printer.leads(next.change.leader, next.at);
+        if (!next.change.leader) warn_of_strangers(*reader, observed, settings.acquisition.place);
         return printer.works() ? exit_status::ok : exit_status::failure;
       },
       settings.when_lost == after_loss_action::exit);

@@ -26,21 +26,6 @@ std::string_view name(end_reason why) {
   return "lost";
 }
 
-std::string_view name(end_cause cause) {
-  switch (cause) {
-    case end_cause::finished: return "finished";
-    case end_cause::signal: return "signal";
-    case end_cause::error: return "error";
-    case end_cause::time_limit: return "time_limit";
-    case end_cause::handoff: return "handoff";
-    case end_cause::health_check: return "health_check";
-    case end_cause::taken_away: return "taken_away";
-    case end_cause::paused: return "paused";
-    case end_cause::server: break;
-  }
-  return "server";
-}
-
 }  // namespace
 
 void event_printer::waiting() {
@@ -71,7 +56,7 @@ void event_printer::renewed(std::int64_t token, time_point at, time_point valid_
   announced_end_ = valid_until;
 }
 
-void event_printer::ended(std::int64_t token, time_point at, end_reason why, end_cause cause) {
+void event_printer::ended(std::int64_t token, time_point at, end_reason why, grant_cause cause) {
   if (style_ == style::text) {
     line(fmt::format("{} no longer {}: {}", printable(id_), holding_,
                      why == end_reason::resigned  ? "resigned"
@@ -83,7 +68,7 @@ void event_printer::ended(std::int64_t token, time_point at, end_reason why, end
                {"token", token},
                {"at_ns", nanoseconds(at)},
                {"reason", name(why)},
-               {"cause", name(cause)}}));
+               {"cause", zkr::to_string(cause)}}));
   }
 }
 

@@ -15,9 +15,6 @@ enum class end_reason {
   lost,      ///< It was taken away before the lease ran out, for example by deleting the znode.
 };
 
-/// What has led to that end. docs/tool/tool_run.md describes each value.
-enum class end_cause { finished, signal, error, time_limit, handoff, health_check, taken_away, paused, server };
-
 /// Prints the events of an election or a lock, as text or as JSON lines (see docs/tool/tool_run.md).
 ///
 /// The tool and its command rely on a renewal only after its line has been printed. A line that the reader has not taken
@@ -41,7 +38,7 @@ class event_printer {
   void granted(std::int64_t token, time_point at, time_point valid_until);
   /// @param is_longer  false if the lease now ends earlier, because a server negotiated a shorter session timeout.
   void renewed(std::int64_t token, time_point at, time_point valid_until, bool is_longer = true);
-  void ended(std::int64_t token, time_point at, end_reason why, end_cause cause);
+  void ended(std::int64_t token, time_point at, end_reason why, grant_cause cause);
   /// Prints the current leader, for --observe.
   void leads(const std::optional<participant>& leader, time_point at);
 

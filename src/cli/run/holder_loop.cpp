@@ -51,13 +51,13 @@ class pause_detector {
 
 /// Why a term ends.
 struct ending {
-  end_cause cause;
+  grant_cause cause;
   std::string text;  ///< It follows the name of the resource.
 
   /// Whether the user has asked for this end, or learns of it from another message. cron would mail every line.
   [[nodiscard]] bool is_expected() const {
-    return cause == end_cause::finished || cause == end_cause::signal || cause == end_cause::error ||
-           cause == end_cause::time_limit;
+    return cause == grant_cause::finished || cause == grant_cause::signal || cause == grant_cause::error ||
+           cause == grant_cause::time_limit;
   }
 };
 
@@ -93,8 +93,7 @@ class holder_loop final : public command_loop {
     lease_watch lease;
     bool over = false;
     pause_detector pauses;
-    time_point limit = no_deadline;  ///< When the job's time limit passes.
-    std::optional<ending> why;       ///< The first cause counts, because the command may take long to exit.
+    std::optional<ending> why;  ///< The first cause counts, because the command may take long to exit.
   };
 
   int start_processes() override;
@@ -291,7 +290,6 @@ void holder_loop::begin_term(grant granted, time_point at) {
     term_.reset();
     return acquire();
   }
-  if (settings_.run_limit) term_->limit = deadline_after(at, *settings_.run_limit);
   const auto token = grant.fencing_token();
   port_.set_leadership(&grant);
   printer_.granted(token, at, *valid_until);
@@ -320,7 +318,7 @@ void holder_loop::begin_term(grant granted, time_point at) {
 void holder_loop::apply_health() {
   if (check_->healthy()) return health_.feed();
   if (holding() && !term_->why && !detail::is_yielding(term_->grant))
-    term_->why = {end_cause::health_check, "was given up because the health check failed"};
+    term_->why = {grant_cause::health_check, "was given up because the health check failed"};
   if (!command_runs()) return health_.fail();
   // A command that shuts down for a handoff stops answering its check, and must keep its grace period.
   if (!holding() || detail::is_yielding(term_->grant)) return;
@@ -329,30 +327,30 @@ void holder_loop::apply_health() {
 
 ending holder_loop::explain_loss() const {
   const auto now = boot_clock::now();
-  if (detail::is_yielding(term_->grant)) return {end_cause::handoff, "was handed off at another process's request"};
+  if (detail::is_yielding(term_->grant)) return {grant_cause::handoff, "was handed off at another process's request"};
   if (!term_->grant.held() && now < term_->lease.known_end) {
-    return {end_cause::taken_away, "was lost because its znode was deleted or broken, or its session was ended"};
+    return {grant_cause::taken_away, "was lost because its znode was deleted or broken, or its session was ended"};
   }
-  // The library has started the job's clock a little earlier.
-  if (now + warn_before() / 2 >= term_->limit) return {end_cause::time_limit, "was given up at the run's time limit"};
-  if (!printer_.works()) return {end_cause::error, "was given up because standard output has failed"};
+  if (term_->grant.cause() == grant_cause::time_limit)
+    return {grant_cause::time_limit, "was given up at the run's time limit"};
+  if (!printer_.works()) return {grant_cause::error, "was given up because standard output has failed"};
   const std::string lost = command_ != nullptr ? "was lost or was about to be lost" : "was lost";
   if (const auto pause = term_->pauses.recent(); pause > 0s) {
-    return {end_cause::paused, fmt::format("{} because this process was paused for {}", lost,
-                                           format_duration(std::chrono::round<std::chrono::milliseconds>(pause)))};
+    return {grant_cause::paused, fmt::format("{} because this process was paused for {}", lost,
+                                             format_duration(std::chrono::round<std::chrono::milliseconds>(pause)))};
   }
-  return {end_cause::server, lost + (client_.session().state == session_state::connected
-                                         ? " because the server was too slow to renew the lease"
-                                         : " because no server answered in time to renew the lease")};
+  return {grant_cause::server, lost + (client_.session().state == session_state::connected
+                                           ? " because the server was too slow to renew the lease"
+                                           : " because no server answered in time to renew the lease")};
 }
 
 void holder_loop::note_ending(bool is_forced) {
   if (term_->why) return;
   term_->pauses.on_turn();
   term_->why = is_forced || !term_->grant.held() ? explain_loss()
-               : has_failed_                     ? ending{end_cause::error, "was released because of an error"}
-               : stopping_                       ? ending{end_cause::signal, "was released because of a signal"}
-                           : ending{end_cause::finished, "was released because the command has exited"};
+               : has_failed_                     ? ending{grant_cause::error, "was released because of an error"}
+               : stopping_                       ? ending{grant_cause::signal, "was released because of a signal"}
+                           : ending{grant_cause::finished, "was released because the command has exited"};
 }
 
 void holder_loop::announce_end() {

@@ -214,7 +214,9 @@ void client_core::session_suspended() {
 
 void client_core::session_ended(const error& why, bool calls_go_on) {
   const bool is_closed = course_.is_closed();
-  keeper_.session_over(error(is_closed ? errc::closed : errc::session_lost, "lease"));
+  const auto cause = is_closed ? grant_cause::finished : grant_cause::taken_away;
+  keeper_.session_over(error(is_closed ? errc::closed : errc::session_lost, "lease"),
+                       why.code() == errc::auth_failed ? grant_cause::error : cause);
   ephemerals_.session_over();
   if (calls_go_on) return calls_.fail_pinned(why.code());
   watches_.disconnected();  // Otherwise a failed addWatch could queue a removal for the session that has ended.

@@ -69,16 +69,26 @@ class server_follower final : public session_listener, public std::enable_shared
 
   void take(const std::string& text) {
     const auto client = client_.lock();
-    auto listed = servers_of_configuration(text);
+    if (!client) return;
+    const auto& tls = client->options().tls;
+    auto listed = servers_of_configuration(text, tls.has_value());
+    if (tls && !listed && !text.empty() && !std::exchange(reported_tls_, true)) {
+      client->observer().on_log(
+          log_level::warning,
+          "follow_servers: keeping the current servers, because the ensemble's configuration does not "
+          "list a TLS port for each server; ZooKeeper 3.9 and earlier never do");
+    }
     // A simulation has neither threads nor a real network.
-    if (!client || !listed || !client->runtime().may_block() || text == followed_) return;
+    if (!listed || !client->runtime().may_block() || text == followed_) return;
     if (std::exchange(busy_, true)) {
       look_again_ = true;
       return;
     }
     // Servers may describe the same configuration differently, each with another address for itself. If each description
     // replaced the list, the client could move from server to server forever.
-    const bool may_remove = followed_.empty() || version_of(text) != version_of(followed_);
+    const bool is_new = followed_.empty() || version_of(text) != version_of(followed_);
+    // The certificates may match only the names that the user has given.
+    const bool may_remove = is_new && !(tls && tls->check_names);
     // Name lookups and probes take time. The thread does not keep the client alive meanwhile.
     auto change = [weak = weak_from_this(), to = client_, current = client->read(&session_course::servers),
                    listed = *std::move(listed), text, may_remove] {
@@ -122,6 +132,7 @@ class server_follower final : public session_listener, public std::enable_shared
   std::vector<std::string> reported_;  ///< The problems with the last configuration.
   bool busy_ = false;                  ///< A thread is examining a configuration.
   bool look_again_ = false;
+  bool reported_tls_ = false;
   bool waits_ = false;
 };
 
@@ -132,12 +143,13 @@ void follow_servers(const std::shared_ptr<client_core>& client) {
   client->listen(one, one);
 }
 
-std::optional<std::string> servers_of_configuration(std::string_view text) {
+std::optional<std::string> servers_of_configuration(std::string_view text, bool tls) {
   std::string all;
   for (const auto& server : read_published_config(text).servers) {
-    if (!server.client) return std::nullopt;
+    const auto& address = tls ? server.tls_client : server.client;
+    if (!address) return std::nullopt;
     if (!all.empty()) all += ',';
-    all += transport::host_and_port(server.client->host, server.client->port);
+    all += transport::host_and_port(address->host, address->port);
   }
   return all.empty() ? std::nullopt : std::optional(all);
 }

@@ -13,6 +13,6 @@ class client_core;
 void follow_servers(const std::shared_ptr<client_core>& client);
 
 /// Where clients find the servers of a configuration, as `client_options::hosts` has it. Unset where it does not say so of each.
-[[nodiscard]] std::optional<std::string> servers_of_configuration(std::string_view text);
+[[nodiscard]] std::optional<std::string> servers_of_configuration(std::string_view text, bool tls = false);
 
 }  // namespace zkr::detail

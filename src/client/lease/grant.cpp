@@ -21,6 +21,12 @@ duration grant_state::remaining() const noexcept {
   return std::max(ends_at() - clock_.now(), duration::zero());
 }
 
+grant_cause grant_state::cause() const noexcept {
+  if (held()) return warning_.load();
+  if (ended()) return ended_.load();
+  return forked() ? grant_cause::error : base_->cause();
+}
+
 result<void> grant_state::release(handler<void> done) noexcept {
   // The destructor of a child's copy must not release the parent's grant.
   if (forked()) {
@@ -30,7 +36,9 @@ result<void> grant_state::release(handler<void> done) noexcept {
   }
   const bool was_held = held();
   const bool first = !released_.exchange(true);
-  ended_.store(true);  // This comes before the delete, which lets the successor take over.
+  // This comes before the delete, which lets the successor take over.
+  const auto warning = warning_.load();
+  end(warning != grant_cause::none ? warning : grant_cause::finished);
   const error ended(errc::ownership_lost, "release", from().path);
   if (first && was_held) {
     give_back_(recipes::release_of::grant, std::move(done));
@@ -51,6 +59,22 @@ void grant_state::share(handler<void> done) {
 }
 
 }  // namespace detail
+
+std::string_view to_string(grant_cause cause) noexcept {
+  switch (cause) {
+    case grant_cause::server: return "server";
+    case grant_cause::paused: return "paused";
+    case grant_cause::taken_away: return "taken_away";
+    case grant_cause::health_check: return "health_check";
+    case grant_cause::handoff: return "handoff";
+    case grant_cause::finished: return "finished";
+    case grant_cause::signal: return "signal";
+    case grant_cause::time_limit: return "time_limit";
+    case grant_cause::error: return "error";
+    case grant_cause::none: break;
+  }
+  return "none";
+}
 
 grant::grant(std::shared_ptr<detail::grant_state> state) noexcept : state_(std::move(state)) {}
 grant::grant(grant&&) noexcept = default;
@@ -83,11 +107,17 @@ bool detail::follows_risk(const grant& held) noexcept {
   return state && state->has_listener();
 }
 
+std::int64_t detail::epoch_of(const grant& held) noexcept {
+  const auto& state = grant_access::state(held);
+  return state ? state->from().epoch : 0;
+}
+
 bool detail::was_told_to_stop(const grant& held) noexcept {
   return follows_risk(held) && held.at_risk().stop_requested();
 }
 
 std::stop_token grant::lost() const noexcept { return state_ ? state_->lost() : std::stop_token(); }
+grant_cause grant::cause() const noexcept { return state_ ? state_->cause() : grant_cause::none; }
 std::int64_t grant::fencing_token() const noexcept { return state_ ? state_->from().fencing_token : kept_token_; }
 
 const std::string& grant::path() const noexcept {

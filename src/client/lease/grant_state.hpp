@@ -10,7 +10,9 @@
 #include <stop_token>
 #include <string>
 
+#include "client/lease/pause_gauge.hpp"
 #include "core/thread.hpp"
+#include "zkrecipes/grant.hpp"
 #include "zkrecipes/operations.hpp"
 #include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/scheduler.hpp"
@@ -29,6 +31,18 @@ struct lease_cell {
   std::atomic<time_point> valid_until{time_point::min()};
   /// held() has ended a grant, which stays ended even if a renewal has just moved `valid_until`.
   std::atomic<bool> holder_saw_end{false};
+  pause_gauge pauses;
+
+  /// Returns why the lease is low or over at `now`.
+  [[nodiscard]] grant_cause why_low(time_point now) const noexcept {
+    return pauses.was_paused(now) ? grant_cause::paused : grant_cause::server;
+  }
+};
+
+/// A time at which a derived grant ends even if the lease goes on. Its owner may move it (grant_limit.hpp).
+struct early_end {
+  std::atomic<time_point> at{no_deadline};
+  std::atomic<grant_cause> cause{grant_cause::time_limit};
 };
 
 /// One grant. The application's handle, the lease keeper and the recipe's driver share it.
@@ -44,13 +58,13 @@ class grant_state {
     std::string check_path;
     std::int32_t check_version = any_version;
     std::string guard_path = {};  ///< If it is not empty, only_while() also checks that this znode exists.
+    std::int64_t epoch = 0;
 
     friend bool operator==(const origin&, const origin&) = default;
   };
   /// Tells the recipe's machine that the holder releases the grant, or only its exclusivity. `done` may be empty.
   using releaser = std::function<void(recipes::release_of what, handler<void> done)>;
-  /// A time at which a derived grant ends even if the lease goes on. Its owner may move it (grant_limit.hpp).
-  using deadline = std::shared_ptr<const std::atomic<time_point>>;
+  using deadline = std::shared_ptr<const early_end>;
 
   grant_state(origin from, operations client, scheduler& clock, std::shared_ptr<lease_cell> lease,
               std::uint64_t generation, releaser give_back)
@@ -71,22 +85,24 @@ class grant_state {
 
   /// Once this has returned false, it never returns true again, even if the session survives and its lease is renewed.
   [[nodiscard]] bool held() const noexcept {
-    if (ended_.load() || forked()) return false;
+    if (ended() || forked()) return false;
     if (base_ && !base_->held()) return false;
     // `ended_` is read again, because another thread may have ended the grant before a renewal moved the lease on.
-    if (clock_.now() < ends_at()) return !ended_.load();
-    ended_.store(true);  // A renewal that the keeper is publishing at this moment comes too late.
+    const auto now = clock_.now();
+    if (now < ends_at()) return !ended();
+    mark_ended(why_lapsed(now));  // A renewal that the keeper is publishing at this moment comes too late.
     // The keeper must then still fire lost(), and have the znode deleted.
     lease_->holder_saw_end.store(true);
     return false;
   }
   [[nodiscard]] duration remaining() const noexcept;
-  [[nodiscard]] time_point valid_until() const noexcept { return ended_.load() || forked() ? clock_.now() : ends_at(); }
+  [[nodiscard]] time_point valid_until() const noexcept { return ended() || forked() ? clock_.now() : ends_at(); }
   /// Whether this is a copy in a forked child. The grant belongs to the parent, so the child never holds it.
   [[nodiscard]] bool forked() const noexcept { return process_number() != process_; }
-  /// Makes held() false for good. Returns true if the grant had not ended before.
-  bool end() noexcept { return !ended_.exchange(true); }
-  [[nodiscard]] bool ended() const noexcept { return ended_.load(); }
+  /// Makes held() false for good. If it was false already, the earlier cause stays.
+  void end(grant_cause why) noexcept { mark_ended(held() ? why : cause()); }
+  [[nodiscard]] bool ended() const noexcept { return ended_.load() != grant_cause::none; }
+  [[nodiscard]] grant_cause cause() const noexcept;
 
   /// Releases the grant (grant.cpp). It fails with `ownership_lost` if the grant has ended or been released before.
   result<void> release(handler<void> done) noexcept;
@@ -113,8 +129,8 @@ class grant_state {
   /// Moves the grant to another znode, with the same fencing token. Only the driver calls this. References from earlier
   /// calls of from() stay valid.
   void move(std::string path, std::string check_path, std::int32_t check_version, std::string guard_path = {}) {
-    const origin next{std::move(path), first_.fencing_token, std::move(check_path), check_version,
-                      std::move(guard_path)};
+    const origin next{std::move(path), first_.fencing_token,  std::move(check_path),
+                      check_version,   std::move(guard_path), first_.epoch};
     if (next != from()) {
       seen_version_.store(0);
       later_.push_front(next);
@@ -132,10 +148,12 @@ class grant_state {
 
   // warn() fires at_risk(), and lose() fires lost() too. Both run on the runtime's loss thread. A stop token cannot be
   // reset, so at_risk() stays fired even if a renewal saves the grant.
-  void warn() noexcept {
+  void warn(grant_cause why) noexcept {
+    warning_.store(why);
     at_risk_.request_stop();
-    if (const auto now = derived(); now && !now->released()) now->warn();
+    if (const auto now = derived(); now && !now->released()) now->warn(why);
   }
+  void warn_with_base() noexcept { warn(base_->cause()); }
   void lose() noexcept {
     at_risk_.request_stop();
     lost_.request_stop();
@@ -147,7 +165,7 @@ class grant_state {
       const std::scoped_lock lock(derived_mutex_);
       derived_ = now;
     }
-    if (at_risk_.stop_requested() && !now->released()) now->warn();
+    if (at_risk_.stop_requested() && !now->released()) now->warn_with_base();
     if (lost_.stop_requested()) now->lose_with_base();
   }
 
@@ -163,14 +181,25 @@ class grant_state {
  private:
   [[nodiscard]] time_point ends_at() const noexcept {
     const auto lease_end = base_ ? base_->ends_at() : lease_->valid_until.load();
-    return limit_ ? std::min(lease_end, limit_->load()) : lease_end;
+    return limit_ ? std::min(lease_end, limit_->at.load()) : lease_end;
+  }
+  [[nodiscard]] grant_cause why_lapsed(time_point now) const noexcept {
+    if (now >= lease_->valid_until.load()) return lease_->why_low(now);
+    for (const auto* one = this; one != nullptr; one = one->base_.get()) {
+      if (one->limit_ && now >= one->limit_->at.load()) return one->limit_->cause.load();
+    }
+    return limit_ ? limit_->cause.load() : lease_->why_low(now);  // The end has just moved on.
+  }
+  void mark_ended(grant_cause why) const noexcept {
+    auto before = grant_cause::none;
+    ended_.compare_exchange_strong(before, why);
   }
   [[nodiscard]] std::shared_ptr<grant_state> derived() const noexcept {
     const std::scoped_lock lock(derived_mutex_);
     return derived_.lock();
   }
   void lose_with_base() noexcept {
-    ended_.store(true);
+    end(grant_cause::taken_away);
     if (!released()) lose();
     if (!told_.exchange(true) && on_loss_) on_loss_();
   }
@@ -186,7 +215,8 @@ class grant_state {
   const std::uint64_t generation_;
   const unsigned process_ = process_number();
   const releaser give_back_;
-  mutable std::atomic<bool> ended_{false};
+  mutable std::atomic<grant_cause> ended_{grant_cause::none};
+  std::atomic<grant_cause> warning_{grant_cause::none};
   std::atomic<bool> released_{false};
   std::atomic<bool> has_listener_{false};
   std::atomic<bool> has_reusable_name_{false};

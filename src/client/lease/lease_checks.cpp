@@ -155,7 +155,7 @@ void lease_keeper::revoke(const grant_state& grant, bool znode_is_gone, std::str
   auto* const one = holders_.find(&grant);
   if (one == nullptr) return;
   const error why(errc::ownership_lost, "lease", grant.from().path, std::string(znode_is_gone ? deleted_text : reason));
-  end(*one, why, one->given && !znode_is_gone ? valid_until() : time_point::min());
+  end(*one, why, grant_cause::taken_away, one->given && !znode_is_gone ? valid_until() : time_point::min());
   remove(*one);
 }
 

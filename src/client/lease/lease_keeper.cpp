@@ -58,10 +58,10 @@ void lease_keeper::disconnected() {
 }
 
 // The session has expired or was closed, and its znodes go with it. All grants end at once, whatever the lease says.
-void lease_keeper::session_over(const error& why) {
+void lease_keeper::session_over(const error& why, grant_cause cause) {
   connected_ = false;
   forget_heartbeat();
-  for (auto& one : holders_) end(one, why);
+  for (auto& one : holders_) end(one, why, cause);
   holders_.clear();
   waiting_.clear();
   warned_ = 0;
@@ -118,7 +118,7 @@ void lease_keeper::take(std::shared_ptr<grant_state> grant, std::shared_ptr<gran
   // The session of the grant's znode may have ended before the recipe has heard of that.
   if (grant->generation() != session.generation || session.state == session_state::lost ||
       session.state == session_state::closed) {
-    grant->end();
+    grant->end(grant_cause::taken_away);
     return out_.post(lane::scheduler,
                      [watcher = std::move(watcher)] { watcher->on_ended(error(errc::session_lost, "lease")); });
   }
@@ -188,7 +188,7 @@ void lease_keeper::refuse_unsound_settings(time_point now) {
   const auto reason = premises_.refusal(lease_, now);
   if (reason.empty()) return;
   for (auto* one : std::exchange(waiting_, {})) {
-    one->grant->end();
+    one->grant->end(grant_cause::error);
     out_.post(lane::scheduler,
               [watcher = one->watcher, why = error(errc::invalid_argument, "lease", one->grant->from().path, reason)] {
                 watcher->on_refused(why);
@@ -241,15 +241,15 @@ void lease_keeper::end_lapsed(time_point now) {
     if (!one.given || !(lapsed || one.grant->ended())) continue;
     std::string why(lapsed_message);
     if (const auto reason = premises_.refusal(lease_, now); !reason.empty()) why += ", because " + reason;
-    end(one, error(errc::ownership_lost, "lease", one.grant->from().path, why));
+    end(one, error(errc::ownership_lost, "lease", one.grant->from().path, why), cell_->why_low(now));
     remove(one);
   }
 }
 
-void lease_keeper::end(holder& one, const error& why, time_point clean_up_at) {
+void lease_keeper::end(holder& one, const error& why, grant_cause cause, time_point clean_up_at) {
   // A released grant is not lost. Its recipe is deleting the znode already, and reports how that ends.
   if (one.grant->released()) return;
-  one.grant->end();
+  one.grant->end(cause);
   // The runtime has a thread only for these signals, so that a slow handler of the application cannot delay them.
   out_.post(lane::loss_thread, [grant = one.grant] { grant->lose(); });
   if (clean_up_at <= out_.now())
@@ -269,7 +269,9 @@ time_point lease_keeper::schedule_heartbeat() {
                                        .awaits_lease = !waiting_.empty() && premises_.hold(lease_.timeout()),
                                        .warn_before = warn_before(),
                                        .renew_before = renew_before()});
-  out_.set_alarm(alarm::renewal, due <= now ? no_deadline : due);  // The core asks for due requests after every event.
+  const auto alarm_at = due <= now ? no_deadline : due;  // The core asks for due requests after every event.
+  out_.set_alarm(alarm::renewal, alarm_at);
+  cell_->pauses.on_run(now, std::min(alarm_at, loss_alarm_at()), lease_.timeout() / 10);
   return due;
 }
 
@@ -334,12 +336,15 @@ time_point lease_keeper::leave_at() const noexcept {
 // An alarm that is already set for an earlier time stays. take_leave() then sets it again.
 void lease_keeper::set_leave_alarm() { out_.set_alarm_by(alarm::leave_server, leave_at()); }
 
-// Sets the alarm for the next warning, or for the end of the lease if all holders have been warned.
+// Returns the time of the next warning, or the end of the lease if all holders have been warned.
+time_point lease_keeper::loss_alarm_at() const noexcept {
+  if (given() == 0) return no_deadline;
+  return warned_ == given() ? valid_until() : valid_until() - warn_before();
+}
+
 void lease_keeper::set_loss_alarm() {
   ZKRECIPES_EXPECT(waiting_.size() + warned_ <= holders_.size());
-  auto at = no_deadline;
-  const auto valid_until = cell_->valid_until.load();
-  if (given() != 0) at = warned_ == given() ? valid_until : valid_until - warn_before();
+  const auto at = loss_alarm_at();
   if (at == no_deadline) return out_.set_alarm(alarm::lease_end, no_deadline);
   // An earlier alarm stays, so that a renewal need not move a timer. on_loss_alarm() then finds nothing to do.
   out_.set_alarm_by(alarm::lease_end, at);
@@ -353,7 +358,7 @@ void lease_keeper::on_loss_alarm() {
     if (one.given && !one.warned && now >= cell_->valid_until.load() - warn_before()) {
       one.warned = true;
       ++warned_;
-      out_.post(lane::loss_thread, [grant = one.grant] { grant->warn(); });
+      out_.post(lane::loss_thread, [grant = one.grant, why = cell_->why_low(now)] { grant->warn(why); });
     }
   }
   schedule_heartbeat();

@@ -69,7 +69,7 @@ class lease_keeper {
   void reattached(const transport::session_event& event);
   void disconnected();
   void on_loss_alarm();
-  void session_over(const error& why);
+  void session_over(const error& why, grant_cause cause);
   /// Receives every reply of the session, because the application's requests can renew the lease too. Returns how much
   /// of the lease was left, if the reply has extended it for a holder.
   std::optional<duration> on_reply(const call& one, const call_reply& reply, lease_proof proof);
@@ -159,7 +159,7 @@ class lease_keeper {
   void lease_may_have_grown();
   [[nodiscard]] bool is_long_enough(holder& one, time_point now) const noexcept;
   /// The holder is notified at once. Its recipe, which deletes the znode, is notified at `clean_up_at`.
-  void end(holder& one, const error& why, time_point clean_up_at = time_point::min());
+  void end(holder& one, const error& why, grant_cause cause, time_point clean_up_at = time_point::min());
   void refuse_unsound_settings(time_point now);
   void end_lapsed(time_point now);
   void remove(const holder& one);
@@ -168,6 +168,7 @@ class lease_keeper {
   time_point schedule_heartbeat();
   [[nodiscard]] time_point leave_at() const noexcept;
   void set_leave_alarm();
+  [[nodiscard]] time_point loss_alarm_at() const noexcept;
   void set_loss_alarm();
 
   // lease_checks.cpp

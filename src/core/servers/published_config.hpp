@@ -27,6 +27,8 @@ struct published_server {
   /// server usually publishes only its own.
   std::optional<host_and_port> client = std::nullopt;
   std::uint16_t election_port = 0;  ///< On the host of `quorum`. It is 0 if the line has none.
+  /// Like `client`, for TLS. Releases after 3.9 publish it after a second semicolon.
+  std::optional<host_and_port> tls_client = std::nullopt;
 };
 
 struct published_config {

@@ -26,6 +26,7 @@ bool fault_gate::refuses_connection() {
 
 fault_gate::outcome fault_gate::receive(connection_id from, connection_faults& state, std::string_view frame,
                                         instant at) {
+  if (!cut_off_.empty() && is_cut_off(from, frame)) state.deaf = true;
   if (state.deaf) return outcome::taken;
   if (state.held(at.now)) return outcome::held;
   if (std::exchange(state.input_held_until, std::nullopt)) return pass(from, frame, at);
@@ -36,6 +37,11 @@ fault_gate::outcome fault_gate::receive(connection_id from, connection_faults& s
   const outcome result = carry_out(*what, from, state, frame, at);
   rules_->done(what->id);
   return result;
+}
+
+bool fault_gate::is_cut_off(connection_id from, std::string_view frame) {
+  std::erase_if(cut_off_, [this](session_id one) { return server_.sessions().find(one) == nullptr; });
+  return server_.connections().at(from).session == nullptr && cut_off_.contains(handshake_subject(frame).session_id);
 }
 
 std::optional<fault_rules::decision> fault_gate::judge(connection_id from, std::string_view frame) {

@@ -4,6 +4,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,7 +31,7 @@ class output_hold {
 
 /// What faults have made of one connection.
 struct connection_faults {
-  bool deaf = false;                                ///< Whatever comes is thrown away.
+  bool deaf = false;                                ///< Input and output are thrown away.
   std::optional<time_point> input_held_until = {};  ///< No frame is handed over before; the next is not judged again.
   std::optional<time_point> wake_at = {};           ///< Set by `receive`: look at the connection again then.
   output_hold output;
@@ -49,6 +50,8 @@ class fault_gate {
   fault_gate(processor& server, std::shared_ptr<fault_board> rules) : server_(server), rules_(std::move(rules)) {}
 
   [[nodiscard]] bool refuses_connection();
+  /// Leaves the reconnects of a session unanswered until it has expired.
+  void ignore_handshakes(session_id of) { cut_off_.insert(of); }
 
   enum class outcome {
     taken,
@@ -59,6 +62,7 @@ class fault_gate {
   outcome receive(connection_id from, connection_faults& state, std::string_view frame, instant at);
 
  private:
+  [[nodiscard]] bool is_cut_off(connection_id from, std::string_view frame);
   [[nodiscard]] std::optional<fault_rules::decision> judge(connection_id from, std::string_view frame);
   outcome carry_out(const fault_rules::decision& what, connection_id from, connection_faults& state,
                     std::string_view frame, instant at);
@@ -71,6 +75,7 @@ class fault_gate {
 
   processor& server_;
   std::shared_ptr<fault_board> rules_;
+  std::set<session_id> cut_off_;
 };
 
 }  // namespace zkr::backend

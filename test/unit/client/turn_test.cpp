@@ -51,7 +51,7 @@ TEST_F(turns, have_the_node_the_token_and_the_lease) {
 
 TEST_F(turns, end_at_once_with_what_they_rest_on) {
   const auto one = turn();
-  base->end();
+  base->end(grant_cause::taken_away);
   EXPECT_FALSE(one.held()) << "before anybody was told";
   EXPECT_FALSE(one.lost().stop_requested());
   base->lose();
@@ -61,7 +61,7 @@ TEST_F(turns, end_at_once_with_what_they_rest_on) {
 
 TEST_F(turns, are_at_risk_with_it) {
   const auto one = turn();
-  base->warn();
+  base->warn(grant_cause::server);
   EXPECT_TRUE(one.at_risk().stop_requested());
   EXPECT_FALSE(one.lost().stop_requested());
 }
@@ -71,7 +71,7 @@ TEST_F(turns, that_were_given_back_are_not_lost) {
   const auto lost = one.lost();
   const auto at_risk = one.at_risk();
   one.release().value();
-  base->warn();
+  base->warn(grant_cause::server);
   base->lose();
   base->lose();
   EXPECT_FALSE(at_risk.stop_requested());
@@ -80,14 +80,14 @@ TEST_F(turns, that_were_given_back_are_not_lost) {
 }
 
 TEST_F(turns, of_what_is_at_risk_are_told_so_at_once) {
-  base->warn();
+  base->warn(grant_cause::server);
   const auto one = turn();
   EXPECT_TRUE(one.at_risk().stop_requested());
   EXPECT_TRUE(one.held());
 }
 
 TEST_F(turns, of_what_is_lost_are_told_so_at_once) {
-  base->end();
+  base->end(grant_cause::taken_away);
   base->lose();
   const auto one = turn();
   EXPECT_FALSE(one.held());

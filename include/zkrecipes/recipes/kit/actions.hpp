@@ -118,6 +118,7 @@ struct take_grant {
   std::int32_t check_version = any_version;  ///< The expected version of `check_path`.
   /// A znode with a unique name that transaction::only_while() checks too, if `check_version` can repeat.
   std::string guard_path = {};
+  std::int64_t epoch = 0;  ///< The value for leadership::epoch().
 };
 /// Action: announces that the znode of the current grant is about to be replaced. Lease renewals stop checking it until
 /// the next move_grant. The grant still ends if the lease runs out.

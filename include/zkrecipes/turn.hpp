@@ -60,7 +60,8 @@ namespace zkr::recipes {
 /// leader_election::run() does.
 ///
 /// At that moment, `at_risk()` fires. After `grace`, `held()` becomes false and `lost()` fires; with `std::nullopt`,
-/// that never happens. `remaining()` does not reach beyond that end once it is known. The underlying grant, and so its znode, is kept until the holder releases the result.
+/// that never happens. `remaining()` does not reach beyond that end once it is known.
+/// The underlying grant, and so its znode, is kept until the holder releases the result.
 ///
 /// @param of The underlying grant, which must not be empty.
 /// @param until The timeout, measured from this call, and the stop token.

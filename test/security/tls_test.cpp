@@ -81,7 +81,8 @@ TEST_F(tls, follow_servers_adds_the_published_tls_ports_and_warns_if_there_are_n
                                 .tls = tls_options{.ca_file = ours.file(), .certificate_file = server_file}};
   auto one = server::start(settings).value();
   const auto next = server::start(settings).value();
-  auto admin = connect({.hosts = one.connect_string(), .auth = {{"digest", "super:secret"}}}).value();
+  auto admin =
+      connect({.hosts = one.connect_string(), .auth = {{"digest", "super:secret"}}, .default_acl = open_acl()}).value();
   const std::string line = "server.1=localhost:1:2:participant;0.0.0.0:" + std::to_string(next.port());
   ASSERT_TRUE(admin.set("/zookeeper/config", line + "\nversion=1"));
 

@@ -14,7 +14,9 @@ using namespace std::chrono_literals;
 struct grant_causes : ::testing::Test {
   simulation world{{.tick_time = 1s, .users = {{"bob", "secret"}}}};
   simulation::process& process = world.add_process();
-  client zk = process.connect({.session_timeout = 10s, .login = login_options{"bob", "secret"}}).value();
+  client zk =
+      process.connect({.session_timeout = 10s, .login = login_options{"bob", "secret"}, .default_acl = open_acl()})
+          .value();
   client other = world.add_process().connect().value();
   std::stop_source stop;
   leadership lead;

@@ -285,7 +285,7 @@ class tree:
         """An include of the standard library, the system's or another library's."""
         if name.startswith("zookeeper/") and file not in (ZOOKEEPER_FILE, BARE_FILE):
             self.report(file, line, f"only {ZOOKEEPER_FILE} may include <{name}>")
-        elif name == "asio.hpp" or name.startswith(("asio/", "boost/asio")):
+        elif name == "asio.hpp" or name.startswith(("asio/", "boost/asio", "boost/version.hpp")):
             if file not in ASIO_FILES:
                 self.report(file, line, f"<{name}> may be included only by the files listed in check_layers.py")
         elif public and not re.fullmatch(r"[a-z_]+", name):

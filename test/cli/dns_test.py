@@ -79,7 +79,7 @@ class search_domains(tool_test):
         self.dns.zones = {"first.test": SERVER_FAILURE}
         server = self.start(TOOL, "server", "--port", "0")
         port = wait_until(lambda: server.out().endswith("\n") and server.out(), "the server").split(":")[-1].strip()
-        candidate = self.start(TOOL, "--verbose", "--servers", f"{name}:{port}", "elect", "/primary", "--json")
+        candidate = self.start(TOOL, "--verbose", "--servers", f"{name}:{port}", "elect", "/primary", "--events")
         wait_until(lambda: candidate.events("granted"), "the leadership")
         self.dns.zones |= zones
         server.send(signal.SIGKILL)

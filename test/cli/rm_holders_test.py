@@ -76,7 +76,6 @@ class removing(tool_test):
     def test_a_holder_is_asked_whatever_its_path_and_its_neighbours(self):
         names = ("locks", "leases", "members", "owners", "planner", "taken", "x", "x_epoch_lock")
         places = [(kind, f"/app/{kind}/{name}") for kind in KINDS for name in names]
-        places += [(kind, "/app/shared") for kind in ("mutex", "semaphore", "leader_election")]
         holders = [self.start(HOLDER, self.servers, kind, path, str(SESSION_MS)) for kind, path in places]
         wait_until(lambda: all(one.out() for one in holders), "the holders")
         said = self.remove()

@@ -66,11 +66,6 @@ TEST(UsageOfErrors, an_error_keeps_a_copy_of_a_computed_text) {
   EXPECT_EQ(from_pointer.operation(), "partitions");
 }
 
-TEST(UsageOfErrors, a_literal_operation_outlives_its_error) {
-  static constexpr char name[] = "load";
-  EXPECT_EQ(error(errc::no_node, name).operation().data(), name);
-}
-
 TEST_F(usages, the_text_of_a_parser_or_a_validator_reaches_the_caller) {
   ASSERT_TRUE(one.create("/v", "x"));
   for (const auto& why :

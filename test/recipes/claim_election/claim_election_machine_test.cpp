@@ -603,7 +603,7 @@ TEST_F(ClaimElectionMachine, held_session_over_or_shut_down_ends) {
   expect_silence_for_ever();
   restart();
   held();
-  EXPECT_EQ(m.tell(shut_down{}), (lines{"cold", "emit released closed?", "finish"}));
+  EXPECT_EQ(m.tell(shut_down{}), (lines{"cold", "emit released closed", "finish"}));
 }
 
 // ---- resigning, examining, repairing, pausing -----------------------------------------------------------------------

@@ -173,7 +173,7 @@ TEST_F(settled_writes, a_read_behind_a_fence_of_a_dead_session_is_not_told) {
 
 TEST_F(settled_writes, wrong_use_ends_the_program_with_what_was_expected) {
   EXPECT_DEATH(begin([](puppet& it) { it.ask_behind(read_node{"/n"}, {}); }), "expected follows_a_request");
-  EXPECT_DEATH(begin([](puppet& it) { it.commit_once(transaction().remove("/n"), {}); }), "ends_with_a_receipt");
+  EXPECT_DEATH(begin([](puppet& it) { it.commit_once(transaction().remove("/n"), {}); }), "ends_with_a_marker");
 }
 
 TEST_F(settled_writes, a_write_that_only_its_data_could_identify_is_rejected) {

@@ -92,7 +92,7 @@ config_value_options<int> int_options() {
   return {.path = "/", .parse = [](std::string_view) { return result<int>(1); }};
 }
 scheduled_job_options job_options() { return {"/r", job_schedule::every(1s).value()}; }
-partition_group_options group_options() { return {"/r", "a", 1}; }
+partition_group_options group_options() { return {.path = "/r", .id = "a", .initial_count = 1}; }
 
 std::vector<recipe_subject> recipes() {
   return {

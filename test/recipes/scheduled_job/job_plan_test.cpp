@@ -46,7 +46,8 @@ class job_planning : public ::testing::Test {
       if (periods < 1) return false;
       scheduled = std::min(now, last->scheduled + periods * 24h);
     }
-    all.insert(all.begin(), {.outcome = job_outcome::succeeded, .scheduled = scheduled, .started = now});
+    all.insert(all.begin(),
+               {.outcome = job_outcome::succeeded, .scheduled = scheduled, .started = now, .exit_status = 0});
     for (auto& one : all) {
       one = {
           .outcome = one.outcome, .scheduled = one.scheduled, .started = one.started, .exit_status = one.exit_status};

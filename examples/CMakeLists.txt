@@ -28,7 +28,6 @@ foreach(
         change_notifications
         config
         config_store
-        shutdown
         leader
         primary
         fenced_writer

@@ -23,7 +23,7 @@ using namespace std::chrono_literals;
 // The work of one term. When the coroutine ends, it destroys `lead`, which resigns.
 asio::awaitable<void> work(zkr::leadership lead, const zkr::timer& timer, const zkr::config_value<int>& batch) {
   const auto wait_for = zkr::async(timer, &zkr::timer::async_wait_for);
-  while (lead.held()) {
+  while (lead.held() && !lead.at_risk().stop_requested()) {
     std::cout << "batch of " << *batch.value() << ", fencing token " << lead.fencing_token() << std::endl;
     // at_risk() cancels the wait when the lease runs low, the leadership is lost, or the service stops.
     const auto waited = co_await wait_for(200ms, asio::use_awaitable, {.stop = lead.at_risk()});

@@ -24,7 +24,9 @@ int main(int argc, char** argv) try {
   std::cout << "leading, fencing token " << lead.fencing_token() << '\n';
 
   // Work in short steps. held() is cheap, and turns false before another process can be elected.
-  for (int step = 1; step <= 3 && lead.held(); ++step) {
+  int step = 0;
+  while (lead.held() && !lead.at_risk().stop_requested()) {
+    if (++step > 3) break;
     // The process may be paused between the check and the write. With only_while(), the server rejects the write if
     // this process is no longer the leader.
     zkr::transaction write;

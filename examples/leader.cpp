@@ -16,9 +16,11 @@ int main(int argc, char** argv) try {
   const zkr::leadership lead = election.campaign().value();
   std::cout << "elected, fencing token " << lead.fencing_token() << '\n';
 
-  // held() only reads a clock. It turns false before another process can be elected.
-  for (int step = 1; step <= 3 && lead.held(); ++step) {
-    std::cout << "step " << step << '\n';
+  // held() turns false before another process can be elected. at_risk() warns earlier.
+  int step = 0;
+  while (lead.held() && !lead.at_risk().stop_requested()) {
+    std::cout << "step " << ++step << '\n';
+    if (step == 3) break;
   }
   // end
 } catch (const std::exception& problem) {

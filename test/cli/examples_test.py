@@ -78,16 +78,25 @@ class examples(tool_test):
         self.assertEqual((first.wait(), second.wait()), (0, 0))
         self.assertRegex(journal.read_text(), r"^(working.*\n)\1*stopped\n(?!\1)(working.*\n){3}stopped\n$")
 
-    def test_shutdown(self):
-        first = self.start(str(FOLDER / "example_shutdown"), self.servers)
-        wait_until(lambda: first.out() == "leading\n", "the first leader")
-        second = self.start(str(FOLDER / "example_shutdown"), self.servers)
-        wait_until(lambda: self.succeeds("ls", "/example-shutdown").count("\n") == 2, "a second candidate")
+    def test_a_primary_hands_over_on_sigterm(self):
+        first = self.start(str(FOLDER / "example_primary"), self.servers, "a")
+        wait_until(lambda: "a: primary" in first.out(), "the first primary")
+        second = self.start(str(FOLDER / "example_primary"), self.servers, "b")
+        wait_until(lambda: self.succeeds("ls", "/service/election").count("\n") == 2, "a second candidate")
         first.send(signal.SIGTERM)
-        self.assertEqual((first.wait(), first.out(), first.err()), (0, "leading\ndone\n", ""))
-        wait_until(lambda: second.out() == "leading\n", "the next leader")
+        self.assertEqual((first.wait(), first.err()), (0, ""))
+        self.assertIn("a: no longer primary\n", first.out())
+        wait_until(lambda: "b: primary" in second.out(), "the next primary")
         second.send(signal.SIGTERM)
         self.assertEqual(second.wait(), 0)
+
+    def test_a_broker_fails_when_its_registration_ends(self):
+        first = self.start(str(FOLDER / "example_brokers"), self.servers, "1", "9092", str(self.folder / "session"))
+        wait_until(lambda: "the plan has brokers 1" in first.out(), "the plan")
+        self.succeeds("acl", "set", "/brokers/ids", "world:anyone:rda")
+        self.succeeds("rm", "/brokers/ids/1")
+        self.assertEqual(first.wait(), 1)
+        self.assertIn("no_auth", first.err())
 
     def test_claim_election(self):
         for number in range(2):
@@ -218,7 +227,7 @@ class examples(tool_test):
     def test_usage(self):
         for name in ["election", "claim_election", "mutex", "counter", "double_barrier", "membership", "broker_registry",
                      "service_discovery", "watch", "transaction", "change_notifications", "config", "config_store",
-                     "shutdown", "leader", "fenced_writer"]:
+                     "primary", "brokers", "leader", "fenced_writer"]:
             status, out, err = self.run_example(name)
             self.assertEqual((status, out), (2, ""))
             self.assertIn("usage: ", err)

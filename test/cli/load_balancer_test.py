@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows the tutorial on load balancers, with HAProxy and three hosts. Usage: load_balancer_test.py ZKR"""
+"""Follows docs/operating/load_balancer.md, with HAProxy and three hosts. Usage: load_balancer_test.py ZKR"""
 
 import os
 import re

@@ -191,10 +191,10 @@ class listing(fleet_test):
         self.run_in_background("queue", "work", "/jobs/mail", "--", "sleep", "600")
         self.until("/jobs/mail", "1 running")
         self.until("/app/crawlers", "crash-looping")
-        shown = re.search(r"```text\n\$ zkr overview\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+        shown = re.search(r"```text\n\$ zkr overview\n(.*?)```", (ROOT / "docs/operating/overview.md").read_text(), re.DOTALL)[1]
         # Between two runs, the partition has no owner for a moment.
         printed = wait_until(lambda: "unowned" not in (text := self.zkr("overview").stdout.decode()) and text, "an owner")
-        self.assertEqual(without_ages(shown), without_ages(printed), "put this into README.md:\n" + printed)
+        self.assertEqual(without_ages(shown), without_ages(printed), "put this into docs/operating/overview.md:\n" + printed)
 
 
 class verdicts(fleet_test):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows the tutorials as a reader would. Usage: tutorials_test.py ZKR DIRECTORY_OF_THE_EXAMPLES
+"""Follows the guides and the tutorials as a reader would. Usage: tutorials_test.py ZKR DIRECTORY_OF_THE_EXAMPLES
 
 Each `sh` block of a tutorial is typed into one shell, and must succeed. If a `text` block follows, the test waits until each of
 its lines has been printed. Fencing tokens, epochs and offsets may differ from the page, and `...` stands for any text. The programs
@@ -72,20 +72,20 @@ class tutorials(unittest.TestCase):
         self.run_step("wait\n", "")  # The tutorial's last step has stopped everything that it started.
 
     def test_electing_a_primary(self):
-        self.follow("tutorial_primary.md")
+        self.follow("primary.md")
 
     @unittest.skipUnless(os.environ.get("ZKR_TEST_APACHE") == "1", "only with scripts/test --apache, which installs PostgreSQL")
     def test_fencing_writes_to_postgresql(self):
         self.follow("tutorial_fencing.md")
 
     def test_registering_brokers(self):
-        self.follow("tutorial_brokers.md")
+        self.follow("broker.md")
 
     def test_building_a_cluster(self):
         self.follow("tutorial_cluster.md")
 
     def test_protecting_a_batch_job(self):
-        self.follow("tutorial_batch_job.md")
+        self.follow("job.md")
 
 
 if __name__ == "__main__":

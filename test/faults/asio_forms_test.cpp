@@ -146,13 +146,12 @@ TEST_F(async_forms, connect_fails_as_the_blocking_form_does) {
   zookeeper.resume();
 }
 
-TEST_F(async_forms, sample_of_async_run) {
+TEST_F(async_forms, a_term_of_async_run_can_wait_on_a_timer) {
   zkr::leader_election election(client, {.path = "/app/primary"});
   std::stop_source shutting_down;
   std::promise<errc> ended;
   const auto write_checkpoint = [&](const zkr::leadership&) { shutting_down.request_stop(); };
 
-  // sample async_run
   const zkr::timer timer(client);
   std::function<void(zkr::leadership)> work = [&](zkr::leadership lead) {
     write_checkpoint(lead);
@@ -164,7 +163,6 @@ TEST_F(async_forms, sample_of_async_run) {
   };
   const auto done = [&](const zkr::result<void>& end) { ended.set_value(end.error().code()); };
   election.async_run(work, done, {.stop = shutting_down.get_token()});
-  // end
   EXPECT_EQ(ended.get_future().get(), errc::cancelled);
 }
 

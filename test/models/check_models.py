@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the Promela models in this directory with Spin. cases.toml lists the cases, and docs/design/models.md explains them."""
+"""Checks the Promela models in this directory with Spin. cases.toml lists the cases, and README.md explains them."""
 import argparse
 import re
 import shutil

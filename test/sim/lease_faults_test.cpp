@@ -7,7 +7,7 @@
 #include "zkrecipes/recipes/mutex.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
-// Leases where servers do what only real ones used to: grant less than before, throttle, stand still.
+// Leases must hold if a server negotiates a shorter timeout, throttles requests or stalls.
 namespace zkr::testing {
 namespace {
 

@@ -27,7 +27,7 @@ void expect_seeds_pass(std::string_view name, std::initializer_list<std::uint64_
 
 TEST(regression_seeds, grants_survive_changes_of_the_ensemble_leader) {
   for (const auto& recipe : grant_subjects()) {
-    // Two servers could lead in one epoch.
+    // At most one server may lead in each epoch.
     expect_seeds_pass(recipe.name, {4041, 6471, 12651});
     // A deposed leader answers a sync.
     expect_seeds_pass(recipe.name, {5826, 10527, 11238});
@@ -42,7 +42,7 @@ TEST(regression_seeds, the_write_of_a_closed_client_may_be_applied_last) {
   expect_seeds_pass("config_value", {205194});
 }
 
-/// The send window overlooked the bytes of earlier reads, and took their delay for that of a slow server.
+/// The send window must count the bytes of earlier reads, and not take their delay for that of a slow server.
 TEST(regression_seeds, a_load_that_began_before_the_acquisition_costs_no_lease) {
   expect_seeds_pass("scheduled_job", {408761}, {.rare_events = {step_kind::load}});
   expect_seeds_pass("leader_election_ranked", {409202}, {.rare_events = {step_kind::load}});

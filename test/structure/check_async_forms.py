@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that every blocking function of the client and the recipes has an `async_` form, as README.md says.
+"""Checks that every blocking function of the client and the recipes has an `async_` form, as docs/client/client.md says.
 
 Usage: check_async_forms.py PROJECT_ROOT. A function counts as blocking if it returns a result and takes call_options, or if its
 comment has a "Blocking" paragraph. Its asynchronous form must be declared in the same class, or in the same header for a free

@@ -2,7 +2,8 @@
 """Checks that every recipe has a page in the manual, and that all of these pages have the same sections.
 
 Usage: check_recipe_pages.py PROJECT_ROOT. Each directory recipes/NAME needs a page that docs/recipes/recipes.md links to. The page starts
-with the sections FIRST and ends with the sections LAST; other sections may come between them. Its example shows C++. Its section Options
+with the sections FIRST and ends with the sections LAST; other sections may come between them, and Limits may follow.
+Its example shows C++. Its section Options
 has the block `<!-- options: NAME -->`, which check_options.py fills. Its section Errors names each error that the recipe's header lists
 under `@par Errors`, except for the common errors of recipes.md.
 Prints each problem, and exits with status 1 if there is one.
@@ -34,6 +35,8 @@ def quoted_names(text: str) -> set[str]:
 def problems_of_page(page: str, recipe: str, header: str, uncommon_errors: set[str]) -> Iterator[str]:
     sections = sections_of(page)
     headings = list(sections)
+    if headings[-1:] == ["Limits"]:
+        headings.pop()
     if headings[:len(FIRST)] != FIRST or headings[-len(LAST):] != LAST:
         yield f"the sections must be {', '.join([*FIRST, '...', *LAST])}, but are {', '.join(headings) or 'missing'}"
         return

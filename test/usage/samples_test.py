@@ -38,7 +38,7 @@ ELSEWHERE = {
 # The arguments that follow the server's address.
 ARGUMENTS = {
     "examples/broker_registry.cpp": ["7"],
-    "examples/brokers.cpp": ["register", "7", "9092"],
+    "examples/brokers.cpp": ["7", "9092", "{folder}/session"],
     "examples/cluster.cpp": ["broker", "7", "9092"],
     "examples/double_barrier.cpp": ["1", "a"],
     "examples/fenced_writer.cpp": ["100"],
@@ -53,11 +53,10 @@ ZNODES = {
 }
 # These examples run until a signal ends them, which the test sends when they have printed this.
 LAST_OUTPUT = {
-    "examples/brokers.cpp": r"registered, epoch \d+\n",
+    "examples/brokers.cpp": r"fencing token \d+\n",
     "examples/cluster.cpp": r"broker 7: joined\n",
     "examples/coroutine_election.cpp": r"fencing token \d+\n",
     "examples/primary.cpp": r"fencing token \d+\n",
-    "examples/shutdown.cpp": r"leading\n",
 }
 
 
@@ -98,7 +97,7 @@ class samples(tool_test):
         program = PROGRAMS["example_" + Path(sample.split(" ")[0]).stem]
         if sample == "examples/login.cpp":
             return [program], {"ZKR_SERVERS": self.servers + chroot, "ZKR_AUTH": "digest:ann:secret"}
-        return [program, self.servers + chroot, *ARGUMENTS.get(sample, [])], {}
+        return [program, self.servers + chroot, *(word.format(folder=self.folder) for word in ARGUMENTS.get(sample, []))], {}
 
     def run_with_changes(self, command, environment, changes, last_output=None):
         """Returns whether the program succeeded, and its standard error. It fails if the sanitizer reports anything."""

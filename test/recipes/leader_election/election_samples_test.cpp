@@ -85,7 +85,7 @@ TEST_F(ElectionSamples, watchdog) {
   zkr::leader_election election(client, {.path = "/app/primary", .id = "host-1", .health = health});
   auto end = election.run(
       [&](zkr::leadership& lead) {
-        while (!lead.at_risk().stop_requested()) {
+        while (lead.held() && !lead.at_risk().stop_requested()) {
           serve_one_request();  // if this hangs for 5 s, another candidate takes over
           health.feed();
         }

@@ -19,6 +19,8 @@ INTRODUCTION = """\
 This page has the help text of every command. The [global options](#zkr) can come before or after the name of a command.
 For an introduction, see [the `zkr` command-line tool](tool.md)."""
 DESCRIPTION_COLUMN = 30
+# An explanation with at least this many words appears only for the first command that has it. The others link to that command.
+LONG_EXPLANATION = 15
 NAMES = r"(?: (?:-[\w-]+|[A-Z]+))+"
 ARGUMENT = re.compile(rf"(?P<names>[^a-z ]+|-\S+)(?P<value> [^a-z (]+)??(?P<repeats> \.\.\.)?(?P<required> REQUIRED)?"
                       rf"(?: \(Env:(?P<variable>\w+)\))?(?: Needs:(?P<needs>{NAMES}))?(?: Excludes:(?P<excludes>{NAMES}))?")
@@ -73,12 +75,16 @@ def table(titles: tuple[str, str], rows: list[tuple[str, str]]) -> str:
     return "\n".join([lines[0], "|---|---|", *lines[1:]])
 
 
-def argument_row(command: str, head: str, description: str) -> tuple[str, str]:
+def argument_row(command: str, head: str, description: str, explained: dict[str, str]) -> tuple[str, str]:
+    """`explained` maps the explanations that the page has so far to their commands."""
     found = ARGUMENT.fullmatch(head)
     if found is None or not description:
         raise ValueError(f"{command}: '{head}' has no explanation in the help, or an unknown layout")
     sentences = [prose(description).removesuffix(".")]
-    if found["required"]:
+    first = explained.setdefault(description, command)
+    if first != command and len(description.split()) >= LONG_EXPLANATION:
+        sentences = [f"See [`{first}`](#{first.replace(' ', '-')})"]
+    if found["required"] and head.startswith("-"):  # The usage line shows which arguments are required.
         sentences.append("It is required")
     for group, start in (("variable", "Its environment variable is"), ("needs", "It needs"), ("excludes", "It cannot be combined with")):
         if found[group]:
@@ -95,7 +101,7 @@ def note_blocks(note: str) -> Iterator[str]:
             yield prose(paragraph)
 
 
-def section(tool: str, command: tuple[str, ...], inherited_notes: list[str]) -> Iterator[str]:
+def section(tool: str, command: tuple[str, ...], inherited_notes: list[str], explained: dict[str, str]) -> Iterator[str]:
     """Yields the Markdown blocks for a command, and then for those below it."""
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ZKR_")}
     text = read_help(subprocess.run([tool, *command, "--help"], capture_output=True, text=True, check=True, env=environment).stdout)
@@ -106,18 +112,18 @@ def section(tool: str, command: tuple[str, ...], inherited_notes: list[str]) -> 
     for title, rows in text.commands.items():
         yield table((title, "Purpose"), [(f"[`{below}`](#{name.replace(' ', '-')}-{below})", prose(purpose)) for below, purpose in rows])
     for title, rows in text.arguments.items():
-        if rows := [argument_row(name, *row) for row in rows if not command or row[0] != "-h,--help"]:
+        if rows := [argument_row(name, *row, explained) for row in rows if not command or row[0] != "-h,--help"]:
             yield table(("Arguments" if title == "Positionals" else title, "Meaning"), rows)
     for note in text.notes:
         if note not in inherited_notes:
             yield from note_blocks(note)
     for rows in text.commands.values():
         for below, _ in rows:
-            yield from section(tool, (*command, below), text.notes)
+            yield from section(tool, (*command, below), text.notes, explained)
 
 
 def page(tool: str) -> str:
-    return "\n\n".join(["# Commands and options of `zkr`", INTRODUCTION, *section(tool, (), [])]) + "\n"
+    return "\n\n".join(["# Commands and options of `zkr`", INTRODUCTION, *section(tool, (), [], {})]) + "\n"
 
 
 if __name__ == "__main__":

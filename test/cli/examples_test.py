@@ -90,13 +90,18 @@ class examples(tool_test):
         second.send(signal.SIGTERM)
         self.assertEqual(second.wait(), 0)
 
-    def test_a_broker_fails_when_its_registration_ends(self):
-        first = self.start(str(FOLDER / "example_brokers"), self.servers, "1", "9092", str(self.folder / "session"))
+    def test_a_broker_fails_if_another_one_has_taken_its_id(self):
+        server = self.start(TOOL, "server", "--port", "0", "--tick-time", "100ms", "--max-session-timeout", f"{2 * FACTOR}s")
+        hosts = wait_until(lambda: server.out().endswith("\n") and server.out(), "the server's address").split()[-1]
+        first = self.start(str(FOLDER / "example_brokers"), hosts, "1", "9092", str(self.folder / "first"))
         wait_until(lambda: "the plan has brokers 1" in first.out(), "the plan")
-        self.succeeds("acl", "set", "/brokers/ids", "world:anyone:rda")
-        self.succeeds("rm", "/brokers/ids/1")
+        first.send(signal.SIGSTOP)
+        wait_until(lambda: not self.succeeds("--servers", hosts, "ls", "/brokers/ids"), "the end of its session")
+        second = self.start(str(FOLDER / "example_brokers"), hosts, "1", "9093", str(self.folder / "second"))
+        wait_until(lambda: "registered" in second.out(), "the second registration")
+        first.send(signal.SIGCONT)
         self.assertEqual(first.wait(), 1)
-        self.assertIn("no_auth", first.err())
+        self.assertRegex(first.err().splitlines()[-1], "^broker_registry .*node_exists.*9093")
 
     def test_claim_election(self):
         for number in range(2):

@@ -30,7 +30,12 @@ class reference(unittest.TestCase):
     def test_a_flag_without_an_explanation_is_an_error(self):
         row, = tool_reference.read_rows(["  --bare N".ljust(30)])
         with self.assertRaisesRegex(ValueError, "'--bare N' has no explanation"):
-            tool_reference.argument_row("zkr ls", *row)
+            tool_reference.argument_row("zkr ls", *row, {})
+
+    def test_a_long_explanation_appears_once(self):
+        explained, long = {}, " ".join(["word"] * 15)
+        rows = [tool_reference.argument_row(command, "--flag", long, explained)[1] for command in ("zkr queue put", "zkr lock")]
+        self.assertEqual(rows, [long + ".", "See [`zkr queue put`](#zkr-queue-put)."])
 
 
 if __name__ == "__main__":

@@ -11,6 +11,8 @@ FUNCTION = re.compile(COMMENT + r"^  \[\[nodiscard\]\] [^;]*;\n", re.MULTILINE)
 DETACHED_COMMENT = re.compile(r"^  /// @var (?P<name>\w+)\n" + COMMENT, re.MULTILINE)
 # Code in backticks, the file name of a page, or a C++ name that a comment leaves without backticks for Doxygen to link.
 NOT_PROSE = re.compile(r"`[^`]*`|(?P<page>docs/[\w/-]+\.md)|(?P<name>\b(?:\w+(?:(?:::|_)\w+)+(?:\(\))?|\w+\(\)))")
+# A table gives this as the default, and docs/recipes/recipes.md explains it.
+EMPTY_ACL = " If it is empty, client_options::default_acl is used."
 UNITS = {"microseconds": "µs", "milliseconds": "ms", "seconds": "s", "minutes": "min", "hours": "h"}
 
 
@@ -65,5 +67,7 @@ def options_table(name: str, header: str, link: Callable[[str], str]) -> str:
         if not comment:
             raise ValueError(f"{name}::{one['name']} has no explanation; give it a /// comment")
         default = "required" if " is required." in comment else value_of(one)
+        if EMPTY_ACL in comment:
+            comment, default = comment.replace(EMPTY_ACL, ""), "`default_acl`"
         rows.append(f"| `{one['name']}` | {default} | {as_markdown(comment, constants, link)} |")
     return "\n".join(rows)

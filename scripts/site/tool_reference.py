@@ -110,7 +110,9 @@ def section(tool: str, command: tuple[str, ...], inherited_notes: list[str], exp
     yield prose(text.description).removesuffix(".") + "."
     yield f"```text\n{text.usage}\n```"
     for title, rows in text.commands.items():
-        yield table((title, "Purpose"), [(f"[`{below}`](#{name.replace(' ', '-')}-{below})", prose(purpose)) for below, purpose in rows])
+        links = [(f"[`{below}`](#{name.replace(' ', '-')}-{below})", prose(purpose)) for below, purpose in rows]
+        # The sections of a command's subcommands follow at once, and each begins with its purpose.
+        yield f"{title}: {', '.join(link for link, _ in links)}." if command else table((title, "Purpose"), links)
     for title, rows in text.arguments.items():
         if rows := [argument_row(name, *row, explained) for row in rows if not command or row[0] != "-h,--help"]:
             yield table(("Arguments" if title == "Positionals" else title, "Meaning"), rows)

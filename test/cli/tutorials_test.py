@@ -87,6 +87,15 @@ class tutorials(unittest.TestCase):
     def test_protecting_a_batch_job(self):
         self.follow("job.md")
 
+    def test_the_crontab_line_of_the_job(self):
+        text = (DOCS / "job.md").read_text("utf-8").replace("21810", str(reserve_port()))
+        times, command = re.search(r"^```crontab\n.*\n((?:\S+ ){5}) cd \S+ && (.*)$", text, re.MULTILINE).groups()
+        self.assertIn(f"--schedule '{times.strip()}'", command)
+        self.start_shell()
+        for step in STEP.findall(text)[:2]:  # the script and the server
+            self.run_step(*step)
+        self.run_step(command.replace("make-report", "echo done") + " && cat report-*\n", "...: published\ndone")
+
 
 if __name__ == "__main__":
     unittest.main()

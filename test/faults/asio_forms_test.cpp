@@ -166,18 +166,16 @@ TEST_F(async_forms, a_term_of_async_run_can_wait_on_a_timer) {
   EXPECT_EQ(ended.get_future().get(), errc::cancelled);
 }
 
-TEST_F(async_forms, sample_of_idempotent_commit) {
+TEST_F(async_forms, idempotent_commit_applies_a_conditional_transaction) {
   ASSERT_TRUE(client.commit(transaction().create("/orders").create("/stock", "4")));
   const auto stock = client.get("/stock").value();
   const auto lost =
       zookeeper.faults().add({.at = fault_point::multi, .action = fault_action::close_after, .path = "/stock"}).value();
 
-  // sample idempotent_commit
   zkr::transaction order;
   order.set("/stock", std::to_string(std::stoi(stock.data) - 3), stock.stat.version)
       .create("/orders/order-", "3 apples", {.mode = zkr::create_mode::persistent_sequential});
   const auto placed = zkr::idempotent_commit(client, std::move(order));
-  // end
   EXPECT_TRUE(zookeeper.faults().wait(lost, 1, 10s));
   EXPECT_EQ(placed.value().at(1).path, "/orders/order-0000000000");
   EXPECT_EQ(client.children("/orders").value().names.size(), 1U);

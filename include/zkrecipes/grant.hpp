@@ -33,7 +33,7 @@ struct grant_access;
 /// thread uses it.
 class [[nodiscard]] grant {
  public:
-  /// Makes zkr::result warn about a temporary in a condition.
+  /// Makes the compiler reject a temporary zkr::result of this type in a condition.
   using is_scoped_resource = void;
 
   /// Creates an empty grant, which is not held.

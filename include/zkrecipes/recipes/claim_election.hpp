@@ -58,7 +58,7 @@ class claim_election {
 
   /// The result of get_or_become_leader(). Exactly one member is set.
   struct claim {
-    /// Makes zkr::result warn about a temporary in a condition.
+    /// Makes the compiler reject a temporary zkr::result of this type in a condition.
     using is_scoped_resource = void;
 
     std::optional<leadership> ours;    ///< The leadership, if this candidate became the leader.

@@ -36,7 +36,7 @@ struct double_barrier_options {
 /// The class is not thread-safe. Use an object from one thread at a time.
 class [[nodiscard]] barrier_member {
  public:
-  /// Makes zkr::result warn about a temporary in a condition.
+  /// Makes the compiler reject a temporary zkr::result of this type in a condition.
   using is_scoped_resource = void;
 
   /// Creates an empty object, which behaves as if it had left.

@@ -25,7 +25,7 @@ namespace zkr {
 /// The const member functions are thread-safe. Do not move or destroy the object while another thread uses it.
 class [[nodiscard]] held_locks {
  public:
-  /// Makes zkr::result warn about a temporary in a condition.
+  /// Makes the compiler reject a temporary zkr::result of this type in a condition.
   using is_scoped_resource = void;
 
   /// Creates an empty object, which holds no locks.

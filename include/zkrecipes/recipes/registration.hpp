@@ -51,7 +51,7 @@ struct registration_status {
 /// All member functions are thread-safe.
 class [[nodiscard]] registration {
  public:
-  /// Makes zkr::result warn about a temporary in a condition.
+  /// Makes the compiler reject a temporary zkr::result of this type in a condition.
   using is_scoped_resource = void;
 
   /// Creates an empty registration.

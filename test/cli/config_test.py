@@ -88,6 +88,24 @@ class config_test(tool_test):
         self.fails(1, "cannot read /nowhere", "config", "publish", PATH, "/nowhere")
         self.fails(1, "no configuration has been published", "config", "history", PATH)
 
+    def test_a_windows_path_is_published_whole_or_not_at_all(self):
+        for name, path in ("a.conf", r"C:\new\report"), ("a.properties", r"C:\temp\new"), ("a.properties", r"D:\data"):
+            (self.folder / name).write_text(f"dir={path}\n")
+            self.fails(1, "write each one of a path twice", "config", "publish", PATH, self.folder / name)
+        for name, path in ("a.properties", r"C:\\new"), ("a.env", r"'C:\new'"):
+            (self.folder / name).write_text(f"dir={path}\n")
+            self.succeeds("config", "publish", PATH, self.folder / name)
+            self.assertEqual(self.config("get"), "dir=C:\\\\new\n")
+
+    def test_a_comment_after_a_value_is_named_as_the_cause(self):
+        for text in b"host = a # main\n", b'host = "a"\n':
+            self.fails(1, "line 1: the value has quotes or a comment", "config", "publish", PATH, data=text)
+
+    def test_rm_does_not_delete_a_piece_of_a_store(self):
+        self.publish("a=1\n")
+        self.fails(1, "would damage the store", "rm", f"{PATH}/{self.succeeds('ls', PATH).strip()}")
+        self.assertEqual(self.config("get"), "a=1\n")
+
     def test_a_file_without_keys_removes_none(self):
         self.publish("a=1\n")
         for text in (b"", b"\n# a comment\n", b"\xef\xbb\xbf"):

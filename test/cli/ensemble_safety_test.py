@@ -130,7 +130,7 @@ class without_java(hosts_test):
     def test_a_comment_does_not_become_an_empty_data_directory(self):
         self.init()
         self.add_lines(f"dataDir={self.member}/data # on the new disk")
-        self.fails(1, "put a comment on a line of its own", "ensemble", "start", "--dir", self.folder)
+        self.fails(1, "the text from # on", "ensemble", "start", "--dir", self.folder)
 
     def test_other_users_cannot_read_the_data(self):
         self.addCleanup(os.umask, os.umask(0o022))

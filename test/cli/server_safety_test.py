@@ -210,6 +210,11 @@ class settings(data_test):
                            self.config(f"dataDir={self.data}", f"{key}={self.data}{comment}"))
         self.assertEqual(list(self.folder.glob("data*")), [])
 
+    def test_the_syntax_of_a_shell_does_not_become_the_name_of_a_directory(self):
+        for value, part in ((f'"{self.data}"', "the quotes"), ("~/zk", "the character ~"), ("${HOME}/zk", "the name of the variable"),
+                            (f"{self.data} ; new", "the text from ; on")):
+            self.fails(2, f"dataDir: {part}", "server", "--print-config", self.config(f"dataDir={value}"))
+
     def test_a_directory_may_have_a_number_sign_in_its_name(self):
         self.stop(self.launch(self.config(), "--data", self.folder / "data #1"))
         for name in "data #1", "data#2":

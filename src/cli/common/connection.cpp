@@ -132,6 +132,8 @@ std::string permission_advice() {
 int complain(const error& why, std::string_view advice) {
   auto line = printable(why.message());
   if (why.code() == errc::no_auth) line += "; " + permission_advice();
+  if (why.code() == errc::invalid_acl && std::getenv("ZKR_DEFAULT_ACL") != nullptr)
+    line += "; check ZKR_DEFAULT_ACL, whose value creator requires credentials";
   return exit_with(exit_status::failure, "{}{}{}", line, advice.empty() ? "" : "; ", advice);
 }
 

@@ -104,7 +104,8 @@ std::optional<clock_offset> leaders_clock(const check_context& context, client& 
   const auto chroot = slash == std::string::npos ? std::string("/") : hosts.substr(slash);
   moment written;
   written.first_ms = wall_clock_ms();
-  const auto made = with.create(join_path(chroot, "zkr-doctor-"), {}, {.mode = create_mode::ephemeral_sequential});
+  const auto made =
+      with.create(join_path(chroot, "zkr-doctor-"), {}, {.mode = create_mode::ephemeral_sequential, .acl = open_acl()});
   written.last_ms = wall_clock_ms();
   if (made) {
     // ClickHouse Keeper 25.8 returns no times from a create.

@@ -90,6 +90,22 @@ bool has_dotenv_syntax(std::string_view value) {
   return is_quoted || has_part(value, " #") || has_part(value, "\t#");
 }
 
+std::string_view value_of(std::string_view line) { return line.substr(line.find('=') + 1); }
+
+std::size_t line_with_dotenv_syntax(std::string_view text) {
+  return find_config_line(text, [](std::string_view line) { return has_dotenv_syntax(value_of(line)); });
+}
+
+/// Returns the first line with a path such as C:\new, whose backslash was read as an escape. Returns 0 if there is none.
+std::size_t line_with_damaged_path(std::string_view text, const config_content& content) {
+  return find_config_line(text, [&content](std::string_view line) {
+    const std::string_view start = skip_spaces(value_of(line)).substr(0, 4);
+    if (start.size() < 4 || start.substr(1, 2) != ":\\" || !is_ascii_alphanumeric(start[3])) return false;
+    return std::none_of(content.begin(), content.end(),
+                        [start](const auto& entry) { return entry.second.starts_with(start); });
+  });
+}
+
 bool is_variable_name(std::string_view key) {
   return key.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") == std::string_view::npos;
 }
@@ -222,9 +238,7 @@ result<config_file> without_warnings(result<config_content> content) {
 
 /// Checks a file that is valid as KEY=VALUE lines for values that another format would read differently.
 result<config_file> check_for_ambiguous_values(std::string_view text, config_content content) {
-  const auto value_of = [](std::string_view line) { return line.substr(line.find('=') + 1); };
-  const std::size_t quoted =
-      find_config_line(text, [&](std::string_view line) { return has_dotenv_syntax(value_of(line)); });
+  const std::size_t quoted = line_with_dotenv_syntax(text);
   if (quoted != 0 &&
       std::all_of(content.begin(), content.end(), [](const auto& entry) { return is_variable_name(entry.first); })) {
     return error_in_line(quoted,
@@ -262,6 +276,9 @@ result<config_file> detect_and_read(std::string_view text) {
   if (as_lines || (odd_number != 0 && has_part(odd_line.substr(0, odd_line.find('=')), ": "))) {
     return error_in_line(odd_number,
                          fmt::format("expected KEY=VALUE, but this looks like YAML or other text; {}", choose_format));
+  }
+  if (const std::size_t quoted = line_with_dotenv_syntax(text); quoted != 0 && read_properties_config(text, false)) {
+    return error_in_line(quoted, fmt::format("the value has quotes or a comment; remove them, or {}", choose_format));
   }
   const std::string& why = as_lines.error().detail();
   return error(errc::invalid_argument, {}, {}, fmt::format("{}; {}", why, choose_format));
@@ -359,7 +376,10 @@ result<config_file> read_by_name_and_content(std::string_view text, std::string_
 
 result<config_file> parse_named_config_file(std::string_view text, std::string_view name) {
   auto file = read_by_name_and_content(text, name);
-  if (!file || file->doubt.empty()) return file;
+  if (!file) return file;
+  if (const std::size_t line = line_with_damaged_path(text, file->content); line != 0)
+    file->add_doubt(fmt::format("line {}: a backslash starts an escape, so write each one of a path twice", line));
+  if (file->doubt.empty()) return file;
   const char* const advice =
       has_part(file->doubt, "--format") ? "" : "; to publish the file as it is, give its format with --format";
   return error(errc::invalid_argument, {}, {}, "nothing was published: " + file->doubt + advice);

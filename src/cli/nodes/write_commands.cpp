@@ -205,7 +205,14 @@ int remove(const connection_settings& settings, client& with, removal_arguments 
     if (!removed)
       status = complain(removed.error(), has_children ? "use --recursive to delete its descendants too" : "");
   };
-  if (!given.recursive) given.paths = paths_not_in_use(with, given.paths, take);
+  if (!given.recursive) {
+    std::erase_if(given.paths, [&](const std::string& path) {
+      const bool is_rejected = is_config_piece(node_name(path)) && reject_config_store(with, path) != exit_status::ok;
+      if (is_rejected) status = exit_status::failure;
+      return is_rejected;
+    });
+    given.paths = paths_not_in_use(with, given.paths, take);
+  }
   tree_removal trees(settings, with);
   for (const std::string& path : given.paths) {
     if (given.recursive) {

@@ -258,7 +258,7 @@ void add_queue_command(CLI::App& app, command_line& line) {
         ->description(
             "ACL entry for every znode that this command creates, such as auth::cdrwa.\n"
             "Repeat the option for more entries (default: the ACL of PATH/tasks, or\n"
-            "of the nearest existing znode above it)");
+            "of the nearest existing znode above it; ZKR_DEFAULT_ACL replaces an open one)");
   };
 
   auto* put = add("put", "Add tasks to a queue", [&line, given] { return put_tasks(line.with, *given); });

@@ -53,12 +53,17 @@ std::string apache_problem_with_myid(const std::filesystem::path& file) {
 }
 
 std::string problem_with_directory(std::string_view key, const std::string& value) {
-  const bool has_comment =
-      value.starts_with('#') || value.find(" #") != std::string::npos || value.find("\t#") != std::string::npos;
-  if (std::error_code ignored; !has_comment || std::filesystem::exists(value, ignored)) return {};
+  const auto has = [&value](const char* part) { return value.find(part) != std::string::npos; };
+  const char* part = nullptr;
+  if (value.starts_with('#') || has(" #") || has("	#")) part = "the text from # on";
+  if (has(" ;") || has("	;")) part = "the text from ; on";
+  if (value.starts_with('"') || value.starts_with('\'')) part = "the quotes";
+  if (value.starts_with('~')) part = "the character ~";
+  if (value.starts_with('$') || has("${")) part = "the name of the variable";
+  if (std::error_code ignored; part == nullptr || std::filesystem::exists(value, ignored)) return {};
   return fmt::format(
-      "{}: the text from # on would be a part of the name of a new directory, '{}'; put a comment on a line of its own",
-      key, value);
+      "{}: {} would be a part of the name of a new directory, '{}'; write only the full path on this line", key, part,
+      value);
 }
 
 }  // namespace zkr::cli

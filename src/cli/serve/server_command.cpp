@@ -285,7 +285,9 @@ void add_server_command(CLI::App& app, command_line& line) {
            "want (optional) or none (not requested)",
            "WORD");
   add.text("--super-digest", "DigestAuthenticationProvider.superDigest",
-           "Digest ID of the superuser, who bypasses all ACL checks (default: none)", "USER:HASH");
+           "Digest ID of the superuser, who bypasses all ACL checks (default: none).\n"
+           "HASH is the output of: printf USER:PASSWORD | openssl sha1 -binary | base64",
+           "USER:HASH");
   add.text("--sasl-users", "zkrecipes.saslUsers",
            "Enable SASL DIGEST-MD5 for the users in FILE: a JAAS file, or lines of the form\n"
            "user_NAME=\"PASSWORD\". Set the mode of the file to 0600",

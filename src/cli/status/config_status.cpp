@@ -10,8 +10,6 @@
 
 namespace zkr::cli {
 
-bool is_config_piece(std::string_view name) { return !recipes::uuid_of_part(name).empty(); }
-
 result<std::optional<config_status>> read_config_status(client& with, const std::string& path) {
   const auto own = with.get(path);
   if (!own) return own.error();
@@ -65,6 +63,8 @@ result<config_history> read_config_history(client& with, const std::string& path
   for (const auto& one : all->entries) found.generations.push_back({one.generation, one.bytes, one.published_ms});
   return found;
 }
+
+bool is_config_piece(std::string_view name) { return !recipes::uuid_of_part(name).empty(); }
 
 std::optional<std::string> config_store_of(client& with, const std::string& path) {
   std::string store(is_config_piece(node_name(path)) ? parent_path(path) : std::string_view(path));

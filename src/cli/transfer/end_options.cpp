@@ -64,7 +64,8 @@ int end_options::apply(connection_settings& settings, const location& where) {
   if (replaces_credentials) settings.kerberos = given_.kerberos;
   if (!replaces_credentials && is_on_servers(where, settings)) return exit_status::ok;
   if (!has_credentials)
-    note_identity_option(fmt::format("--{}-auth or --{}-login for {}", end_, end_, detail::ascii_upper(end_)));
+    note_identity_option(fmt::format("--{}-auth or --{}-login for {} (which gets no global credentials)", end_, end_,
+                                     detail::ascii_upper(end_)));
   settings.other.auth.clear();  // from a zk:// URI
   settings.other.login.reset();
   settings.auth = given_.auth;

@@ -314,7 +314,8 @@ int mirror_on_and_on(tree_end& from, tree_end& to, const mirror_request& asked) 
       if (const int printed = print_raw(*lines); printed != exit_status::ok) return printed;
     } else if (lines.error().message() != complaint) {
       complaint = lines.error().message();
-      print_message("{}{}", printable(complaint), follow.is_to_be_repeated() ? "; retrying" : "");
+      const auto advice = lines.error().code() == errc::no_auth ? "; " + permission_advice() : "";
+      print_message("{}{}{}", printable(complaint), advice, follow.is_to_be_repeated() ? "; retrying" : "");
     }
     const bool repeat = follow.is_to_be_repeated();
     pollfd polled[] = {{signals.fd(), POLLIN, 0}, {repeat ? -1 : follow.news().fd(), POLLIN, 0}, when_nobody_reads};

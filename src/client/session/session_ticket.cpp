@@ -89,7 +89,9 @@ result<session_ticket> session_ticket::load(const std::string& file) {
   const auto content = text ? std::string_view(*text) : std::string_view();  // A longer file is no ticket.
   auto ticket = detail::parse_ticket(content.substr(0, line_bytes));
   const auto timeout = ticket ? parse_timeout(content.substr(line_bytes)) : std::nullopt;
-  if (!timeout) return refused("the file is not a session ticket", file);
+  if (!timeout)
+    return refused("the file is not a session ticket, or has a blank line or a line that does not end with LF alone",
+                   file);
   ticket->timeout_ = *timeout;
   return *ticket;
 }

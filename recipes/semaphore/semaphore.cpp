@@ -10,7 +10,9 @@
 #include "recipes/common/queue/locking.hpp"
 #include "recipes/common/queue/survey.hpp"
 #include "recipes/semaphore/layout.hpp"
+#include "recipes/semaphore/room.hpp"
 #include "recipes/semaphore/semaphore_machine.hpp"
+#include "recipes/semaphore/wake_up_machine.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -38,7 +40,7 @@ void read_permit_contenders(const operations& client, const semaphore_options& o
     std::vector<lock_contender> all;
     auto lowest = std::numeric_limits<std::int32_t>::max();
     for (auto& one : found) {
-      const auto named = semaphore_machine::permits_in(node_name(one.path));
+      const auto named = recipes::semaphore_room::permits_in(node_name(one.path));
       if (named) lowest = std::min(lowest, *named);
       const bool holds = std::ssize(all) < std::min(lowest, named.value_or(permits));
       all.push_back({.id = std::move(one.id),
@@ -65,9 +67,15 @@ void recipes::start_permits(const operations& client, const semaphore_options& a
                           std::to_string(count)));
   }
   if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
-  run_machine(client, std::make_unique<semaphore_machine>(at, count, patience, per_client<local_queues>(client)),
-              std::move(done), std::move(wait),
-              [count](verdict end) { return end.held.valid() ? permit(std::move(end.held), count) : maybe_permit(); });
+  auto wake_up = [client, path = at.path](const emit_action& /*notice*/) {
+    run_machine(client, std::make_unique<wake_up_machine>(path), [](const result<void>&) {},
+                {.timeout = default_timeout});
+  };
+  run_machine(
+      client, std::make_unique<semaphore_machine>(at, count, patience, per_client<local_queues>(client)),
+      std::move(done), std::move(wait),
+      [count](verdict end) { return end.held.valid() ? permit(std::move(end.held), count) : maybe_permit(); },
+      std::move(wake_up));
 }
 
 semaphore::semaphore(operations client, semaphore_options options)

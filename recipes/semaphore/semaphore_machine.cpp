@@ -1,16 +1,16 @@
 #include "recipes/semaphore/semaphore_machine.hpp"
 
 #include <algorithm>
+#include <iterator>
 
-#include "recipes/common/integer_in.hpp"
 #include "recipes/semaphore/layout.hpp"
+#include "recipes/semaphore/room.hpp"
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes {
 namespace {
 
 constexpr std::string_view recipe_name = "semaphore";
-constexpr std::string_view limit_prefix = "permits=";
 
 // The states that a semaphore adds to queue_state.
 constexpr std::string_view taking_leases = "taking";
@@ -26,17 +26,11 @@ queue_settings lock_queue(const semaphore_options& of, queue_patience patience, 
           .markers = {std::string(semaphore_machine::lock_marker)},
           .patience = patience,
           .temporary_path = of.temporary_path,
+          .lists_up_to = static_cast<std::uint32_t>(of.permits),
           .local = std::move(local)};
 }
 
 }  // namespace
-
-std::optional<std::int32_t> semaphore_machine::permits_in(std::string_view name) {
-  const auto at = name.find(limit_prefix);
-  if (at == std::string_view::npos) return std::nullopt;
-  name.remove_prefix(at + limit_prefix.size());
-  return integer_in<std::int32_t>(name.substr(0, name.find('-')), 1, INT32_MAX);
-}
 
 semaphore_machine::semaphore_machine(const semaphore_options& options, std::int32_t count, queue_patience patience,
                                      std::shared_ptr<local_queues> local)
@@ -45,34 +39,91 @@ semaphore_machine::semaphore_machine(const semaphore_options& options, std::int3
       count_(static_cast<std::size_t>(count)),
       directory_(semaphore_layout::leases_of(options.path)) {}
 
-/// A try-lock does not wait for the internal lock, whose holder may be just another try-lock. It goes ahead if the
-/// contenders before it could all have a permit too, and the listing of the leases then decides.
+/// A try-lock is about to leave, so no permits are set aside for it.
+std::string semaphore_machine::own_marker() const {
+  if (settings().patience == queue_patience::once) return std::string(lock_marker);
+  return semaphore_room::waiter_marker(count_, permits_);
+}
+
 void semaphore_machine::find_position(const std::vector<contender>& queue) {
-  if (own_ && settings().patience == queue_patience::once) {
-    const auto is_own = [name = node_name(own_->path)](const contender& one) { return one.name == name; };
-    const auto own = std::find_if(queue.begin(), queue.end(), is_own);
-    const bool fits = (own - queue.begin()) + static_cast<std::ptrdiff_t>(count_) <= permits_;
-    has_overtaken_ = fits && own != queue.begin();
-    if (own != queue.end() && fits && !is_exhausted(own->sequence)) return on_turn();
+  ZKRECIPES_EXPECT(own_.has_value());
+  const auto is_own = [name = node_name(own_->path)](const contender& one) { return one.name == name; };
+  const auto own = std::find_if(queue.begin(), queue.end(), is_own);
+  const auto position = own - queue.begin();
+  has_overtaken_ = false;
+  overtaken_waiters_.clear();
+  is_near_front_ = position < 2;
+  if (own == queue.end() || position == 0 || is_exhausted(own->sequence)) return queue_machine::find_position(queue);
+  if (settings().patience == queue_patience::wait) {
+    look_for_room({queue.begin(), std::next(own)});
+  } else if (position + static_cast<std::ptrdiff_t>(count_) <= permits_) {
+    // A try-lock does not wait for the internal lock, whose holder may be just another try-lock. Its leases decide.
+    has_overtaken_ = true;
+    std::copy_if(queue.begin(), own, std::back_inserter(overtaken_waiters_),
+                 [](const contender& one) { return semaphore_room::is_waiter(one.name); });
+    return on_turn();
   }
   queue_machine::find_position(queue);
 }
 
+/// Goes ahead without the internal lock if there is room for all earlier contenders too. We wait in the queue meanwhile.
+/// A late reply is still right, because earlier contenders only leave, and later ones leave room for us.
+void semaphore_machine::look_for_room(std::span<const contender> up_to_ours) {
+  if (semaphore_room::count_fitting(up_to_ours, {}) < up_to_ours.size()) {
+    has_waited_ = true;
+    return;
+  }
+  const auto queue = std::make_shared<const std::vector<contender>>(up_to_ours.begin(), up_to_ours.end());
+  request_leases(lasting::session, [this, queue](settled<child_list> leases) {
+    const bool queues = is_in(queue_state::listing) || is_in(queue_state::arming) || is_in(queue_state::waiting);
+    if (!queues || !own_ || node_name(own_->path) != queue->back().name) return;
+    // A missing directory has no leases, and the empty list has been counted above.
+    has_overtaken_ =
+        leases ? semaphore_room::count_fitting(*queue, leases->names) == queue->size() : leases.is(errc::no_node);
+    if (has_overtaken_) return on_turn();
+    has_waited_ = true;
+  });
+}
+
+/// Lists the leases. Many contenders of one client may do that at once, and then share a listing as they do for the queue
+/// (see queue_machine::request_listing()).
+void semaphore_machine::request_leases(lasting how_long, const leases_reaction& then, const shared_leases* outdated) {
+  const auto send = [this, how_long](auto what, auto on_reply) {
+    if (how_long == lasting::state) return ask(std::move(what), std::move(on_reply));
+    ask_lasting(std::move(what), std::move(on_reply));
+  };
+  auto* const local = sharers();
+  if (local == nullptr) return send(list_children{directory_}, then);
+  auto shared = local->leases.lock();
+  if (!shared || *shared || shared.get() == outdated) {
+    local->leases = shared = std::make_shared<shared_leases>();
+    ask_lasting(read_operation(list_children{directory_}), [shared](settled<reply_value> leases) {
+      shared->emplace(leases ? result<reply_value>(*leases) : result<reply_value>(leases.error()));
+    });
+  }
+  send(check_exists{directory_}, [this, how_long, then, local, shared, seen = local->interruptions] {
+    if (!*shared || local->interruptions != seen) return request_leases(how_long, then, shared.get());
+    then(settled<child_list>(**shared));
+  });
+}
+
 /// The lock guards nothing but the line, so its node is enough. A list behind our leases shows all that are older.
 void semaphore_machine::on_turn() {
+  ZKRECIPES_EXPECT(own_.has_value());
   enter(taking_leases);
   keep_warm(true);
   give_leases_back();
   stems_.clear();
-  listed_too_early_ = false;
-  const auto marker = (std::string(limit_prefix) + std::to_string(permits_) + "-").append(lease_marker);
+  // Without the internal lock, many contenders of this client may be here at once, so they share a later listing.
+  lists_after_creates_ = has_overtaken_ && sharers() != nullptr;
   for (std::size_t i = 0; i < count_; ++i) {
-    const auto& stem = *stems_.insert(protected_name(uuid(), marker)).first;
+    const auto& stem = *stems_.insert(semaphore_room::lease_stem(uuid(), node_name(own_->path), permits_)).first;
     create_sequential(join_path(directory_, stem), &semaphore_machine::on_lease);
   }
+  if (lists_after_creates_) return;
   ask_behind(list_children{directory_}, [this](settled<child_list> children) {
-    listed_too_early_ = leases_.size() < count_;  // one of them has to be sent again
-    if (!listed_too_early_ && has_to_wait(children)) watch_leases();
+    lists_after_creates_ = leases_.size() < count_;  // one of them has to be sent again
+    if (!lists_after_creates_ && has_to_wait(children)) watch_leases();
   });
 }
 
@@ -84,19 +135,20 @@ void semaphore_machine::on_lease(settled<created> made) {
   if (sequence && is_exhausted(*sequence)) return leave_with(counter_exhausted(directory_));
   watch_counter(made->path, lease_marker);
   if (leases_.size() < count_) return;
-  if (listed_too_early_) return list_leases();
+  if (lists_after_creates_) return list_leases();
   go_on(counting_leases);
 }
 
 void semaphore_machine::list_leases() {
   enter(counting_leases);
-  ask(list_children{directory_}, [this](settled<child_list> children) {
+  request_leases(lasting::state, [this](settled<child_list> children) {
     if (has_to_wait(children)) watch_leases();
   });
 }
 
 void semaphore_machine::watch_leases() {
   enter(watching_leases);
+  has_waited_ = true;
   const auto counted = [this](settled<child_list> children) { (void)has_to_wait(children); };
   ask(list_children{directory_, true}, counted, &semaphore_machine::list_leases);
 }
@@ -114,14 +166,15 @@ bool semaphore_machine::has_to_wait(settled<child_list> children) {
                      "the server did not give the znode a sequence number"));
   } else if (!place) {
     on_turn();
-  } else if (const auto limit = lowest_limit(*children); *place <= limit) {
+  } else if (const auto limit = lowest_limit(*children); *place <= limit && leaves_room_for_overtaken(*children)) {
     const auto& [last, czxid] = *std::max_element(leases_.begin(), leases_.end(),
                                                   [](const auto& a, const auto& b) { return a.second < b.second; });
     ask_for_grant({last, czxid, last, any_version});
+    wake_others_if_due(limit - std::ssize(children->names));
   } else if (settings().patience == queue_patience::once) {
     // A contender that we have overtaken may be a try-lock too, whose leases are about to go.
     const auto sequence = parse_sequence(node_name(leases_.begin()->first), lease_marker).value_or(0);
-    const auto blockers = static_cast<std::size_t>(*place - limit);
+    const auto blockers = static_cast<std::size_t>(std::max(*place - limit, 1));
     const bool lists_again = has_overtaken_ && lease_tries_.allows_another(blockers, sequence);
     lists_again ? list_leases() : decline();
   } else {
@@ -154,12 +207,10 @@ std::optional<std::int32_t> semaphore_machine::place_among(const child_list& chi
 
 /// Returns the lowest number of permits among our leases and the older ones, whose holders rely on their own numbers.
 std::int32_t semaphore_machine::lowest_limit(const child_list& children) {
-  std::int32_t newest = 0;
-  for (const auto& one : leases_)
-    newest = std::max(newest, parse_sequence(node_name(one.first), lease_marker).value_or(0));
+  const auto newest = newest_sequence();
   auto lowest = permits_;
   for (const auto& name : children.names) {
-    const auto theirs = permits_in(name).value_or(permits_);
+    const auto theirs = semaphore_room::permits_in(name).value_or(permits_);
     if (theirs == permits_ || !sequence_before(parse_sequence(name, lease_marker).value_or(newest), newest)) continue;
     lowest = std::min(lowest, theirs);
     const auto both =
@@ -169,6 +220,31 @@ std::int32_t semaphore_machine::lowest_limit(const child_list& children) {
                      "permits: " + both + "; the lower number applies until all use the same one"));
   }
   return lowest;
+}
+
+std::int32_t semaphore_machine::newest_sequence() const {
+  std::int32_t newest = 0;
+  for (const auto& one : leases_)
+    newest = std::max(newest, parse_sequence(node_name(one.first), lease_marker).value_or(0));
+  return newest;
+}
+
+/// Whether the waiters that a try-lock has passed still fit. Later try-locks make way for ours, so their leases do not count.
+bool semaphore_machine::leaves_room_for_overtaken(const child_list& children) const {
+  if (overtaken_waiters_.empty()) return true;
+  auto leases = children.names;
+  std::erase_if(leases, [newest = newest_sequence()](const std::string& name) {
+    return sequence_before(newest, parse_sequence(name, lease_marker).value_or(newest));
+  });
+  return semaphore_room::count_fitting(overtaken_waiters_, leases) == overtaken_waiters_.size();
+}
+
+/// Only the front of the queue moves up by itself, so a contender there wakes the others.
+void semaphore_machine::wake_others_if_due(std::ptrdiff_t free_permits) {
+  const auto* const local = sharers();
+  const bool joins_blindly = local != nullptr && local->count > settings().lists_up_to;  // without a look for room
+  const bool is_worth_it = free_permits >= static_cast<std::ptrdiff_t>(semaphore_room::least_for_wake_up);
+  if (is_near_front_ && (has_waited_ || joins_blindly) && is_worth_it) act(emit_action{.what = emit_notice});
 }
 
 /// No watch reports the leases that a restore has removed.

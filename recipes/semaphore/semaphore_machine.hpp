@@ -1,9 +1,12 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "recipes/common/name_reports.hpp"
 #include "recipes/common/queue/lock_markers.hpp"
@@ -12,7 +15,8 @@
 
 namespace zkr::recipes {
 
-/// One acquisition of permits: a contender of the semaphore's lock, which takes its lease nodes once that lock is its.
+/// One acquisition of permits. It queues for the semaphore's internal lock, and creates its lease znodes when it has that
+/// lock, or when there is room for all earlier waiters too. It emits emit_notice to ask for a wake_up_machine.
 /// PROTOCOL.md has the table that this class follows.
 class semaphore_machine final : public queue_machine {
  public:
@@ -24,11 +28,12 @@ class semaphore_machine final : public queue_machine {
   semaphore_machine(const semaphore_options& options, std::int32_t count, queue_patience patience,
                     std::shared_ptr<local_queues> local = nullptr);
 
-  /// Returns the number of permits that the name of a lease shows, if any.
-  [[nodiscard]] static std::optional<std::int32_t> permits_in(std::string_view name);
-
  private:
+  using leases_reaction = std::function<void(settled<child_list>)>;
+
+  [[nodiscard]] std::string own_marker() const override;
   void find_position(const std::vector<contender>& queue) override;
+  void on_watched_written() override { list(); }
   void on_turn() override;
   void on_grant_given() override;
   void on_grant_ended() override;
@@ -36,12 +41,17 @@ class semaphore_machine final : public queue_machine {
   void on_reconnected() override;
   void check_turn() override;
 
+  void look_for_room(std::span<const contender> up_to_ours);
+  void request_leases(lasting how_long, const leases_reaction& then, const shared_leases* outdated = nullptr);
   void on_lease(settled<created> made);
   void list_leases();
   void watch_leases();
   [[nodiscard]] bool has_to_wait(settled<child_list> children);
   [[nodiscard]] std::optional<std::int32_t> place_among(const child_list& children);
   [[nodiscard]] std::int32_t lowest_limit(const child_list& children);
+  [[nodiscard]] std::int32_t newest_sequence() const;
+  [[nodiscard]] bool leaves_room_for_overtaken(const child_list& children) const;
+  void wake_others_if_due(std::ptrdiff_t free_permits);
   void give_leases_back();
 
   const std::int32_t permits_;
@@ -51,8 +61,11 @@ class semaphore_machine final : public queue_machine {
   std::set<std::string, std::less<>> stems_;    // of our leases' names
   std::map<std::string, std::int64_t> leases_;  // path and czxid of those that are there
   try_listings lease_tries_;
-  bool has_overtaken_ = false;  // a try-lock has gone ahead without the internal lock
-  bool listed_too_early_ = false;
+  std::vector<contender> overtaken_waiters_;  // Those that a try-lock has passed.
+  bool has_overtaken_ = false;                // We have gone ahead without the internal lock.
+  bool has_waited_ = false;                   // We have found no room at least once, so others may be waiting too.
+  bool is_near_front_ = false;                // At most one contender was before us in the last listing.
+  bool lists_after_creates_ = false;
 };
 
 }  // namespace zkr::recipes

@@ -119,7 +119,7 @@ def prepare(root, copy):
 
 # What exploration plays for a piece of code, by the beginning of its file's name; the first that fits.
 PLAYED = {
-    "recipes/semaphore/": ["semaphore"],
+    "recipes/semaphore/": ["semaphore", "semaphore_crowd"],
     "recipes/work_queue/": ["work_queue"],
     "recipes/claim_election/": ["claim_election"],
     "recipes/common/claim_register": ["claim_election"],

@@ -128,6 +128,7 @@ zkr_add_test(
   common/election_sim_test.cpp
   multi_lock/multi_lock_sim_test.cpp
   common/round_trips_test.cpp
+  semaphore/semaphore_crowd_sim_test.cpp
   shared_mutex/shared_mutex_sim_test.cpp
   LIBS
   zkrecipes_testing)

@@ -17,6 +17,7 @@ add_library(
   subjects/ranked_election.cpp
   subjects/registrations.cpp
   subjects/scheduled_job.cpp
+  subjects/semaphore_crowd.cpp
   subjects/service_discovery.cpp
   subjects/several_locks.cpp
   subjects/shared_value.cpp

@@ -41,6 +41,16 @@ TEST_P(WorkWith, the_same_seed_gives_the_same_history) {
 INSTANTIATE_TEST_SUITE_P(Recipes, WorkWith, ::testing::ValuesIn(work_subjects()),
                          [](const auto& of) { return of.param.name; });
 
+TEST(SemaphoreCrowd, wakes_its_waiters_in_many_runs) {
+  int runs = 0;
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    const auto steps = play(semaphore_crowd_subject(), draw_schedule(seed)).transitions.all();
+    const auto is_wake_up = [](const auto& one) { return one.what.from == "waking" && one.what.event == "set"; };
+    runs += std::any_of(steps.begin(), steps.end(), is_wake_up) ? 1 : 0;
+  }
+  EXPECT_GE(runs, 15);
+}
+
 // ---- broken ones ----------------------------------------------------------------------------------------------------
 
 /// Reads the root at each step, and is wrong in one way.

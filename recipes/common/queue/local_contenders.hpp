@@ -22,10 +22,14 @@ struct shared_listing {
   std::optional<result<queue_listing>> reply;
 };
 
+/// Likewise for the lease znodes of a semaphore.
+using shared_leases = std::optional<result<reply_value>>;
+
 /// What the contenders of one client in one queue have in common.
 struct local_contenders {
   std::size_t count = 0;
   std::weak_ptr<shared_listing> listing;  ///< The one that was sent last.
+  std::weak_ptr<shared_leases> leases;    ///< The one that was sent last.
   std::vector<contender> newest;    ///< The latest znodes of the client, newest first, if their numbers have no gap.
   std::uint64_t interruptions = 0;  ///< Changes at each reconnect, and at the end of a session.
 

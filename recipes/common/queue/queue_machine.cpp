@@ -79,6 +79,7 @@ void queue_machine::find_position_locally() {
   const auto sequence = parse_sequence(name, settings_.markers.front());
   const bool waits_for_all = settings_.non_blocking.empty() && settings_.patience == queue_patience::wait;
   if (!sequence || is_exhausted(*sequence) || !waits_for_all) return list();
+  if (local_->count <= settings_.lists_up_to) return list();
   auto& newest = local_->newest;
   if (!newest.empty() && newest.front().sequence + 1 != *sequence) newest.clear();
   newest.insert(newest.begin(), {std::string(name), *sequence});

@@ -66,6 +66,8 @@ struct queue_settings {
   bool has_own_pattern = false;
   /// Whether the recipe's own path is created as a container instead of a persistent znode.
   bool temporary_path = false;
+  /// A client with up to this many contenders in the queue lets each of them see a listing when it joins.
+  std::uint32_t lists_up_to = 0;
   /// Lets the contenders of one client share listings. If it is null, each contender lists for itself.
   std::shared_ptr<local_queues> local = nullptr;
   /// Creates the contender's machine, if the recipe derives its own from queue_machine.
@@ -123,6 +125,8 @@ class queue_machine : public settled_machine {
   virtual void on_turn();
   /// Lists the contenders after a reconnect, and calls lose_turn() if an earlier one blocks us again.
   virtual void check_turn() { request_listing(listing_for::recheck); }
+  /// Called when the watched znode has been written to, which has used up the watch.
+  virtual void on_watched_written() { set_watch(); }
   /// Deletes our znode, even if it seems to be gone. Its name is unique, so a needless delete does no harm.
   virtual void withdraw();
 
@@ -149,6 +153,8 @@ class queue_machine : public settled_machine {
   void lose_turn();
   [[nodiscard]] bool is_in(std::string_view state) const noexcept { return state_name() == state; }
   [[nodiscard]] const queue_settings& settings() const noexcept { return settings_; }
+  /// Returns this client's contenders in the queue if they share their listings, and otherwise null.
+  [[nodiscard]] local_contenders* sharers() const noexcept { return shares_listings() ? local_ : nullptr; }
 
   std::optional<own_node> own_;  // Our znode, from the reply to its create until we begin to delete it.
 

@@ -63,7 +63,7 @@ void queue_machine::on_watch_set(settled<reply_value> found) {
 void queue_machine::on_watch_fired(watch_event_type change) {
   if (!is_waiting()) return;
   if (change == watch_event_type::removed) return move_up(true);
-  set_watch();  // A watch fires only once, and a change of the data has used it up.
+  on_watched_written();
 }
 
 /// The next in line lists the queue only after a reconnect, so only this watch tells it that its own znode has been

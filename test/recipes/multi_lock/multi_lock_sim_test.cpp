@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "sim/wait_for.hpp"
 #include "zkrecipes/recipes/multi_lock.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
@@ -79,6 +80,49 @@ TEST_F(MultiLocksInSimulation, one_deadline_is_for_all_of_them) {
   EXPECT_LE(world.now() - began, 3100ms);
   ASSERT_TRUE(world.run_until([&] { return world.nodes("/a/").empty() && world.nodes("/b/").size() == 1; }, 1s));
   EXPECT_EQ(b.answers, 1);
+}
+
+TEST_F(MultiLocksInSimulation, those_after_the_one_that_it_waits_for_are_not_touched) {
+  const std::vector<std::string> paths{"/a", "/b", "/c", "/d", "/e", "/f"};
+  for (std::size_t taken = 0; taken < 3; ++taken) {
+    a.acquire({paths[taken]});
+    ASSERT_TRUE(world.run_until([&] { return !a.waits; }));
+    b.acquire(paths, 1s);
+    ASSERT_TRUE(world.run_until([&] { return !b.waits; }));
+    EXPECT_EQ(b.problem, errc::timed_out);
+    // A contender would have created the lock's znode, and a brief one is enough to fail another process's try_acquire.
+    for (auto i = taken + 1; i < paths.size(); ++i) EXPECT_FALSE(world.find(paths[i])) << paths[i];
+  }
+}
+
+TEST_F(MultiLocksInSimulation, one_of_two_that_try_the_same_locks_at_once_succeeds) {
+  for (int round = 0; round < 300; ++round) {
+    int answers = 0;
+    for (auto* const one : {&a, &b}) {
+      multi_lock all(one->zk);
+      for (const char* path : {"/a", "/b", "/c", "/d", "/e", "/f"}) all.add(mutex_options{.path = path});
+      all.async_try_acquire([&answers, one](result<maybe<held_locks>> got) {
+        ++answers;
+        if (got.value()) one->locks = std::move(**got);
+      });
+    }
+    ASSERT_TRUE(world.run_until([&] { return answers == 2; }));
+    ASSERT_NE(a.locks.held(), b.locks.held()) << round;
+    a.locks = {};
+    b.locks = {};
+    world.run_for(100ms);
+  }
+}
+
+TEST_F(MultiLocksInSimulation, a_try_stops_at_the_first_one_that_is_taken) {
+  a.acquire({"/b"});
+  ASSERT_TRUE(world.run_until([&] { return a.locks.held(); }));
+  multi_lock all(b.zk);
+  for (const char* path : {"/a", "/b", "/c", "/d"}) all.add(mutex_options{.path = path});
+  const auto got = wait_for<maybe<held_locks>>(world, [&](auto done) { all.async_try_acquire(std::move(done)); });
+  EXPECT_FALSE(got.value().has_value());
+  world.run_for(1s);
+  EXPECT_FALSE(world.find("/c") || world.find("/d"));
 }
 
 }  // namespace multi_lock_sim_test

@@ -43,7 +43,7 @@ TEST_F(Semaphores, lays_its_nodes_out_as_curators_semaphore_does) {
   std::stop_source stop;
   permits(two, 1).async_acquire([](const result<permit>&) {}, {.stop = stop.get_token()});
   ASSERT_TRUE(soon(1, 2));
-  EXPECT_THAT(names("locks").front(), MatchesRegex(uuid + "lock-0000000001"));
+  EXPECT_THAT(names("locks").front(), MatchesRegex(uuid + "1of[0-9]+-lock-0000000001"));
   stop.request_stop();
   EXPECT_TRUE(soon(0, 1));
 }

@@ -14,13 +14,14 @@ reply_value made(const std::string& path, std::int64_t czxid = 70, std::int64_t 
 }
 
 struct SemaphoreMachine : ::testing::Test {
-  const std::string lock = "/s/locks/_c_u1-lock-0000000007";
+  const std::string lock = "/s/locks/_c_u1-1of2-lock-0000000007";
   const std::string lease = "_c_u2-permits=2-lease-0000000009";
   const std::string lease_path = "/s/leases/" + lease;
   const std::string first = "_c_aa-lease-0000000001";
   const std::string second = "_c_bb-lease-0000000002";
   const std::string younger = "_c_cc-lease-0000000012";
-  const lines lining_up = {"create /s/locks/_c_u1-lock- ephemeral_sequential 'me'", "list /s/locks"};
+  const std::string earlier = "_c_x-1of2-lock-0000000003";
+  const lines lining_up = {"create /s/locks/_c_u1-1of2-lock- ephemeral_sequential 'me'", "list /s/locks"};
   const lines take = {"create /s/leases/_c_u2-permits=2-lease- ephemeral_sequential 'me'", "list /s/leases"};
   const std::string take_another = "create /s/leases/_c_u3-permits=2-lease- ephemeral_sequential 'me'";
   const lines take_again = {"remove " + lease_path + " -1", take_another, take[1]};
@@ -38,12 +39,21 @@ struct SemaphoreMachine : ::testing::Test {
   }
   machine_script m{make()};
 
-  void queueing() { EXPECT_EQ(m.tell(start{}), lining_up); }
+  void queueing() {
+    EXPECT_THAT(m.tell(start{}), ::testing::ElementsAre(::testing::StartsWith("create /s/locks/"), lining_up[1]));
+  }
+  /// Behind one other waiter, with room for both as far as the queue shows.
+  void looking_for_room() {
+    queueing();
+    m.answer("create", made(lock, 60));
+    EXPECT_EQ(m.answer("list", names({"_c_u1-1of2-lock-0000000007", earlier})),
+              (lines{"list /s/leases", "warm", "read /s/locks/" + earlier + " watch"}));
+  }
   void taking(lines expected) {
     queueing();
     EXPECT_EQ(m.answer("create", made(lock, 60)), lines{});
     expected.insert(expected.begin(), "warm");
-    EXPECT_EQ(m.answer("list", names({"_c_u1-lock-0000000007"})), expected);
+    EXPECT_EQ(m.answer("list", names({"_c_u1-1of2-lock-0000000007"})), expected);
   }
   void taking() { taking(take); }
   void listing() {
@@ -94,7 +104,13 @@ struct SemaphoreMachine : ::testing::Test {
 
 // ---- idle, queueing -------------------------------------------------------------------------------------------------
 
-TEST_F(SemaphoreMachine, idle_start_lines_up_for_the_lock) { queueing(); }
+TEST_F(SemaphoreMachine, idle_start_lines_up_for_the_lock) {
+  EXPECT_EQ(m.tell(start{}), lining_up);
+  m.restart(make(10, 3));
+  EXPECT_EQ(m.tell(start{}).front(), "create /s/locks/_c_u1-3of10-lock- ephemeral_sequential 'me'");
+  m.restart(make(10, 3, queue_patience::once));
+  EXPECT_EQ(m.tell(start{}).front(), "create /s/locks/_c_u1-lock- ephemeral_sequential 'me'");
+}
 
 TEST_F(SemaphoreMachine, idle_cancel_or_shut_down_ends) {
   EXPECT_EQ(m.tell(cancel{errc::timed_out}), (lines{"emit failed timed_out", "finish"}));
@@ -107,10 +123,38 @@ TEST_F(SemaphoreMachine, idle_cancel_or_shut_down_ends) {
 TEST_F(SemaphoreMachine, queueing_behind_another_waits_for_its_lock) {
   queueing();
   m.answer("create", made(lock, 60));
-  EXPECT_EQ(m.answer("list", names({"_c_u1-lock-0000000007", "_c_x-lock-0000000003"})),
+  EXPECT_EQ(m.answer("list", names({"_c_u1-1of2-lock-0000000007", "_c_x-lock-0000000003"})),
             (lines{"warm", "read /s/locks/_c_x-lock-0000000003 watch"}));
   EXPECT_EQ(m.answer("read", node{"x", stat_of(others, 10)}), lines{"timer 200ms"});
   EXPECT_EQ(m.fire("read", watch_event_type::removed), take);
+}
+
+TEST_F(SemaphoreMachine, queueing_with_room_for_all_before_us_takes) {
+  looking_for_room();
+  EXPECT_EQ(m.answer("list /s/leases", names({})), take);
+  m.restart(make());
+  looking_for_room();
+  EXPECT_EQ(m.answer("list /s/leases", errc::no_node), take);
+}
+
+TEST_F(SemaphoreMachine, queueing_without_room_waits_and_looks_again_when_woken) {
+  looking_for_room();
+  EXPECT_EQ(m.answer("list /s/leases", names({first})), lines{});
+  m.answer("read", node{"x", stat_of(others, 10)});
+  EXPECT_EQ(m.fire("read", watch_event_type::data_changed), lines{"list /s/locks"});
+}
+
+TEST_F(SemaphoreMachine, queueing_room_counts_only_while_its_znode_waits) {
+  looking_for_room();
+  EXPECT_EQ(m.answer("read", errc::no_node), take);
+  EXPECT_EQ(m.tell(reply{3, names({})}), lines{});
+
+  m.restart(make());
+  looking_for_room();
+  m.tell(reconnected{});
+  m.answer("list /s/locks", names({earlier}));
+  m.answer("create", made("/s/locks/_c_u2-1of2-lock-0000000020", 80));
+  EXPECT_EQ(m.answer("list /s/leases", names({})), lines{}) << "it has joined again, further back";
 }
 
 TEST_F(SemaphoreMachine, queueing_failure_of_the_lock_ends_with_its_error) {
@@ -123,7 +167,7 @@ TEST_F(SemaphoreMachine, queueing_once_with_permits_for_all_before_us_takes) {
   m.restart(make(2, 1, queue_patience::once));
   queueing();
   m.answer("create", made(lock, 60));
-  EXPECT_THAT(m.answer("list", names({"_c_u1-lock-0000000007", "_c_x-lock-0000000003"})),
+  EXPECT_THAT(m.answer("list", names({"_c_u1-1of2-lock-0000000007", "_c_x-lock-0000000003"})),
               ::testing::Contains("list /s/leases"));
 }
 
@@ -131,8 +175,8 @@ TEST_F(SemaphoreMachine, queueing_once_and_in_line_behind_another_says_so) {
   m.restart(make(1, 1, queue_patience::once));
   queueing();
   m.answer("create", made(lock, 60));
-  EXPECT_EQ(m.answer("list", names({"_c_u1-lock-0000000007", "_c_x-lock-0000000003"})), lines{"list /s/locks"});
-  EXPECT_EQ(m.answer("list", names({"_c_u1-lock-0000000007", "_c_x-lock-0000000003"})),
+  EXPECT_EQ(m.answer("list", names({"_c_u1-1of2-lock-0000000007", "_c_x-lock-0000000003"})), lines{"list /s/locks"});
+  EXPECT_EQ(m.answer("list", names({"_c_u1-1of2-lock-0000000007", "_c_x-lock-0000000003"})),
             (lines{"emit 1 0 ''", "remove " + lock + " -1"}));
   EXPECT_EQ(m.answer("remove", reply_value{}), (lines{"finish"}));
 }
@@ -429,7 +473,7 @@ TEST_F(SemaphoreMachine, leaving_session_over_does_not_know_the_verdict) {
 // ---- sessions -------------------------------------------------------------------------------------------------------
 
 TEST_F(SemaphoreMachine, any_session_over_before_the_grant_lines_up_anew) {
-  const lines anew = {"create /s/locks/_c_u3-lock- ephemeral_sequential 'me'", "list /s/locks"};
+  const lines anew = {"create /s/locks/_c_u3-1of2-lock- ephemeral_sequential 'me'", "list /s/locks"};
   for (const auto& reach : {&SemaphoreMachine::listing, &SemaphoreMachine::settling, &SemaphoreMachine::waiting}) {
     m.restart(make());
     (this->*reach)();
@@ -473,7 +517,7 @@ TEST_F(SemaphoreMachine, takes_acls_from_the_options) {
   EXPECT_THAT(m.tell(start{}).front(), ::testing::EndsWith(" acl of-node"));
   EXPECT_THAT(m.answer("create", errc::no_node), ::testing::Contains("create /s/locks persistent '' acl of-parent"));
   m.answer("create /s/locks/_c", made(lock, 60));
-  const auto flight = m.answer("list", names({"_c_u1-lock-0000000007"}));
+  const auto flight = m.answer("list", names({"_c_u1-1of2-lock-0000000007"}));
   EXPECT_THAT(flight, ::testing::Contains(take[0] + " acl of-node"));
   EXPECT_THAT(m.answer("create /s/leases/_c", errc::no_node),
               ::testing::Contains("create /s/leases persistent '' acl of-parent"));

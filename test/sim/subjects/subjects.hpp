@@ -19,6 +19,8 @@ namespace zkr::testing {
 /// The shared mutex where every third contender becomes a reader by being a writer first.
 [[nodiscard]] exploration_subject shared_mutex_downgrade_subject();
 [[nodiscard]] exploration_subject semaphore_subject();
+/// A semaphore with ten permits and several users in each process.
+[[nodiscard]] exploration_subject semaphore_crowd_subject();
 /// An application's own election with lease_node(), beside mutexes and elections that use its pattern.
 [[nodiscard]] exploration_subject node_lease_subject();
 [[nodiscard]] exploration_subject counter_subject();

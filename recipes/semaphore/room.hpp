@@ -1,0 +1,31 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "zkrecipes/recipes/kit/sequence.hpp"
+
+// What the names of a semaphore's znodes say, and for how many waiters they show room. PROTOCOL.md has the rules.
+namespace zkr::recipes::semaphore_room {
+
+/// A wake-up pays only if at least this many permits are free. Fewer waiters move up as quickly without it.
+inline constexpr std::size_t least_for_wake_up = 4;
+
+/// Returns the part after the UUID in the name of a waiter's lock znode, such as `1of10-lock-`.
+[[nodiscard]] std::string waiter_marker(std::size_t count, std::int32_t permits);
+/// Whether the name of a lock znode has a waiter_marker(). Those of try-locks, Curator and earlier releases have none.
+[[nodiscard]] bool is_waiter(std::string_view lock_name);
+/// Returns the name of a lease znode without its sequence number. It shows that the znode belongs to this lock znode.
+[[nodiscard]] std::string lease_stem(std::string uuid, std::string_view lock_name, std::int32_t permits);
+/// Returns the number of permits that the name of a lease znode shows, if any.
+[[nodiscard]] std::optional<std::int32_t> permits_in(std::string_view lease_name);
+
+/// Returns how many contenders from the front of `queue` can all have their permits beside the existing `leases`.
+/// The count ends at the first contender that is no waiter. List the leases after the queue, so that no holder is missed.
+[[nodiscard]] std::size_t count_fitting(std::span<const contender> queue, std::span<const std::string> leases);
+
+}  // namespace zkr::recipes::semaphore_room

@@ -69,9 +69,8 @@ class [[nodiscard]] permit : public grant {
 
 /// A fair (FIFO) semaphore that limits how many permits all processes hold at a time.
 ///
-/// The layout is identical to that of Curator's `InterProcessSemaphoreV2`: the holder of a lock under `locks` creates
-/// its permits under `leases`. Only the first contender in the queue watches the permits, and each of the others
-/// waits as in a mutex. Every acquisition is a separate contender, so a process that holds all permits and asks for
+/// Contenders queue under `locks` and create their permits under `leases`, as in Curator's `InterProcessSemaphoreV2`.
+/// If there are permits for several waiters, they take them in parallel, so a later call may return first. Every acquisition is a separate contender, so a process that holds all permits and asks for
 /// more waits for itself. You may destroy this object while permits are held. See docs/recipes/semaphore.md.
 ///
 /// @par Thread safety
@@ -85,8 +84,8 @@ class semaphore {
   /// queue.
   ///
   /// @param wait Timeout (default: no limit) and stop token.
-  /// @param count The number of permits, from 1 to semaphore_options::permits. The first contender waits until that
-  ///   many are free, and later contenders cannot overtake it.
+  /// @param count The number of permits, from 1 to semaphore_options::permits. Later callers get only
+  ///   the permits that this call does not need.
   /// @return The permits. Destroying the object releases them.
   /// @par Errors
   /// - `timed_out`, `cancelled`: the contender's znodes are deleted in the background.
@@ -106,8 +105,8 @@ class semaphore {
   ///
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @param count The number of permits.
-  /// @return The permits, or `std::nullopt` if too few are free, or too few would be left if each queued contender
-  ///   took one. If several clients try at once and there are permits for all, they all succeed. The znodes of a failed attempt are
+  /// @return The permits, or `std::nullopt` if too few are free, or too few would be left for the earlier
+  ///   waiters. If several clients try at once and there are permits for all, they all succeed. The znodes of a failed attempt are
   ///   deleted in the background.
   [[nodiscard]] result<maybe<permit>> try_acquire(call_options wait = {}, std::int32_t count = 1);
   /// Asynchronous form of try_acquire(). `done` runs on the client's executor.

@@ -79,16 +79,30 @@ class examples(tool_test):
         self.assertEqual((first.wait(), second.wait()), (0, 0))
         self.assertRegex(journal.read_text(), r"^(working.*\n)\1*stopped\n(?!\1)(working.*\n){3}stopped\n$")
 
-    def test_shutdown(self):
-        first = self.start(str(FOLDER / "example_shutdown"), self.servers)
-        wait_until(lambda: first.out() == "leading\n", "the first leader")
-        second = self.start(str(FOLDER / "example_shutdown"), self.servers)
-        wait_until(lambda: self.succeeds("ls", "/example-shutdown").count("\n") == 2, "a second candidate")
+    def test_a_primary_hands_over_on_sigterm(self):
+        first = self.start(str(FOLDER / "example_primary"), self.servers, "a")
+        wait_until(lambda: "a: primary" in first.out(), "the first primary")
+        second = self.start(str(FOLDER / "example_primary"), self.servers, "b")
+        wait_until(lambda: self.succeeds("ls", "/service/election").count("\n") == 2, "a second candidate")
         first.send(signal.SIGTERM)
-        self.assertEqual((first.wait(), first.out(), first.err()), (0, "leading\ndone\n", ""))
-        wait_until(lambda: second.out() == "leading\n", "the next leader")
+        self.assertEqual((first.wait(), first.err()), (0, ""))
+        self.assertIn("a: no longer primary\n", first.out())
+        wait_until(lambda: "b: primary" in second.out(), "the next primary")
         second.send(signal.SIGTERM)
         self.assertEqual(second.wait(), 0)
+
+    def test_a_broker_fails_if_another_one_has_taken_its_id(self):
+        server = self.start(TOOL, "server", "--port", "0", "--tick-time", "100ms", "--max-session-timeout", f"{2 * FACTOR}s")
+        hosts = wait_until(lambda: server.out().endswith("\n") and server.out(), "the server's address").split()[-1]
+        first = self.start(str(FOLDER / "example_brokers"), hosts, "1", "9092", str(self.folder / "first"))
+        wait_until(lambda: "the plan has brokers 1" in first.out(), "the plan")
+        first.send(signal.SIGSTOP)
+        wait_until(lambda: not self.succeeds("--servers", hosts, "ls", "/brokers/ids"), "the end of its session")
+        second = self.start(str(FOLDER / "example_brokers"), hosts, "1", "9093", str(self.folder / "second"))
+        wait_until(lambda: "registered" in second.out(), "the second registration")
+        first.send(signal.SIGCONT)
+        self.assertEqual(first.wait(), 1)
+        self.assertRegex(first.err().splitlines()[-1], "^broker_registry .*node_exists.*9093")
 
     def test_claim_election(self):
         for number in range(2):
@@ -230,7 +244,7 @@ class examples(tool_test):
     def test_usage(self):
         for name in ["election", "claim_election", "mutex", "counter", "double_barrier", "membership", "broker_registry",
                      "service_discovery", "watch", "transaction", "change_notifications", "config", "config_store",
-                     "shutdown", "leader", "fenced_writer"]:
+                     "primary", "brokers", "leader", "fenced_writer"]:
             status, out, err = self.run_example(name)
             self.assertEqual((status, out), (2, ""))
             self.assertIn("usage: ", err)

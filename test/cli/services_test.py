@@ -69,7 +69,7 @@ class services(tool_test):
         service.settimeout(0.2)
         check = reserve_port()
         primary = self.candidate("host-1", "--http", f"127.0.0.1:{check}")
-        text = re.sub(r" *server [bc] .*\n", "", code_block("getting_started/tutorial_load_balancer.md", "text"))
+        text = re.sub(r" *server [bc] .*\n", "", code_block("operating/load_balancer.md", "text"))
         rise, fall = map(int, re.search(r"rise (\d+) fall (\d+)", text).groups())
         self.assertGreater(rise, fall)
         for old, new in ((":8000", f"{self.folder}/front"), (" 8008", f" {check}"), ("10.0.0.1:8080", f"127.0.0.1:{service.getsockname()[1]}")):
@@ -93,7 +93,8 @@ class services(tool_test):
             self.assertEqual(pooled.recv(1), b"")
 
     def test_the_systemd_unit_outlasts_failures_and_restarts(self):
-        for text in ((ROOT / "packaging/debian/zkr-server.service").read_text("utf-8"), code_block("operating/production.md", "ini")):
+        pages = ("getting_started/primary.md", "getting_started/broker.md", "operating/production.md")
+        for text in ((ROOT / "packaging/debian/zkr-server.service").read_text("utf-8"), *(code_block(page, "ini") for page in pages)):
             self.assertRegex(text, r"(?s)\nStartLimitIntervalSec=0\n.*\[Service\].*\nRestartSec=[1-9]s\n")
         unit = dict(re.findall(r"(?m)^(\w+)=(.*)$", text))
         words = shlex.split(unit["ExecStart"].replace("/var/lib/primary", str(self.folder)))[1:-1]

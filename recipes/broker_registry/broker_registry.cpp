@@ -9,6 +9,7 @@
 #include "core/files/session_file.hpp"
 #include "recipes/broker_registry/broker_record.hpp"
 #include "recipes/common/cache/differences.hpp"
+#include "recipes/common/cache/member_reader.hpp"
 #include "recipes/common/cache/member_watch.hpp"
 #include "recipes/common/registration/endpoints.hpp"
 #include "recipes/common/registration/registration_keeper.hpp"
@@ -141,38 +142,33 @@ void begin(const operations& client, const broker_registry_options& options, std
       std::move(done), wait, std::move(on_present));
 }
 
-/// Lists the members that are brokers, in the order of their IDs. `invalid` gets an error for each of the others.
-broker_list list_of(const std::string& directory, const member_list& members, std::vector<error>& invalid) {
-  std::vector<broker> all;
-  for (const auto& one : members.members) {
-    broker found;
-    auto info = parse_broker(one.data);
-    if (!zkr::detail::parse_into(one.id, found.id) || !info) {
-      const auto why = info ? std::string("the znode's name is not a numeric broker ID") : info.error().detail();
-      invalid.emplace_back(errc::data_inconsistency, broker_recipe, join_path(directory, one.id), why);
-      continue;
-    }
-    found.epoch = one.czxid;
-    found.info = *std::move(info);
-    all.push_back(std::move(found));
+using broker_reader = recipes::member_reader<broker>;
+
+result<broker> broker_of(const std::string& directory, const member& node) {
+  broker found{.epoch = node.czxid, .info = {}};
+  auto info = parse_broker(node.data);
+  if (!zkr::detail::parse_into(node.id, found.id) || !info) {
+    const auto why = info ? std::string("the znode's name is not a numeric broker ID") : info.error().detail();
+    return error(errc::data_inconsistency, broker_recipe, join_path(directory, node.id), why);
   }
-  std::sort(all.begin(), all.end(), [](const broker& a, const broker& b) { return a.id < b.id; });
-  auto problem = recipes::nothing_parsed(members, all.size(), broker_recipe, directory, "broker");
-  return {std::move(all), members.freshness, members.problem ? members.problem : problem};
+  found.info = *std::move(info);
+  return found;
 }
 
-broker_list reported_list_of(const operations& client, const std::string& directory, const member_list& members) {
-  std::vector<error> invalid;
-  auto all = list_of(directory, members, invalid);
-  for (const auto& one : invalid) recipes::report_problem(client, one);
-  return all;
+/// Lists the members that are brokers, in the order of their IDs.
+broker_list list_of(broker_reader& reader, const member_list& members) {
+  auto all = reader.read(members);
+  std::sort(all.begin(), all.end(), [](const broker& a, const broker& b) { return a.id < b.id; });
+  auto problem = recipes::nothing_parsed(members, all.size(), broker_recipe, reader.directory(), "broker");
+  return {std::move(all), members.freshness, members.problem ? members.problem : problem};
 }
 
 result<std::vector<broker>> listing_of(const operations& client, const std::string& directory,
                                        const result<member_list>& members) {
   if (!members) return members.error();
   if (auto readable = recipes::check_readable(client, *members); !readable) return std::move(readable).error();
-  auto all = reported_list_of(client, directory, *members).brokers;
+  broker_reader reader(client, directory, broker_of);
+  auto all = list_of(reader, *members).brokers;
   if (auto why = recipes::nothing_parsed(*members, all.size(), broker_recipe, directory, "broker"))
     return *std::move(why);
   return all;
@@ -195,9 +191,8 @@ void broker_registry::async_register_broker(std::int32_t id, const broker_info& 
 }
 
 result<std::vector<broker>> broker_registry::brokers(call_options wait) {
-  return listing_of(
-      client_, ids_of(options_),
-      recipes::read_members(client_, ids_of(options_), recipes::unreadable_members::left_out, std::move(wait)));
+  return listing_of(client_, ids_of(options_),
+                    recipes::read_members(client_, ids_of(options_), recipes::children_are::records, std::move(wait)));
 }
 
 void broker_registry::async_brokers(handler<std::vector<broker>> done, call_options wait) {
@@ -205,14 +200,15 @@ void broker_registry::async_brokers(handler<std::vector<broker>> done, call_opti
                                 done = std::move(done)](const result<member_list>& members) mutable {
     done(listing_of(client, ids, members));
   };
-  recipes::read_members(client_, ids_of(options_), recipes::unreadable_members::left_out,
+  recipes::read_members(client_, ids_of(options_), recipes::children_are::records,
                         recipes::on_handlers(client_, std::move(parse)), std::move(wait));
 }
 
 broker_view broker_registry::observe(unique_function<void(const broker_change&)> handler) {
-  auto reported = [client = client_, ids = ids_of(options_), handler = std::move(handler),
+  auto reader = std::make_shared<broker_reader>(client_, ids_of(options_), broker_of);
+  auto reported = [reader, handler = std::move(handler),
                    before = std::vector<broker>()](const member_change& change) mutable {
-    broker_change now{{}, reported_list_of(client, ids, change.now)};
+    broker_change now{{}, list_of(*reader, change.now)};
     recipes::for_each_difference(before, now.now.brokers, &broker::id, &broker::epoch, &broker::info,
                                  [&](member_event_type what, const broker& who) {
                                    now.events.push_back({what, who});
@@ -221,16 +217,13 @@ broker_view broker_registry::observe(unique_function<void(const broker_change&)>
     if (handler) handler(now);
   };
   auto watch = std::make_shared<recipes::member_watch>(client_, ids_of(options_), std::move(reported),
-                                                       recipes::unreadable_members::left_out);
-  return {ids_of(options_), member_view{std::move(watch), {}}};
+                                                       recipes::children_are::records);
+  return {std::move(reader), member_view{std::move(watch), {}}};
 }
 
-broker_view::broker_view(std::string directory, member_view members) noexcept
-    : directory_(std::move(directory)), members_(std::move(members)) {}
+broker_view::broker_view(std::shared_ptr<broker_reader> reader, member_view members) noexcept
+    : reader_(std::move(reader)), members_(std::move(members)) {}
 
-broker_list broker_view::brokers() const {
-  std::vector<error> invalid;  // The view reports these when its list changes.
-  return list_of(directory_, members_.members(), invalid);
-}
+broker_list broker_view::brokers() const { return reader_ ? list_of(*reader_, members_.members()) : broker_list(); }
 
 }  // namespace zkr

@@ -32,6 +32,11 @@ bool change_reader_machine::position::before(const position& other) const noexce
 
 /// All is read again in a new session: its server may show the directory as it was before, or another one.
 void change_reader_machine::begin() {
+  tree_watch_ = tree_watch::unset;
+  read_anew();
+}
+
+void change_reader_machine::read_anew() {
   forget_listing();
   list();
 }
@@ -39,20 +44,100 @@ void change_reader_machine::begin() {
 void change_reader_machine::forget_listing() {
   enter("following");
   reading_ = 0;
-  removal_refused_ = fenced_ = list_again_ = false;
+  removal_refused_ = removing_ = fenced_ = round_is_due_ = false;
   listed_.clear();
   found_.clear();
+  check_later();
+}
+
+// ---- rounds ---------------------------------------------------------------------------------------------------------
+
+void change_reader_machine::on_watch() {
+  round_is_due_ = true;
+  if (!in_round_) begin_round();
+}
+
+void change_reader_machine::begin_round() {
+  if (tree_watch_ != tree_watch::set) return list();
+  in_round_ = true;
+  round_is_due_ = false;
+  ask(check_exists{path()}, &change_reader_machine::on_checked);
+}
+
+void change_reader_machine::end_round() {
+  in_round_ = false;
+  if (round_is_due_) begin_round();
+}
+
+// ---- the persistent watch -------------------------------------------------------------------------------------------
+
+void change_reader_machine::watch_persistently() {
+  tree_watch_ = tree_watch::set;
+  const auto failed = [this] {
+    tree_watch_ = tree_watch::failed;
+    on_watch();
+  };
+  watch_tree(
+      path(), [this](const watch_fired& fired) { on_tree_event(fired); }, failed);
+  check_later();
+}
+
+void change_reader_machine::check_later() {
+  if (tree_watch_ != tree_watch::set) return;
+  after(check_interval, [this] {
+    on_watch();
+    check_later();
+  });
+}
+
+void change_reader_machine::on_tree_event(const watch_fired& fired) {
+  if (fired.type == watch_event_type::data_changed) return;
+  if (fired.path != path()) {
+    if (parent_path(fired.path) != path()) return;
+    const std::string name(node_name(fired.path));
+    // Another kind of child is not counted, so the check fails and a listing reports its name.
+    if (sequence_of(name, settings_.prefix)) {
+      const bool exists = announced_.exists[name] = fired.type == watch_event_type::created;
+      ++(exists ? announced_.creations : announced_.deletions);
+    }
+  }
+  on_watch();
+}
+
+/// The server sends the event for a change before any reply that shows it. If the events account for the directory's stat, they
+/// therefore say what a listing would say.
+void change_reader_machine::on_checked(settled<stat_t> directory) {
+  const auto events = std::exchange(announced_, {});
+  const auto children = static_cast<std::uint32_t>(listed_stat_.num_children) + events.creations - events.deletions;
+  const bool accounted_for = directory && directory->czxid == directory_ &&
+                             twice_creations(*directory) == twice_creations(listed_stat_) + 2 * events.creations &&
+                             static_cast<std::uint32_t>(directory->num_children) == children;
+  // If the watch has failed meanwhile, a listing has to set a child watch.
+  if (!accounted_for || tree_watch_ != tree_watch::set) return list();
+  round_is_due_ = false;
+  listed_stat_ = *directory;
+  for (const auto& [name, exists] : events.exists) {
+    const auto sequence = sequence_of(name, settings_.prefix);
+    if (exists && sequence) {
+      read_if_new(name, *sequence);
+    } else {
+      listed_.erase(name);
+    }
+  }
+  if (reading_ == 0) tell_news();
 }
 
 // ---- the directory --------------------------------------------------------------------------------------------------
 
 void change_reader_machine::list() {
-  list_again_ = false;
+  in_round_ = true;
+  round_is_due_ = false;
   ask(list_children{path(), true}, &change_reader_machine::on_listed, &change_reader_machine::on_watch);
 }
 
 void change_reader_machine::on_listed(settled<child_list> all) {
   const bool is_fenced = std::exchange(fenced_, false);
+  announced_ = {};
   if (all && last_ && all->stat.pzxid < last_->czxid) {
     if (!is_fenced) return list_behind_fence();
     forget_lost_history(all->stat);
@@ -83,18 +168,16 @@ void change_reader_machine::take_names(const child_list& all) {
     creations_.reset();
     listed_.clear();
   }
-  listed_creations_ = twice_creations(all.stat);
+  listed_stat_ = all.stat;
+  if (tree_watch_ == tree_watch::unset && all.names.size() > settings_.most_listed) watch_persistently();
   const std::set<std::string> present(all.names.begin(), all.names.end());
   std::erase_if(listed_, [&](const auto& one) { return present.count(one.first) == 0; });
   std::vector<std::string> unknown;
   for (const auto& name : present) {
-    const auto sequence = sequence_of(name, settings_.prefix);
-    if (!sequence) {
+    if (const auto sequence = sequence_of(name, settings_.prefix)) {
+      read_if_new(name, *sequence);
+    } else {
       unknown.push_back(name);
-    } else if (listed_.count(name) == 0) {
-      listed_[name].at.sequence = *sequence;
-      ++reading_;
-      ask(read_node{join_path(path(), name)}, [this, name](settled<node> seen) { on_read(name, seen); });
     }
   }
   for (auto& one :
@@ -105,21 +188,23 @@ void change_reader_machine::take_names(const child_list& all) {
 
 /// Of a directory that was missing.
 void change_reader_machine::on_directory(settled<stat_t> directory) {
-  if (directory) return begin();  // without this watch, which says nothing of a directory's children
+  if (directory) return read_anew();  // without this watch, which says nothing of a directory's children
   if (!directory.is(errc::no_node)) return refused(directory.error());
   directory_ = 0;
   creations_.reset();
   listed_.clear();
   problem_told_ = false;
   if (!std::exchange(absent_, true)) tell({.may_have_missed = true});
-}
-
-void change_reader_machine::on_watch() {
-  list_again_ = true;
-  if (reading_ == 0) list();
+  end_round();
 }
 
 // ---- notifications --------------------------------------------------------------------------------------------------
+
+void change_reader_machine::read_if_new(const std::string& name, std::int32_t sequence) {
+  if (!listed_.try_emplace(name, listed{.at = {.sequence = sequence}}).second) return;
+  ++reading_;
+  ask(read_node{join_path(path(), name)}, [this, name](settled<node> seen) { on_read(name, seen); });
+}
 
 void change_reader_machine::on_read(const std::string& name, settled<node> seen) {
   if (seen) {
@@ -147,46 +232,65 @@ void change_reader_machine::tell_news() {
   // A handler may skip a report that has a problem, so the changes are not in the same one.
   if (unreadable_) tell({.problem = std::exchange(unreadable_, std::nullopt)});
   remove_old();
-  if (list_again_) list();
+  end_round();
 }
 
 /// Whether others were created in the directory since the last report than those found. Remembers how many by now.
 bool change_reader_machine::missed_some() {
+  const auto listed_creations = twice_creations(listed_stat_);
   if (!creations_) {
-    creations_ = listed_creations_;
+    creations_ = listed_creations;
     return true;
   }
-  const auto twice = static_cast<std::int32_t>(listed_creations_ - *creations_);
+  const auto twice = static_cast<std::int32_t>(listed_creations - *creations_);
   if (twice < 0) return false;  // a server that is behind the one that was asked before
-  creations_ = listed_creations_;
+  creations_ = listed_creations;
   return static_cast<std::size_t>(twice) != 2 * found_.size();
 }
 
+/// Every reader tries the same transaction, so it has to be rare where notifications expire one by one.
 void change_reader_machine::remove_old() {
-  if (!settings_.retention) return;
+  if (!settings_.retention || removing_) return;
   const auto newest = std::max_element(listed_.begin(), listed_.end(),
                                        [](const auto& a, const auto& b) { return a.second.at.before(b.second.at); });
+  std::vector<const std::string*> expired;
+  std::size_t retained = 0;
   for (auto it = listed_.begin(); it != listed_.end(); ++it) {
-    auto& one = it->second;
-    if (it == newest || one.at.czxid == 0 || one.removing || one.stays) continue;
-    if (std::chrono::milliseconds(newest->second.ctime - one.ctime) < *settings_.retention) continue;
-    one.removing = true;
-    // Not repeated blindly: the name may be that of a new notification by then, in a new directory.
-    const auto with_the_next_list = [this, name = it->first] {
-      if (const auto still = listed_.find(name); still != listed_.end()) still->second.removing = false;
-    };
-    const auto removed = [this, name = it->first](settled<no_data> gone) { on_removed(name, gone); };
-    send_write(remove_node{join_path(path(), it->first)},
-               late_copy::accepted("It can hit a recreated directory, whose readers then report a gap."), removed,
-               with_the_next_list);
+    const auto& one = it->second;
+    if (it == newest || one.at.czxid == 0 || one.removal_answered) continue;
+    if (std::chrono::milliseconds(newest->second.ctime - one.ctime) < *settings_.retention) {
+      ++retained;
+    } else {
+      expired.push_back(&it->first);
+    }
   }
+  if (expired.empty()) return;
+  const auto batch = std::min(most_removals, most_removal_bytes / (path().size() + expired.front()->size()) + 1);
+  if (expired.size() < std::min(batch, retained / retained_per_removal)) return;
+  expired.resize(std::min(batch, expired.size()));
+  transaction all;
+  std::vector<std::string> names;
+  for (const auto* name : expired) all.remove(join_path(path(), names.emplace_back(*name)));
+  removing_ = true;
+  const auto removed = [this, names = std::move(names), of = directory_](settled<committed> gone) {
+    removing_ = false;
+    if (of == directory_) on_removed(names, gone);
+    if (!in_round_) remove_old();
+  };
+  // Not repeated blindly: a name may be that of a new notification by then, in a new directory.
+  send_write(commit{std::move(all)},
+             late_copy::accepted("It can hit a recreated directory, whose readers then report a gap."), removed,
+             [this] { removing_ = false; });
 }
 
-void change_reader_machine::on_removed(const std::string& name, settled<no_data> gone) {
-  const auto one = listed_.find(name);
-  if (one == listed_.end() || !std::exchange(one->second.removing, false) || gone || gone.is(errc::no_node)) return;
-  one->second.stays = true;
-  if (!std::exchange(removal_refused_, true)) report(gone.error());
+void change_reader_machine::on_removed(const std::vector<std::string>& names, settled<committed> gone) {
+  // The permission to delete is that of the directory. Any other error concerns one notification.
+  const auto culprit = gone || gone.is(errc::no_auth) ? std::nullopt : gone.error().failed_operation();
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const auto one = listed_.find(names[i]);
+    if (one != listed_.end() && culprit.value_or(i) == i) one->second.removal_answered = true;
+  }
+  if (!gone && !gone.is(errc::no_node) && !std::exchange(removal_refused_, true)) report(gone.error());
 }
 
 // ---- reports --------------------------------------------------------------------------------------------------------

@@ -18,6 +18,8 @@ struct change_reader_settings {
   std::string path;
   std::string prefix;
   std::optional<duration> retention;
+  /// A directory with more children is followed by a persistent watch instead of a listing per change.
+  std::size_t most_listed = 32;
 };
 
 /// Follows a directory of notifications, and removes the old ones. PROTOCOL.md has the table that this class follows.
@@ -27,6 +29,13 @@ class change_reader_machine final : public settled_machine {
   static constexpr int emit_report_ready = 1;
   /// Between two attempts where the server refuses to list the directory.
   static constexpr duration pause = std::chrono::seconds(1);
+  /// Between two checks of a directory that has a persistent watch, which is silent about unreadable children.
+  static constexpr duration check_interval = std::chrono::seconds(10);
+  /// The limits of one transaction that deletes expired notifications.
+  static constexpr std::size_t most_removals = 500;
+  static constexpr std::size_t most_removal_bytes = 100'000;
+  /// Expired notifications wait until they are one in so many of the others, or fill a transaction.
+  static constexpr std::size_t retained_per_removal = 16;
 
   /// @param reports  where the reports go, for the glue to take.
   change_reader_machine(change_reader_settings settings, std::shared_ptr<std::vector<change_report>> reports);
@@ -39,14 +48,21 @@ class change_reader_machine final : public settled_machine {
     [[nodiscard]] bool before(const position& other) const noexcept;
   };
   struct listed {
-    position at;             ///< czxid 0: it is not read, or must not be.
-    std::int64_t ctime = 0;  ///< Milliseconds.
-    bool removing = false;
-    bool stays = false;  ///< The server has refused its removal.
+    position at;                    ///< czxid 0: it is not read, or must not be.
+    std::int64_t ctime = 0;         ///< Milliseconds.
+    bool removal_answered = false;  ///< It is deleted, or the server has rejected that.
   };
   struct found {
     position at;
     change_notice what;
+  };
+
+  enum class tree_watch : std::uint8_t { unset, set, failed };
+  /// What the persistent watch has reported since the directory was last listed or checked.
+  struct announced {
+    std::map<std::string, bool> exists;  ///< By the names of notifications.
+    std::uint32_t creations = 0;
+    std::uint32_t deletions = 0;
   };
 
   void begin() override;
@@ -55,9 +71,17 @@ class change_reader_machine final : public settled_machine {
   void on_listed(settled<child_list> all);
   void on_directory(settled<stat_t> directory);
   void on_read(const std::string& name, settled<node> seen);
-  void on_removed(const std::string& name, settled<no_data> gone);
+  void on_removed(const std::vector<std::string>& names, settled<committed> gone);
   void on_watch();
+  void on_tree_event(const watch_fired& fired);
+  void on_checked(settled<stat_t> directory);
 
+  void read_anew();
+  void begin_round();
+  void end_round();
+  void watch_persistently();
+  void check_later();
+  void read_if_new(const std::string& name, std::int32_t sequence);
   void forget_listing();
   void list();
   void list_behind_fence();
@@ -73,7 +97,11 @@ class change_reader_machine final : public settled_machine {
   const std::shared_ptr<std::vector<change_report>> reports_;
   name_reports unknown_;
 
-  bool list_again_ = false;               // something came while this was reading
+  tree_watch tree_watch_ = tree_watch::unset;  // of this connection
+  announced announced_;
+  bool in_round_ = false;
+  bool round_is_due_ = false;             // a watch has fired during this round
+  bool removing_ = false;                 // a transaction is in flight
   bool fenced_ = false;                   // the list that is out follows a fence
   std::size_t reading_ = 0;               // how many reads are out
   std::map<std::string, listed> listed_;  // what stood in the directory by the last list
@@ -84,7 +112,7 @@ class change_reader_machine final : public settled_machine {
   bool problem_told_ = false;               // since the last list
   bool removal_refused_ = false;            // it is reported, in this session
   std::optional<std::uint32_t> creations_;  // in this directory up to the last report, twice
-  std::uint32_t listed_creations_ = 0;      // the same, by the last list
+  stat_t listed_stat_;                      // the directory's, by the last list or check
   std::optional<position> last_;            // of what was reported
   std::vector<found> found_;                // what is not reported yet, of the last list
   std::optional<error> unreadable_;         // why a notification of that list could not be read

@@ -1,5 +1,6 @@
 #include "recipes/leader_election/leader_observation.hpp"
 
+#include "recipes/common/queue/lock_markers.hpp"
 #include "recipes/common/queue/queue_listing.hpp"
 #include "recipes/common/queue/survey_machine.hpp"
 #include "recipes/leader_election/ranks.hpp"
@@ -10,59 +11,111 @@ namespace zkr::recipes {
 subscription leader_observation::begin(const operations& client, std::string directory,
                                        std::vector<std::string> markers,
                                        unique_function<void(const leader_change&)> handler) {
-  const auto self = std::make_shared<leader_observation>(client, directory, std::move(markers));
+  const auto self = std::make_shared<leader_observation>(client, std::move(directory), std::move(markers));
   // The subscription owns this object.
   auto handle = self->changes_.subscribe(client, std::move(handler), [self] { self->end(); });
-  auto candidates = zkr::detail::watch_children_with_outages(client, std::move(directory),
-                                                             [weak = std::weak_ptr(self)](const children_change& now) {
-                                                               if (const auto one = weak.lock())
-                                                                 one->on_candidates(now);
-                                                             });
+  auto candidates = self->watch_candidates(0);
   const std::scoped_lock lock(self->mutex_);
   self->candidates_ = std::move(candidates);
+  self->has_begun_ = true;
   return handle;
 }
 
 leader_observation::leader_observation(operations client, std::string directory, std::vector<std::string> markers)
     : client_(std::move(client)), directory_(std::move(directory)), markers_(std::move(markers)) {}
 
+subscription leader_observation::watch_candidates(std::uint64_t continues) {
+  auto changed = [weak = weak_from_this()](const children_change& now) {
+    if (const auto one = weak.lock()) one->on_candidates(now);
+  };
+  return zkr::detail::watch_children_with_outages(client_, directory_, std::move(changed), continues);
+}
+
+void leader_observation::list_again() {
+  is_listing_ = true;
+  follow({});
+  replace(candidates_, watch_candidates(listed_in_.generation));
+}
+
+/// While the leader's znode exists, no later candidate matters.
+void leader_observation::stop_listing() {
+  if (!is_listing_ || successors_.size() < most_listed) return;
+  {
+    const std::scoped_lock lock(mutex_);
+    if (!has_begun_) return;
+  }
+  is_listing_ = false;
+  replace(candidates_, {});
+}
+
+/// An empty path follows no candidate.
+void leader_observation::follow(std::string path) {
+  first_.reset();
+  leader_path_ = std::move(path);
+  if (leader_path_.empty()) return replace(leader_, {});
+  auto changed = [weak = weak_from_this()](const node_change& now) {
+    if (const auto one = weak.lock()) one->on_leader_node(now);
+  };
+  replace(leader_, zkr::detail::watch_with_outages(client_, leader_path_, std::move(changed)));
+}
+
+void leader_observation::replace(subscription& kept, subscription next) {
+  const std::scoped_lock lock(mutex_);
+  if (!ended_) std::swap(kept, next);
+}
+
 void leader_observation::on_candidates(const children_change& now) {
   std::string first;
+  successors_.clear();
   if (now.children) {
-    const auto all = sort_queue(now.children->names, markers_);
-    if (!all.ordered.empty()) first = join_path(directory_, all.ordered.front().name);
-    may_step_aside_ = may_step_aside(all.ordered);
+    const auto all = sort_queue(now.children->names, markers_).ordered;
+    if (!all.empty()) {
+      first = join_path(directory_, all.front().name);
+      successors_.assign(all.rbegin(), all.rend() - 1);
+    }
+    may_step_aside_ = may_step_aside(all);
+    listed_in_ = client_.session();
+    listed_zxid_ = now.children->stat.pzxid;
   }
   if (first == leader_path_ && !first.empty()) return report_first();
 
   constexpr int most_missed = 3;
   missed_ = first_ || leader_path_.empty() ? 0 : std::min(missed_ + 1, most_missed);
   if (missed_ == most_missed) report({.leader = std::nullopt, .problem = error(errc::connection_loss)});
-  first_.reset();
-  leader_path_ = first;
-  subscription leader;
-  if (!first.empty()) {
-    leader = client_.watch(first, [weak = weak_from_this()](const node_change& node) {
-      if (const auto one = weak.lock()) one->on_leader_node(node);
-    });
-  }
-  {
-    const std::scoped_lock lock(mutex_);
-    if (!ended_) std::swap(leader_, leader);
-  }
+  follow(first);
   if (first.empty()) report({.leader = std::nullopt, .problem = now.problem});
 }
 
 void leader_observation::on_leader_node(const node_change& now) {
   if (now.path != leader_path_) return;
+  if (!is_listing_) {
+    // Another connection may lead to restored servers, and a recreated directory may use a name again.
+    const auto session = client_.session();
+    const bool listing_holds = !now.problem && session.generation == listed_in_.generation &&
+                               session.connection == listed_in_.connection &&
+                               (!now.node || now.node->stat.czxid <= listed_zxid_);
+    if (listing_holds && !now.node) return on_leader_gone();
+    if (!listing_holds) list_again();
+  }
+  if (now.problem) report({.leader = std::nullopt, .problem = now.problem});
+  if (leader_path_.empty()) return;
   first_ = now.node;
-  if (now.problem) return report({.leader = std::nullopt, .problem = now.problem});
   report_first();
+}
+
+/// Later candidates queue behind the listed ones, so the next of those leads if it is still there. If it is gone, many may be.
+/// Whether a ranked one steps aside depends on candidates that the listing may lack.
+void leader_observation::on_leader_gone() {
+  if (!first_ || successors_.empty() || announces_itself(successors_.back().name)) return list_again();
+  may_step_aside_ = false;
+  follow(join_path(directory_, successors_.back().name));
+  successors_.pop_back();
 }
 
 void leader_observation::report_first() {
   if (!first_) return;  // If it is gone, the list says who follows.
   if (may_step_aside_ && first_->stat.version == 0 && !reports_.has_named(leader_path_)) return report({});
+  stop_listing();
   report({.leader = participant_of(*first_, leader_path_, true), .problem = std::nullopt});
 }
 

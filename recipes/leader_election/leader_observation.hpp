@@ -14,9 +14,12 @@
 namespace zkr::recipes {
 
 /// What stands behind a subscription to an election's leader: one to the list of candidates, and one to the node of the
-/// first of them. Reports differences only.
+/// first of them. In a long queue, it follows the list only until it has named a leader. Reports differences only.
 class leader_observation : public std::enable_shared_from_this<leader_observation> {
  public:
+  /// A queue up to this length is listed at each change, which finds the next leader one round trip sooner.
+  static constexpr std::size_t most_listed = 10;
+
   [[nodiscard]] static subscription begin(const operations& client, std::string directory,
                                           std::vector<std::string> markers,
                                           unique_function<void(const leader_change&)> handler);
@@ -24,8 +27,14 @@ class leader_observation : public std::enable_shared_from_this<leader_observatio
   leader_observation(operations client, std::string directory, std::vector<std::string> markers);
 
  private:
+  [[nodiscard]] subscription watch_candidates(std::uint64_t continues);
+  void list_again();
+  void stop_listing();
+  void follow(std::string path);
+  void replace(subscription& kept, subscription next);
   void on_candidates(const children_change& now);
   void on_leader_node(const node_change& now);
+  void on_leader_gone();
   void report_first();
   void report(leader_change now);
   void end() noexcept;
@@ -36,6 +45,10 @@ class leader_observation : public std::enable_shared_from_this<leader_observatio
   publisher<leader_change> changes_{report_mode::each};
 
   // On the handlers' strand only:
+  bool is_listing_ = true;
+  session_info listed_in_;             // the session and the connection of the last listing
+  std::int64_t listed_zxid_ = 0;       // no candidate of that listing is younger
+  std::vector<contender> successors_;  // of that listing, the next one last
   std::string leader_path_;
   std::optional<node> first_;  // the znode at leader_path_, once it has been read
   bool may_step_aside_ = false;
@@ -43,7 +56,8 @@ class leader_observation : public std::enable_shared_from_this<leader_observatio
   leader_reports reports_;
 
   std::mutex mutex_;
-  bool ended_ = false;  // guarded by mutex_, as all below
+  bool ended_ = false;      // guarded by mutex_, as all below
+  bool has_begun_ = false;  // begin() has stored its subscription
   subscription candidates_;
   subscription leader_;
 };

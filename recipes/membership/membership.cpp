@@ -57,7 +57,7 @@ void membership::async_join(const std::string& id, std::string data, handler<reg
 }
 
 result<member_vector> membership::members(call_options wait) {
-  auto all = recipes::read_members(client_, options_.path, recipes::unreadable_members::listed, std::move(wait));
+  auto all = recipes::read_members(client_, options_.path, recipes::children_are::members, std::move(wait));
   if (!all) return std::move(all).error();
   return member_listing(client_, *std::move(all));
 }
@@ -65,7 +65,7 @@ result<member_vector> membership::members(call_options wait) {
 void membership::async_members(handler<member_vector> done, call_options wait) {
   const auto listing = [client = client_](member_list all) { return member_listing(client, std::move(all)); };
   handler<member_vector> for_user = recipes::on_handlers(client_, std::move(done));
-  recipes::read_members(client_, options_.path, recipes::unreadable_members::listed,
+  recipes::read_members(client_, options_.path, recipes::children_are::members,
                         recipes::converted<member_list>(std::move(for_user), listing), std::move(wait));
 }
 

@@ -194,9 +194,8 @@ void service_discovery::async_services(handler<name_vector> done, call_options w
 result<instance_vector> service_discovery::instances(const std::string& service, call_options wait) {
   const auto directory = child_of(options_.base_path, service);
   if (!directory) return directory.error();
-  return instances_of(
-      client_, *directory,
-      recipes::read_members(client_, *directory, recipes::unreadable_members::left_out, std::move(wait)));
+  return instances_of(client_, *directory,
+                      recipes::read_members(client_, *directory, recipes::children_are::records, std::move(wait)));
 }
 
 void service_discovery::async_instances(const std::string& service, handler<instance_vector> done, call_options wait) {
@@ -204,7 +203,7 @@ void service_discovery::async_instances(const std::string& service, handler<inst
   if (!directory) return recipes::on_handlers(client_, std::move(done))(directory.error());
   handler<member_list> parse = [client = client_, at = *directory, done = std::move(done)](
                                    const result<member_list>& found) mutable { done(instances_of(client, at, found)); };
-  recipes::read_members(client_, *directory, recipes::unreadable_members::left_out,
+  recipes::read_members(client_, *directory, recipes::children_are::records,
                         recipes::on_handlers(client_, std::move(parse)), std::move(wait));
 }
 

@@ -38,7 +38,7 @@ unique_function<void(const member_change&)> report_to(unique_function<void(const
 service_watch::service_watch(const operations& client, const std::string& directory,
                              unique_function<void(const service_change&)> handler)
     : reader_(std::make_shared<instance_reader>(client, directory)),
-      members_(client, directory, report_to(std::move(handler), reader_), unreadable_members::left_out) {}
+      members_(client, directory, report_to(std::move(handler), reader_), children_are::records) {}
 
 std::shared_ptr<const service_list> service_watch::now() const {
   auto of = members_.now();
@@ -47,7 +47,7 @@ std::shared_ptr<const service_list> service_watch::now() const {
     const std::scoped_lock lock(built.mutex);
     if (built.list && built.from == of) return built.list;
   }
-  auto made = std::make_shared<const service_list>(list_of(*reader_, view_of(*of, unreadable_members::left_out)));
+  auto made = std::make_shared<const service_list>(list_of(*reader_, view_of(*of, children_are::records)));
   const std::scoped_lock lock(built.mutex);
   built.list = made;
   built.from = std::move(of);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <compare>
 #include <functional>
+#include <limits>
 
 #include "client/core/access.hpp"
 #include "client/core/client_core.hpp"
@@ -66,12 +67,14 @@ class node_watcher final : public subscription_state,
   using value = typename Kind::value;
 
   node_watcher(const std::shared_ptr<client_core>& client, executor* handlers, std::string path,
-               unique_function<void(const change&)>& handler, bool reports_outages)
+               unique_function<void(const change&)>& handler, bool reports_outages, std::uint64_t continues)
       : client_(client),
         reports_outages_(reports_outages),
         path_(std::move(path)),
         user_strand_(client->dispatch().strand_of(handlers)),
-        handler_(handler) {}
+        handler_(handler),
+        trusted_generation_(continues),
+        changed_(continues == 0 ? 0 : std::numeric_limits<std::int64_t>::max()) {}
   node_watcher(const node_watcher&) = delete;
   node_watcher& operator=(const node_watcher&) = delete;
   /// There is no room: says so, and begins when there is.
@@ -285,8 +288,8 @@ class node_watcher final : public subscription_state,
 
   // On the inner strand only:
   std::uint64_t generation_ = 0;
-  std::uint64_t trusted_generation_ = 0;
-  std::int64_t changed_ = 0;  ///< Of the last state that was accepted.
+  std::uint64_t trusted_generation_;
+  std::int64_t changed_;  ///< Of the last state that was accepted.
   bool reading_ = false;
   bool again_ = false;
   duration busy_pause_{};            ///< The last wait before a retry on an overloaded server.
@@ -324,10 +327,11 @@ class session_watcher final : public subscription_state,
 
 template <typename Kind>
 subscription watch(const std::shared_ptr<client_core>& client, executor* handlers, std::string path,
-                   unique_function<void(const typename Kind::change&)> handler, bool reports_outages = false) {
+                   unique_function<void(const typename Kind::change&)> handler, bool reports_outages = false,
+                   std::uint64_t continues = 0) {
   if (!client) return {};
   auto kept = std::make_shared<decltype(handler)>(std::move(handler));
-  auto watcher = std::make_shared<node_watcher<Kind>>(client, handlers, path, *kept, reports_outages);
+  auto watcher = std::make_shared<node_watcher<Kind>>(client, handlers, path, *kept, reports_outages, continues);
   watcher->keep(std::move(kept));
   if (const auto room = client->watched().take(path, watcher)) {
     watcher->on_room(true);
@@ -356,9 +360,10 @@ subscription watch_with_outages(const operations& client, std::string path,
 }
 
 subscription watch_children_with_outages(const operations& client, std::string path,
-                                         unique_function<void(const children_change&)> handler) {
+                                         unique_function<void(const children_change&)> handler,
+                                         std::uint64_t continues) {
   return watch<children_kind>(recipe_access::core(client), recipe_access::handlers(client), std::move(path),
-                              std::move(handler), true);
+                              std::move(handler), true, continues);
 }
 
 subscription watch_session(const std::shared_ptr<client_core>& core, executor* handlers,

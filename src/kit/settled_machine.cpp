@@ -67,6 +67,7 @@ void settled_machine::dispatch(const event& what) {
   } else if (std::holds_alternative<suspended>(what) && life_ == life::running) {
     on_suspended();
   } else if (std::holds_alternative<reconnected>(what) && life_ == life::running) {
+    std::erase_if(awaited_, [](const auto& one) { return one.second.is_tree_watch; });
     on_reconnected();
   } else if (std::holds_alternative<grant_given>(what) && has_grant_ && !was_granted_) {
     was_granted_ = true;

@@ -81,6 +81,7 @@ void settled_machine::take_reply(const event& what) {
   const auto& [which, value] = std::get<reply>(what);
   const auto found = awaited_.find(which);
   if (session_ends_ || found == awaited_.end() || !found->second.unanswered || found->second.held_back) return;
+  if (value && found->second.is_tree_watch) return;
   if (value) return deliver(which, what);
   const auto kind = classify(value.error());
   session_ends_ = kind == trouble::over;
@@ -120,10 +121,19 @@ void settled_machine::deliver(tag which, const event& what) {
 
 // ---- watches and timers ---------------------------------------------------------------------------------------------
 
+void settled_machine::watch_tree(std::string root, std::function<void(const watch_fired&)> changed, reaction<> failed) {
+  auto& one = send_unrepeated(next_flight(), check_exists{.path = std::move(root), .whole_tree = true},
+                              std::move(failed.call_));
+  one.otherwise = [changed = std::move(changed)](machine&, const event& what) { changed(std::get<watch_fired>(what)); };
+  one.lasts = lasting::session;
+  one.is_tree_watch = true;
+}
+
 void settled_machine::wake(tag which, const event& what) {
   const auto found = awaited_.find(which);
   if (found == awaited_.end() || found->second.held_back) return;
-  const auto then = std::exchange(found->second.otherwise, nullptr);
+  const auto then =
+      found->second.is_tree_watch ? found->second.otherwise : std::exchange(found->second.otherwise, nullptr);
   // If the read is still unanswered, its reply needs the entry.
   if (!found->second.unanswered) awaited_.erase(found);
   if (then) then(*this, what);

@@ -163,6 +163,13 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(
+  recipes_large_views
+  ONE_THREAD
+  common/large_views_sim_test.cpp
+  LIBS
+  zkrecipes_testing)
+
+zkr_add_test(
   recipes_cache_sim
   ONE_THREAD
   common/cache_sim_test.cpp

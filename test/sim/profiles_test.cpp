@@ -146,7 +146,8 @@ TEST_P(on_every_profile, a_lock_in_a_new_directory_does_not_cost_another_lock) {
 }
 
 TEST_P(on_every_profile, lists_and_caches_do_not_cost_concurrent_writes_their_outcome) {
-  for (const auto* path : {"/g", "/g/a", "/g/b", "/g/c", "/w"}) one.zk.async_create(path, "", {}, {});
+  for (const auto* path : {"/g", "/w"}) one.zk.async_create(path, "", {}, {});
+  for (const auto* path : {"/g/a", "/g/b", "/g/c"}) one.zk.async_create(path, "", {.mode = create_mode::ephemeral}, {});
   int failed_writes = 0;
   int writers = 4;
   bool stop = false;

@@ -19,6 +19,11 @@
 
 namespace zkr {
 
+namespace recipes {
+template <typename Record>
+class member_reader;
+}
+
 /// An address on which a broker listens. Kafka's JSON has it as `LISTENER://host:port`, with the protocol in a separate
 /// map.
 struct broker_endpoint {
@@ -110,7 +115,7 @@ class [[nodiscard]] broker_view {
   /// Creates an empty view.
   broker_view() noexcept = default;
   /// Wraps a view of the broker znodes. The library calls this constructor; applications do not need it.
-  broker_view(std::string directory, member_view members) noexcept;
+  broker_view(std::shared_ptr<recipes::member_reader<broker>> reader, member_view members) noexcept;
 
   /// Returns the cached list without contacting the server.
   [[nodiscard]] broker_list brokers() const;
@@ -118,7 +123,7 @@ class [[nodiscard]] broker_view {
   [[nodiscard]] bool valid() const noexcept { return members_.valid(); }
 
  private:
-  std::string directory_;
+  std::shared_ptr<recipes::member_reader<broker>> reader_;
   member_view members_;
 };
 

@@ -125,6 +125,7 @@ class membership {
 
   /// Reads the members, sorted by ID. The result comes from the connected server and may be stale. A member that this
   /// client may not read is listed without data, and reported to the client's observer, or on standard error if there is none.
+  /// A persistent child is not a member. It is left out, and reported in the same way.
   ///
   /// @param wait Timeout (default: 15 s) and stop token.
   /// @par Errors

@@ -138,6 +138,9 @@ class settled_machine : public machine {
     send(next_flight(), as_read(std::move(what)), std::move(then.call_), std::move(changed.call_)).lasts =
         lasting::session;
   }
+  /// Sets a persistent recursive watch for the current connection, whichever states the machine enters. `changed` gets each
+  /// event. `failed` is called if the request fails, or if the server's events turn out to be unusable. It is not retried.
+  void watch_tree(std::string root, std::function<void(const watch_fired&)> changed, reaction<> failed);
   /// Sends a write barrier (a recipes::fence). The reads that follow it with ask_behind() show whether an earlier
   /// write has been applied so far. If its reply was lost, the servers may still apply it later.
   void fence_off() { send_fence(next_flight(), path_); }
@@ -299,7 +302,8 @@ class settled_machine : public machine {
     if_lost lost = if_lost::repeat;
     lasting lasts = lasting::state;
     bool unanswered = false;
-    bool held_back = false;  ///< Not sent yet, because the preceding write is being resolved.
+    bool held_back = false;      ///< Not sent yet, because the preceding write is being resolved.
+    bool is_tree_watch = false;  ///< It counts as unanswered until it fails, because an error may follow its reply.
     std::shared_ptr<const void> watch_owner = nullptr;
     std::unique_ptr<late_copy> rule =
         nullptr;  ///< Set for a write whose version has to be raised if its reply is lost.

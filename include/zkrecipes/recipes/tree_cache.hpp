@@ -28,7 +28,7 @@ struct tree_cache_options {
   /// Znodes to leave out, with their descendants. An entry is either a full path (`/app/locks`) or a name that matches
   /// at any level (`locks`).
   std::vector<std::string> exclude = {};
-  /// Maximum number of znodes, at least 1. If the tree grows larger, the cache stops with `too_large`.
+  /// Maximum number of znodes, at least 1. While the tree is larger, the cache is `suspended` with the problem `too_large`.
   std::size_t max_nodes = 10'000;
   /// Maximum number of concurrent requests, at least 1. A batch of reads counts as one.
   std::size_t max_in_flight = 64;
@@ -70,7 +70,7 @@ class tree_cache {
   ///   start() again to wait longer. A timeout of zero starts it without waiting.
   /// @par Errors
   /// - `no_auth`: the root cannot be read. The cache retries periodically.
-  /// - `too_large`: the tree exceeds tree_cache_options::max_nodes. The cache has stopped.
+  /// - `too_large`: the tree exceeds tree_cache_options::max_nodes. The cache retries periodically.
   /// - `timed_out`, `cancelled`, `closed`, `invalid_path`, or `invalid_argument` for an invalid option.
   /// - `invalid_state`: the session was resumed and has not been adopted (see client::adopt_session()). The cache has
   ///   stopped.

@@ -43,6 +43,13 @@ void cache_display::tell(const tree_snapshot& before, bool newly_settled, action
   }
 }
 
+void cache_display::unload(error why, actions& out) {
+  const auto before = view_->shown;
+  fresh_ = ever_fresh_ = complete_ = view_->settled = false;
+  view_->shown.problem = std::move(why);
+  tell(before, false, out);
+}
+
 void cache_display::end(std::optional<error> why, actions& out) {
   view_->settled = false;
   view_->shown.state = freshness::suspended;

@@ -63,6 +63,8 @@ class cache_display {
     }
     tell(before, newly_settled, out);
   }
+  /// The machine has dropped its tree. The view keeps the last one, with this problem, until another is loaded completely.
+  void unload(error why, actions& out);
   /// The view stays as it is: the last that was known.
   void end(std::optional<error> why, actions& out);
 

@@ -59,7 +59,7 @@ void cache_machine::on(const event& what, context&, actions& out) {
     display_.suspend();
   } else if (std::holds_alternative<reconnected>(what)) {
     connected_ = true;
-    if (stage_ == stage::following) follow(out);
+    if (has_watches()) follow(out);
   } else if (std::holds_alternative<session_over>(what)) {
     end_session();
   } else if (const auto* stop = std::get_if<cancel>(&what)) {
@@ -122,6 +122,15 @@ void cache_machine::on_fence(const reply& answer, actions& out) {
 /// From here on changes are told. What was missed is found by comparing everything behind that: a watch for a whole tree is
 /// of one connection.
 void cache_machine::follow(actions& out) {
+  watch_stands_ = watch_by_ != cache_watch::whole_tree;
+  if (!watch_stands_) {
+    out.emplace_back(request{watch_ = ++last_tag_, check_exists{.path = settings_.path, .whole_tree = true}});
+    arm_round(out);
+  }
+  compare_anew();
+}
+
+void cache_machine::compare_anew() {
   stage_ = stage::following;
   wanted_.clear();
   told_.clear();
@@ -131,11 +140,6 @@ void cache_machine::follow(actions& out) {
   batches_ = root_lists_ = comparisons_ = 0;
   additions_.clear();
   doubts_watches_ = false;
-  watch_stands_ = watch_by_ != cache_watch::whole_tree;
-  if (!watch_stands_) {
-    out.emplace_back(request{watch_ = ++last_tag_, check_exists{.path = settings_.path, .whole_tree = true}});
-    arm_round(out);
-  }
   compare(settings_.path);
 }
 
@@ -145,6 +149,7 @@ void cache_machine::on_watching(const reply& answer, actions& out) {
   if (why != nullptr && classify(*why) == trouble::refused) {
     watch_by_ = cache_watch::one_shots;
     watch_ = 0;
+    watch_stands_ = false;
     display_.suspend();
     asked_.clear();
     if (stage_ == stage::following) follow(out);
@@ -231,10 +236,10 @@ void cache_machine::take_turns(std::size_t siblings) {
 /// Returns how many reads may be in flight. A server keeps all replies in memory until it has sent them.
 std::size_t cache_machine::window() const {
   const auto requests = settings_.max_in_flight;
-  if (watch_by_ == cache_watch::nothing) return requests;
   const auto expected = sizes_.expected();
   if (watch_by_ == cache_watch::one_shots) return std::clamp<std::size_t>(most_watched_bytes / expected, 1, requests);
-  constexpr std::size_t reads_per_request = 64;
+  // A single listing cannot tell whether the server takes batches, so its window has to suit separate requests too.
+  const std::size_t reads_per_request = watch_by_ == cache_watch::nothing ? 16 : 64;
   return std::max(requests, std::min(most_watched_bytes / expected, requests * std::min(requests, reads_per_request)));
 }
 
@@ -290,6 +295,7 @@ void cache_machine::on_reply(const reply& answer, actions& out) {
   const bool leaves_watch = answer.value || (asks_whether && answer.value.error().code() == errc::no_node);
   auto& watches = watches_by(asked.what);
   if (asked.watch && leaves_watch) watches[asked.path] = answer.tag;
+  if (stage_ == stage::too_large) return;
   if (shows_lost_watch(asked, answer)) {
     of_nodes_.erase(asked.path);
     of_children_.erase(asked.path);
@@ -339,7 +345,7 @@ void cache_machine::on_read(const question& asked, const node& now, actions& out
   const bool same = before != nullptr && before->node->stat.czxid == now.stat.czxid;
   refused_.erase(asked.path);
   if (!take(asked.path, now)) return;
-  if (known_.size() > settings_.max_nodes) return end_too_large(out);
+  if (known_.size() > settings_.max_nodes) return stop_too_large(out);
   if (now.stat.num_children == 0) keep_children(asked.path, {});
   if (depth_of(asked.path) == settings_.max_depth) return;
   const bool nothing_to_list = now.stat.num_children == 0 && watch_by_ != cache_watch::one_shots;
@@ -364,7 +370,7 @@ void cache_machine::on_listed(const question& asked, const child_list& now, acti
     return std::any_of(settings_.exclude.begin(), settings_.exclude.end(),
                        [&](const std::string& one) { return one == name || one == join_path(asked.path, name); });
   });
-  if (names.size() >= settings_.max_nodes) return end_too_large(out);
+  if (names.size() >= settings_.max_nodes) return stop_too_large(out);
   std::sort(names.begin(), names.end());
   if (settings_.members) {  // No other event reports that an unreadable member has left.
     std::erase_if(refused_, [&](const auto& one) {
@@ -440,10 +446,11 @@ void cache_machine::on_gone(const std::string& path) {
 // ---- changes --------------------------------------------------------------------------------------------------------
 
 void cache_machine::on_watch(const watch_fired& fired) {
-  if (stage_ != stage::following) return;
+  if (!has_watches()) return;
   const bool of_tree = fired.tag == watch_ && depth_of(fired.path) <= settings_.max_depth;
   const bool of_node = of_tree || take_off(of_nodes_, fired);
   if (!of_node && !take_off(of_children_, fired)) return;
+  if (stage_ == stage::too_large) return;
   switch (fired.type) {
     case watch_event_type::children_changed: return want(kind::list, fired.path, reach::children);
     case watch_event_type::removed:
@@ -470,6 +477,7 @@ void cache_machine::on_round(actions& out) {
   round_ = 0;
   if (watch_by_ == cache_watch::whole_tree || !refused_.empty()) arm_round(out);
   if (stage_ == stage::fencing && fence_ == 0) return fence(out);
+  if (stage_ == stage::too_large) return reload_if_due(out);
   if (stage_ != stage::following || !connected_) return;
   if (!watch_stands_ && watch_ == 0) return follow(out);
   const bool busy = skipped_round_ = !wanted_.empty() && !skipped_round_;
@@ -523,16 +531,31 @@ void cache_machine::show(actions& out) {
   const auto first = refused_.begin();  // the root, if it is among them
   display_.show(
       follows, waves_, first != refused_.end() ? &first->second : nullptr, [this] { return known_.share(); }, out);
-  if (!follows || !waves_.is_idle() || watch_by_ != cache_watch::nothing) return;
+  if (!follows || !waves_.is_idle()) return;
+  reload_wait_ = 0;
+  if (watch_by_ != cache_watch::nothing) return;
   stage_ = stage::ended;
   out.emplace_back(finish{});
 }
 
-void cache_machine::end_too_large(actions& out) {
-  end(error(errc::too_large, settings_.recipe, settings_.path,
-            "the tree has more than " + std::to_string(settings_.max_nodes) +
-                " znodes; raise max_nodes or cache a smaller tree"),
-      out);
+/// The last snapshot stays. The machine forgets its own tree, whose deleted znodes would count against the next attempt. It keeps
+/// track of its watches, so that the attempts do not pile them up.
+void cache_machine::stop_too_large(actions& out) {
+  stage_ = stage::too_large;
+  wanted_.clear();
+  forget(settings_.path);
+  rounds_to_reload_ = reload_wait_ = std::clamp<std::size_t>(2 * reload_wait_, 1, most_rounds_to_reload);
+  display_.unload(error(errc::too_large, settings_.recipe, settings_.path,
+                        "the tree has more than " + std::to_string(settings_.max_nodes) +
+                            " znodes; raise max_nodes or cache a smaller tree"),
+                  out);
+  arm_round(out);
+}
+
+void cache_machine::reload_if_due(actions& out) {
+  if (!connected_) return;  // The next connection reloads.
+  if (--rounds_to_reload_ != 0) return arm_round(out);
+  watch_stands_ ? compare_anew() : follow(out);
 }
 
 void cache_machine::end(std::optional<error> why, actions& out) {

@@ -52,6 +52,8 @@ class cache_machine final : public machine {
   static constexpr duration round = std::chrono::seconds(10);
   static constexpr std::size_t most_looks = 32;   ///< A round,
   static constexpr std::size_t least_rounds = 8;  ///< and so many for all nodes, at least.
+  /// A tree that was too large is loaded again after one round. The wait doubles with each attempt, up to so many rounds.
+  static constexpr std::size_t most_rounds_to_reload = 8;
   /// The size up to which a group always has a child watch; see needs_member_watch().
   static constexpr std::size_t most_listed_members = 256;
   /// The most data that the reads in flight are expected to return. The driver limits batched reads further.
@@ -64,7 +66,7 @@ class cache_machine final : public machine {
   [[nodiscard]] bool restarts_reads() const noexcept override { return true; }
 
  private:
-  enum class stage : std::uint8_t { idle, fencing, following, ended };
+  enum class stage : std::uint8_t { idle, fencing, following, too_large, ended };
   enum class kind : std::uint8_t {
     read,
     list,
@@ -103,6 +105,7 @@ class cache_machine final : public machine {
   void end_session();
   void fence(actions& out);
   void follow(actions& out);
+  void compare_anew();
   void keep_member_watch();
   void compare(const std::string& path);
   void want(kind what, std::string path, reach how = reach::itself);
@@ -118,10 +121,12 @@ class cache_machine final : public machine {
   void forget(const std::string& path);
   void arm_round(actions& out);
   void show(actions& out);
-  void end_too_large(actions& out);
+  void stop_too_large(actions& out);
+  void reload_if_due(actions& out);
   void end(std::optional<error> why, actions& out);
 
   [[nodiscard]] bool is_root(std::string_view path) const { return path == settings_.path; }
+  [[nodiscard]] bool has_watches() const { return stage_ == stage::following || stage_ == stage::too_large; }
   [[nodiscard]] std::size_t depth_of(std::string_view path) const;
   [[nodiscard]] std::size_t window() const;
   [[nodiscard]] bool listed_with(const std::string& path) const;
@@ -156,6 +161,8 @@ class cache_machine final : public machine {
   bool wants_comparison_ = false;
   bool doubts_watches_ = false;  ///< A comparison was asked for since the client last set all watches again.
   bool skipped_round_ = false;
+  std::size_t reload_wait_ = 0;  ///< In rounds, before the latest attempt.
+  std::size_t rounds_to_reload_ = 0;
   std::unordered_map<tag, question> asked_;
   size_estimate sizes_;
   std::map<std::string, error> refused_;

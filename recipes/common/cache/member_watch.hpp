@@ -11,19 +11,22 @@ namespace zkr::recipes {
 
 /// A cache of a directory's children.
 [[nodiscard]] cache_settings members_in(std::string directory, cache_watch watch);
-/// What a list does with the members that the client cannot read.
-enum class unreadable_members : std::uint8_t { listed, left_out };
+/// Which children a list has.
+enum class children_are : std::uint8_t {
+  members,  ///< Running processes, whose data may be hidden. Persistent children are left out.
+  records   ///< Data, which may be persistent. Unreadable children are left out.
+};
 /// What such a cache shows.
-[[nodiscard]] member_list members_of(const tree_snapshot& shown, unreadable_members are = unreadable_members::listed);
+[[nodiscard]] member_list members_of(const tree_snapshot& shown, children_are are = children_are::members);
 /// Like members_of(), for a view. Programs discard a list that has a problem, so an unreadable member is one only if no member is readable.
-[[nodiscard]] member_list view_of(const tree_snapshot& shown, unreadable_members are);
+[[nodiscard]] member_list view_of(const tree_snapshot& shown, children_are are);
 
 /// Reads a directory's members once. `done` runs on the client's inner strand, or within this call.
-void read_members(const operations& client, const std::string& directory, unreadable_members are,
-                  handler<member_list> done, call_options wait);
+void read_members(const operations& client, const std::string& directory, children_are are, handler<member_list> done,
+                  call_options wait);
 /// The blocking form.
-[[nodiscard]] result<member_list> read_members(const operations& client, const std::string& directory,
-                                               unreadable_members are, call_options wait);
+[[nodiscard]] result<member_list> read_members(const operations& client, const std::string& directory, children_are are,
+                                               call_options wait);
 
 /// For a call whose result has no place for the list's problem. Reports it as a background error.
 void report_unreadable(const operations& client, const member_list& all);
@@ -43,20 +46,20 @@ class member_watch {
   /// @param handler  may be empty. Differences are taken when they are told: so those that wait merge, and a slow handler
   ///                 costs no memory.
   member_watch(const operations& client, std::string directory, unique_function<void(const member_change&)> handler,
-               unreadable_members are = unreadable_members::listed);
+               children_are are = children_are::members);
   member_watch(const member_watch&) = delete;
   member_watch& operator=(const member_watch&) = delete;
   ~member_watch();
 
   /// The members are those of this: another object as soon as they may have changed.
   [[nodiscard]] std::shared_ptr<const tree_snapshot> now() const { return cache_->current(); }
-  [[nodiscard]] member_list members() const { return view_of(*now(), unreadable_); }
+  [[nodiscard]] member_list members() const { return view_of(*now(), children_); }
   /// Calls `done` as soon as the list is fresh, or cannot be read: on the thread where that happens.
   void when_read(handler<void> done) const { cache_->when_fresh(std::move(done)); }
 
  private:
   const std::shared_ptr<cache_hub> cache_;
-  const unreadable_members unreadable_;
+  const children_are children_;
   subscription reports_;
 };
 

@@ -276,8 +276,8 @@ TEST_F(ChangeReader, removes_what_is_older_than_the_newest_by_the_retention) {
   m.answer("read /c/n_0000000000", notice("a", 10, 1 * minute));
   m.answer("read /c/n_0000000001", notice("b", 20, 1 * minute + 1));
   EXPECT_EQ(m.answer("read /c/n_0000000002", notice("c", 30, 16 * minute)),
-            (lines{"emit 1 0 ''", "remove /c/n_0000000000 -1"}));
-  EXPECT_EQ(m.answer("remove", reply_value{}), lines{});
+            (lines{"emit 1 0 ''", "commit [remove /c/n_0000000000 -1]"}));
+  EXPECT_EQ(m.answer("commit", reply_value{committed()}), lines{});
   listing_again();
   EXPECT_EQ(m.answer("list", names({"n_0000000001", "n_0000000002"}, 3)), lines{});
 }
@@ -293,7 +293,7 @@ TEST_F(ChangeReader, removes_nothing_without_a_retention_and_all_but_the_newest_
   m.restart(make(std::nullopt));
   EXPECT_EQ(three_read(), told);
   m.restart(make(0s));
-  EXPECT_EQ(three_read(), (lines{"emit 1 0 ''", "remove /c/n_0000000000 -1", "remove /c/n_0000000001 -1"}));
+  EXPECT_EQ(three_read(), (lines{"emit 1 0 ''", "commit [remove /c/n_0000000000 -1, remove /c/n_0000000001 -1]"}));
 }
 
 TEST_F(ChangeReader, a_removal_that_was_lost_is_repeated_with_the_next_list_and_one_under_way_is_not) {
@@ -303,9 +303,9 @@ TEST_F(ChangeReader, a_removal_that_was_lost_is_repeated_with_the_next_list_and_
   m.answer("read /c/n_0000000001", notice("b", 20, 60 * minute));
   listing_again();
   EXPECT_EQ(m.answer("list", names({"n_0000000000", "n_0000000001"}, 2)), lines{}) << "it is under way";
-  EXPECT_EQ(m.lose("remove"), lines{});
+  EXPECT_EQ(m.lose("commit"), lines{});
   listing_again();
-  EXPECT_EQ(m.answer("list", names({"n_0000000000", "n_0000000001"}, 2)), lines{"remove /c/n_0000000000 -1"});
+  EXPECT_EQ(m.answer("list", names({"n_0000000000", "n_0000000001"}, 2)), lines{"commit [remove /c/n_0000000000 -1]"});
 }
 
 TEST_F(ChangeReader, a_removal_that_is_refused_is_reported_once_and_not_tried_again_in_this_session) {
@@ -314,9 +314,8 @@ TEST_F(ChangeReader, a_removal_that_is_refused_is_reported_once_and_not_tried_ag
   m.answer("read /c/n_0000000000", notice("a", 10, 1));
   m.answer("read /c/n_0000000001", notice("b", 20, 2));
   EXPECT_EQ(m.answer("read /c/n_0000000002", notice("c", 30, 60 * minute)),
-            (lines{"emit 1 0 ''", "remove /c/n_0000000000 -1", "remove /c/n_0000000001 -1"}));
-  EXPECT_EQ(m.answer("remove /c/n_0000000000", errc::no_auth), lines{"emit report no_auth"});
-  EXPECT_EQ(m.answer("remove /c/n_0000000001", errc::no_auth), lines{});
+            (lines{"emit 1 0 ''", "commit [remove /c/n_0000000000 -1, remove /c/n_0000000001 -1]"}));
+  EXPECT_EQ(m.answer("commit", error(errc::no_auth).set_failed_operation(0)), lines{"emit report no_auth"});
   listing_again();
   EXPECT_EQ(m.answer("list", names({"n_0000000000", "n_0000000001", "n_0000000002"}, 3)), lines{});
 }
@@ -327,7 +326,61 @@ TEST_F(ChangeReader, a_removal_that_another_was_faster_with_is_as_good) {
   m.answer("list", names({"n_0000000000", "n_0000000001"}, 2));
   m.answer("read /c/n_0000000000", notice("a", 10));
   m.answer("read /c/n_0000000001", notice("b", 20));
-  EXPECT_EQ(m.answer("remove", errc::no_node), lines{});
+  EXPECT_EQ(m.answer("commit", errc::no_node), lines{});
+}
+
+struct LargeChangeReader : ChangeReader {
+  LargeChangeReader() {
+    m.restart(std::make_unique<change_reader_machine>(change_reader_settings{"/c", "n_", 15min, 0}, reports));
+    m.tell(start{});
+    EXPECT_EQ(m.answer("list", names({"n_0000000000"}, 1)), (lines{tree, "timer 10000ms", "read /c/n_0000000000"}));
+    EXPECT_EQ(m.answer(tree, reply_value()), lines{});
+    m.answer("read", notice("a", 10));
+    heard();
+  }
+  static reply_value stat_with(std::size_t children, std::int32_t creations, std::int64_t of = directory) {
+    return std::get<child_list>(names(std::vector<std::string>(children), creations, of)).stat;
+  }
+  void announce() { EXPECT_EQ(m.fire(tree, watch_event_type::created, "/c/n_0000000001"), lines{"exists /c"}); }
+
+  const std::string tree = "exists /c tree";
+};
+
+TEST_F(LargeChangeReader, reads_what_the_events_name_if_they_account_for_the_stat) {
+  announce();
+  EXPECT_EQ(m.fire(tree, watch_event_type::removed, "/c/n_0000000000"), lines{});
+  EXPECT_EQ(m.answer("exists /c", stat_with(1, 2)), lines{"read /c/n_0000000001"});
+  EXPECT_EQ(m.answer("read", notice("b", 20)), told);
+  EXPECT_EQ(heard(), "b | ");
+}
+
+TEST_F(LargeChangeReader, lists_if_a_creation_had_no_event) {
+  announce();
+  EXPECT_EQ(m.answer("exists /c", stat_with(2, 3)), list);
+}
+
+TEST_F(LargeChangeReader, lists_if_a_deletion_had_no_event) {
+  announce();
+  EXPECT_EQ(m.answer("exists /c", stat_with(1, 2)), list);
+}
+
+TEST_F(LargeChangeReader, lists_if_the_directory_is_another_one) {
+  announce();
+  EXPECT_EQ(m.answer("exists /c", stat_with(2, 2, directory + 100)), list);
+}
+
+TEST_F(LargeChangeReader, lists_at_each_change_once_the_watch_is_withdrawn) {
+  announce();
+  EXPECT_EQ(m.answer(tree, errc::unsupported), lines{});
+  EXPECT_EQ(m.answer("exists /c", stat_with(2, 2)), list) << "it needs a child watch";
+  EXPECT_EQ(m.answer("list", names({"n_0000000000"}, 1)), lines{});
+  listing_again();
+}
+
+TEST_F(LargeChangeReader, sets_the_watch_again_on_the_next_connection) {
+  EXPECT_EQ(m.tell(reconnected{}), (lines{"stop_timer", list[0]}));
+  EXPECT_EQ(m.answer(tree, errc::connection_loss), lines{}) << "that was the previous one";
+  EXPECT_EQ(m.answer("list", names({"n_0000000000"}, 1)).front(), tree);
 }
 
 TEST_F(ChangeReader, release_cancel_and_shut_down_end_it) {

@@ -216,16 +216,19 @@ TEST_F(cache_by_one_watch_test, goes_on_by_one_shots_where_there_is_no_such_watc
   EXPECT_EQ(m.answer("list", listed({}, leaf(1))), (lines{"emit 1 1 'fresh'"}));
 }
 
-TEST_F(cache_by_one_watch_test, ends_where_there_are_more_nodes_than_it_may_follow) {
+TEST_F(cache_by_one_watch_test, pauses_while_there_are_more_nodes_than_it_may_follow) {
   m.restart(make(2));
   m.tell(start{});
   m.answer("exists", reply_value());
   m.answer("read /t", root);
-  EXPECT_EQ(m.answer("list /t", listed({"a", "b"}, root)), (lines{"emit failed too_large", "finish"}));
+  EXPECT_EQ(m.answer("list /t", listed({"a", "b"}, root)), lines{"emit 1 0 'suspended'"});
+  EXPECT_EQ(view->shown.problem->code(), errc::too_large);
   m.restart(make(3));
   known();
   m.fire("exists", watch_event_type::created, "/t/c");
-  EXPECT_EQ(m.answer("read /t/c", leaf(4)), (lines{"emit failed too_large", "finish"}));
+  EXPECT_EQ(m.answer("read /t/c", leaf(4)), lines{"emit 1 3 'suspended'"});
+  EXPECT_EQ(m.fire("exists", watch_event_type::created, "/t/d"), lines{});
+  EXPECT_EQ(m.elapse(), (lines{"timer 10000ms", "read /t", "list /t"})) << "the watch is still set";
 }
 
 TEST_F(cache_by_one_watch_test, keeps_a_deleted_znode_until_its_replacement_is_read) {

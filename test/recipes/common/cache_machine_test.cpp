@@ -312,11 +312,14 @@ TEST_F(CacheMachine, leaves_out_what_is_too_deep_or_excluded) {
   EXPECT_EQ(m.answer("list /t", names({"a", "b", "locks"}, changed(1))), (lines{"read /t/a watch"}));
 }
 
-TEST_F(CacheMachine, ends_where_the_tree_is_too_large) {
+TEST_F(CacheMachine, pauses_while_the_tree_is_too_large) {
   m.restart(make("/t", 9, 2));
   m.tell(start{});
   m.answer("read /t", of("t", changed(1)));
-  EXPECT_EQ(m.answer("list /t", names({"a", "b"}, changed(1))), (lines{"emit failed too_large", "finish"}));
+  EXPECT_EQ(m.answer("list /t", names({"a", "b"}, changed(1))), (lines{"emit 1 0 'suspended'", "timer 10000ms"}));
+  EXPECT_EQ(view->shown.problem->code(), errc::too_large);
+  EXPECT_EQ(m.fire("list /t", watch_event_type::children_changed), lines{});
+  EXPECT_EQ(m.elapse(), (lines{"read /t", "list /t watch"})) << "the data watch is still pending";
 }
 
 TEST_F(CacheMachine, leaves_out_a_node_that_may_not_be_read_and_shows_the_rest) {

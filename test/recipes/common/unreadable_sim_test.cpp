@@ -31,7 +31,9 @@ struct scene {
   explicit scene(server_compatibility servers) : world({.compatibility = servers}) {}
 
   void create(const std::string& path, const std::string& data = {}) {
-    ASSERT_TRUE(wait_for<created>(world, [&](auto done) { owner.async_create(path, data, {}, std::move(done)); }));
+    const create_options how{.mode =
+                                 path.starts_with("/brokers/ids/") ? create_mode::ephemeral : create_mode::persistent};
+    ASSERT_TRUE(wait_for<created>(world, [&](auto done) { owner.async_create(path, data, how, std::move(done)); }));
   }
   void set_acl(const std::string& path, const acl_list& acl) {
     ASSERT_TRUE(
@@ -262,12 +264,13 @@ TEST(unreadable_member, is_the_problem_of_a_view_only_while_it_is_there_and_unre
       return std::string(to_string(now.freshness)) + (now.problem ? " " + now.problem->path() : "");
     };
     EXPECT_EQ(after(1s), "fresh");
-    for (const char* path : {"/g/a", "/g/b"}) at.owner.async_create(path, "x", {.acl = without_read}, {});
+    for (const char* path : {"/g/a", "/g/b"})
+      at.owner.async_create(path, "x", {.mode = create_mode::ephemeral, .acl = without_read}, {});
     EXPECT_EQ(after(1s), "fresh /g/a");
     at.owner.async_remove("/g/a", any_version, {});
     EXPECT_EQ(after(1s), "fresh /g/b");
     at.set_acl("/g", without_read);
-    at.owner.async_create("/g/c", "x", {}, {});
+    at.owner.async_create("/g/c", "x", {.mode = create_mode::ephemeral}, {});
     EXPECT_EQ(after(30s), "suspended /g");
     at.set_acl("/g", open_acl());
     at.set_acl("/g/b", open_acl());

@@ -190,8 +190,10 @@ struct scene {
     for (std::size_t end = 0; end != std::string::npos;) {
       end = kind.znode.find('/', end + 1);
       const auto path = kind.znode.substr(0, end);
+      const bool is_member = kind.name == "membership" && path == kind.znode;
+      const create_options how{.mode = is_member ? create_mode::ephemeral : create_mode::persistent};
       while (!world.find(path))
-        (void)wait_for<created>(world, [&](auto done) { other.async_create(path, "", {}, std::move(done)); });
+        (void)wait_for<created>(world, [&](auto done) { other.async_create(path, "", how, std::move(done)); });
     }
   }
   [[nodiscard]] bool is_fresh() const {

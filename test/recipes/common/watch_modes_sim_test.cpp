@@ -52,6 +52,7 @@ struct watch_modes : ::testing::TestWithParam<server_compatibility> {
   client writer = connect({.session_timeout = 4s, .auth = {{"digest", "writer:secret"}}, .default_acl = open_acl()});
   client reader = connect({.session_timeout = 4s});
   const create_options only_for_writer{.acl = creator_all_acl()};
+  const create_options hidden_member{.mode = create_mode::ephemeral, .acl = creator_all_acl()};
 
   client connect(client_options options) {
     auto made = world.add_process().connect(std::move(options)).value();
@@ -260,7 +261,7 @@ TEST_P(watch_modes, the_deletion_of_one_znode_never_hides_the_others) {
 
 TEST_P(watch_modes, unreadable_members_are_listed_as_they_join_and_leave) {
   create("/g");
-  create("/g/a", "secret", only_for_writer);
+  create("/g/a", "secret", hidden_member);
   const auto view = loaded_view("/g");
   EXPECT_THAT(ids_of(view.members().members), ElementsAre("a"));
   const auto once = wait_for<std::vector<member>>(
@@ -269,7 +270,7 @@ TEST_P(watch_modes, unreadable_members_are_listed_as_they_join_and_leave) {
   ASSERT_THAT(ids_of(*once), ElementsAre("a"));
   EXPECT_THAT(once->front().data, IsEmpty());
 
-  create("/g/b", "secret", only_for_writer);
+  create("/g/b", "secret", hidden_member);
   world.run_for(promptly);
   EXPECT_THAT(ids_of(view.members().members), ElementsAre("a", "b"));
   remove("/g/a");
@@ -284,15 +285,15 @@ TEST_P(watch_modes, an_unreadable_member_of_a_group_that_is_created_later_is_lis
   const auto view = loaded_view("/g");
   create("/g");
   world.run_for(promptly);
-  create("/g/a", "secret", only_for_writer);
+  create("/g/a", "secret", hidden_member);
   world.run_for(promptly);
   EXPECT_THAT(ids_of(view.members().members), ElementsAre("a"));
 }
 
 TEST_P(watch_modes, a_member_without_data_does_not_count_as_unreadable) {
   create("/g");
-  create("/g/a", "secret", only_for_writer);
-  create("/g/b", "", only_for_writer);
+  create("/g/a", "secret", hidden_member);
+  create("/g/b", "", hidden_member);
   const auto view = loaded_view("/g");
   EXPECT_TRUE(view.members().problem);
   writer.async_set_acl("/g/b", open_acl(), any_version, {});
@@ -303,7 +304,7 @@ TEST_P(watch_modes, a_member_without_data_does_not_count_as_unreadable) {
 
 TEST_P(watch_modes, a_member_shows_its_data_once_it_is_readable) {
   create("/g");
-  create("/g/a", "secret", only_for_writer);
+  create("/g/a", "secret", hidden_member);
   const auto view = loaded_view("/g");
   writer.async_set_acl("/g/a", open_acl(), any_version, {});
   world.run_for(11s);

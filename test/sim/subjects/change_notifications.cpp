@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "recipes/change_notifications/change_watch.hpp"
 #include "sim/subjects/crew.hpp"
 #include "sim/subjects/subjects.hpp"
 #include "sim/subjects/write_book.hpp"
@@ -27,13 +28,13 @@ struct announcer {
 class change_notifications_work final : public exploration_work {
  public:
   change_notifications_work(const simulation& world, const exploration_schedule& in)
-      : world_(world), removes_(in.world.seed % 4 >= 2) {}
+      : world_(world), removes_(in.world.seed % 4 >= 2), counts_as_large_(in.world.seed % 8 >= 4) {}
 
   void join(const work_place& at) override {
     change_notifications_options options{.path = "/changes"};
     options.retention = removes_ ? std::optional<duration>(std::chrono::milliseconds(500)) : std::nullopt;
-    auto& one = all_.join(at, std::move(options));
-    subscribe(one);
+    auto& one = all_.join(at, options);
+    subscribe(one, options);
     publish(one, {});
   }
 
@@ -63,8 +64,12 @@ class change_notifications_work final : public exploration_work {
   }
 
  private:
-  void subscribe(announcer& one) {
-    one.reading = one.changes.observe([this, &one](const change_report& report) { hear(one, report); });
+  void subscribe(announcer& one, const change_notifications_options& options) {
+    const auto handler = [this, &one](const change_report& report) { hear(one, report); };
+    const recipes::change_reader_settings large{options.path, options.prefix, options.retention, 1};
+    one.reading = counts_as_large_
+                      ? std::make_shared<recipes::change_watch>()->begin(one.at.client, large, std::nullopt, handler)
+                      : one.changes.observe(handler);
   }
 
   void publish(announcer& one, const call_options& wait) {
@@ -113,7 +118,8 @@ class change_notifications_work final : public exploration_work {
   };
 
   const simulation& world_;
-  const bool removes_;  ///< Old ones.
+  const bool removes_;          ///< Old ones.
+  const bool counts_as_large_;  ///< The readers use a persistent watch from the second notification on.
   crew<announcer> all_;
   write_book names_;
   std::vector<publication> published_;  ///< For certain.

@@ -67,9 +67,11 @@ template <typename Handler>
 /// Like operations::watch(), but also reports the problem `connection_loss` for each outage, and the state after it.
 [[nodiscard]] subscription watch_with_outages(const operations& client, std::string path,
                                               unique_function<void(const node_change&)> handler);
-/// The same for operations::watch_children().
+/// The same for operations::watch_children(). If `continues` is not 0, it is the generation of the session in which the caller
+/// has read the znode before. The first listing in any other session then follows a write barrier.
 [[nodiscard]] subscription watch_children_with_outages(const operations& client, std::string path,
-                                                       unique_function<void(const children_change&)> handler);
+                                                       unique_function<void(const children_change&)> handler,
+                                                       std::uint64_t continues);
 }  // namespace zkr::detail
 
 namespace zkr::recipes {

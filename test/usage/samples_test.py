@@ -18,7 +18,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "test/cli"), str(ROOT / "test/structure")]
 
 from check_samples import BLOCK
-from tool import signal, tool_test, wait_until
+from tool import TOOL, signal, tool_test, wait_until
 
 DANGLING = sys.argv.pop(1)
 PROGRAMS = {Path(word).name: word for word in sys.argv[1:] if word.startswith("/")}
@@ -94,7 +94,11 @@ class samples(tool_test):
             return [self.programs_by_test[test], f"--gtest_filter={test}"], {}
         chroot = f"/{run}"
         path, data = ZNODES.get(sample, ("", ""))
-        self.succeeds("create", "--parents", chroot + path, *([data] if data else []))
+        if sample == "examples/membership.cpp":  # A member has to be ephemeral.
+            self.start(TOOL, "register", chroot + path, data, env=self.env)
+            wait_until(lambda: self.zkr("get", chroot + path).returncode == 0, "the other member")
+        else:
+            self.succeeds("create", "--parents", chroot + path, *([data] if data else []))
         program = PROGRAMS["example_" + Path(sample.split(" ")[0]).stem]
         if sample == "examples/login.cpp":
             return [program], {"ZKR_SERVERS": self.servers + chroot, "ZKR_AUTH": "digest:ann:secret"}

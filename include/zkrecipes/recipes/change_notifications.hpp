@@ -48,7 +48,7 @@ struct change_notifications_options {
   /// The prefix of the notifications' names. It must not be empty or contain a slash. Children with other names are
   /// reported to the client's observer.
   std::string prefix = "change_";
-  /// Readers delete notifications that are this much older than the newest one, by the server's clock. If it is unset,
+  /// Readers delete notifications that are this much older than the newest one, by the server's clock, in batches. If it is unset,
   /// they delete nothing. If it is zero or negative, they keep only the newest one.
   time_limit retention = std::chrono::minutes(15);
   /// The parent of the marker znodes (receipts) with which publishers resolve lost replies. It is created as a

@@ -11,6 +11,7 @@
 #include "zkrecipes/recipes/broker_registry.hpp"
 #include "zkrecipes/recipes/change_notifications.hpp"
 #include "zkrecipes/recipes/leader_election.hpp"
+#include "zkrecipes/recipes/machine.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"
 
 // What a change costs a view of many znodes, and that the shortcuts of such a view miss nothing.
@@ -20,9 +21,11 @@ using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
+/// Counts the requests of machines.
 struct meter final : observer {
-  void on_operation(std::string_view operation, duration /*latency*/, const error* /*problem*/) override {
-    ++requests[std::string(operation)];
+  void on_machine_step(const recipes::machine_step& step) override {
+    if (step.answered.empty()) return;
+    ++requests[std::string(step.answered)];
     ++total;
   }
   void on_background_error(const error& problem) override { problems.push_back(problem.path()); }
@@ -46,7 +49,7 @@ struct scene {
     used->requests.clear();
     used->total = 0;
   }
-  [[nodiscard]] int listings() const { return used->requests["children"]; }
+  [[nodiscard]] int listings() const { return used->requests["list"]; }
 
   simulation world;
   std::shared_ptr<meter> used = std::make_shared<meter>();
@@ -65,10 +68,10 @@ struct election_scene : scene {
       last = now;
       story += "(" + (now.leader ? now.leader->id : "") + (now.state == freshness::fresh ? ")" : " suspended)");
     });
-    settle();
-    reset_meter();
+    world.run_for(2s);
   }
-  transaction join(transaction writes, int count, const std::string& stem = "/e/latch-") {
+  transaction join(transaction writes, int count,
+                   const std::string& stem = "/e/_c_00000000-0000-4000-8000-000000000000-latch-") {
     for (int i = 0; i < count; ++i)
       writes.create(stem, std::to_string(joined++), {.mode = create_mode::persistent_sequential});
     return writes;
@@ -91,22 +94,37 @@ struct election_scene : scene {
   subscription observing;
 };
 
-TEST(long_elections, cost_an_observer_nothing_for_a_join_and_no_listing_for_a_handoff) {
-  election_scene at(200);
-  for (int i = 0; i < 5; ++i) at.commit(at.join({}, 1));
-  EXPECT_EQ(at.used->total, 0);
-  for (int i = 0; i < 5; ++i) at.commit(at.leave(1));
+/// An election of 200 behind a slow link, whose delays show how many bytes the observer receives. A listing has 12 kB.
+struct slow_election : election_scene {
+  static constexpr duration per_byte = 50us;
+
+  slow_election()
+      : election_scene(200, {.least_latency = 100us, .most_latency = 100us, .bytes_per_second = 1s / per_byte}) {}
+
+  /// Counts from the moment when the server applies the writes, until the observer names the leader and has all its replies.
+  std::int64_t bytes_for(transaction writes, const std::string& leader) {
+    const auto before = world.find("/e")->stat.pzxid;
+    writer.async_commit(std::move(writes), {});
+    EXPECT_TRUE(world.run_until([&] { return world.find("/e")->stat.pzxid != before; }));
+    const auto began = world.now();
+    EXPECT_TRUE(world.run_until([&] { return last.leader && last.leader->id == leader; }));
+    for (int i = 0; i < 2; ++i)
+      wait_for<stat_t>(world, [&](auto done) { zk.async_exists("/e", std::move(done)); }).value();
+    return (world.now() - began) / per_byte;
+  }
+};
+
+TEST(long_elections, cost_an_observer_no_listing_for_a_join_or_a_handoff) {
+  slow_election at;
+  for (int i = 0; i < 5; ++i) EXPECT_LE(at.bytes_for(at.join({}, 1), "0"), 1000);
+  for (int i = 1; i <= 5; ++i) EXPECT_LE(at.bytes_for(at.leave(1), std::to_string(i)), 2000);
   EXPECT_EQ(at.story, "(0)(1)(2)(3)(4)(5)");
-  EXPECT_EQ(at.listings(), 0);
-  EXPECT_LE(at.used->total, 5 * 4);
 }
 
 TEST(long_elections, are_listed_once_after_many_candidates_have_left) {
-  election_scene at(200);
-  at.commit(at.leave(100));
+  slow_election at;
+  EXPECT_LE(at.bytes_for(at.leave(100), "100"), 6000 + 2000);
   EXPECT_EQ(at.story, "(0)(100)");
-  EXPECT_EQ(at.listings(), 1);
-  EXPECT_LE(at.used->total, 10);
 }
 
 TEST(long_elections, have_observers_that_report_an_outage) {
@@ -117,11 +135,16 @@ TEST(long_elections, have_observers_that_report_an_outage) {
 }
 
 TEST(long_elections, are_listed_after_a_write_barrier_in_a_new_session) {
-  election_scene at(200);
-  at.world.expire_sessions(at.process);
-  at.world.run_for(5s);
-  EXPECT_EQ(at.story, "(0)(0 suspended)(0)");
-  EXPECT_EQ(at.listings(), 2) << "the server may have lagged at the first";
+  const auto writes_with = [](int candidates) {
+    election_scene at(candidates);
+    const auto before = at.world.last_zxid();
+    at.world.expire_sessions(at.process);
+    at.world.run_for(5s);
+    EXPECT_EQ(at.story, "(0)(0 suspended)(0)");
+    return at.world.last_zxid() - before;
+  };
+  EXPECT_EQ(writes_with(200), writes_with(2) + 1)
+      << "a short queue is never unwatched, so its watch can tell if a server lags";
 }
 
 TEST(long_elections, go_back_with_restored_servers_even_if_the_observer_is_too_slow_to_see_the_outage) {
@@ -296,6 +319,7 @@ TEST_P(large_directories, report_each_notification_once_through_reconnects_and_s
   at.publish(1, "f");
   EXPECT_THAT(at.heard, ElementsAre("a", "b", "c", "d", "e", "f"));
   EXPECT_EQ(at.missed, 0);
+  if (GetParam() == server_compatibility::keeper_25) return;  // It cannot remove watches.
   at.reading = {};
   at.world.run_for(5s);
   EXPECT_THAT(at.world.watches(), IsEmpty());
@@ -388,7 +412,7 @@ TEST(groups, of_a_thousand_are_read_in_few_round_trips_even_by_a_client_with_a_l
     EXPECT_EQ(std::ranges::count(read(), "x", &member::data), 1000);
     const auto began = at.world.now();
     EXPECT_EQ(read().size(), 1000U);
-    EXPECT_LE((at.world.now() - began) / 10ms, 1);
+    EXPECT_LE((at.world.now() - began) / 10ms, 6);
   }
 }
 

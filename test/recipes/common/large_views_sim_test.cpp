@@ -442,16 +442,16 @@ TEST(tree_caches, recover_when_the_tree_fits_again) {
         return wait_for<void>(at.world, [&](auto done) { cache.async_refresh(std::move(done)); });
       };
       const auto stopped = cache.snapshot();
-      at.reset_meter();
-      at.world.run_for(5min);
-      EXPECT_LE(at.listings(), 6 * (depth == 5 ? 253 : 3)) << "it backs off";
+      at.world.run_for(160s);  // It tries again after 10, 30, 70, 150 and 230 s.
       EXPECT_EQ(refresh().error().code(), errc::too_large);
       const auto waiting = cache.snapshot();
       EXPECT_EQ(waiting->state, freshness::suspended);
       EXPECT_EQ(waiting->root, stopped->root) << "the attempts show no partial tree";
 
       at.commit(shrink);
-      at.world.run_for(81s);
+      at.world.run_for(60s);
+      EXPECT_FALSE(refresh()) << "it backs off";
+      at.world.run_for(15s);
       EXPECT_TRUE(refresh());
       at.commit(transaction().set("/t/a/149", "changed").set("/t/b/0", "changed"));
       const auto now = cache.snapshot();

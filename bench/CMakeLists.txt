@@ -21,9 +21,12 @@ endif()
 add_executable(zkr_peer_bench peers/peer_bench.cpp)
 target_link_libraries(zkr_peer_bench PRIVATE zkrecipes fmt::fmt)
 
-# The proxy that delays each round trip, and can limit the bandwidth.
+# The proxy that delays each round trip, and can limit the bandwidth and count the traffic.
 add_executable(bench_delay delay.cpp)
 target_compile_features(bench_delay PRIVATE cxx_std_20)
+
+# The workloads of bench/crowd.
+add_subdirectory(crowds)
 
 # What bench/cache compares with Curator's.
 add_executable(bench_cache cache.cpp)
@@ -60,6 +63,9 @@ set_target_properties(bench_slow_sync PROPERTIES PREFIX "" SUFFIX "")
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
 add_custom_target(benchmarks)
 add_dependencies(benchmarks ${programs})
+if(TARGET bench_crowd)
+  add_dependencies(benchmarks bench_crowd)
+endif()
 if(TARGET zkr)
   add_dependencies(benchmarks zkr)
 endif()

@@ -4,6 +4,13 @@
 // Requests pass at once, and all that the server sends is held for the whole delay. Clients cannot tell that from half the
 // delay in each direction, and it needs half as many timers. The bandwidth applies to each direction of each
 // connection, and 0 means no limit.
+//
+// Each line of its standard input is a command. It prints the counts of traffic.hpp as JSON, and then obeys:
+//
+//   count       Do nothing else.
+//   reset       Start counting from zero.
+//   cut         Close all connections.
+//   pause TEXT  Stop all replies to the next client that sends TEXT.
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -23,6 +30,8 @@
 #include <system_error>
 #include <vector>
 
+#include "traffic.hpp"
+
 namespace {
 
 using steady = std::chrono::steady_clock;
@@ -30,6 +39,7 @@ using steady = std::chrono::steady_clock;
 struct chunk {
   steady::time_point due;
   std::string bytes;  ///< Empty at the end of the stream.
+  std::int64_t depth = 0;
 };
 
 /// One direction of a connection.
@@ -43,39 +53,87 @@ struct direction {
   bool reading = true;
   bool blocked = false;  ///< The receiver's buffer is full.
 
-  void receive() {
+  /// `measure` gets the bytes, and returns their depth.
+  template <typename Measure>
+  void receive(Measure measure) {
     static std::array<char, 65536> buffer;
     const auto count = ::recv(from, buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (count < 0 && errno == EAGAIN) return;
     reading = count > 0;
     std::string_view left(buffer.data(), reading ? static_cast<std::size_t>(count) : 0);
+    const std::int64_t depth = measure(left);
     busy_until = std::max(busy_until, steady::now());
     do {
       // A large reply arrives gradually, in pieces that take the link 4 ms each.
       const auto piece = mbit == 0 ? left : left.substr(0, mbit * 500);
       if (mbit != 0) busy_until += std::chrono::nanoseconds(piece.size() * 8000 / mbit);
-      held.push_back({busy_until + delay, std::string(piece)});
+      held.push_back({busy_until + delay, std::string(piece), depth});
       left.remove_prefix(piece.size());
     } while (!left.empty());
   }
 
   /// Sends the chunks that are due. Returns false when the connection has ended.
-  bool send() {
+  bool send(zkr::bench::connection_meter& meter) {
     blocked = false;
-    while (!blocked && !held.empty() && held.front().due <= steady::now()) {
+    while (!held.empty() && held.front().due <= steady::now()) {
       auto& bytes = held.front().bytes;
       if (bytes.empty()) return false;
       const auto count = ::send(to, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
       if (count < 0 && errno != EAGAIN) return false;
       if (count > 0) bytes.erase(0, static_cast<std::size_t>(count));
       blocked = !bytes.empty();
-      if (!blocked) held.pop_front();
+      if (blocked) break;
+      meter.delivered(held.front().depth);
+      held.pop_front();
     }
     return true;
   }
 };
 
-using connection = std::array<direction, 2>;
+/// What the commands read and change.
+struct controls {
+  zkr::bench::traffic counts;
+  std::string pause_at;
+  bool paused = false;
+};
+
+struct connection {
+  std::array<direction, 2> ways;  ///< To the server, and to the client.
+  zkr::bench::connection_meter meter = {};
+
+  void receive_requests(controls& all) {
+    ways[0].receive([&](std::string_view bytes) {
+      meter.from_client(bytes, all.counts);
+      if (!all.paused && !all.pause_at.empty() && bytes.find(all.pause_at) != std::string_view::npos) {
+        all.paused = true;
+        ways[1].delay = std::chrono::hours(1);
+      }
+      return 0;
+    });
+  }
+  void receive_replies(controls& all) {
+    ways[1].receive([&](std::string_view bytes) { return meter.from_server(bytes, all.counts); });
+  }
+  void close() const {
+    for (const auto& one : ways) ::close(one.from);
+  }
+};
+
+/// Runs one command. Returns false at the end of the standard input.
+bool obey(controls& all, std::vector<connection>& connections) {
+  std::string line;
+  if (!std::getline(std::cin, line)) return false;
+  std::cout << R"({"trips": )" << all.counts.depth - all.counts.start_depth << R"(, "requests": )" << all.counts.requests
+            << R"(, "writes": )" << all.counts.writes << R"(, "bytes": )" << all.counts.bytes << R"(, "awaits_pause": )"
+            << (!all.pause_at.empty() && !all.paused) << "}\n" << std::flush;
+  if (line == "reset") all.counts.reset();
+  if (line.starts_with("pause ")) all.pause_at = line.substr(6);
+  if (line == "cut") {
+    for (const auto& one : connections) one.close();
+    connections.clear();
+  }
+  return true;
+}
 
 int checked(int result, const char* call) {
   if (result < 0) throw std::system_error(errno, std::generic_category(), call);
@@ -99,11 +157,12 @@ sockaddr* generic(sockaddr_in& address) { return reinterpret_cast<sockaddr*>(&ad
 void forward(int listener, sockaddr_in server, steady::duration delay, std::size_t mbit) {
   std::vector<connection> connections;
   std::vector<pollfd> polled;
+  controls all;
   for (;;) {
     polled = {{STDIN_FILENO, POLLIN, 0}, {listener, POLLIN, 0}};
     auto wake = steady::now() + std::chrono::seconds(1);
     for (const auto& both : connections) {
-      for (const auto& one : both) {
+      for (const auto& one : both.ways) {
         polled.push_back({one.reading ? one.from : -1, POLLIN, 0});
         polled.push_back({one.blocked ? one.to : -1, POLLOUT, 0});
         if (!one.blocked && !one.held.empty()) wake = std::min(wake, one.held.front().due);
@@ -112,29 +171,28 @@ void forward(int listener, sockaddr_in server, steady::duration delay, std::size
     const auto left = std::max(std::chrono::nanoseconds(wake - steady::now()), std::chrono::nanoseconds(0)).count();
     const timespec timeout{.tv_sec = left / 1'000'000'000, .tv_nsec = left % 1'000'000'000};
     checked(::ppoll(polled.data(), polled.size(), &timeout, nullptr), "ppoll");
-    if (polled[0].revents != 0) return;
 
     std::size_t index = 2;
     for (auto& both : connections) {
-      for (auto& one : both) {
-        if (polled[index].revents != 0) one.receive();
-        index += 2;
-      }
+      if (polled[index].revents != 0) both.receive_requests(all);
+      if (polled[index + 2].revents != 0) both.receive_replies(all);
+      index += 4;
     }
+    if (polled[0].revents != 0 && !obey(all, connections)) return;
     for (auto both = connections.begin(); both != connections.end();) {
-      if (std::ranges::all_of(*both, &direction::send)) {
+      if (std::ranges::all_of(both->ways, [&](direction& one) { return one.send(both->meter); })) {
         ++both;
         continue;
       }
-      for (const auto& one : *both) ::close(one.from);
+      both->close();
       both = connections.erase(both);
     }
     if (polled[1].revents != 0) {
       const int client = checked(::accept(listener, nullptr, nullptr), "accept");
       const int upstream = tcp_socket();
       checked(::connect(upstream, generic(server), sizeof server), "connect");
-      connections.push_back({{{.from = client, .to = upstream, .mbit = mbit},
-                              {.from = upstream, .to = client, .delay = delay, .mbit = mbit}}});
+      connections.push_back({.ways = {{{.from = client, .to = upstream, .mbit = mbit},
+                              {.from = upstream, .to = client, .delay = delay, .mbit = mbit}}}});
     }
   }
 }

@@ -1,5 +1,6 @@
 """The two servers that are compared, as processes: the bundled one, and Apache ZooKeeper from Debian's package."""
 
+import atexit
 import contextlib
 import json
 import pathlib
@@ -19,6 +20,9 @@ from typing import Any
 from report import BUILD
 
 JARS = [f"/usr/share/java/{name}.jar" for name in ("zookeeper", "slf4j-api")]
+CURATOR = ":".join(f"/usr/share/java/{name}.jar" for name in (
+    "curator-recipes", "curator-framework", "curator-client", "guava", "zookeeper", "slf4j-api", "commons-cli", "metrics-core",
+    "snappy-java"))
 PATIENCE_S = 60
 # What both read; the bundled server keeps its nodes in memory unless it is told a folder. Forced syncs are what makes
 # Apache durable; without a folder to be compared in, it does without.
@@ -81,12 +85,25 @@ def round_trip_us(port: int, pings: int = 50) -> float:
     return statistics.median(times) * 1e6
 
 
+class counting_proxy(subprocess.Popen[str]):
+    """A running bench_delay. The comment in delay.cpp lists its commands."""
+
+    def __init__(self, port: int, delay_us: float, mbit: int = 0) -> None:
+        super().__init__([str(BUILD / "bench/bench_delay"), str(port), str(round(delay_us)), str(mbit)],
+                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        assert self.stdout
+        self.port = int(self.stdout.readline())
+
+    def command(self, line: str) -> dict[str, int]:
+        assert self.stdout
+        print(line, file=self.stdin, flush=True)
+        return json.loads(self.stdout.readline())
+
+
 @contextlib.contextmanager
 def proxy(port: int, delay_us: float, mbit: int = 0) -> Iterator[int]:
-    with subprocess.Popen([str(BUILD / "bench/bench_delay"), str(port), str(round(delay_us)), str(mbit)],
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as running:
-        assert running.stdout
-        yield int(running.stdout.readline())
+    with counting_proxy(port, delay_us, mbit) as running:
+        yield running.port
 
 
 def delayed(port: int, delay_us: float) -> contextlib.AbstractContextManager[int]:
@@ -140,9 +157,12 @@ def load(*words: object) -> Any:
 
 
 def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    """Reserves a port until this process exits. Only a server with SO_REUSEADDR can listen on it."""
+    reserved = socket.socket()
+    atexit.register(reserved.close)
+    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reserved.bind(("127.0.0.1", 0))
+    return reserved.getsockname()[1]
 
 
 def check_installed(apache: bool = True, programs: str = "bench_load") -> None:

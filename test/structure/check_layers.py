@@ -171,6 +171,7 @@ ZOOKEEPER_FILE = "src/transport/c_library.hpp"
 BARE_FILE = "bench/calls.cpp"
 # asio costs seconds a file: it stands in few, and in no private header.
 ASIO_FILES = {
+    "bench/crowds/crowd.cpp",
     "examples/coroutine.cpp",
     "examples/coroutine_election.cpp",
     "examples/coroutine_lock.cpp",

@@ -1,0 +1,100 @@
+// The workloads of the work queue.
+#include <algorithm>
+
+#include "crowd.hpp"
+#include "zkrecipes/recipes/work_queue.hpp"
+
+namespace zkr::bench {
+namespace {
+
+using steady = std::chrono::steady_clock;
+
+const work_queue_options queue_options{.path = "/queue"};
+
+void put_directly(crowd& run, int tasks) {
+  (void)work_queue(run.direct, queue_options).put_many(std::vector(static_cast<std::size_t>(tasks), payload)).value();
+}
+
+void producers(crowd& run) {
+  constexpr int repeats = 5;
+  const auto queue = run.objects<work_queue>(queue_options);
+  const auto put = [&](int times) {
+    run.launch(
+        times, [queue](int i) { return queue(i).put(payload); },
+        [queue](int i, auto done) { queue(i).async_put(payload, std::move(done)); });
+    run.join();
+  };
+  put(1);  // An object's first put also creates its marker.
+  run.start();
+  put(repeats);
+  const int expected = (repeats + 1) * run.size;
+  if (!run.has_failed() && work_queue(run.direct, queue_options).status().value().total_put != expected) {
+    run.fail("the number of tasks is wrong");
+  }
+  run.finish(repeats * run.size);
+}
+
+/// The first producer that joins the line gets no more replies. The others put on.
+void paused_producer(crowd& run) {
+  constexpr int repeats = 5;
+  const auto queue = run.objects<work_queue>(queue_options);
+  put_directly(run, 1);
+  std::mutex guard;
+  std::vector<steady::duration> slowest;
+  run.start();
+  run.tell("pause /queue/offers/");
+  run.launch_threads([&](int i) {
+    steady::duration own{};
+    for (int done = 0; done < repeats; ++done) {
+      const auto began = steady::now();
+      run.check(queue(i).put(payload));
+      own = std::max(own, steady::now() - began);
+    }
+    const std::scoped_lock lock(guard);
+    slowest.push_back(own);
+  });
+  run.until([&] {
+    const std::scoped_lock lock(guard);
+    return std::ssize(slowest) >= run.size - 1;
+  });
+  const std::scoped_lock lock(guard);
+  run.finish(repeats * (run.size - 1), std::ranges::max(slowest));
+}
+
+/// `size` idle workers get `tasks` at once. The run ends when all have begun, or after 10 s for a backlog.
+void feed_workers(crowd& run, int tasks, steady::duration work) {
+  const auto queue = run.objects<work_queue>(queue_options);
+  std::atomic<int> begun = 0;
+  run.launch_threads([&](int i) {
+    run.check(queue(i).run([&](claimed_task&) {
+      ++begun;
+      std::this_thread::sleep_for(work);
+      return work_outcome::done;
+    }));
+  });
+  run.until_children("/queue/idle", run.size);
+  run.start();
+  put_directly(run, tasks);
+  const auto enough = steady::now() + 10s;
+  run.until([&] { return begun >= tasks || (begun > run.size && steady::now() > enough); });
+  run.finish(begun);
+}
+
+void dead_letters(crowd& run) {
+  put_directly(run, run.size);
+  work_queue queue(run.direct, queue_options);
+  for (int left = run.size; left > 0; --left) queue.take().value().fail("broken", after_failure::dead_letter).value();
+  run.finish(run.size);
+}
+
+}  // namespace
+
+workloads queue_workloads() {
+  return {{"producers", producers},
+          {"paused-producer", paused_producer},
+          {"workers", [](crowd& run) { feed_workers(run, std::clamp(25 * run.size, 100, 1000), 20ms); }},
+          {"burst", [](crowd& run) { feed_workers(run, run.size, 1h); }},
+          {"dead-letters", dead_letters}};
+}
+
+}  // namespace zkr::bench

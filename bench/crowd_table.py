@@ -6,8 +6,8 @@ from typing import NamedTuple
 class Workload(NamedTuple):
     """`name` is a workload of the programs, and the form of its callers.
 
-    `requests` is the most that a unit may cost at the usual size. `commands` are run with zkr after the program has finished; only the
-    last one is counted. The peers are C for Curator and k for kazoo.
+    `requests` is the most that a unit may cost at the usual size, with room for races. `commands` are run with zkr after the program
+    has finished, and only the last one is counted. The peers are C for Curator and k for kazoo.
     """
     name: str
     usual: int
@@ -19,7 +19,7 @@ class Workload(NamedTuple):
 
     @property
     def title(self) -> str:
-        return "zkr " + self.commands[-1].split(" /")[0] if self.commands else self.name
+        return "zkr " + self.commands[-1] if self.commands else self.name
 
 
 class Target(NamedTuple):
@@ -37,70 +37,70 @@ def on_tree(requests: float, *commands: str) -> Workload:
 
 
 WORKLOADS = (
-    Workload("mutex clients", 10, "contenders", "turn", 99, "Ck"),
-    Workload("mutex threads", 10, "contenders", "turn", 99),
-    Workload("mutex callbacks", 10, "contenders", "turn", 99),
-    Workload("mutex coroutines", 10, "contenders", "turn", 99),
-    Workload("held-mutexes callbacks", 100, "locks", "lock", 99),
-    Workload("readers clients", 30, "readers behind a writer", "reader", 99, "Ck"),
+    Workload("mutex clients", 10, "contenders", "turn", 8, "Ck"),
+    Workload("mutex threads", 10, "contenders", "turn", 8),
+    Workload("mutex callbacks", 10, "contenders", "turn", 8),
+    Workload("mutex coroutines", 10, "contenders", "turn", 8),
+    Workload("held-mutexes callbacks", 100, "locks", "lock", 9),
+    Workload("readers clients", 30, "readers behind a writer", "reader", 6, "Ck"),
     Workload("free-permits clients", 10, "permits", "permit", peers="Ck"),
     Workload("free-permits threads", 10, "permits", "permit"),
     Workload("free-permits coroutines", 10, "permits", "permit"),
     Workload("released-permits clients", 10, "permits", "permit", peers="Ck"),
     Workload("released-permits callbacks", 10, "permits", "permit"),
-    Workload("multi-lock threads", 10, "locks", "lock", 99, "C"),
-    Workload("barrier clients", 30, "waiters", "waiter", 99, "Ck"),
-    Workload("double-barrier clients", 30, "members", "member", 99, "Ck"),
-    Workload("election clients", 10, "candidates", "term", 99, "Ck"),
-    Workload("claim-election clients", 10, "candidates", "term", 99),
+    Workload("multi-lock threads", 10, "locks", "lock", 3, "C"),
+    Workload("barrier clients", 30, "waiters", "waiter", 5, "Ck"),
+    Workload("double-barrier clients", 30, "members", "member", 24, "Ck"),
+    Workload("election clients", 10, "candidates", "term", 13, "Ck"),
+    Workload("claim-election clients", 10, "candidates", "term", 45),
     Workload("observed-joins clients", 20, "candidates", "join and observer"),
     Workload("observed-handoffs clients", 20, "candidates", "handoff and observer"),
     Workload("counter clients", 4, "adders", "addition", peers="Ck"),
     Workload("counter threads", 4, "adders", "addition"),
     Workload("counter callbacks", 200, "calls", "addition"),
     Workload("counter coroutines", 200, "calls", "addition"),
-    Workload("shared-value clients", 4, "writers", "update", 99),
-    Workload("shared-value threads", 4, "writers", "update", 99),
-    Workload("shared-value callbacks", 20, "writers", "update", 99),
+    Workload("shared-value clients", 4, "writers", "update", 10),
+    Workload("shared-value threads", 4, "writers", "update", 10),
+    Workload("shared-value callbacks", 20, "writers", "update", 3),
     Workload("publishers clients", 10, "publishers", "publication"),
-    Workload("config-readers clients", 10, "readers", "reader", 99),
-    Workload("config-values callbacks", 100, "values", "value", 99),
+    Workload("config-readers clients", 10, "readers", "reader", 4),
+    Workload("config-values callbacks", 100, "values", "value", 2),
     Workload("notifications clients", 900, "retained", "notification and reader"),
     Workload("expiry clients", 10, "readers", "notification"),
-    Workload("members clients", 30, "members", "member", 99, "C"),
-    Workload("services clients", 30, "instances", "instance", 99),
-    Workload("brokers clients", 30, "brokers", "broker", 99),
+    Workload("members clients", 30, "members", "member", 25, "C"),
+    Workload("services clients", 30, "instances", "instance", 26),
+    Workload("brokers clients", 30, "brokers", "broker", 32),
     Workload("broker-changes clients", 100, "brokers", "change and broker"),
-    Workload("persistent-nodes callbacks", 100, "znodes", "znode", 99),
-    Workload("partitions clients", 5, "members", "member", 999),
-    Workload("jobs threads", 10, "jobs", "job", 99),
+    Workload("persistent-nodes callbacks", 100, "znodes", "znode", 3),
+    Workload("partitions clients", 5, "members", "member", 70),
+    Workload("jobs threads", 10, "jobs", "job", 20),
     Workload("producers clients", 20, "producers", "put", peers="Ck"),
-    Workload("producers threads", 20, "producers", "put", 99),
-    Workload("producers callbacks", 100, "producers", "put", 99),
-    Workload("producers coroutines", 100, "producers", "put", 99),
+    Workload("producers threads", 20, "producers", "put", 1),
+    Workload("producers callbacks", 100, "producers", "put", 1),
+    Workload("producers coroutines", 100, "producers", "put", 1),
     Workload("paused-producer clients", 20, "producers", "put"),
     Workload("workers clients", 16, "workers", "task", peers="Ck"),
     Workload("burst clients", 10, "idle workers", "task", peers="Ck"),
     Workload("read-tree threads", 10_000, "znodes", "znode"),
     Workload("remove-tree threads", 10_000, "znodes", "znode"),
-    Workload("tree-cache threads", 10_000, "znodes", "znode", 99, "Ck"),
-    Workload("cache-reconnect threads", 10_000, "znodes", "znode", 99),
-    Workload("node-caches callbacks", 100, "caches", "cache", 99),
-    on_tree(99, "tree /tree"),
-    on_tree(99, "find /tree --larger 1k"),
-    on_tree(99, "grep x /tree"),
-    on_tree(99, "export /tree"),
-    on_tree(99, "export /tree -o tree.jsonl", "create /copy", "import --under /copy tree.jsonl"),
-    on_tree(99, "cp /tree /copy"),
-    on_tree(99, "mv /tree /copy"),
-    on_tree(99, "mirror /tree /copy"),
-    on_tree(99, "acl set -r /tree world:anyone:cdra"),
-    on_tree(99, "rm -r /tree"),
-    Workload("held-mutexes callbacks", 100, "locks", "lock", 99, commands=("overview /locks",)),
-    Workload("mutex-waiters callbacks", 100, "contenders", "contender", 99, commands=("who /lock",)),
-    Workload("dead-letters threads", 100, "dead letters", "task", 99, commands=("queue status --dead /queue",)),
-    Workload("dead-letters threads", 100, "dead letters", "task", 99, commands=("queue retry --all /queue",)),
-    Workload("dead-letters threads", 100, "dead letters", "task", 99, commands=("queue discard --all /queue",)),
+    Workload("tree-cache threads", 10_000, "znodes", "znode", 0.05, "Ck"),
+    Workload("cache-reconnect threads", 10_000, "znodes", "znode", 0.05),
+    Workload("node-caches callbacks", 100, "caches", "cache", 2),
+    on_tree(0.05, "tree /tree"),
+    on_tree(0.05, "find /tree --larger 1k"),
+    on_tree(1.2, "grep x /tree"),
+    on_tree(2.2, "export /tree"),
+    on_tree(1.5, "export /tree -o tree.jsonl", "create /copy", "import --under /copy tree.jsonl"),
+    on_tree(3.5, "cp /tree /copy"),
+    on_tree(5.5, "mv /tree /copy"),
+    on_tree(3.5, "mirror /tree /copy"),
+    on_tree(1.2, "acl set -r /tree world:anyone:cdra"),
+    on_tree(0.05, "rm -r /tree"),
+    Workload("held-mutexes callbacks", 100, "locks", "lock", 8, commands=("overview /locks",)),
+    Workload("mutex-waiters callbacks", 100, "contenders", "contender", 2, commands=("who /lock",)),
+    Workload("dead-letters threads", 100, "dead letters", "task", 1, commands=("queue status --dead /queue",)),
+    Workload("dead-letters threads", 100, "dead letters", "task", 4, commands=("queue retry --all /queue",)),
+    Workload("dead-letters threads", 100, "dead letters", "task", 4, commands=("queue discard --all /queue",)),
 )
 
 TARGETS = (
@@ -114,7 +114,7 @@ TARGETS = (
     Target("counter clients", 40, "requests each", 12, "40 clients add to a counter"),
     Target("observed-joins clients", 200, "bytes each", 1000, "an election with 200 candidates"),
     Target("observed-handoffs clients", 200, "bytes each", 2000, "the same"),
-    # Parsing a record takes about 50 allocations.
+    # Parsing a record takes about 40 allocations.
     Target("broker-changes clients", 1000, "allocations each", 12, "a view of 1,000 brokers"),
     Target("read-tree threads", 40_000, "round trips", 250, "`read_tree` of 40,000 znodes"),
     Target("remove-tree threads", 40_000, "round trips", 250, "`remove_tree` of the same"),

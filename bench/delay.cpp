@@ -123,9 +123,10 @@ struct connection {
 bool obey(controls& all, std::vector<connection>& connections) {
   std::string line;
   if (!std::getline(std::cin, line)) return false;
-  std::cout << R"({"trips": )" << all.counts.depth - all.counts.start_depth << R"(, "requests": )" << all.counts.requests
-            << R"(, "writes": )" << all.counts.writes << R"(, "bytes": )" << all.counts.bytes << R"(, "awaits_pause": )"
-            << (!all.pause_at.empty() && !all.paused) << "}\n" << std::flush;
+  std::cout << R"({"trips": )" << all.counts.depth - all.counts.start_depth << R"(, "requests": )"
+            << all.counts.requests << R"(, "writes": )" << all.counts.writes << R"(, "bytes": )" << all.counts.bytes
+            << R"(, "awaits_pause": )" << (!all.pause_at.empty() && !all.paused) << "}\n"
+            << std::flush;
   if (line == "reset") all.counts.reset();
   if (line.starts_with("pause ")) all.pause_at = line.substr(6);
   if (line == "cut") {
@@ -192,7 +193,7 @@ void forward(int listener, sockaddr_in server, steady::duration delay, std::size
       const int upstream = tcp_socket();
       checked(::connect(upstream, generic(server), sizeof server), "connect");
       connections.push_back({.ways = {{{.from = client, .to = upstream, .mbit = mbit},
-                              {.from = upstream, .to = client, .delay = delay, .mbit = mbit}}}});
+                                       {.from = upstream, .to = client, .delay = delay, .mbit = mbit}}}});
     }
   }
 }

@@ -26,11 +26,15 @@ void operator delete(void* block, std::size_t) noexcept { std::free(block); }
 namespace zkr::bench {
 namespace {
 
+// Without an observer, a client reports each dead letter on standard error.
+class silent_observer : public observer {};
+
 // The session is long, so that lease renewals do not disturb the counts.
 client open_session(const std::string& hosts) {
   client_options options;
   options.hosts = hosts;
   options.session_timeout = 5min;
+  options.observer = std::make_shared<silent_observer>();
   options.start = start_mode::background;
   return client::connect(std::move(options)).value();
 }
@@ -162,7 +166,8 @@ int main(int argc, char** argv) try {
   using namespace zkr::bench;
   const std::vector<std::string> words(argv, argv + argc);
   workloads all;
-  for (auto part : {group_workloads, lock_workloads, queue_workloads, tree_workloads, value_workloads}) all.merge(part());
+  for (auto part : {group_workloads, lock_workloads, queue_workloads, tree_workloads, value_workloads})
+    all.merge(part());
   crowd run(std::stoi(words.at(3)), words.at(2), words.at(4), words.at(5));
   all.at(words.at(1))(run);
 } catch (const std::exception& why) {

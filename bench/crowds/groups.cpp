@@ -36,7 +36,9 @@ void members_join(crowd& run) {
   observed_group(
       run, [&](client& own, int i) { return membership(own, options).join(std::to_string(i), payload); },
       [&](client& own, auto& count) {
-        return membership(own, options).observe([&](const member_change& change) { count = change.now.members.size(); });
+        return membership(own, options).observe([&](const member_change& change) {
+          count = change.now.members.size();
+        });
       });
 }
 
@@ -45,7 +47,8 @@ void services_join(crowd& run) {
   observed_group(
       run,
       [&](client& own, int) {
-        return service_discovery(own, options).register_service({.name = "shop", .address = "shop.example.org", .port = 80});
+        return service_discovery(own, options)
+            .register_service({.name = "shop", .address = "shop.example.org", .port = 80});
       },
       [&](client& own, auto& count) {
         return service_discovery(own, options).observe("shop", [&](const service_change& change) {
@@ -87,7 +90,9 @@ void broker_changes(crowd& run) {
 
 void persistent_nodes(crowd& run) {
   auto& far = run.connect();
-  const auto kept = [&](int i) { return persistent_node(far, {.path = "/nodes/" + std::to_string(i), .data = payload}); };
+  const auto kept = [&](int i) {
+    return persistent_node(far, {.path = "/nodes/" + std::to_string(i), .data = payload});
+  };
   (void)run.direct.create("/nodes").value();
   run.keep_results();
   run.start();

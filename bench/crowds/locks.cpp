@@ -160,10 +160,10 @@ void observed_election(crowd& run) {
   std::deque<std::atomic<int>> leaders;
   std::deque<subscription> subscriptions;
   for (auto* one : run.connect(observers)) {
-    subscriptions.push_back(
-        leader_election(*one, {.path = "/election"}).observe([&seen = leaders.emplace_back(-1)](const leader_change& now) {
-          if (now.leader) seen = std::stoi(now.leader->id);
-        }));
+    subscriptions.push_back(leader_election(*one, {.path = "/election"})
+                                .observe([&seen = leaders.emplace_back(-1)](const leader_change& now) {
+                                  if (now.leader) seen = std::stoi(now.leader->id);
+                                }));
   }
   const auto until_all_see = [&](int leader) {
     for (const auto& seen : leaders) run.until([&] { return seen == leader && elected > leader; });

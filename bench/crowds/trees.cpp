@@ -27,7 +27,8 @@ void tree_read(crowd& run) {
   plant_tree(run);
   auto& far = run.connect();
   run.start();
-  if (const auto all = read_tree(far, "/tree"); run.check(all) && std::ssize(*all) != run.size) run.fail("znodes are missing");
+  if (const auto all = read_tree(far, "/tree"); run.check(all) && std::ssize(*all) != run.size)
+    run.fail("znodes are missing");
   run.finish(run.size);
 }
 

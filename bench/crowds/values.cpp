@@ -15,7 +15,8 @@ void additions(crowd& run) {
   referee.set(0).value();
   run.start();
   run.launch(
-      repeats, [sum](int i) { return sum(i).add(); }, [sum](int i, auto done) { sum(i).async_add(1, std::move(done)); });
+      repeats, [sum](int i) { return sum(i).add(); },
+      [sum](int i, auto done) { sum(i).async_add(1, std::move(done)); });
   run.join();
   const int added = repeats * run.size;
   if (!run.has_failed() && referee.get().value() != added) run.fail("the sum is wrong");
@@ -111,10 +112,13 @@ void notifications(crowd& run) {
 void expiry(crowd& run) {
   constexpr int expiring = 100;
   (void)run.direct.create("/changes").value();
-  const notified_readers all(run, run.size, {.path = "/changes", .retention = 1s});
-  run.start();
   run.fill("/changes/change_", expiring);
-  run.until_children("/changes", 0);
+  const notified_readers all(run, run.size, {.path = "/changes", .retention = 500ms});
+  run.until([&] { return all.received == expiring * run.size; });
+  std::this_thread::sleep_for(600ms);
+  run.start();
+  run.fill("/changes/change_", 1);  // Readers judge the age of a notification by the newest one.
+  run.until_children("/changes", 1);
   run.settle();
   run.finish(expiring);
 }
@@ -122,8 +126,9 @@ void expiry(crowd& run) {
 }  // namespace
 
 workloads value_workloads() {
-  return {{"counter", additions},           {"shared-value", updates},        {"publishers", publishers},
-          {"config-readers", config_readers}, {"notifications", notifications}, {"expiry", expiry}};
+  return {{"counter", additions},           {"shared-value", updates},
+          {"publishers", publishers},       {"config-readers", config_readers},
+          {"notifications", notifications}, {"expiry", expiry}};
 }
 
 }  // namespace zkr::bench

@@ -241,6 +241,15 @@ set_tests_properties(
     TIMEOUT 600
     ENVIRONMENT "ZKR_TEST_SERVER=apache;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
 
+# The counts of bench/crowd. The shell ignores the three programs, which are named so that scripts/test builds them.
+if(TARGET bench_crowd AND TARGET zkr AND NOT ZKRECIPES_SANITIZE)
+  set_target_properties(bench_crowd bench_delay PROPERTIES EXCLUDE_FROM_ALL FALSE)
+  add_test(NAME recipes.crowd COMMAND sh -c [[exec "$0" -B "$1" --quick --jobs 8]] $<TARGET_FILE:Python3::Interpreter>
+                                      "${PROJECT_SOURCE_DIR}/bench/crowd" $<TARGET_FILE:zkr> $<TARGET_FILE:bench_crowd> $<TARGET_FILE:bench_delay>)
+  set_tests_properties(recipes.crowd PROPERTIES LABELS recipes PROCESSORS 2 COST 20 TIMEOUT 900
+                                                ENVIRONMENT "ZKR_BENCH_BUILD=${PROJECT_BINARY_DIR};ZKRECIPES_TRANSPORT=native")
+endif()
+
 # With the faults that only the bundled server can be told to make.
 zkr_add_test(
   recipes_bundled_server

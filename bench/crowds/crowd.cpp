@@ -1,5 +1,5 @@
 // The zkrecipes side of bench/crowd, which describes the dialogue. Usage: bench_crowd WORKLOAD FORM SIZE SERVER PROXY
-#include "crowd.hpp"
+#include "crowds/crowd.hpp"
 
 #include <asio/co_spawn.hpp>
 #include <asio/io_context.hpp>

@@ -1,7 +1,7 @@
 // The workloads of registrations, groups and jobs.
 #include <algorithm>
 
-#include "crowd.hpp"
+#include "crowds/crowd.hpp"
 #include "zkrecipes/recipes/broker_registry.hpp"
 #include "zkrecipes/recipes/membership.hpp"
 #include "zkrecipes/recipes/partition_group.hpp"

@@ -1,5 +1,5 @@
 // The workloads of locks, barriers and elections.
-#include "crowd.hpp"
+#include "crowds/crowd.hpp"
 #include "zkrecipes/recipes/barrier.hpp"
 #include "zkrecipes/recipes/claim_election.hpp"
 #include "zkrecipes/recipes/double_barrier.hpp"

@@ -1,7 +1,7 @@
 // The workloads of the work queue.
 #include <algorithm>
 
-#include "crowd.hpp"
+#include "crowds/crowd.hpp"
 #include "zkrecipes/recipes/work_queue.hpp"
 
 namespace zkr::bench {

@@ -1,5 +1,5 @@
 // The workloads of trees and caches.
-#include "crowd.hpp"
+#include "crowds/crowd.hpp"
 #include "zkrecipes/recipes/config_value.hpp"
 #include "zkrecipes/recipes/node_cache.hpp"
 #include "zkrecipes/recipes/tree_cache.hpp"

@@ -1,5 +1,5 @@
 // The workloads of counters, values, configurations and notifications.
-#include "crowd.hpp"
+#include "crowds/crowd.hpp"
 #include "zkrecipes/recipes/change_notifications.hpp"
 #include "zkrecipes/recipes/config_store.hpp"
 #include "zkrecipes/recipes/counter.hpp"

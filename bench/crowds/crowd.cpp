@@ -1,4 +1,5 @@
-// The zkrecipes side of bench/crowd, which describes the dialogue. Usage: bench_crowd WORKLOAD FORM SIZE SERVER PROXY
+// The zkrecipes side of bench/crowd, which describes the dialogue.
+// Usage: bench_crowd WORKLOAD FORM SIZE SERVER PROXY [CALL_TIMEOUT_S]
 #include "crowds/crowd.hpp"
 
 #include <asio/co_spawn.hpp>
@@ -48,8 +49,12 @@ asio::awaitable<void> await_steps(std::function<void(unique_function<void()>)> s
 
 }  // namespace
 
-crowd::crowd(int count, std::string form, const std::string& server, std::string proxy)
-    : size(count), direct(open_session(server)), form_(std::move(form)), proxy_(std::move(proxy)) {}
+crowd::crowd(int count, std::string form, const std::string& server, std::string proxy, time_limit call_timeout)
+    : size(count),
+      wait{.timeout = call_timeout},
+      direct(open_session(server)),
+      form_(std::move(form)),
+      proxy_(std::move(proxy)) {}
 
 std::vector<client*> crowd::connect(int count) {
   std::vector<client*> added(static_cast<std::size_t>(count));
@@ -168,7 +173,9 @@ int main(int argc, char** argv) try {
   workloads all;
   for (auto part : {group_workloads, lock_workloads, queue_workloads, tree_workloads, value_workloads})
     all.merge(part());
-  crowd run(std::stoi(words.at(3)), words.at(2), words.at(4), words.at(5));
+  zkr::time_limit call_timeout;
+  if (words.size() > 6) call_timeout = std::chrono::seconds(std::stoi(words[6]));
+  crowd run(std::stoi(words.at(3)), words.at(2), words.at(4), words.at(5), call_timeout);
   all.at(words.at(1))(run);
 } catch (const std::exception& why) {
   std::cerr << "bench_crowd: " << why.what() << '\n';

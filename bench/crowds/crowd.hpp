@@ -25,10 +25,11 @@ class crowd {
  public:
   /// `form` is `clients`, for threads with a session each. The callers of `threads`, `callbacks` and `coroutines` share
   /// one object.
-  crowd(int count, std::string form, const std::string& server, std::string proxy);
+  crowd(int count, std::string form, const std::string& server, std::string proxy, time_limit call_timeout);
 
   const int size;
-  client direct;  ///< It bypasses the proxy, so its requests are not counted.
+  const call_options wait;  ///< For the calls that could reach their default timeout on a busy machine.
+  client direct;            ///< It bypasses the proxy, so its requests are not counted.
 
   /// Returns a new session behind the proxy.
   client& connect() { return *connect(1).front(); }

@@ -20,8 +20,8 @@ void producers(crowd& run) {
   const auto queue = run.objects<work_queue>(queue_options);
   const auto put = [&](int times) {
     run.launch(
-        times, [queue](int i) { return queue(i).put(payload); },
-        [queue](int i, auto done) { queue(i).async_put(payload, std::move(done)); });
+        times, [&](int i) { return queue(i).put(payload, run.wait); },
+        [&](int i, auto done) { queue(i).async_put(payload, std::move(done), run.wait); });
     run.join();
   };
   put(1);  // An object's first put also creates its marker.
@@ -47,7 +47,7 @@ void paused_producer(crowd& run) {
     steady::duration own{};
     for (int done = 0; done < repeats; ++done) {
       const auto began = steady::now();
-      run.check(queue(i).put(payload));
+      run.check(queue(i).put(payload, run.wait));
       own = std::max(own, steady::now() - began);
     }
     const std::scoped_lock lock(guard);

@@ -27,7 +27,7 @@ void tree_read(crowd& run) {
   plant_tree(run);
   auto& far = run.connect();
   run.start();
-  if (const auto all = read_tree(far, "/tree"); run.check(all) && std::ssize(*all) != run.size)
+  if (const auto all = read_tree(far, "/tree", {}, run.wait); run.check(all) && std::ssize(*all) != run.size)
     run.fail("znodes are missing");
   run.finish(run.size);
 }
@@ -36,7 +36,8 @@ void tree_removal(crowd& run) {
   plant_tree(run);
   auto& far = run.connect();
   run.start();
-  if (run.check(remove_tree(far, "/tree")) && run.direct.exists("/tree").has_value()) run.fail("the tree still exists");
+  if (run.check(remove_tree(far, "/tree", {}, run.wait)) && run.direct.exists("/tree").has_value())
+    run.fail("the tree still exists");
   run.finish(run.size);
 }
 
@@ -46,7 +47,7 @@ void cached_tree(crowd& run) {
   plant_tree(run);
   tree_cache cache(run.connect(), {.path = "/tree", .max_nodes = static_cast<std::size_t>(run.size)});
   run.start();
-  if (run.check(cache.start()) && Reconnects) {
+  if (run.check(cache.start(run.wait)) && Reconnects) {
     std::atomic<bool> was_suspended = false;
     const auto observing = cache.observe([&](const tree_snapshot& now) {
       if (now.state != freshness::fresh) was_suspended = true;

@@ -15,8 +15,8 @@ void additions(crowd& run) {
   referee.set(0).value();
   run.start();
   run.launch(
-      repeats, [sum](int i) { return sum(i).add(); },
-      [sum](int i, auto done) { sum(i).async_add(1, std::move(done)); });
+      repeats, [&](int i) { return sum(i).add(1, run.wait); },
+      [&](int i, auto done) { sum(i).async_add(1, std::move(done), run.wait); });
   run.join();
   const int added = repeats * run.size;
   if (!run.has_failed() && referee.get().value() != added) run.fail("the sum is wrong");
@@ -29,8 +29,8 @@ void updates(crowd& run) {
   (void)run.direct.create("/value").value();
   run.start();
   run.launch(
-      2, [=](int i) { return value(i).update(append); },
-      [=](int i, auto done) { value(i).async_update(append, std::move(done)); });
+      2, [&](int i) { return value(i).update(append, run.wait); },
+      [&](int i, auto done) { value(i).async_update(append, std::move(done), run.wait); });
   run.join();
   const int updated = 2 * run.size;
   if (!run.has_failed() && run.direct.get("/value").value().stat.data_length != updated) run.fail("an update is lost");
@@ -50,7 +50,7 @@ void publishers(crowd& run) {
   run.start();
   run.launch_threads([&](int i) {
     config_store store(*clients[static_cast<std::size_t>(i)], {.path = "/config"});
-    run.check(store.publish({{"new." + std::to_string(i), "x"}}));
+    run.check(store.publish({{"new." + std::to_string(i), "x"}}, {}, run.wait));
   });
   run.join();
   if (!run.has_failed() && std::ssize(referee.replace(hundred_keys()).value().changes) != run.size) {

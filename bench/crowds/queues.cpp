@@ -45,11 +45,13 @@ void paused_producer(crowd& run) {
   run.tell("pause /queue/offers/");
   run.launch_threads([&](int i) {
     steady::duration own{};
+    std::vector<result<std::int64_t>> outcomes;  // They are checked last, which leaves out the paused producer.
     for (int done = 0; done < repeats; ++done) {
       const auto began = steady::now();
-      run.check(queue(i).put(payload, run.wait));
+      outcomes.push_back(queue(i).put(payload, run.wait));
       own = std::max(own, steady::now() - began);
     }
+    for (const auto& one : outcomes) run.check(one);
     const std::scoped_lock lock(guard);
     slowest.push_back(own);
   });

@@ -10,7 +10,7 @@
 //   count       Do nothing else.
 //   reset       Start counting from zero.
 //   cut         Close all connections.
-//   pause TEXT  Stop all replies to the next client that sends TEXT.
+//   pause TEXT  Stop all replies to the next client that sends TEXT, and let that request reach the server first.
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -95,6 +95,7 @@ struct controls {
   zkr::bench::traffic counts;
   std::string pause_at;
   bool paused = false;
+  steady::time_point hold_requests_until = {};
 };
 
 struct connection {
@@ -102,10 +103,12 @@ struct connection {
   zkr::bench::connection_meter meter = {};
 
   void receive_requests(controls& all) {
+    ways[0].busy_until = std::max(ways[0].busy_until, all.hold_requests_until);
     ways[0].receive([&](std::string_view bytes) {
       meter.from_client(bytes, all.counts);
       if (!all.paused && !all.pause_at.empty() && bytes.find(all.pause_at) != std::string_view::npos) {
         all.paused = true;
+        all.hold_requests_until = steady::now() + std::chrono::milliseconds(50);
         ways[1].delay = std::chrono::hours(1);
       }
       return 0;

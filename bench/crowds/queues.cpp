@@ -39,6 +39,7 @@ void paused_producer(crowd& run) {
   constexpr int repeats = 5;
   const auto queue = run.objects<work_queue>(queue_options);
   put_directly(run, 1);
+  (void)run.direct.create("/queue/offers");  // The first attempt to join the line must succeed.
   std::mutex guard;
   std::vector<steady::duration> slowest;
   run.start();

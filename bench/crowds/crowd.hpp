@@ -50,7 +50,7 @@ class crowd {
         repeats, [this, blocking](int caller) { record(blocking(caller)); },
         [this, async](int caller, unique_function<void()> next) {
           async(caller, [this, next = std::move(next)](auto outcome) mutable {
-            record(std::move(outcome));
+            this->record(std::move(outcome));
             next();
           });
         });

@@ -43,7 +43,7 @@ void paused_producer(crowd& run) {
   std::mutex guard;
   std::vector<steady::duration> slowest;
   run.start();
-  run.tell("pause /queue/offers/");
+  run.tell("pause .1.100.");  // The name of an offer has its number of tasks and of bytes.
   run.launch_threads([&](int i) {
     steady::duration own{};
     std::vector<result<std::int64_t>> outcomes;  // They are checked last, which leaves out the paused producer.

@@ -5,7 +5,7 @@
 ///
 /// Each function sends several requests, and none is atomic. After a failure, the completed steps remain, and
 /// error::outcome() is `unknown` unless nothing was changed. Requests that are safe to repeat are retried after a
-/// reconnect. One timeout (client_options::operation_timeout by default) and one stop token cover the whole call, and
+/// reconnect or a `throttled` reply. One timeout (client_options::operation_timeout by default) and one stop token cover the whole call, and
 /// it fails if the session is lost.
 ///
 /// The functions are thread-safe. Blocking and handlers follow the rules of zkr::operations, except that the
@@ -53,8 +53,8 @@ void async_create_with_parents(const operations& client, std::string path, std::
 
 /// Options for remove_tree().
 struct tree_options {
-  /// Maximum number of concurrent requests, at least 1. They count towards client_options::max_in_flight.
-  std::size_t max_in_flight = 64;
+  /// Maximum number of concurrent requests, at least 1. The call uses at most half of client_options::max_in_flight.
+  std::size_t max_in_flight = 512;
   /// If true, the call also deletes the ephemeral znodes of other sessions, and needs no READ permission on leaves.
   /// **A lock or an election whose znode is deleted can have two holders**, until the first one renews its lease.
   bool including_ephemerals = false;
@@ -80,13 +80,12 @@ void async_remove_tree(const operations& client, std::string path, tree_options 
 
 /// Options for read_tree().
 struct read_tree_options {
-  /// Maximum number of concurrent requests, at least 1. They count towards client_options::max_in_flight.
-  std::size_t max_in_flight = 64;
+  /// Maximum number of concurrent requests, at least 1. The call uses at most half of client_options::max_in_flight.
+  std::size_t max_in_flight = 512;
   /// Maximum number of znodes, because the result is held in memory. A larger tree fails with `too_large`.
   std::size_t max_nodes = 100'000;
   /// @var read
-  /// What to read from each znode. With `stat`, the result needs less memory, and each znode that has children needs
-  /// one request less.
+  /// What to read from each znode. With `stat`, the call transfers no data.
 
   /// The parts of a znode that read_tree() can read.
   enum class content { /** Metadata only. */ stat, /** Metadata and data. */ data } read = content::data;

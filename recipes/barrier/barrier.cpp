@@ -1,5 +1,6 @@
 #include "zkrecipes/recipes/barrier.hpp"
 
+#include "client/deadline.hpp"
 #include "recipes/barrier/barrier_change_machine.hpp"
 #include "recipes/barrier/barrier_machine.hpp"
 #include "recipes/barrier/call_turn.hpp"
@@ -29,14 +30,13 @@ void begin_barrier_call(const operations& client, const barrier_options& options
   if (auto why = why_no_barrier(client, options.path)) return done(*std::move(why));
   if (goal && !wait.timeout) wait.timeout = recipes::default_timeout;
   const auto given = std::make_shared<std::optional<recipes::call_turn>>();  // A change takes its turn from here.
-  auto start = [client, options, goal, given, rest = wait, began = recipes::clock_now(client),
+  auto start = [client, options, goal, given, until = detail::deadline(client, wait),
                 open = goal ? recipes::keep_open(client) : nullptr,
                 done = std::move(done)](const result<void>& waited) mutable {
     if (!waited) return done(error(waited.error().code(), "barrier", options.path));
-    if (rest.timeout && *rest.timeout > duration::zero()) *rest.timeout -= recipes::clock_now(client) - began;
     if (!goal) {
       return recipes::run_machine(client, std::make_unique<recipes::barrier_machine>(options.path), std::move(done),
-                                  std::move(rest));
+                                  until.left());
     }
     auto ended = [turn = *std::exchange(*given, std::nullopt), open = std::move(open),
                   done = std::move(done)](result<void> end) mutable {
@@ -44,7 +44,7 @@ void begin_barrier_call(const operations& client, const barrier_options& options
       turn.pass();
     };
     recipes::run_machine(client, std::make_unique<recipes::barrier_change_machine>(options, *goal), std::move(ended),
-                         std::move(rest));
+                         until.left());
   };
   recipes::limit(client, "barrier", std::move(start), wait, [&](handler<void> proceed) {
     auto on_turn = [given, proceed = std::move(proceed)](const recipes::call_turn& turn) mutable {

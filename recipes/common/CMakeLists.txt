@@ -13,7 +13,8 @@ target_sources(
     queue/survey.cpp
     queue/survey_machine.cpp)
 
-target_sources(zkrecipes PRIVATE receipted_machine.cpp receipts.cpp update_loop.cpp versioned_node.cpp write_machine.cpp)
+target_sources(zkrecipes PRIVATE contention.cpp receipted_machine.cpp receipts.cpp update_loop.cpp update_queue.cpp
+                                 versioned_node.cpp write_machine.cpp)
 
 zkr_public_headers(
   zkrecipes

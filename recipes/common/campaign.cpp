@@ -1,5 +1,6 @@
 #include "recipes/common/campaign.hpp"
 
+#include "client/deadline.hpp"
 #include "core/either_stop.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
@@ -19,8 +20,7 @@ class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
         health_(std::move(health)),
         start_(std::move(start)),
         done_(std::move(done)),
-        deadline_(wait.timeout ? deadline_after(clock_now(client_), *wait.timeout) : no_deadline),
-        stop_(std::move(wait.stop)),
+        deadline_(client_, std::move(wait)),
         reading_(keep_reading(client_)) {}
 
   void await_health() {
@@ -29,19 +29,13 @@ class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
       self->done_(error(how.error().code(), "campaign", self->path_,
                         "the candidate was not in the election, because its watchdog was not being fed"));
     };
-    zkr::detail::await_health(client_, health_, true, std::move(ended), left(stop_));
+    zkr::detail::await_health(client_, health_, true, std::move(ended), deadline_.left());
   }
 
  private:
-  /// Returns what remains of the caller's timeout, which covers all rounds.
-  [[nodiscard]] call_options left(std::stop_token stop) const {
-    return {.timeout = deadline_ == no_deadline ? time_limit() : deadline_ - clock_now(client_),
-            .stop = std::move(stop)};
-  }
-
   void campaign() {
     // The caller's stop token ends this round, and so does the watchdog.
-    const auto round = std::make_shared<zkr::detail::either_stop>(stop_);
+    const auto round = std::make_shared<zkr::detail::either_stop>(deadline_.stop());
     auto withdraw = [round](const result<void>& unhealthy) {
       if (unhealthy) round->request_stop();
     };
@@ -50,13 +44,13 @@ class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
       round->request_stop();  // This ends the wait for the watchdog.
       self->on_campaign_end(std::move(won));
     };
-    start_(std::move(ended), left(round->token()));
+    start_(std::move(ended), deadline_.left(round->token()));
   }
 
   void on_campaign_end(result<leadership> won) {
     if (won && health_.healthy()) return done_(leadership(zkr::detail::make_watched(*std::move(won), health_)));
     // A candidate that has won while it was unhealthy resigns, because `won` is destroyed.
-    const bool withdrew = won || (won.error().code() == errc::cancelled && !stop_.stop_requested());
+    const bool withdrew = won || (won.error().code() == errc::cancelled && !deadline_.stop().stop_requested());
     if (!withdrew) return done_(std::move(won));
     await_health();
   }
@@ -66,9 +60,8 @@ class healthy_campaign : public std::enable_shared_from_this<healthy_campaign> {
   const watchdog health_;
   const campaign_starter start_;
   handler<leadership> done_;
-  const time_point deadline_;
-  const std::stop_token stop_;
-  const std::shared_ptr<void> reading_;  // so that a candidate that recovers can lead at once
+  const zkr::detail::deadline deadline_;  // It covers all rounds.
+  const std::shared_ptr<void> reading_;   // so that a candidate that recovers can lead at once
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <stop_token>
 #include <utility>
 
+#include "client/deadline.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/timer.hpp"
 #include "zkrecipes/turn.hpp"
@@ -24,7 +25,7 @@ class term_source : public std::enable_shared_from_this<term_source> {
  public:
   explicit term_source(term_settings settings)
       : settings_(std::move(settings)),
-        deadline_(settings_.wait.timeout ? deadline_after(now(), *settings_.wait.timeout) : no_deadline),
+        deadline_(settings_.client, settings_.wait),
         reading_(keep_reading(settings_.client)) {}
 
   [[nodiscard]] const operations& client() const noexcept { return settings_.client; }
@@ -32,8 +33,7 @@ class term_source : public std::enable_shared_from_this<term_source> {
   /// Backs off if necessary, and campaigns. `done` runs on the client's inner strand, or inside this call. `on_released`
   /// is called when the leadership that `done` has received is released.
   void next(handler<leadership> done, unique_function<void()> on_released) {
-    if (settings_.wait.stop.stop_requested()) return done(error(errc::cancelled, "run"));
-    if (now() >= deadline_) return done(error(errc::timed_out, "run"));
+    if (const auto why = deadline_.why_ended()) return done(error(*why, "run"));
     const bool was_short = began_ && now() - *began_ < longest_term_pause;
     pause_ = was_short ? std::clamp(2 * pause_, least_term_pause, longest_term_pause) : duration::zero();
     if (!was_short) return campaign(std::move(done), std::move(on_released));
@@ -42,30 +42,25 @@ class term_source : public std::enable_shared_from_this<term_source> {
       if (!how) return done(error(how.error().code(), "run"));
       self->campaign(std::move(done), std::move(on_released));
     };
-    zkr::detail::start_wait(client(), pause_, std::move(rested), left());
+    zkr::detail::start_wait(client(), pause_, std::move(rested), deadline_.left());
   }
 
  private:
   [[nodiscard]] time_point now() const noexcept { return clock_now(client()); }
-
-  [[nodiscard]] call_options left() const {
-    auto rest = settings_.wait;
-    if (rest.timeout) rest.timeout = deadline_ - now();
-    return rest;
-  }
 
   void campaign(handler<leadership> done, unique_function<void()> on_released) {
     began_ = now();
     auto ended = [self = shared_from_this(), done = std::move(done),
                   on_released = std::move(on_released)](result<leadership> won) mutable {
       if (!won) return done(std::move(won));
-      done(leadership(make_term(*std::move(won), self->left(), self->settings_.stop_grace, std::move(on_released))));
+      done(leadership(
+          make_term(*std::move(won), self->deadline_.left(), self->settings_.stop_grace, std::move(on_released))));
     };
-    settings_.campaign(std::move(ended), left());
+    settings_.campaign(std::move(ended), deadline_.left());
   }
 
   term_settings settings_;
-  const time_point deadline_;
+  const zkr::detail::deadline deadline_;
   const std::shared_ptr<void> reading_;
   std::optional<time_point> began_;  // when the last campaign started
   duration pause_{};

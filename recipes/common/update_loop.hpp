@@ -1,43 +1,36 @@
 #pragma once
 
 #include <memory>
-#include <optional>
-#include <stop_token>
 
+#include "client/compound.hpp"
 #include "recipes/common/versioned_node.hpp"
 
 namespace zkr::recipes {
 
-/// versioned_node::async_update: reads, changes and writes, one step after the other. All but run() happens on the strand of
-/// the client's handlers.
-class update_loop : public std::enable_shared_from_this<update_loop> {
+/// Reads a versioned_node, has its data changed, and writes it, until no other client was faster. It creates a missing
+/// znode. The result is the znode as it was written, or as it was read if there was no change.
+class update_loop final : public zkr::detail::compound<node> {
  public:
-  update_loop(std::shared_ptr<versioned_node> on, versioned_node::change how, when_unknown policy, handler<node> done);
+  /// The loop calls these functions on its strand.
+  struct hooks {
+    /// Called before each attempt, when no earlier attempt can be applied. It returns how long to pause first.
+    unique_function<duration()> prepare;
+    /// Passes the change to `resume`, on the strand. Destroying `resume` instead abandons the loop.
+    unique_function<void(const node& seen, unique_function<void(versioned_node::next_data)> resume)> change;
+  };
 
-  void run(call_options wait);
+  update_loop(std::shared_ptr<versioned_node> on, operations steps, hooks calls, call_options wait);
 
  private:
-  void start_next();
-  void read();
-  void on_read(result<node> seen);
+  void begin() override;
+  void read_value();
   void create();
   void change(node seen);
-  void on_written(node next, const result<std::optional<stat_t>>& answer);
-  void end(result<node> how);
-  void finish(const result<void>& why);
-  [[nodiscard]] call_options step_options() const { return {.timeout = timeout_, .stop = stop_.get_token()}; }
+  void write_value(std::string data, const stat_t& seen);
 
   const std::shared_ptr<versioned_node> on_;
-  versioned_node::change how_;
-  const when_unknown policy_;
-  handler<node> done_;
-  duration timeout_{};                   // of all: no step takes longer
-  std::stop_source stop_;                // ends the step that is under way
-  handler<void> ended_;                  // tells the end of all; goes with it
-  std::optional<result<node>> outcome_;  // set before ended_ is called
-  bool writing_ = false;                 // a write is under way, or nobody knows whether it was applied
-  bool has_turn_ = false;
-  bool over_ = false;
+  hooks hooks_;
+  time_point attempt_began_;
 };
 
 }  // namespace zkr::recipes

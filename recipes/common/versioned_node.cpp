@@ -2,10 +2,10 @@
 
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/update_loop.hpp"
+#include "recipes/common/update_queue.hpp"
 #include "recipes/common/write_machine.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
-#include "zkrecipes/tree.hpp"
 
 namespace zkr::recipes {
 namespace {
@@ -14,19 +14,14 @@ using maybe_stat = std::optional<stat_t>;
 
 }  // namespace
 
-bool may_be_there(const error& of_create) noexcept {
-  return of_create.code() == errc::node_exists || of_create.code() == errc::connection_loss ||
-         of_create.code() == errc::session_moved;
-}
-
-bool may_write_again(const error& of_write, when_unknown policy) noexcept {
-  const bool ended_by_caller = of_write.code() == errc::timed_out || of_write.code() == errc::cancelled;
-  return policy == when_unknown::write_again && of_write.outcome() == outcome::unknown && !ended_by_caller &&
-         of_write.code() != errc::closed;
-}
-
 versioned_node::versioned_node(operations client, versioned_node_settings settings)
-    : client_(std::move(client)), settings_(std::move(settings)), receipts_(std::make_shared<receipts>(client_)) {}
+    : client_(std::move(client)),
+      settings_(std::move(settings)),
+      receipts_(std::make_shared<receipts>(client_)),
+      races_(client_),
+      updates_(std::make_unique<update_queue>(*this)) {}
+
+versioned_node::~versioned_node() = default;
 
 std::optional<error> versioned_node::why_refused() const {
   if (auto valid = check_path(settings_.path); !valid) return std::move(valid).error();
@@ -37,7 +32,6 @@ std::optional<error> versioned_node::why_refused() const {
 
 // ---- writing --------------------------------------------------------------------------------------------------------
 
-/// `done` on the client's inner strand, or within this call.
 void versioned_node::begin_write(std::string data, const stat_t& seen, handler<maybe_stat> done, call_options wait) {
   if (auto refusal = why_refused()) return done(*std::move(refusal));
   if (!wait.timeout) wait.timeout = default_timeout;
@@ -64,38 +58,55 @@ void versioned_node::async_try_write(std::string data, const stat_t& seen, handl
 
 // ---- updating -------------------------------------------------------------------------------------------------------
 
-result<node> versioned_node::read_or_create(const call_options& wait) {
-  for (;;) {
-    auto seen = client_.get(settings_.path, {}, wait);
-    if (seen || seen.error().code() != errc::no_node) return seen;
-    // Late copy: It can only recreate a deleted value, as any reader would.
-    auto made = create_with_parents(client_, settings_.path, settings_.initial, {.acl = settings_.acl},
-                                    {.acl = settings_.parent_acl}, wait);
-    if (made) return node{settings_.initial, made->stat};
-    if (!may_be_there(made.error())) return std::move(made).error();
-  }
-}
-
-result<node> versioned_node::update(change how, when_unknown policy, call_options wait) {
+result<node> versioned_node::update(change how, update_kind kind, call_options wait) {
   if (auto refusal = why_refused()) return *std::move(refusal);
-  const auto deadline = deadline_after(boot_clock::now(), wait.timeout.value_or(default_timeout));
-  const auto left = [&] { return call_options{.timeout = deadline - boot_clock::now(), .stop = wait.stop}; };
-  for (;;) {
-    auto seen = read_or_create(left());
-    if (!seen) return error(seen.error().code(), settings_.recipe, settings_.path, seen.error().detail());
-    auto next = how(*seen);
-    if (!next.has_value()) return std::move(next).error();
-    if (!*next) return seen;
-    auto written = try_write(**next, seen->stat, left());
-    if (written.has_value() && *written) return node{std::move(**next), **written};
-    if (!written.has_value() && !may_write_again(written.error(), policy)) return std::move(written).error();
-  }
+  if (!wait.timeout) wait.timeout = default_timeout;
+  // In the queue, reads would wait for each other and for writes.
+  if (!settings_.merges || kind == update_kind::read) return update_here(how, kind, std::move(wait));
+  return block_on<node>(client_, settings_.recipe,
+                        [&](handler<node> done) { updates_->add(std::move(how), kind, std::move(done), wait); });
 }
 
-void versioned_node::async_update(change how, when_unknown policy, handler<node> done, call_options wait) {
+// The loop wakes this thread for each change, and at its end. If `how` throws, `resume` takes the loop with it.
+result<node> versioned_node::update_here(change& how, update_kind kind, call_options wait) {
+  struct meeting {
+    handler<node> wake;
+    unique_function<void(next_data)> resume;
+  };
+  const auto at = std::make_shared<meeting>();
+  const auto steps = zkr::detail::on_step_strand(client_);
+  const auto wake = [at](result<node> with) { std::exchange(at->wake, nullptr)(std::move(with)); };
+  const auto sleep_after = [&](const auto& action) {
+    return block_on<node>(client_, settings_.recipe, [&](handler<node> done) {
+      at->wake = std::move(done);
+      action();
+    });
+  };
+  update_loop::hooks hooks{.prepare =
+                               [this, kind, call = zkr::detail::deadline(client_, wait)] {
+                                 return kind == update_kind::read ? duration::zero() : races_.next_pause(call);
+                               },
+                           .change =
+                               [at, wake](const node& seen, auto resume) {
+                                 at->resume = std::move(resume);
+                                 wake(seen);
+                               }};
+  auto got = sleep_after(
+      [&] { std::make_shared<update_loop>(shared_from_this(), steps, std::move(hooks), std::move(wait))->run(wake); });
+  while (auto resume = std::exchange(at->resume, nullptr)) {
+    auto next = how(*got);
+    got = sleep_after([&] {
+      run_handler(steps, [resume = std::move(resume), next = std::move(next)]() mutable { resume(std::move(next)); });
+    });
+  }
+  return got;
+}
+
+void versioned_node::async_update(change how, update_kind kind, handler<node> done, call_options wait) {
   done = on_handlers(client_, std::move(done));
   if (auto refusal = why_refused()) return done(*std::move(refusal));
-  std::make_shared<update_loop>(shared_from_this(), std::move(how), policy, std::move(done))->run(std::move(wait));
+  if (!wait.timeout) wait.timeout = default_timeout;
+  updates_->add(std::move(how), kind, std::move(done), wait);
 }
 
 }  // namespace zkr::recipes

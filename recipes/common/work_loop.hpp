@@ -5,6 +5,7 @@
 #include <string>
 #include <system_error>
 
+#include "client/deadline.hpp"
 #include "zkrecipes/recipes/kit/helpers.hpp"
 #include "zkrecipes/recipes/work_outcome.hpp"
 #include "zkrecipes/timer.hpp"
@@ -23,10 +24,7 @@ struct work_end {
 /// The timeout and the stop token of a loop, for each of its calls.
 class loop_limit {
  public:
-  loop_limit(operations client, const call_options& wait)
-      : client_(std::move(client)),
-        deadline_(wait.timeout ? deadline_after(clock_now(client_), *wait.timeout) : no_deadline),
-        stop_(wait.stop) {
+  loop_limit(operations client, const call_options& wait) : client_(std::move(client)), deadline_(client_, wait) {
     auto on_end = [client = client_, silent = silent_](const result<void>& /*why*/) { await_silence(client, silent); };
     limit(client_, "run", std::move(on_end), wait, [this](handler<void> end) { end_ = std::move(end); });
   }
@@ -40,13 +38,10 @@ class loop_limit {
   /// The options for a call that stores a result. Such a call outlasts the loop's limit, but only while the servers respond.
   [[nodiscard]] call_options for_results() const { return {.stop = silent_.get_token()}; }
 
-  [[nodiscard]] call_options left() const {
-    return {.timeout = deadline_ == no_deadline ? time_limit() : deadline_ - clock_now(client_), .stop = stop_};
-  }
+  [[nodiscard]] call_options left() const { return deadline_.left(); }
   /// Returns the reason if the loop has to end.
   [[nodiscard]] std::optional<error> ended() const {
-    if (stop_.stop_requested()) return error(errc::cancelled, "run");
-    if (clock_now(client_) >= deadline_) return error(errc::timed_out, "run");
+    if (const auto why = deadline_.why_ended()) return error(*why, "run");
     return std::nullopt;
   }
   /// Returns true if the work under `held` may have stopped early. The work can see the loop's stop token fire before the
@@ -58,7 +53,7 @@ class loop_limit {
   /// asked for at_risk() may have passed the loop's stop token to a call, but its other errors are failures.
   [[nodiscard]] work_outcome outcome_of(const work_end& end, const grant& held) const {
     if (!end.thrown) return end.said;
-    if (has_stopped(held) || (end.was_cancelled && stop_.stop_requested())) return work_outcome::stopped;
+    if (has_stopped(held) || (end.was_cancelled && deadline_.stop().stop_requested())) return work_outcome::stopped;
     return work_outcome::failed;
   }
 
@@ -73,8 +68,7 @@ class loop_limit {
   }
 
   const operations client_;
-  const time_point deadline_;
-  const std::stop_token stop_;
+  const zkr::detail::deadline deadline_;
   std::stop_source silent_;
   handler<void> end_;
 };

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "recipes/common/contention.hpp"
 #include "recipes/common/publisher.hpp"
 #include "recipes/config_store/last_known_good.hpp"
 #include "zkrecipes/recipes/machine.hpp"
@@ -25,6 +26,8 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   [[nodiscard]] const operations& handlers() const noexcept { return handlers_; }
   [[nodiscard]] const config_store_options& options() const noexcept { return options_; }
   [[nodiscard]] std::shared_ptr<const config_view> current() const { return current_.load(); }
+  /// The backoff of this store's publications.
+  [[nodiscard]] const std::shared_ptr<contention>& races() const noexcept { return races_; }
   /// Why nothing can be done with the options.
   [[nodiscard]] std::optional<error> why_refused() const;
 
@@ -77,6 +80,7 @@ class config_follower : public std::enable_shared_from_this<config_follower> {
   const std::shared_ptr<unique_function<result<void>(const config_content&)>> validate_;
   publisher<config_view> current_;
   std::stop_source stop_;
+  const std::shared_ptr<contention> races_ = std::make_shared<contention>(handlers_);
 
   // On the strand only:
   config_version shown_;

@@ -114,6 +114,8 @@ std::uint64_t generation_in(std::string_view uuid) {
 
 std::string publisher_node(std::string_view uuid) { return std::string(publisher_prefix).append(uuid); }
 
+bool is_publisher_node(std::string_view name) noexcept { return name.starts_with(publisher_prefix); }
+
 std::string part_node(std::string_view uuid, std::size_t part) {
   return std::string(part_prefix).append(uuid) + '-' + std::to_string(part);
 }

@@ -67,6 +67,7 @@ inline constexpr const char* no_config_key =
 [[nodiscard]] std::uint64_t generation_in(std::string_view uuid);
 
 [[nodiscard]] std::string publisher_node(std::string_view uuid);
+[[nodiscard]] bool is_publisher_node(std::string_view name) noexcept;
 [[nodiscard]] std::string part_node(std::string_view uuid, std::size_t part);
 /// The names of a generation's parts, with the store's path.
 [[nodiscard]] std::vector<std::string> part_paths(const std::string& path, const config_entry& of);

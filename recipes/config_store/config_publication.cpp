@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "kit/acl_inheritance.hpp"
-#include "recipes/common/campaign.hpp"
 #include "recipes/config_store/index_recovery.hpp"
 #include "recipes/config_store/load_machine.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -32,22 +31,13 @@ std::vector<std::string> cut(const std::string& text, std::size_t size) {
 
 }  // namespace
 
-void config_publication::run(call_options wait) {
-  if (!wait.timeout) wait.timeout = default_timeout;
-  timeout_ = *wait.timeout;
-  // Only the pending step owns the publication, so an executor that discards the step frees both.
-  auto finished = [weak = weak_from_this()](const result<void>& why) {
-    if (const auto self = weak.lock(); self && !why)
-      run_handler(self->of_->client(), [self, why] { self->finish(why); });
-  };
-  limit(of_->client(), "config_store", std::move(finished), wait, [self = shared_from_this()](handler<void> ended) {
-    run_handler(self->of_->client(), [self, ended = std::move(ended)]() mutable {
-      if (self->over_) return;
-      self->ended_ = std::move(ended);
-      if (auto why = self->of_->why_refused()) return self->end(*std::move(why));
-      self->read_index();
-    });
-  });
+void config_publication::begin() {
+  if (auto why = of_->why_refused()) return end(*std::move(why));
+  attempt();
+}
+
+void config_publication::attempt() {
+  pause(of_->races()->next_pause(limit()), [this] { read_index(); });
 }
 
 // ---- what there is --------------------------------------------------------------------------------------------------
@@ -61,47 +51,42 @@ void config_publication::read_index() {
   const auto both = std::make_shared<replies>();
   if (!of_->options().acl.empty()) both->acl.emplace(of_->options().acl);
   const bool has_acl = both->acl.has_value();
-  const auto proceed = [self = shared_from_this(), both] {
-    if (both->index && both->acl) self->on_read(*both->index, *both->acl);
+  began_ = clock_now(steps());
+  const auto proceed = [this, both] {
+    if (both->index && both->acl) on_read(*both->index, *both->acl);
   };
-  operations client(of_->client());
-  client.async_get(
-      path(),
-      [both, proceed](result<node> index) {
-        both->index.emplace(std::move(index));
-        proceed();
-      },
-      {}, step_options());
+  read<node>([this](auto done) { steps().async_get(path(), std::move(done), {}, rest()); },
+             [both, proceed](result<node> index) {
+               both->index.emplace(std::move(index));
+               proceed();
+             });
   if (has_acl) return;
-  client.async_get_acl(
-      path(),
-      [both, proceed](result<node_acl> read) {
-        both->acl.emplace(read ? result<acl_list>(std::move(read->acl)) : read.error());
-        proceed();
-      },
-      step_options());
+  read<node_acl>([this](auto done) { steps().async_get_acl(path(), std::move(done), rest()); },
+                 [both, proceed](result<node_acl> found) {
+                   both->acl.emplace(found ? result<acl_list>(std::move(found->acl)) : found.error());
+                   proceed();
+                 });
 }
 
 void config_publication::on_read(const result<node>& index, const result<acl_list>& acl) {
-  if (over_) return;
   if (!index || !acl) return on_unread(index ? acl.error() : index.error());
   if (auto chosen = of_->options().acl.empty() ? zkr::detail::acl_for_readers(*acl) : std::optional(*acl)) {
     acl_ = *std::move(chosen);
     return on_index(*index);
   }
-  auto identified = [self = shared_from_this(), index = *index, acl = *acl](const result<std::vector<identity>>& own) {
-    if (self->over_) return;
-    if (!own && own.error().code() != errc::unsupported) return self->on_unread(own.error());
+  auto identified = [this, index = *index, acl = *acl](const result<std::vector<identity>>& own) {
+    if (!own && own.error().code() != errc::unsupported) return on_unread(own.error());
     auto chosen = own ? zkr::detail::acl_for_readers(acl, *own) : std::nullopt;
     if (!chosen) {
-      return self->end(self->failure(errc::no_auth,
-                                     "copying the store's ACL to a new generation requires ADMIN permission; get that "
-                                     "permission, or give the ACL in the option acl"));
+      return end(failure(errc::no_auth,
+                         "copying the store's ACL to a new generation requires ADMIN permission; get that "
+                         "permission, or give the ACL in the option acl"));
     }
-    self->acl_ = *std::move(chosen);
-    self->on_index(index);
+    acl_ = *std::move(chosen);
+    on_index(index);
   };
-  operations(of_->client()).async_who_am_i(std::move(identified), step_options());
+  read<std::vector<identity>>([this](auto done) { steps().async_who_am_i(std::move(done), rest()); },
+                              std::move(identified));
 }
 
 void config_publication::on_unread(const error& why) {
@@ -118,24 +103,21 @@ void config_publication::on_index(const node& index) {
   if (intact) return on_history(*std::move(intact));
   // A second recovery could take the pieces of this repair's first attempt for a generation.
   if (is_unchanged && known.current() != 0) return on_history(std::move(known));
-  auto recovered = [self = shared_from_this()](result<config_index> all) {
-    run_handler(self->of_->client(), [self, all = std::move(all)]() mutable {
-      if (self->over_) return;
-      if (!all) return self->on_unread(all.error());
-      // Changes need the current content, and only the caller can tell which generation that was.
-      if (all->current() != 0 && std::holds_alternative<config_changes>(self->what_))
-        return self->end(overwritten_index(self->path(), *all));
-      self->on_history(*std::move(all));
-    });
-  };
-  recover_index(of_->client(), path(), index, std::move(recovered), step_options());
+  auto recovered = machine_step<config_index>([this](result<config_index> all) {
+    if (!all) return on_unread(all.error());
+    // Changes need the current content, and only the caller can tell which generation that was.
+    if (all->current() != 0 && std::holds_alternative<config_changes>(what_))
+      return end(overwritten_index(path(), *all));
+    on_history(*std::move(all));
+  });
+  recover_index(steps(), path(), index, std::move(recovered), rest());
 }
 
 void config_publication::on_history(config_index all) {
   index_ = std::move(all);
   if (expected_ && *expected_ != index_.current()) {
     if (*expected_ > index_.current() && !std::exchange(has_synced_, true)) {  // this server may be lagging
-      operations(of_->client()).async_sync(path(), nullptr, step_options());
+      steps().async_sync(path(), nullptr, rest());
       return read_index();
     }
     return end(failure(errc::bad_version, "the current generation is " + std::to_string(index_.current())));
@@ -151,24 +133,23 @@ void config_publication::on_history(config_index all) {
 bool config_publication::goes_on_after(errc problem) {
   if (problem != errc::session_lost) return false;
   // The same failure in the same state shows that no session follows, or that the client is pinned to the lost one.
-  const auto now = of_->client().session();
+  const auto now = steps().session();
   const std::pair state(now.generation, now.state == session_state::lost);
   return std::exchange(lost_in_, state) != state;
 }
 
 void config_publication::create() {
-  auto made = [self = shared_from_this()](const result<created>& how) {
-    if (self->over_) return;
+  auto made = [this](const result<created>& how) {
     const auto code = how ? errc::ok : how.error().code();
-    const bool may_be_there = code == errc::ok || code == errc::node_exists || code == errc::connection_loss ||
-                              code == errc::session_moved || code == errc::session_lost;
-    if (!may_be_there) return self->end(self->failure(code, how.error().detail()));
-    self->read_index();
+    const bool may_be_there =
+        code == errc::ok || code == errc::node_exists || zkr::detail::is_temporary(code) || code == errc::session_lost;
+    if (!may_be_there) return end(failure(code, how.error().detail()));
+    read_index();
   };
   const auto& options = of_->options();
   // Late copy: It can only recreate a deleted store, as any publisher would.
-  async_create_with_parents(of_->client(), path(), {}, {.acl = options.acl}, {.acl = options.parent_acl},
-                            std::move(made), step_options());
+  async_create_with_parents(steps(), path(), {}, {.acl = options.acl}, {.acl = options.parent_acl}, step<created>(made),
+                            rest());
 }
 
 void config_publication::load(std::uint64_t generation, next_step then) {
@@ -176,26 +157,23 @@ void config_publication::load(std::uint64_t generation, next_step then) {
   if (entry == nullptr) {
     return end(failure(errc::no_node, "generation " + std::to_string(generation) + " is not in the store's history"));
   }
-  auto loaded = [self = shared_from_this(), then, uuid = entry->uuid](result<config_content> content) mutable {
-    run_handler(self->of_->client(), [self, then, uuid = std::move(uuid), content = std::move(content)]() mutable {
-      if (self->over_) return;
-      if (content) return (self.get()->*then)(*std::move(content));
-      const auto& why = content.error();
-      if (self->goes_on_after(why.code())) return self->read_index();
-      if (why.code() == errc::data_inconsistency) return self->on_damaged(then, why.detail());
-      if (why.code() == errc::no_auth) {
-        if (!self->needs_content(then)) return self->on_current(config_content());
-        return self->end(self->failure(errc::no_auth,
-                                       "this client may read the store's znode, but not the generation; "
-                                       "change the ACL of the whole tree, or replace the whole configuration"));
-      }
-      if (why.code() != errc::no_node) return self->end(self->failure(why.code(), why.detail()));
-      // It is history by now, unless somebody removed its parts: then a second look finds the same.
-      if (std::exchange(self->missing_, uuid) != uuid) return self->read_index();
-      self->on_damaged(then, "another client deleted the znodes that hold a generation's content");
-    });
-  };
-  load_generation(of_->client(), path(), *entry, std::move(loaded), step_options());
+  auto loaded = machine_step<config_content>([this, then, uuid = entry->uuid](result<config_content> content) {
+    if (content) return (this->*then)(*std::move(content));
+    const auto& why = content.error();
+    if (goes_on_after(why.code())) return read_index();
+    if (why.code() == errc::data_inconsistency) return on_damaged(then, why.detail());
+    if (why.code() == errc::no_auth) {
+      if (!needs_content(then)) return on_current(config_content());
+      return end(failure(errc::no_auth,
+                         "this client may read the store's znode, but not the generation; "
+                         "change the ACL of the whole tree, or replace the whole configuration"));
+    }
+    if (why.code() != errc::no_node) return end(failure(why.code(), why.detail()));
+    // It is history by now, unless somebody removed its parts: then a second look finds the same.
+    if (std::exchange(missing_, uuid) != uuid) return read_index();
+    on_damaged(then, "another client deleted the znodes that hold a generation's content");
+  });
+  load_generation(steps(), path(), *entry, std::move(loaded), rest());
 }
 
 /// Only a publication of changes needs the current content, so the other two can repair a store.
@@ -237,36 +215,31 @@ void config_publication::offer(config_content next) {
 
 /// The current content may come from this store's snapshot, which does not show that a piece was deleted or overwritten.
 void config_publication::skip_unless_damaged() {
-  handler<config_content> loaded = [self = shared_from_this()](const result<config_content>& stored) {
-    if (self->over_) return;
-    if (stored && *stored == self->current_) return self->skip_unless_outdated();
-    self->switch_to(self->current_);
+  auto loaded = [this](const result<config_content>& stored) {
+    if (stored && *stored == current_) return skip_unless_outdated();
+    switch_to(current_);
   };
-  load_generation(of_->client(), path(), index_.entries.front(), on_handlers(of_->client(), std::move(loaded)),
-                  step_options());
+  load_generation(steps(), path(), index_.entries.front(), machine_step<config_content>(loaded), rest());
 }
 
 /// No write checks the index's version here, and the index may have come from a lagging server.
 void config_publication::skip_unless_outdated() {
-  handler<node> on_read = [self = shared_from_this()](const result<node>& index) {
-    if (self->over_) return;
-    if (!index) return self->on_unread(index.error());
-    if (index->stat.mzxid != self->stat_.mzxid) return self->read_index();
-    const auto& entry = self->index_.entries.front();
-    self->of_->show_published(
-        {self->stat_.czxid, entry, std::make_shared<const config_content>(std::move(self->current_))});
-    self->end(config_published{entry.generation, {}});
+  auto confirmed = [this](const result<node>& index) {
+    if (!index) return on_unread(index.error());
+    if (index->stat.mzxid != stat_.mzxid) return read_index();
+    const auto& entry = index_.entries.front();
+    of_->show_published({stat_.czxid, entry, std::make_shared<const config_content>(std::move(current_))});
+    end(config_published{entry.generation, {}});
   };
   const auto found = std::make_shared<node>();
-  run_machine(of_->client(), std::make_unique<fenced_read_machine>(path(), found),
-              handler<node>(on_handlers(of_->client(), std::move(on_read))), step_options(),
+  run_machine(steps(), std::make_unique<fenced_read_machine>(path(), found), machine_step<node>(confirmed), rest(),
               [found](const verdict&) { return *found; });
 }
 
 void config_publication::switch_to(config_content next) {
+  if (const auto why = limit().why_ended()) return end(failure(*why));
   const auto text = format_config(next);
   progress_ = std::make_shared<publish_progress>();
-  offering_ = true;
   const auto& options = of_->options();
   auto machine = std::make_unique<publish_machine>(publish_settings{.path = path(),
                                                                     .seen = index_,
@@ -274,62 +247,36 @@ void config_publication::switch_to(config_content next) {
                                                                     .parts = cut(text, options.part_bytes),
                                                                     .history = history_length(),
                                                                     .acl = acl_},
-                                                   progress_, keep_open(of_->client()));
-  auto offered = [self = shared_from_this(), next = std::move(next)](const result<void>& how) mutable {
-    auto failed = how ? std::nullopt : std::optional(how.error());
-    run_handler(self->of_->client(), [self, next = std::move(next), failed = std::move(failed)]() mutable {
-      self->on_offered(std::move(next), std::move(failed));
-    });
+                                                   progress_, keep_open(steps()));
+  auto offered = machine_step<void>(
+      [this, next = std::move(next)](const result<void>& how) mutable { on_offered(std::move(next), how); });
+  // A store that publishes without a pause is faster than its rivals, which have to load its generation. It would never lose.
+  auto on_rival = [races = of_->races(), took = clock_now(steps()) - began_](const emit_action& /*notice*/) {
+    races->note_lost(took);
   };
   auto unless_beaten = [path = path()](const verdict& end) {
     return end.said.what == publish_machine::emit_beaten ? error(errc::bad_version, "config_store", path)
                                                          : result<void>();
   };
-  run_machine(of_->client(), std::move(machine), std::move(offered), step_options(), std::move(unless_beaten));
+  run_machine(steps(), std::move(machine), std::move(offered), rest(), std::move(unless_beaten), std::move(on_rival));
 }
 
-void config_publication::on_offered(config_content next, std::optional<error> failed) {
-  offering_ = false;
-  if (!failed) {
+void config_publication::on_offered(config_content next, const result<void>& how) {
+  if (how) {
+    of_->races()->note_won();
     const auto generation = progress_->entry.generation;
     auto changes = diff(current_, next);
     of_->show_published({stat_.czxid, progress_->entry, std::make_shared<const config_content>(std::move(next))});
     return end(config_published{generation, std::move(changes)});
   }
-  const bool unknown = failed->outcome() == outcome::unknown;
-  if (gave_up_) {
-    error own(gave_up_->code(), "config_store", path());
-    if (unknown) own.set_sent(outcome::unknown);
-    return end(std::move(own));
+  const auto code = how.error().code();
+  if (how.error().outcome() == outcome::unknown) return end(how.error());
+  if (code == errc::bad_version && !expected_) {
+    of_->races()->note_lost(clock_now(steps()) - began_);
+    return attempt();
   }
-  const bool beaten = failed->code() == errc::bad_version && !expected_;
-  const bool lost = failed->code() == errc::connection_loss || failed->code() == errc::session_lost;
-  if (!unknown && (beaten || lost)) return read_index();
-  end(*std::move(failed));
-}
-
-// ---- the end --------------------------------------------------------------------------------------------------------
-
-void config_publication::end(result<config_published> how) {
-  outcome_.emplace(std::move(how));
-  if (gave_up_) return finish({});
-  if (auto ended = std::exchange(ended_, nullptr)) ended({});
-  run_handler(of_->client(), [self = shared_from_this()] { self->finish({}); });
-}
-
-void config_publication::finish(const result<void>& why) {
-  if (over_) return;
-  if (!why && !outcome_) {
-    stop_.request_stop();
-    if (offering_) {  // it says in a moment whether anything was sent
-      gave_up_ = why.error();
-      return;
-    }
-    outcome_.emplace(failure(why.error().code(), why.error().detail()));
-  }
-  over_ = true;
-  ended_ = nullptr;
-  if (auto done = std::exchange(done_, nullptr)) done(*std::move(outcome_));
+  if (zkr::detail::is_temporary(code) || code == errc::session_lost) return read_index();
+  end(how.error());
 }
 
 error config_publication::failure(errc code, std::string detail) const {

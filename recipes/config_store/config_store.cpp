@@ -29,7 +29,8 @@ handler<T> for_user(const follower_pointer& of, handler<T> done) {
 
 void begin_publication(const follower_pointer& of, config_order what, config_store::expectation expected,
                        handler<config_published> done, call_options wait) {
-  std::make_shared<recipes::config_publication>(of, std::move(what), expected, std::move(done))->run(std::move(wait));
+  if (!wait.timeout) wait.timeout = recipes::default_timeout;
+  std::make_shared<recipes::config_publication>(of, std::move(what), expected, std::move(wait))->run(std::move(done));
 }
 
 result<config_published> publish_and_wait(const follower_pointer& of, config_order what,

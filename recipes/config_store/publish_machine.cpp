@@ -1,5 +1,7 @@
 #include "recipes/config_store/publish_machine.hpp"
 
+#include <algorithm>
+
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
 
@@ -86,12 +88,24 @@ void publish_machine::on_switched(settled<committed> switched) {
     published();
   } else if (switched.is(errc::bad_version)) {
     conclude({emit_beaten});
+    return withdraw();
   } else if (switched.is(errc::no_node) && switched.error().failed_operation() != 0U) {
     failed(own_error(errc::ownership_lost, "another client deleted the publisher's marker znode"));
   } else {
     failed(own_error(switched.error()));
   }
   clear();
+}
+
+/// No index has ever named these parts. A survey would make every loser delete the parts of all others, so the winner does that.
+void publish_machine::withdraw() {
+  enter("withdrawing");
+  transaction own;
+  for (std::size_t part = 0; part < settings_.parts.size(); ++part) own.remove(below(part_node(entry_.uuid, part)));
+  own.remove(mark());
+  send_write(
+      commit{std::move(own)}, late_copy::use_new_name(mark()),
+      [this](settled<committed> removed) { removed ? end() : clear(); }, &publish_machine::clear);
 }
 
 /// What was sent to be switched is found out.
@@ -133,6 +147,7 @@ void publish_machine::on_index(settled<node> index) {
     return end();
   }
   if (!has_concluded()) judge(*index);
+  if (std::ranges::any_of(children_, is_publisher_node)) act(emit_action{.what = emit_notice});
   const auto now = intact_index(*index);  // Without the index, the parts are all that is left of the history.
   auto names = leftovers(children_, now.value_or(config_index()));
   // If this index has never named our own parts, they go all the same. A repair would take them for a generation.

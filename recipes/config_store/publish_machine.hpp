@@ -26,6 +26,7 @@ struct publish_progress {
 };
 
 /// One publication that finds out whether it was applied, and removes what dead publishers and old generations left.
+/// It emits an emit_notice if it sees the mark of another publisher.
 /// recipes/config_store/PROTOCOL.md has the table that this class follows.
 class publish_machine final : public settled_machine {
  public:
@@ -50,6 +51,7 @@ class publish_machine final : public settled_machine {
   void count_upload();
   void switch_over();
   void on_switched(settled<committed> switched);
+  void withdraw();
   void clear();
   void on_index(settled<node> index);
   void judge(const node& index);

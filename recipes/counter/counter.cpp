@@ -9,9 +9,9 @@ namespace {
 
 using recipes::from_node_data;
 using recipes::to_node_data;
+using recipes::update_kind;
 using recipes::versioned_node;
 using recipes::versioned_node_settings;
-using recipes::when_unknown;
 
 constexpr std::string_view recipe = "counter";
 
@@ -29,7 +29,8 @@ versioned_node_settings settings_of(counter_options options) {
                               .path = std::move(options.path),
                               .initial = initial.value_or(std::string()),
                               .acl = std::move(options.acl),
-                              .parent_acl = std::move(options.parent_acl)};
+                              .parent_acl = std::move(options.parent_acl),
+                              .merges = true};
   if (!initial) all.refusal = does_not_fit(all.path);
   return all;
 }
@@ -127,13 +128,13 @@ handler<node> in_terms_of(handler<T> done, Value value) {
 }
 
 result<node> run(versioned_node& on, counter_format format, step how, call_options wait,
-                 when_unknown policy = when_unknown::fail) {
-  return on.update(in_terms_of_nodes(reader_of(on, format), std::move(how)), policy, std::move(wait));
+                 update_kind kind = update_kind::at_most_once) {
+  return on.update(in_terms_of_nodes(reader_of(on, format), std::move(how)), kind, std::move(wait));
 }
 
 void start(versioned_node& on, counter_format format, step how, handler<node> done, call_options wait,
-           when_unknown policy = when_unknown::fail) {
-  on.async_update(in_terms_of_nodes(reader_of(on, format), std::move(how)), policy, std::move(done), std::move(wait));
+           update_kind kind = update_kind::at_most_once) {
+  on.async_update(in_terms_of_nodes(reader_of(on, format), std::move(how)), kind, std::move(done), std::move(wait));
 }
 
 /// A mismatch is decided by a read alone, so the server has to catch up first. The read follows in the same round trip.
@@ -149,13 +150,14 @@ counter::counter(operations client, counter_options options)
       node_(std::make_shared<versioned_node>(std::move(client), settings_of(std::move(options)))) {}
 
 result<std::int64_t> counter::get(call_options wait) {
-  return run(*recipes::node_of(node_), format_, stay(), std::move(wait))
+  return run(*recipes::node_of(node_), format_, stay(), std::move(wait), update_kind::read)
       .transform(number_in(reader_of(*recipes::node_of(node_), format_)));
 }
 
 void counter::async_get(handler<std::int64_t> done, call_options wait) {
   start(*recipes::node_of(node_), format_, stay(),
-        in_terms_of(std::move(done), number_in(reader_of(*recipes::node_of(node_), format_))), std::move(wait));
+        in_terms_of(std::move(done), number_in(reader_of(*recipes::node_of(node_), format_))), std::move(wait),
+        update_kind::read);
 }
 
 result<std::int64_t> counter::add(std::int64_t delta, call_options wait) {
@@ -171,7 +173,7 @@ void counter::async_add(std::int64_t delta, handler<std::int64_t> done, call_opt
 result<id_block> counter::allocate(std::int64_t count, call_options wait) {
   const auto& path = recipes::node_of(node_)->settings().path;
   if (count < 1) return bad_count(path);
-  return run(*recipes::node_of(node_), format_, plus(count, path), std::move(wait), when_unknown::write_again)
+  return run(*recipes::node_of(node_), format_, plus(count, path), std::move(wait), update_kind::at_least_once)
       .transform(block_before(reader_of(*recipes::node_of(node_), format_), count));
 }
 
@@ -182,18 +184,18 @@ void counter::async_allocate(std::int64_t count, handler<id_block> done, call_op
   }
   start(*recipes::node_of(node_), format_, plus(count, path),
         in_terms_of(std::move(done), block_before(reader_of(*recipes::node_of(node_), format_), count)),
-        std::move(wait), when_unknown::write_again);
+        std::move(wait), update_kind::at_least_once);
 }
 
 result<void> counter::set(std::int64_t value, call_options wait) {
   auto& on = *recipes::node_of(node_);
-  return without_value(on.update(become(reader_of(on, format_), value), when_unknown::fail, std::move(wait)));
+  return without_value(on.update(become(reader_of(on, format_), value), update_kind::at_most_once, std::move(wait)));
 }
 
 void counter::async_set(std::int64_t value, handler<void> done, call_options wait) {
   auto answer = [done = std::move(done)](const result<node>& got) mutable { done(without_value(got)); };
   auto& on = *recipes::node_of(node_);
-  on.async_update(become(reader_of(on, format_), value), when_unknown::fail, std::move(answer), std::move(wait));
+  on.async_update(become(reader_of(on, format_), value), update_kind::at_most_once, std::move(answer), std::move(wait));
 }
 
 result<bool> counter::compare_and_set(std::int64_t expected, std::int64_t next, call_options wait) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/deadline.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/queue/acquisitions.hpp"
 #include "recipes/scheduled_job/job_actions.hpp"
@@ -68,14 +69,13 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
         lock_options_(std::move(lock)),
         how_(how),
         done_(std::move(done)),
-        stop_(wait.stop),
         called_(clock_now(client_)),
-        deadline_(wait.timeout ? deadline_after(called_, *wait.timeout) : no_deadline) {}
+        deadline_(client_, wait) {}
 
   void lock() {
     start_mutex(
         client_, lock_options_, how_ == job_wait::for_nothing ? queue_patience::once : queue_patience::wait,
-        [self = shared_from_this()](result<maybe_lock> got) { self->on_lock(std::move(got)); }, remaining());
+        [self = shared_from_this()](result<maybe_lock> got) { self->on_lock(std::move(got)); }, deadline_.left());
   }
 
  private:
@@ -83,10 +83,6 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
 
   /// A run that starts now would be interrupted.
   [[nodiscard]] bool is_closing() const { return client_.session().state == session_state::closed; }
-
-  [[nodiscard]] call_options remaining() const {
-    return {.timeout = deadline_ == no_deadline ? time_limit() : deadline_ - clock_now(client_), .stop = stop_};
-  }
 
   void on_lock(result<maybe_lock> got) {
     if (!got.has_value()) return done_(std::move(got).error());
@@ -112,7 +108,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
         .read_clock = read_clock,
         .change = [self](job_history history) { return self->plan(std::move(history)); }};
     run_machine(client_, std::make_unique<job_update_machine>(std::move(update)),
-                handler<void>([self](const result<void>& stored) { self->on_stored(stored); }), remaining());
+                handler<void>([self](const result<void>& stored) { self->on_stored(stored); }), deadline_.left());
   }
 
   [[nodiscard]] std::chrono::milliseconds since(time_point then) const {
@@ -243,7 +239,7 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
       slept ? self->lock() : self->done_(error(slept.error().code(), "scheduled_job", self->options_.path));
     };
     zkr::detail::start_wait(client_, std::clamp<duration>(left, std::chrono::milliseconds(1), interval),
-                            std::move(then), remaining());
+                            std::move(then), deadline_.left());
   }
 
   [[nodiscard]] bool was_clock_set() const {
@@ -268,9 +264,8 @@ class job_starter : public std::enable_shared_from_this<job_starter> {
   const mutex_options lock_options_;
   const job_wait how_;
   handler<maybe<job_run>> done_;
-  const std::stop_token stop_;
   const time_point called_;
-  const time_point deadline_;
+  const zkr::detail::deadline deadline_;
   held_lock lock_;
   std::shared_ptr<void> open_;  // while an entry may have to be withdrawn
   transaction fence_;

@@ -6,8 +6,8 @@
 namespace zkr {
 namespace {
 
+using recipes::update_kind;
 using recipes::versioned_node;
-using recipes::when_unknown;
 
 versioned_node::change in_terms_of_nodes(shared_value::change how) {
   return
@@ -38,11 +38,11 @@ shared_value::shared_value(operations client, shared_value_options options)
                                                               .parent_acl = std::move(options.parent_acl)})) {}
 
 result<node> shared_value::get(call_options wait) {
-  return recipes::node_of(node_)->update(no_change(), when_unknown::fail, std::move(wait));
+  return recipes::node_of(node_)->update(no_change(), update_kind::read, std::move(wait));
 }
 
 void shared_value::async_get(handler<node> done, call_options wait) {
-  recipes::node_of(node_)->async_update(no_change(), when_unknown::fail, std::move(done), std::move(wait));
+  recipes::node_of(node_)->async_update(no_change(), update_kind::read, std::move(done), std::move(wait));
 }
 
 result<std::optional<stat_t>> shared_value::try_set(std::string value, const stat_t& seen, call_options wait) {
@@ -56,7 +56,7 @@ void shared_value::async_try_set(std::string value, const stat_t& seen, handler<
 
 result<node> shared_value::update(change how, call_options wait) {
   if (!how) return no_change(recipes::node_of(node_)->settings().path);
-  return recipes::node_of(node_)->update(in_terms_of_nodes(std::move(how)), when_unknown::fail, std::move(wait));
+  return recipes::node_of(node_)->update(in_terms_of_nodes(std::move(how)), update_kind::at_most_once, std::move(wait));
 }
 
 void shared_value::async_update(change how, handler<node> done, call_options wait) {
@@ -65,16 +65,17 @@ void shared_value::async_update(change how, handler<node> done, call_options wai
         client_,
         [done = std::move(done), path = recipes::node_of(node_)->settings().path]() mutable { done(no_change(path)); });
   }
-  recipes::node_of(node_)->async_update(in_terms_of_nodes(std::move(how)), when_unknown::fail, std::move(done),
+  recipes::node_of(node_)->async_update(in_terms_of_nodes(std::move(how)), update_kind::at_most_once, std::move(done),
                                         std::move(wait));
 }
 
 result<node> shared_value::set(std::string value, call_options wait) {
-  return recipes::node_of(node_)->update(always(std::move(value)), when_unknown::fail, std::move(wait));
+  return recipes::node_of(node_)->update(always(std::move(value)), update_kind::at_most_once, std::move(wait));
 }
 
 void shared_value::async_set(std::string value, handler<node> done, call_options wait) {
-  recipes::node_of(node_)->async_update(always(std::move(value)), when_unknown::fail, std::move(done), std::move(wait));
+  recipes::node_of(node_)->async_update(always(std::move(value)), update_kind::at_most_once, std::move(done),
+                                        std::move(wait));
 }
 
 subscription shared_value::watch(unique_function<void(const node_change&)> handler) {

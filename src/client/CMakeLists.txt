@@ -4,11 +4,14 @@ target_sources(
     client.cpp
     client_options.cpp
     client_options_text.cpp
+    compound.cpp
     core/default_acl.cpp
     handler_places.cpp
     multi_read.cpp
     operations.cpp
+    read_tree.cpp
     recursive_watch.cpp
+    remove_tree.cpp
     request_rules.cpp
     server_queries.cpp
     stderr_observer.cpp
@@ -19,6 +22,7 @@ target_sources(
     watcher.cpp
     calls/call_pipeline.cpp
     calls/call_queue.cpp
+    calls/classify.cpp
     calls/create_fallback.cpp
     calls/own_call.cpp
     calls/send_window.cpp

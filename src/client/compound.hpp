@@ -6,36 +6,49 @@
 #include <string_view>
 #include <utility>
 
-#include "client/core/access.hpp"
-#include "client/core/client_core.hpp"
+#include "client/calls/classify.hpp"
+#include "client/deadline.hpp"
 #include "zkrecipes/recipes/machine.hpp"
+#include "zkrecipes/timer.hpp"
 
 namespace zkr::detail {
 
-/// What several operations make up: the steps are issued and answered on the client's step strand, one thing at a time,
-/// under one deadline and one stop token. It ends once, when no step of it is on its way any more: nothing that it sent is
-/// applied after that, but for what its error calls unknown.
+/// Returns a handle whose handlers run on the client's step strand, which the application cannot hold up. Its calls wait for
+/// room, as blocking calls do.
+[[nodiscard]] operations on_step_strand(const operations& client);
+[[nodiscard]] bool has_client(const operations& client) noexcept;
+/// Returns `wait`, with client_options::operation_timeout if it has no timeout.
+[[nodiscard]] call_options with_operation_timeout(const operations& client, call_options wait);
+/// Returns how many requests an operation may have in flight if it wants `wanted`. That is at most half of
+/// client_options::max_in_flight, so that the application's other calls do not fail with `overloaded`.
+[[nodiscard]] std::size_t share_of_requests(const operations& client, std::size_t wanted) noexcept;
+/// Returns the pause before a retry, which doubles with the number of earlier `failures`, up to a second.
+[[nodiscard]] duration retry_pause(const operations& client, int failures) noexcept;
+
+/// The base class of an operation that has several steps, and is not a machine. The steps run on one strand, under one
+/// deadline and one stop token. The operation completes once, when none of its steps is in flight. Nothing that it has sent
+/// is applied after that, unless its error has outcome::unknown.
 ///
-/// A derived class has begin(), and makes every handler of a step with step() or write_step().
+/// A derived class implements begin(). It sends requests with read() and write(), which retry them. For any other step, it
+/// gets a handler from step(), write_step() or machine_step(), and the options from rest(). Only these handlers own the
+/// operation, so an executor that discards them frees it.
 template <typename T>
 class compound : public std::enable_shared_from_this<compound<T>> {
  public:
-  compound(const operations& client, std::string_view name, std::string path, call_options wait)
-      : core_(recipe_access::core(client)),
-        steps_(core_, core_->dispatch().step_executor(), recipe_access::generation(client)),
+  /// @param steps The steps run where the handlers of this handle do. Use on_step_strand() unless they call the application.
+  compound(operations steps, std::string_view name, std::string path, call_options wait)
+      : steps_(std::move(steps)),
         name_(name),
         path_(std::move(path)),
-        wait_(std::move(wait)),
-        deadline_(deadline_after(core_->runtime().clock().now(),
-                                 wait_.timeout.value_or(core_->options().operation_timeout))) {}
+        limit_(steps_, with_operation_timeout(steps_, std::move(wait))) {}
   compound(const compound&) = delete;
   compound& operator=(const compound&) = delete;
   virtual ~compound() = default;
 
-  /// @param done  called on the core's step strand.
+  /// @param done  It is called on the strand of the steps.
   void run(handler<T> done) {
     done_ = std::move(done);
-    core_->dispatch().step_strand()->run([self = this->shared_from_this()] {
+    recipes::run_handler(operations(steps_), [self = this->shared_from_this()] {
       self->begin();
       self->settle();
     });
@@ -43,6 +56,28 @@ class compound : public std::enable_shared_from_this<compound<T>> {
 
  protected:
   virtual void begin() = 0;
+
+  /// Calls `send` with a handler, and again after a pause for as long as recipes::classify() says `again`. `react` gets the
+  /// last answer. A retry follows the requests that were sent meanwhile.
+  template <typename Answer, typename Send, typename React>
+  void read(Send send, React react) {
+    request<Answer, false>(std::move(send), std::move(react), 0);
+  }
+  /// The same for a write. It is not retried if its outcome is unknown.
+  template <typename Answer, typename Send, typename React>
+  void write(Send send, React react) {
+    request<Answer, true>(std::move(send), std::move(react), 0);
+  }
+
+  /// Calls `then` after `span`, or at once if that is zero. The operation fails if its wait ends first.
+  template <typename Then>
+  void pause(duration span, Then then) {
+    if (span == duration::zero()) return then();
+    auto react = [this, then = std::move(then)](const result<void>& waited) mutable {
+      waited ? then() : fail(waited.error());
+    };
+    start_wait(steps_, span, machine_step<void>(std::move(react)), rest());
+  }
 
   /// The handler of a step that reads: `react` gets its answer, unless this operation has failed meanwhile. The steps'
   /// handlers keep it alive.
@@ -63,6 +98,14 @@ class compound : public std::enable_shared_from_this<compound<T>> {
       answered(std::move(answer));
     };
   }
+  /// Like step(), for a handler that is called on another strand, such as that of run_machine().
+  template <typename Answer, typename React>
+  handler<Answer> machine_step(React react) {
+    return [on = steps_, answered = step<Answer>(std::move(react))](result<Answer> answer) mutable {
+      recipes::run_handler(
+          on, [answered = std::move(answered), answer = std::move(answer)]() mutable { answered(std::move(answer)); });
+    };
+  }
   /// It has been found out that nothing of what was written has been applied, or will be.
   void nothing_was_applied() noexcept { changed_ = false; }
 
@@ -74,40 +117,53 @@ class compound : public std::enable_shared_from_this<compound<T>> {
       steps_ = steps_.pinned();
       then();
     };
-    if (core_->session().state != session_state::lost) return pin({});
-    steps_.async_sync("/", step<void>(std::move(pin)), rest());
+    if (steps_.session().state != session_state::lost) return pin({});
+    read<void>([this](auto done) { steps_.async_sync("/", std::move(done), rest()); }, std::move(pin));
   }
 
   /// What is left of the time, for the next step.
-  [[nodiscard]] call_options rest() const {
-    return {.timeout = deadline_ - core_->runtime().clock().now(), .stop = wait_.stop};
-  }
+  [[nodiscard]] call_options rest() const { return limit_.left(); }
+  [[nodiscard]] const deadline& limit() const noexcept { return limit_; }
   [[nodiscard]] operations& steps() noexcept { return steps_; }
-  [[nodiscard]] client_core& core() const noexcept { return *core_; }
   [[nodiscard]] const std::string& path() const noexcept { return path_; }
   [[nodiscard]] std::string_view name() const noexcept { return name_; }
   [[nodiscard]] std::size_t outstanding() const noexcept { return outstanding_; }
   [[nodiscard]] bool ended() const noexcept { return outcome_.has_value(); }
 
+  /// Ends it with a result, which may be an error that is ready for the caller. The first one counts.
+  void end(result<T> how) {
+    if (!outcome_) outcome_.emplace(std::move(how));
+  }
   void succeed(result<T> value) { end(std::move(value)); }
-  /// Ends it with the failure of a step. The first one counts.
+  /// Ends it with the failure of a step.
   void fail(const error& why) {
+    if (ended()) return;
     error own(why.code(), name_, why.path().empty() ? path_ : why.path(), why.detail());
     own_sent_ = why.sent();
     if (const auto index = why.failed_operation()) own.set_failed_operation(*index);
     end(std::move(own));
   }
 
-  /// Whether a write that failed so may be sent again, where a repetition does no harm: its connection was lost. (It then
-  /// waits for the next one.)
-  [[nodiscard]] static bool worth_repeating(const error& why) noexcept {
-    return why.code() == errc::connection_loss || why.code() == errc::session_moved;
+ private:
+  template <typename Answer, bool Writes, typename Send, typename React>
+  void request(Send send, React react, int failures) {
+    auto on_answer = [this, send, react = std::move(react), failures](result<Answer> answer) mutable {
+      if (answer || recipes::classify(answer.error()) != recipes::trouble::again) return react(std::move(answer));
+      auto retry = [this, send = std::move(send), react = std::move(react), failures,
+                    why = answer.error()](const result<void>& waited) mutable {
+        if (waited) return request<Answer, Writes>(std::move(send), std::move(react), failures + 1);
+        react(result<Answer>(error(waited.error().code(), name_, why.path(),
+                                   "the last attempt failed with " + std::string(to_string(why.code())))));
+      };
+      start_wait(steps_, retry_pause(steps_, failures), machine_step<void>(std::move(retry)), rest());
+    };
+    if constexpr (Writes) {
+      send(write_step<Answer>(std::move(on_answer)));
+    } else {
+      send(step<Answer>(std::move(on_answer)));
+    }
   }
 
- private:
-  void end(result<T> how) {
-    if (!outcome_) outcome_.emplace(std::move(how));
-  }
   void settle() {
     if (!outcome_ || outstanding_ != 0 || !done_) return;
     if (!*outcome_ && (own_sent_ || changed_)) {
@@ -117,12 +173,10 @@ class compound : public std::enable_shared_from_this<compound<T>> {
     done(*std::move(outcome_));
   }
 
-  const std::shared_ptr<client_core> core_;
   operations steps_;
   const std::string_view name_;
   const std::string path_;
-  const call_options wait_;
-  const time_point deadline_;
+  const deadline limit_;
   handler<T> done_;
   std::size_t outstanding_ = 0;
   bool changed_ = false;  ///< Something was applied, or may have been.
@@ -139,7 +193,7 @@ result<T> block_on_compound(const operations& client, std::string_view name, Mak
 /// The asynchronous form: `done` runs where the handlers of `client` run.
 template <typename T, typename Make>
 void start_compound(const operations& client, std::string_view name, handler<T> done, Make make) {
-  if (!recipe_access::core(client)) {
+  if (!has_client(client)) {
     if (done) done(error(errc::closed, name));
     return;
   }

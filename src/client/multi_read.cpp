@@ -32,7 +32,7 @@ nodes nodes_of(const std::vector<std::string>& paths, const wire::reply& body) {
 class all_reader final : public detail::compound<nodes> {
  public:
   all_reader(const operations& client, std::vector<std::string> paths, call_options wait)
-      : compound(client, "get_all", {}, std::move(wait)), paths_(std::move(paths)) {}
+      : compound(detail::on_step_strand(client), "get_all", {}, std::move(wait)), paths_(std::move(paths)) {}
 
  private:
   void begin() override {
@@ -40,25 +40,25 @@ class all_reader final : public detail::compound<nodes> {
     for (const auto& one : paths_) {
       if (auto refused = detail::why_refuse_path("get_all", one)) return fail(*refused);
     }
-    detail::async_read_all(steps(), paths_, step<nodes>([this](result<nodes> answer) {
-                             if (answer) return succeed(std::move(answer));
-                             if (answer.error().code() != errc::unsupported) return fail(answer.error());
-                             read_one_by_one();
-                           }),
-                           rest());
+    auto on_read = [this](result<nodes> answer) {
+      if (answer) return succeed(std::move(answer));
+      if (answer.error().code() != errc::unsupported) return fail(answer.error());
+      read_one_by_one();
+    };
+    read<nodes>([this](auto done) { detail::async_read_all(steps(), paths_, std::move(done), rest()); }, on_read);
   }
 
   void read_one_by_one() {
     found_.assign(paths_.size(), error(errc::closed, "get"));
     for (std::size_t i = 0; i < paths_.size(); ++i) {
-      steps().async_get(paths_[i], step<node>([this, i](result<node> answer) {
-                          const bool refused = !answer && (answer.error().code() == errc::no_node ||
-                                                           answer.error().code() == errc::no_auth);
-                          if (!answer && !refused) return fail(answer.error());
-                          found_[i] = std::move(answer);
-                          if (++known_ == found_.size()) succeed(std::move(found_));
-                        }),
-                        {}, rest());
+      auto on_read = [this, i](result<node> answer) {
+        const bool refused =
+            !answer && (answer.error().code() == errc::no_node || answer.error().code() == errc::no_auth);
+        if (!answer && !refused) return fail(answer.error());
+        found_[i] = std::move(answer);
+        if (++known_ == found_.size()) succeed(std::move(found_));
+      };
+      read<node>([this, i](auto done) { steps().async_get(paths_[i], std::move(done), {}, rest()); }, on_read);
     }
   }
 

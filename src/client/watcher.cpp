@@ -4,6 +4,7 @@
 #include <compare>
 #include <functional>
 
+#include "client/calls/classify.hpp"
 #include "client/core/access.hpp"
 #include "client/core/client_core.hpp"
 #include "client/fence.hpp"
@@ -220,7 +221,7 @@ class node_watcher final : public subscription_state,
   void on_problem(const error& why) {
     if (why.code() == errc::session_lost || why.code() == errc::closed) return;  // the session's own event follows
     // An overloaded server only delays the subscription, as a lost connection does.
-    const bool busy = why.code() == errc::throttled || why.code() == errc::request_timeout;
+    const bool busy = detail::is_temporary(why.code());
     if (!busy) report({.problem = why.code()}, Kind::report(path_, {}, why));
     const auto core = this->core();
     if (!core) return;

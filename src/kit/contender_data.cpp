@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "client/core/access.hpp"
+#include "client/deadline.hpp"
 #include "core/per_process.hpp"
 #include "kit/contender_write.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
@@ -71,10 +72,9 @@ void async_set_payload(const grant& held, std::string payload, handler<void> don
   recipes::contender_write what{name, held.path(), held.fencing_token(), std::move(payload)};
   what.condition.only_while(held);
   if (!wait.timeout) wait.timeout = recipe_access::core(state->client())->options().operation_timeout;
-  const auto deadline = deadline_after(recipes::clock_now(state->client()), *wait.timeout);
 
   const auto started = std::make_shared<bool>(false);
-  auto on_turn = [state, started, deadline, stop = wait.stop, what = std::move(what),
+  auto on_turn = [state, started, until = deadline(state->client(), wait), what = std::move(what),
                   done = std::move(done)](const result<void>& waited) mutable {
     if (!waited) return done(error(waited.error().code(), what.operation, what.path));
     *started = true;
@@ -82,8 +82,7 @@ void async_set_payload(const grant& held, std::string payload, handler<void> don
       done(std::move(written));
       payload_order::get().next(state);
     };
-    write_contender(state->client(), std::move(what), std::move(ended),
-                    {.timeout = deadline - recipes::clock_now(state->client()), .stop = std::move(stop)});
+    write_contender(state->client(), std::move(what), std::move(ended), until.left());
   };
   recipes::limit(state->client(), name, std::move(on_turn), wait, [&](handler<void> begin) {
     payload_order::get().enter(state, [started, begin = std::move(begin)]() mutable {

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "client/compound.hpp"
+#include "client/core/access.hpp"
 #include "client/request_rules.hpp"
 #include "kit/marked_commit.hpp"
 #include "kit/settled_write.hpp"
@@ -20,7 +21,8 @@ constexpr std::string_view idempotent_commit_name = "idempotent_commit";
 class resolved_commit final : public detail::compound<recipes::committed> {
  public:
   resolved_commit(const operations& client, transaction writes, idempotent_commit_options options, call_options wait)
-      : compound(client, idempotent_commit_name, std::move(options.marker_parent), std::move(wait)),
+      : compound(detail::on_step_strand(client), idempotent_commit_name, std::move(options.marker_parent),
+                 std::move(wait)),
         writes_(std::move(writes)) {}
 
  private:
@@ -32,7 +34,8 @@ class resolved_commit final : public detail::compound<recipes::committed> {
   };
 
   void begin() override {
-    if (auto why = detail::why_refuse_transaction(writes_, core().largest_request_bytes(), core().chroot()))
+    const auto& core = recipe_access::core(steps());
+    if (auto why = detail::why_refuse_transaction(writes_, core->largest_request_bytes(), core->chroot()))
       return fail(*why);
     if (auto why = detail::why_refuse_path(name(), path())) return fail(*why);
     pin_session([this] { create_marker(); });
@@ -49,7 +52,8 @@ class resolved_commit final : public detail::compound<recipes::committed> {
     if (!marker) {
       const auto& why = marker.error();
       if (why.outcome() == outcome::unknown) discard_marker();
-      if (worth_repeating(why)) return create_marker();
+      if (detail::is_temporary(why.code()))
+        return pause(detail::retry_pause(steps(), failed_markers_++), [this] { create_marker(); });
       const bool is_refusal = why.code() == errc::no_node || why.code() == errc::no_auth;
       return fail(is_refusal ? error(why.code(), name(), marker_,
                                      "cannot create the marker znode; set marker_parent to an existing znode under "
@@ -99,12 +103,18 @@ class resolved_commit final : public detail::compound<recipes::committed> {
     for (auto& [prefix, search] : searches_) list_candidates(prefix, search);
   }
 
+  template <typename React>
+  void look_at(const std::string& which, React react) {
+    read<stat_t>([this, which](auto done) { steps().async_exists(which, std::move(done), {}, rest()); },
+                 std::move(react));
+  }
+
   void read_stat(const std::string& of, std::size_t index) {
     auto take = [this, index](const result<stat_t>& found) {
       if (found && found->mzxid == zxid_) results_[index].stat = *found;
       finish_if_read();
     };
-    steps().async_exists(of, step<stat_t>(take), {}, rest());
+    look_at(of, take);
   }
 
   void list_candidates(const std::string& prefix, sequence_search& search) {
@@ -121,7 +131,8 @@ class resolved_commit final : public detail::compound<recipes::committed> {
       std::sort(search.candidates.begin(), search.candidates.end());
       check_newest_candidate(search);
     };
-    steps().async_children(parent, step<child_list>(std::move(take)), {}, rest());
+    read<child_list>([this, parent](auto done) { steps().async_children(parent, std::move(done), {}, rest()); },
+                     std::move(take));
   }
 
   /// The transaction created the znodes whose czxid is its zxid. Newer znodes have higher numbers.
@@ -137,7 +148,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
       search.candidates.pop_back();
       check_newest_candidate(search);
     };
-    steps().async_exists(search.candidates.back(), step<stat_t>(take), {}, rest());
+    look_at(search.candidates.back(), take);
   }
 
   void finish_if_read() {
@@ -146,6 +157,7 @@ class resolved_commit final : public detail::compound<recipes::committed> {
 
   const transaction writes_;
   std::string marker_;
+  int failed_markers_ = 0;
   recipes::committed results_;
   std::int64_t zxid_ = 0;
   std::set<std::string> created_by_name_;            // They may look like sequential znodes of this transaction.

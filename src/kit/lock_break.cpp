@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/calls/classify.hpp"
 #include "client/core/access.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/conditions.hpp"
@@ -158,8 +159,7 @@ class lock_breaker final : public std::enable_shared_from_this<lock_breaker> {
 
   [[nodiscard]] static bool is_transient(const error& why) noexcept {
     const auto code = why.code();
-    return code == errc::connection_loss || code == errc::session_lost || code == errc::session_moved ||
-           code == errc::throttled || code == errc::bad_version;
+    return is_temporary(code) || code == errc::session_lost || code == errc::bad_version;
   }
 
   void retry_or_fail(const error& why) {

@@ -1,6 +1,7 @@
 #include "kit/marked_commit.hpp"
 
 #include "client/compound.hpp"
+#include "client/core/access.hpp"
 #include "client/fence.hpp"
 #include "zkrecipes/recipes/settled_machine.hpp"
 
@@ -63,7 +64,8 @@ class marked_commit_machine final : public recipes::settled_machine {
 class marked_commit final : public detail::compound<recipes::committed> {
  public:
   marked_commit(const operations& client, transaction writes, const created& marker, call_options wait)
-      : compound(client, marked_commit_name, marker.path, std::move(wait)), machine_(std::move(writes), marker) {}
+      : compound(detail::on_step_strand(client), marked_commit_name, marker.path, std::move(wait)),
+        machine_(std::move(writes), marker) {}
 
  private:
   // What is found later says something only if the session is the one in which the write was sent.
@@ -72,7 +74,7 @@ class marked_commit final : public detail::compound<recipes::committed> {
   }
 
   void feed(const recipes::event& what) {
-    const auto now = core().session();
+    const auto now = steps().session();
     if (now.generation == recipe_access::generation(steps()) && now.id != 0) around_.session_id = now.id;
     const auto* const answer = std::get_if<recipes::reply>(&what);
     const bool shows_owner = answer != nullptr && answer->value && std::holds_alternative<node>(*answer->value);
@@ -97,8 +99,8 @@ class marked_commit final : public detail::compound<recipes::committed> {
     if (auto* all = std::get_if<recipes::commit>(&asked.operation)) {
       auto written = [this, which](const result<recipes::committed>& answer) { take(which, answer); };
       steps().async_commit(std::move(all->writes), write_step<recipes::committed>(written), rest());
-    } else if (auto* read = std::get_if<recipes::read_node>(&asked.operation)) {
-      steps().async_get(read->path, answered<node>(which), {}, rest());
+    } else if (auto* get = std::get_if<recipes::read_node>(&asked.operation)) {
+      steps().async_get(get->path, answered<node>(which), {}, rest());
     } else if (auto* exists = std::get_if<recipes::check_exists>(&asked.operation)) {
       steps().async_exists(exists->path, answered<stat_t>(which), {}, rest());
     } else {
@@ -110,12 +112,12 @@ class marked_commit final : public detail::compound<recipes::committed> {
   handler<Answer> answered(recipes::tag which) {
     return step<Answer>([this, which](const result<Answer>& answer) { take(which, answer); });
   }
-  /// Only a lost connection is got over; what else is no answer of the server's is the caller's to know.
+  /// The machine retries its requests itself, because their order matters. Any other failure of the client ends the call.
   template <typename Answer>
   void take(recipes::tag which, const result<Answer>& answer) {
     if (!answer) {
       const auto& why = answer.error();
-      const bool goes_on = worth_repeating(why) || recipes::classify(why) == recipes::trouble::refused;
+      const bool goes_on = detail::is_temporary(why.code()) || recipes::classify(why) == recipes::trouble::refused;
       return goes_on ? feed(recipes::reply{which, why}) : fail(why);
     }
     recipes::reply_value value;

@@ -102,6 +102,13 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(
+  recipes_races_sim
+  ONE_THREAD
+  common/races_sim_test.cpp
+  LIBS
+  zkrecipes_testing)
+
+zkr_add_test(
   recipes_rules_sim
   ONE_THREAD
   common/application_sim_test.cpp

@@ -101,6 +101,8 @@ zkr_add_test(
   zkr_subjects
   zkrecipes_testing)
 
+zkr_add_test(sim_large_trees ONE_THREAD large_tree_test.cpp TIMEOUT 180 LIBS zkrecipes_testing)
+
 zkr_add_test(sim_settings ONE_THREAD settings_test.cpp TIMEOUT 300 LIBS zkr_subjects zkrecipes_testing)
 
 if(TARGET sim_exploration)

@@ -7,6 +7,7 @@
 #include "cli/common/progress.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/recognition.hpp"
+#include "client/calls/classify.hpp"
 #include "client/session/host_list.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -68,8 +69,8 @@ result<bool> delete_scanned(znode_deleter& deleter, const scanned_tree& tree, st
   const auto deleted = deleter.finish();
   if (deleted) return deleter.first_left.empty();
   const auto code = code_of(deleted);
-  const bool may_pass = code == errc::no_node || code == errc::not_empty || code == errc::connection_loss ||
-                        code == errc::session_moved || code == errc::throttled || code == errc::too_large;
+  const bool may_pass =
+      zkr::detail::is_temporary(code) || code == errc::no_node || code == errc::not_empty || code == errc::too_large;
   return may_pass ? result<bool>(false) : deleted.error();
 }
 

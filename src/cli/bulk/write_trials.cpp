@@ -3,6 +3,7 @@
 #include <string>
 
 #include "cli/bulk/request_window.hpp"
+#include "client/calls/classify.hpp"
 
 namespace zkr::cli {
 
@@ -19,8 +20,7 @@ result<std::vector<error>> run_trials(operations on, std::optional<duration> tim
   request_window window(on, timeout);
   for (int attempt = 0; attempt < most_attempts; ++attempt) {
     for (std::size_t i = 0; i < count; ++i) {
-      const errc last = outcomes[i].code();
-      if (last != errc::connection_loss && last != errc::session_moved && last != errc::throttled) continue;
+      if (!zkr::detail::is_temporary(outcomes[i].code())) continue;
       const auto take = [&outcomes, i](const result<std::vector<transaction_result>>& tried) {
         outcomes[i] = tried ? error(errc::data_inconsistency) : tried.error();
       };

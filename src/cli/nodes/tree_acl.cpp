@@ -16,6 +16,7 @@
 #include "cli/common/progress.hpp"
 #include "cli/common/text.hpp"
 #include "cli/trees/tree_listing.hpp"
+#include "client/calls/classify.hpp"
 #include "core/platform/system_calls.hpp"
 
 namespace zkr::cli {
@@ -59,8 +60,8 @@ class tree_acl_setter {
   static constexpr int max_retries = 5;
 
   static bool is_transient(const error& why) {
-    return why.code() == errc::connection_loss || why.code() == errc::session_lost ||
-           why.code() == errc::session_expired || why.code() == errc::throttled;
+    return zkr::detail::is_temporary(why.code()) || why.code() == errc::session_lost ||
+           why.code() == errc::session_expired;
   }
 
   void remember(tree_node& one) {

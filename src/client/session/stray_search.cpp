@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/calls/classify.hpp"
 #include "client/session/fence_reply.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -12,10 +13,7 @@ constexpr std::size_t stray_questions_in_flight = 64;
 /// With more places, the search asks for all ephemeral znodes of the session instead. That costs a connection on Apache 3.5.
 constexpr std::size_t few_places = 16;
 
-bool is_passing_failure(errc code) noexcept {
-  return code == errc::throttled || code == errc::request_timeout || code == errc::session_moved ||
-         code == errc::connection_loss || code == errc::bad_version;
-}
+bool is_passing_failure(errc code) noexcept { return is_temporary(code) || code == errc::bad_version; }
 
 }  // namespace
 

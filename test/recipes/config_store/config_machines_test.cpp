@@ -63,6 +63,11 @@ struct PublishMachine : ::testing::Test {
     upload();
     EXPECT_EQ(m.answer(second, created{}), lines{switching()});
   }
+  void withdraw() {
+    switch_over();
+    EXPECT_EQ(m.answer("commit [set", refused(errc::bad_version, 0)),
+              (lines{beaten, "commit [remove /s/data-u1-0 -1, remove /s/data-u1-1 -1, remove /s/publisher-u1 -1]"}));
+  }
   void clear_in_doubt() {
     switch_over();
     EXPECT_EQ(m.lose("commit [set"), clearing);
@@ -164,9 +169,23 @@ TEST_F(PublishMachine, switching_not_applied_switches_again) {
   EXPECT_EQ(m.answer("commit [set", errc::connection_loss), lines{switching()});
 }
 
-TEST_F(PublishMachine, switching_another_was_faster) {
-  switch_over();
-  EXPECT_EQ(m.answer("commit [set", refused(errc::bad_version, 0)).front(), beaten);
+TEST_F(PublishMachine, switching_another_was_faster_and_withdrawing_deletes_only_its_own_znodes) {
+  withdraw();
+  EXPECT_EQ(m.answer("commit [remove", committed()), lines{"finish"});
+}
+
+TEST_F(PublishMachine, withdrawing_rejected_or_in_doubt_clears) {
+  withdraw();
+  EXPECT_EQ(m.answer("commit [remove", refused(errc::no_node, 0)), clearing);
+  m.restart(make());
+  withdraw();
+  EXPECT_EQ(m.lose("commit [remove"), clearing);
+}
+
+TEST_F(PublishMachine, withdrawing_ignores_cancel_and_ends_with_the_session) {
+  withdraw();
+  EXPECT_EQ(m.tell(cancel{}), lines{});
+  EXPECT_EQ(m.tell(session_over{}), lines{"finish"});
 }
 
 TEST_F(PublishMachine, switching_without_its_mark_fails) {
@@ -259,7 +278,7 @@ TEST_F(PublishMachine, clearing_removes_the_parts_of_nobody_and_leaves_those_of_
   const auto said = answer_clearing(index_of(), {"data-u1-0", "data-u1-1", part_node(old, 0), dead + "0", dead + "17",
                                                  part_node(alive, 0), publisher_node(alive), "publisher-other", "mine",
                                                  "data-center-1", "data-2026-12-28", dead, dead + "x", dead + "0.bak"});
-  EXPECT_EQ(said, (lines{published, removal(dead + "0"), removal(dead + "17")}));
+  EXPECT_EQ(said, (lines{published, "emit -5 0 ''", removal(dead + "0"), removal(dead + "17")}));
   EXPECT_EQ(m.answer(removal(dead + "0"), errc::no_node), lines{});
   EXPECT_EQ(m.answer(removal(dead + "17"), committed()), lines{"finish"});
 }

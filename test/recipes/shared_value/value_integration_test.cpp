@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <future>
+#include <stdexcept>
 #include <thread>
 
 #include "recipes/support/with_any_server.hpp"
@@ -124,6 +125,39 @@ TEST_F(Values, without_blocking) {
   EXPECT_THAT(done.get_future().get(), ElementsAre("a", "ab", "beaten", "c"));
 }
 
+TEST_F(Values, a_blocking_update_runs_its_function_on_the_calling_thread_where_it_may_block_and_throw) {
+  auto mine = value(one, "a");
+  const auto caller = std::this_thread::get_id();
+  int runs = 0;
+  const auto interfere_once = [&](const std::string& now) {
+    EXPECT_EQ(std::this_thread::get_id(), caller);
+    EXPECT_TRUE(++runs > 1 || one.set(path, "b"));
+    return now + "c";
+  };
+  EXPECT_EQ(mine.update(interfere_once).value().data, "bc");
+  const auto throws = [](const std::string&) -> std::string { throw std::out_of_range("mine"); };
+  EXPECT_THROW((void)mine.update(throws), std::out_of_range);
+  EXPECT_TRUE(mine.set("d"));
+}
+
+TEST_F(Values, blocking_calls_do_not_wait_for_a_busy_handler) {
+  auto mine = value(one);
+  zkr::counter number(one, {.path = folder + "/number"});
+  std::promise<void> calls_ended;
+  std::promise<std::future_status> waited;
+  one.async_exists("/", [&, until = calls_ended.get_future()](const result<stat_t>&) {
+    waited.set_value(until.wait_for(10s * time_factor()));
+  });
+  ASSERT_TRUE(one.exists("/"));
+  mine.async_set("waits for the handler", {});
+  number.async_add(1, {});
+  EXPECT_EQ(number.add().value(), 2);
+  EXPECT_EQ(number.get().value(), 2);
+  EXPECT_TRUE(mine.set("x"));
+  calls_ended.set_value();
+  EXPECT_EQ(waited.get_future().get(), std::future_status::ready);
+}
+
 TEST_F(Values, a_change_that_gives_nothing_writes_nothing) {
   auto mine = value(one, "same");
   const auto before = mine.get().value();
@@ -192,6 +226,21 @@ TEST_F(Values, counters_do_what_they_say) {
   EXPECT_EQ(mine.allocate(10).value(), (id_block{-5, 10}));
   EXPECT_EQ(mine.allocate(1).value(), (id_block{5, 1}));
   EXPECT_EQ(code_of(mine.allocate(0)), errc::invalid_argument);
+}
+
+TEST_F(Values, threads_that_share_a_counter_get_different_sums_and_need_one_marker) {
+  auto mine = counter(one);
+  std::vector<std::atomic<int>> seen(200);
+  {
+    std::vector<std::jthread> all;
+    for (int i = 0; i < 40; ++i) {
+      all.emplace_back([&] {
+        for (int j = 0; j < 5; ++j) ++seen.at(static_cast<std::size_t>(mine.add().value() - 1));
+      });
+    }
+  }
+  for (const auto& times : seen) EXPECT_EQ(times, 1);
+  EXPECT_EQ(one.exists(path).value().num_children, 1);
 }
 
 TEST_F(Values, counters_without_blocking) {

@@ -1,0 +1,45 @@
+#include "recipes/common/contention.hpp"
+
+#include <algorithm>
+
+#include "recipes/common/campaign.hpp"
+
+namespace zkr::recipes {
+namespace {
+
+/// A pause takes at most this share of the call's timeout.
+constexpr int pauses_per_timeout = 8;
+/// An attempt that took longer has waited for something else, such as a connection.
+constexpr duration longest_attempt = std::chrono::milliseconds(200);
+
+}  // namespace
+
+duration contention::next_pause(const zkr::detail::deadline& call) {
+  const auto patience = std::min(call.timeout().value_or(default_timeout), default_timeout);
+  const auto age = call.elapsed();
+  const std::scoped_lock lock(mutex_);
+  const auto now = clock_now(client_);
+  // The window also shrinks by the time for which the object has been idle.
+  window_ -= std::min(window_, now - std::exchange(updated_at_, now));
+  if (window_ == duration::zero() || age >= patience) return duration::zero();
+  // With the sixth power, the pauses are halved after a ninth of the timeout, and negligible after half of it.
+  const double left = 1 - std::chrono::duration<double>(age) / patience;
+  const double cubed = left * left * left;
+  const auto longest =
+      std::chrono::duration_cast<duration>(std::min(window_, patience / pauses_per_timeout) * cubed * cubed);
+  return duration(random_number(client_) % static_cast<std::uint64_t>(longest.count() + 1));
+}
+
+void contention::note_lost(duration attempt) {
+  const std::scoped_lock lock(mutex_);
+  window_ = std::min(window_ + window_ / 2 + std::min(attempt, longest_attempt), default_timeout / pauses_per_timeout);
+  updated_at_ = clock_now(client_);
+}
+
+void contention::note_won() {
+  const std::scoped_lock lock(mutex_);
+  window_ /= 4;
+  updated_at_ = clock_now(client_);
+}
+
+}  // namespace zkr::recipes

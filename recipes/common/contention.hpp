@@ -1,0 +1,31 @@
+#pragma once
+
+#include <mutex>
+
+#include "client/deadline.hpp"
+
+namespace zkr::recipes {
+
+/// The backoff of one object whose writes race with those of other clients. It is thread-safe.
+///
+/// Each attempt starts after a random part of a window, which grows with every lost race and shrinks with every won one. Two
+/// rules keep that fair. The window outlives a call, because a winner that started afresh would starve the losers. And a
+/// call pauses less as it gets older, so that it wins before its timeout.
+class contention {
+ public:
+  explicit contention(operations client) : client_(std::move(client)) {}
+
+  /// Returns how long `call` has to wait before its next attempt. That is zero unless the object has just lost a race.
+  [[nodiscard]] duration next_pause(const zkr::detail::deadline& call);
+  /// @param attempt The time from the read to the rejection of the write.
+  void note_lost(duration attempt);
+  void note_won();
+
+ private:
+  const operations client_;
+  std::mutex mutex_;
+  duration window_{};      // guarded by mutex_
+  time_point updated_at_;  // guarded by mutex_
+};
+
+}  // namespace zkr::recipes

@@ -1,0 +1,228 @@
+#include <list>
+
+#include "client/compound.hpp"
+#include "client/core/access.hpp"
+#include "core/log_line.hpp"
+#include "zkrecipes/path.hpp"
+#include "zkrecipes/tree.hpp"
+
+namespace zkr {
+namespace {
+
+/// Reads the whole tree, and then deletes it from the leaves upwards. It reads a znode again if its deletion finds new
+/// children or loses its reply, because the znode or a child may then be another session's. With `including_ephemerals`, it
+/// reads only in these two cases.
+///
+/// If many znodes are ready, they share a transaction. The znodes of a rejected transaction are deleted one at a time.
+class tree_remover final : public detail::compound<void> {
+ public:
+  tree_remover(const operations& client, std::string path, tree_options how, call_options wait)
+      : compound(detail::on_step_strand(client), "remove_tree", std::move(path), std::move(wait)), how_(how) {}
+
+ private:
+  struct job;
+  using place = std::list<job>::iterator;
+  struct job {
+    std::string path;
+    std::optional<place> parent;
+    bool needs_reading = false;
+    std::size_t below = 0;    ///< Children that are not gone yet.
+    bool seen = false;        ///< It was there, or may have been.
+    bool goes_alone = false;  ///< A transaction that included it was rejected.
+    int failures = 0;         ///< The deletions that have failed with a temporary error.
+  };
+
+  static constexpr std::size_t least_batch = 32;
+  static constexpr std::size_t most_batch = 250;
+  static constexpr std::size_t most_batch_bytes = std::size_t{32} << 10U;
+  static constexpr std::size_t most_batches = 4;
+
+  void begin() override {
+    if (path() == "/" || (path() == "/zookeeper" && core_->chroot().empty())) {
+      return fail(error(errc::invalid_argument, name(), path(), "this znode is reserved and cannot be deleted"));
+    }
+    if (how_.max_in_flight == 0) {
+      return fail(error(errc::invalid_argument, name(), path(), "max_in_flight: must be at least 1"));
+    }
+    add(path(), std::nullopt);
+    go_on();
+  }
+
+  void add(std::string which, std::optional<place> parent) {
+    ready_.push_back(jobs_.insert(jobs_.end(), {std::move(which), parent, !how_.including_ephemerals}));
+  }
+
+  // The last first, and so depth first: what waits is then a path's siblings, not a level of the tree.
+  void go_on() {
+    if (is_walking_ && ready_.empty() && outstanding() == 0) {
+      is_walking_ = false;
+      ready_.assign(leaves_.rbegin(), leaves_.rend());
+    }
+    while (!ended() && !ready_.empty() && outstanding() < window_) {
+      if (ready_.size() >= least_batch && may_share(ready_.back())) {
+        if (batches_ == most_batches) return;
+        remove_batch();
+        continue;
+      }
+      const auto next = ready_.back();
+      ready_.pop_back();
+      next->needs_reading ? list(next) : remove(next);
+    }
+  }
+
+  [[nodiscard]] static bool may_share(place which) noexcept { return !which->needs_reading && !which->goes_alone; }
+
+  void remove_batch() {
+    std::vector<place> batch;
+    transaction all;
+    std::size_t bytes = 0;
+    while (!ready_.empty() && may_share(ready_.back()) && batch.size() < most_batch && bytes < most_batch_bytes) {
+      const auto& which = batch.emplace_back(ready_.back())->path;
+      ready_.pop_back();
+      bytes += core_->chroot().size() + which.size();
+      all.remove(which);
+    }
+    ++batches_;
+    using results = std::vector<transaction_result>;
+    auto on_committed = [this, batch = std::move(batch)](const result<results>& answer) {
+      --batches_;
+      if (!answer && recipes::classify(answer.error()) == recipes::trouble::refused) {
+        for (const auto one : batch) ready_.emplace_back(one)->goes_alone = true;
+      } else {
+        on_removed(batch, answer ? result<void>() : answer.error());
+      }
+      go_on();
+    };
+    steps().async_commit(std::move(all), write_step<results>(std::move(on_committed)), rest());
+  }
+
+  void remove(place which) {
+    auto on_answer = [this, which](const result<void>& answer) {
+      on_removed({which}, answer);
+      go_on();
+    };
+    steps().async_remove(which->path, any_version, write_step<void>(on_answer), rest());
+  }
+
+  // The deletions do not use write(), because another session may take a znode's name before a retry.
+  void on_removed(const std::vector<place>& all, const result<void>& answer) {
+    if (answer) {
+      for (const auto one : all) gone(one);
+    } else if (answer.error().code() == errc::not_empty) {
+      all.front()->seen = true;
+      try_again(all.front(), true);
+    } else if (detail::is_temporary(answer.error().code())) {
+      for (const auto one : all) one->seen = one->seen || answer.error().outcome() == outcome::unknown;
+      pause(detail::retry_pause(steps(), all.front()->failures++), [this, all] {
+        for (const auto one : all) try_again(one, !how_.including_ephemerals);
+        go_on();
+      });
+    } else {
+      on_failed(all.front(), answer.error());
+    }
+  }
+
+  void try_again(place which, bool needs_reading) {
+    which->needs_reading = needs_reading;
+    ready_.push_back(which);
+  }
+
+  void list(place which) {
+    auto send = [this, which](handler<child_list> done) {
+      if (is_walking_ && !which->parent) done = after_sync(std::move(done));
+      steps().async_children(which->path, std::move(done), {}, rest());
+    };
+    read<child_list>(send, [this, which](const result<child_list>& answer) {
+      if (answer) {
+        on_read(which, answer->stat, answer->names);
+      } else if (answer.error().code() == errc::no_auth && !how_.including_ephemerals) {
+        look(which);
+      } else {
+        on_failed(which, answer.error());
+      }
+      go_on();
+    });
+  }
+
+  // A lagging server would show the znodes of a holder that has left. The listing shares the round trip of the sync, and
+  // fails with it.
+  handler<child_list> after_sync(handler<child_list> done) {
+    const auto synced = std::make_shared<result<void>>();
+    steps().async_sync(
+        path(), [synced](result<void> answer) { *synced = std::move(answer); }, rest());
+    return [synced, done = std::move(done)](result<child_list> answer) mutable {
+      done(*synced ? std::move(answer) : result<child_list>(synced->error()));
+    };
+  }
+
+  // A client may delete a leaf that it may not read. Some servers still show the metadata of such a znode.
+  void look(place which) {
+    read<stat_t>([this, which](auto done) { steps().async_exists(which->path, std::move(done), {}, rest()); },
+                 [this, which](const result<stat_t>& answer) {
+                   on_looked(which, answer);
+                   go_on();
+                 });
+  }
+
+  void on_looked(place which, const result<stat_t>& answer) {
+    if (answer && answer->num_children == 0) return on_read(which, *answer, {});
+    if (answer) return fail(error(errc::no_auth, name(), which->path));
+    if (answer.error().code() != errc::no_auth) return on_failed(which, answer.error());
+    fail(error(errc::no_auth, name(), which->path,
+               "this client may not read the znode, so it cannot tell whether another session owns it; get the READ "
+               "permission, or set including_ephemerals"));
+  }
+
+  void on_read(place which, const stat_t& stat, const std::vector<std::string>& children) {
+    if (!how_.including_ephemerals && stat.ephemeral_owner != 0 && stat.ephemeral_owner != core_->session().id) {
+      return fail(error(errc::invalid_state, name(), which->path,
+                        "the znode belongs to session " + detail::hex(stat.ephemeral_owner) +
+                            ", which may hold a lock or a registration with it; stop that client, or set "
+                            "including_ephemerals"));
+    }
+    which->seen = true;
+    which->needs_reading = false;
+    which->below = children.size();
+    if (children.empty()) on_empty(which);
+    for (const auto& child : children) add(join_path(which->path, child), which);
+  }
+
+  void on_failed(place which, const error& why) {
+    why.code() == errc::no_node && (which->parent || which->seen) ? gone(which) : fail(why);
+  }
+
+  void on_empty(place which) { (is_walking_ ? leaves_ : ready_).push_back(which); }
+
+  void gone(place which) {
+    const auto parent = which->parent;
+    jobs_.erase(which);
+    if (!parent) return succeed({});
+    if (--(*parent)->below == 0) on_empty(*parent);
+  }
+
+  const tree_options how_;
+  const std::shared_ptr<detail::client_core> core_ = recipe_access::core(steps());
+  const std::size_t window_ = detail::share_of_requests(steps(), how_.max_in_flight);
+  std::size_t batches_ = 0;                       ///< In flight.
+  bool is_walking_ = !how_.including_ephemerals;  ///< Nothing is deleted before the walk has ended.
+  std::list<job> jobs_;
+  std::vector<place> ready_;
+  std::vector<place> leaves_;  ///< The znodes without children that the walk has found.
+};
+
+}  // namespace
+
+result<void> remove_tree(const operations& client, std::string path, tree_options how, call_options wait) {
+  return detail::block_on_compound<void>(client, "remove_tree", [&] {
+    return std::make_shared<tree_remover>(client, std::move(path), how, std::move(wait));
+  });
+}
+
+void async_remove_tree(const operations& client, std::string path, tree_options how, handler<void> done,
+                       call_options wait) {
+  detail::start_compound<void>(client, "remove_tree", std::move(done), [&] {
+    return std::make_shared<tree_remover>(client, std::move(path), how, std::move(wait));
+  });
+}
+
+}  // namespace zkr

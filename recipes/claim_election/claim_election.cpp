@@ -1,5 +1,6 @@
 #include "zkrecipes/recipes/claim_election.hpp"
 
+#include "client/retried_read.hpp"
 #include "recipes/claim_election/claim_election_machine.hpp"
 #include "recipes/claim_election/epoch_path.hpp"
 #include "recipes/common/campaign.hpp"
@@ -118,7 +119,7 @@ void claim_election::async_get_or_become_leader(handler<claim> done, call_option
 }
 
 result<participant> claim_election::leader(call_options wait) {
-  auto found = client_.get(options_.path, {}, std::move(wait));
+  auto found = detail::retried_get(client_, options_.path, std::move(wait));
   if (!found) return std::move(found).error();
   return leader_of(options_, std::move(found->data), found->stat.czxid);
 }
@@ -127,7 +128,8 @@ void claim_election::async_leader(handler<participant> done, call_options wait) 
   auto convert = [options = options_](node found) {
     return leader_of(options, std::move(found.data), found.stat.czxid);
   };
-  client_.async_get(options_.path, recipes::converted<node>(std::move(done), std::move(convert)), {}, std::move(wait));
+  detail::async_retried_get(client_, options_.path, recipes::converted<node>(std::move(done), std::move(convert)),
+                            std::move(wait));
 }
 
 result<std::vector<participant>> claim_election::participants(call_options wait) {

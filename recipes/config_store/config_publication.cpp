@@ -162,12 +162,12 @@ void config_publication::load(std::uint64_t generation, next_step then) {
     const auto& why = content.error();
     if (goes_on_after(why.code())) return read_index();
     if (why.code() == errc::data_inconsistency) return on_damaged(then, why.detail());
-    if (why.code() == errc::no_auth) {
-      if (!needs_content(then)) return on_current(config_content());
+    if (why.code() == errc::no_auth && needs_content(then)) {
       return end(failure(errc::no_auth,
                          "this client may read the store's znode, but not the generation; "
                          "change the ACL of the whole tree, or replace the whole configuration"));
     }
+    if (why.code() == errc::no_auth) return on_current(config_content());
     if (why.code() != errc::no_node) return end(failure(why.code(), why.detail()));
     // It is history by now, unless somebody removed its parts: then a second look finds the same.
     if (std::exchange(missing_, uuid) != uuid) return read_index();

@@ -1,5 +1,6 @@
 #include "zkrecipes/recipes/config_store.hpp"
 
+#include "client/retried_read.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/moved_from.hpp"
@@ -63,7 +64,7 @@ void read_index(const follower_pointer& of, handler<index_seen> done, call_optio
     recipes::recover_index(of->client(), of->options().path, *index,
                            recipes::converted<config_index>(std::move(done), with_stat), wait);
   };
-  operations(of->client()).async_get(of->options().path, std::move(seen), {}, std::move(wait));
+  detail::async_retried_get(of->client(), of->options().path, std::move(seen), std::move(wait));
 }
 
 void read_history(const follower_pointer& of, handler<std::vector<config_generation>> done, call_options wait) {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "client/retried_read.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/registration/endpoints.hpp"
 #include "recipes/common/registration/plain_registration.hpp"
@@ -181,13 +182,13 @@ void service_discovery::async_register_service(service_instance instance, handle
 }
 
 result<name_vector> service_discovery::services(call_options wait) {
-  return names_of(client_.children(options_.base_path, {}, std::move(wait)));
+  return names_of(detail::retried_children(client_, options_.base_path, std::move(wait)));
 }
 
 void service_discovery::async_services(handler<name_vector> done, call_options wait) {
-  client_.async_children(
-      options_.base_path,
-      [done = std::move(done)](result<child_list> found) mutable { done(names_of(std::move(found))); }, {},
+  detail::async_retried_children(
+      client_, options_.base_path,
+      [done = std::move(done)](result<child_list> found) mutable { done(names_of(std::move(found))); },
       std::move(wait));
 }
 
@@ -212,19 +213,19 @@ result<discovered_instance> service_discovery::instance(const std::string& servi
                                                         call_options wait) {
   const auto path = path_of(options_, service, id);
   if (!path) return path.error();
-  return one_of(std::string(parent_path(*path)), id, client_.get(*path, {}, std::move(wait)));
+  return one_of(std::string(parent_path(*path)), id, detail::retried_get(client_, *path, std::move(wait)));
 }
 
 void service_discovery::async_instance(const std::string& service, const std::string& id,
                                        handler<discovered_instance> done, call_options wait) {
   const auto path = path_of(options_, service, id);
   if (!path) return recipes::on_handlers(client_, std::move(done))(path.error());
-  client_.async_get(
-      *path,
+  detail::async_retried_get(
+      client_, *path,
       [at = std::string(parent_path(*path)), id, done = std::move(done)](result<node> found) mutable {
         done(one_of(at, id, std::move(found)));
       },
-      {}, std::move(wait));
+      std::move(wait));
 }
 
 service_view service_discovery::observe(const std::string& service,

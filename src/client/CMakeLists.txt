@@ -13,6 +13,7 @@ target_sources(
     recursive_watch.cpp
     remove_tree.cpp
     request_rules.cpp
+    retried_read.cpp
     server_queries.cpp
     stderr_observer.cpp
     timer.cpp

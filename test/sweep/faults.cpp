@@ -183,7 +183,7 @@ const std::vector<fault>& all_faults() {
       {"expiry-before-slow", lose_request, expire(scene::session_timeout / 2), session},
       {"expiry-after-fast", lose_reply, expire(0s), session},
       {"expiry-after-slow", lose_reply, expire(scene::session_timeout / 2), session},
-      {"throttled", throttle, {}, {errc::throttled}},
+      {.name = "throttled", .arm = throttle, .errors = {errc::throttled}, .may_fail = "operations.*"},
       {"kill-fast", {}, kill_and_close},
       {"kill-slow", {}, kill_and_expire},
       {"clock-host", {}, step_clock(false)},

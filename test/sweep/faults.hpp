@@ -20,6 +20,8 @@ struct fault {
   std::vector<std::string> rows = {"*"};
   /// The errors that the fault explains for the rival.
   std::vector<errc> rival_errors = {};
+  /// A pattern for the operations for which `errors` count. The others have to get over the fault.
+  std::string may_fail = "*";
 };
 
 [[nodiscard]] const std::vector<fault>& all_faults();

@@ -33,7 +33,8 @@ class player {
     }
     world_.count_requests();
     if (case_.with != nullptr && case_.with->arm) case_.with->arm(world_, case_.request - 1);
-    world_.victim().start(row_.call, case_.with == nullptr ? std::vector<errc>() : case_.with->errors);
+    const bool may_fail = case_.with != nullptr && matches(case_.with->may_fail, row_.call.name);
+    world_.victim().start(row_.call, may_fail ? case_.with->errors : std::vector<errc>());
     if (case_.when == timing::together) start_rival();
 
     const auto give_up = world_.sim.now() + scene::patience;

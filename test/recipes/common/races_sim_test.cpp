@@ -93,6 +93,15 @@ TEST(busy_counter, the_waiting_additions_of_one_object_share_a_write) {
   }
 }
 
+TEST(busy_counter, reads_do_not_wait_for_each_other) {
+  race at;
+  counter shared(at.connect(), {.path = "/c"});
+  at.writers.assign(
+      40, [&](const auto& done) { shared.async_get([done](const result<std::int64_t>& now) { done(code_of(now)); }); });
+  at.run(5);
+  EXPECT_LE(at.took, 15 * at.round_trip);
+}
+
 TEST(busy_counter, forty_clients_need_few_requests) {
   race at;
   at.add_adders(40);

@@ -30,10 +30,11 @@ duration contention::next_pause(const zkr::detail::deadline& call) {
   return duration(random_number(client_) % static_cast<std::uint64_t>(longest.count() + 1));
 }
 
-void contention::note_lost(duration attempt) {
+void contention::note_lost(time_point began) {
   const std::scoped_lock lock(mutex_);
-  window_ = std::min(window_ + window_ / 2 + std::min(attempt, longest_attempt), default_timeout / pauses_per_timeout);
   updated_at_ = clock_now(client_);
+  const auto attempt = std::min(updated_at_ - began, longest_attempt);
+  window_ = std::min(window_ + window_ / 2 + attempt, default_timeout / pauses_per_timeout);
 }
 
 void contention::note_won() {

@@ -17,8 +17,8 @@ class contention {
 
   /// Returns how long `call` has to wait before its next attempt. That is zero unless the object has just lost a race.
   [[nodiscard]] duration next_pause(const zkr::detail::deadline& call);
-  /// @param attempt The time from the read to the rejection of the write.
-  void note_lost(duration attempt);
+  /// @param began When the attempt has sent its read.
+  void note_lost(time_point began);
   void note_won();
 
  private:

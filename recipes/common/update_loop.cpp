@@ -55,7 +55,7 @@ void update_loop::write_value(std::string data, const stat_t& seen) {
       on_->races().note_won();
       return succeed(node{std::move(data), **written});
     }
-    on_->races().note_lost(clock_now(steps()) - attempt_began_);
+    on_->races().note_lost(attempt_began_);
     begin();
   });
   on_->begin_write(std::move(data), seen, std::move(on_written), rest());

@@ -251,9 +251,7 @@ void config_publication::switch_to(config_content next) {
   auto offered = machine_step<void>(
       [this, next = std::move(next)](const result<void>& how) mutable { on_offered(std::move(next), how); });
   // A store that publishes without a pause is faster than its rivals, which have to load its generation. It would never lose.
-  auto on_rival = [races = of_->races(), took = clock_now(steps()) - began_](const emit_action& /*notice*/) {
-    races->note_lost(took);
-  };
+  auto on_rival = [races = of_->races(), began = began_](const emit_action& /*notice*/) { races->note_lost(began); };
   auto unless_beaten = [path = path()](const verdict& end) {
     return end.said.what == publish_machine::emit_beaten ? error(errc::bad_version, "config_store", path)
                                                          : result<void>();
@@ -272,7 +270,7 @@ void config_publication::on_offered(config_content next, const result<void>& how
   const auto code = how.error().code();
   if (how.error().outcome() == outcome::unknown) return end(how.error());
   if (code == errc::bad_version && !expected_) {
-    of_->races()->note_lost(clock_now(steps()) - began_);
+    of_->races()->note_lost(began_);
     return attempt();
   }
   if (zkr::detail::is_temporary(code) || code == errc::session_lost) return read_index();

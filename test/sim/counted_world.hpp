@@ -2,10 +2,10 @@
 
 #include <chrono>
 #include <deque>
-#include <memory>
+#include <vector>
 
 #include "sim/wait_for.hpp"
-#include "zkrecipes/observer.hpp"
+#include "testing/sim_process.hpp"
 
 namespace zkr::testing {
 
@@ -23,24 +23,24 @@ struct counted_world : simulation {
 
   /// Returns a client whose process is the last one of `processes`.
   client& connect(client_options options = {}) {
-    options.observer = counted;
     auto& made = clients.emplace_back(processes.emplace_back(&add_process())->connect(std::move(options)).value());
     EXPECT_TRUE(run_until([&] { return made.session().state == session_state::connected; }));
     return made;
   }
 
+  /// The simulation counts down to a request that it is to throttle. A countdown that never ends serves as the counter.
   void start_counting() {
-    counted->requests = 0;
+    for (auto* const one : processes) throttle_requests(*one, 1, countdown);
     began = now();
   }
-  [[nodiscard]] std::size_t requests() const { return counted->requests; }
+  [[nodiscard]] std::size_t requests() const {
+    std::size_t all = 0;
+    for (auto* const one : processes) all += countdown - static_cast<sim_process&>(*one).host().throttle_after;
+    return all;
+  }
   [[nodiscard]] std::int64_t round_trips() const { return (now() - began) / round_trip; }
 
-  struct request_count final : observer {
-    void on_operation(std::string_view, duration, const error*) override { ++requests; }
-    std::size_t requests = 0;
-  };
-  const std::shared_ptr<request_count> counted = std::make_shared<request_count>();
+  static constexpr std::size_t countdown = 1'000'000'000;
   std::vector<process*> processes;
   std::deque<client> clients;
   time_point began;

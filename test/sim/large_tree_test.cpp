@@ -153,14 +153,13 @@ TEST(large_tree, is_read_and_removed_although_any_request_is_throttled) {
   }
 }
 
-TEST(large_tree, a_server_that_keeps_throttling_gets_few_requests_until_the_timeout) {
+TEST(large_tree, a_server_that_keeps_throttling_gets_fewer_than_40_requests_until_the_timeout) {
   forest at;
   at.plant(1, 1, 1);
-  at.throttle_server(0, true);
+  at.throttle_requests(*at.processes.front(), 40);
   const auto all = at.read();
   ASSERT_EQ(code_of(all), errc::timed_out);
   EXPECT_EQ(at.now() - at.began, 15s);
-  EXPECT_LE(at.requests(), 40U);
 }
 
 }  // namespace

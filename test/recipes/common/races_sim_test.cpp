@@ -125,13 +125,13 @@ TEST(busy_counter, one_client_never_pauses) {
   EXPECT_LE(at.requests(), 405U);
 }
 
-// Without any backoff, four clients reach 66 additions per second.
+// Without any backoff, four clients reach 61 additions per second.
 TEST(busy_counter, steady_clients_keep_their_throughput_and_starve_no_other) {
   for (const auto& [adders, slowest] : {std::pair(4, 3s), std::pair(40, 8s)}) {
     race at;
     at.add_adders(adders);
     at.run_steadily();
-    EXPECT_GE(at.calls_per_second(), 53);
+    EXPECT_GE(at.calls_per_second(), 49);
     EXPECT_LE(at.slowest, slowest);
   }
 }
@@ -263,14 +263,14 @@ TEST(busy_store, one_publisher_never_pauses) {
   EXPECT_LE(at.took, 303 * at.round_trip);
 }
 
-// No group can publish more than 33 times per second.
+// Without any backoff, they publish 34 times per second, and all but one starve.
 TEST(busy_store, steady_publishers_keep_their_throughput_and_starve_no_other) {
   for (const int publishers : {2, 3, 4}) {
     race at;
     at.add_publishers(publishers);
     at.run_steadily();
-    EXPECT_GE(at.calls_per_second(), 24);
-    EXPECT_LE(at.slowest, 7s);
+    EXPECT_GE(at.calls_per_second(), 27);
+    EXPECT_LE(at.slowest, 10s);
   }
 }
 

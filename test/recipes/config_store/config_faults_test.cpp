@@ -20,6 +20,7 @@ const std::string our_uuids = "00000000-0000-0000-e000-";
 
 class publish_world {
  public:
+  const std::string orphan = path + "/data-00000000-0000-0000-0000-00000000dead-0";
   machine_world world;
   int client = world.add_client();
   int publisher = -1;
@@ -34,7 +35,7 @@ class publish_world {
     world.allowed_failures = {errc::session_lost, errc::connection_loss, errc::no_node, errc::ownership_lost};
     world.server.put(path, "");
     publish_another("00000000-0000-0000-0000-0000000000a0");
-    world.server.put(path + "/data-00000000-0000-0000-0000-00000000dead-0", "left by a publisher that is gone");
+    world.server.put(orphan, "left by a publisher that is gone");
     publisher = world.add_machine(client, std::make_unique<publish_machine>(settings(), progress));
     world.start_machine(publisher);
   }
@@ -61,6 +62,7 @@ class publish_world {
                             .published_ms = 0};
     world.server.put(join_path(path, part_node(uuid, 0)), text);
     world.server.put(path, to_text(with_next(index, 1, next, 10)));
+    if (world.server.nodes().count(orphan) != 0) world.server.erase(orphan);  // as every winner does
   }
 
   bool advance() {

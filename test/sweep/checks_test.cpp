@@ -49,7 +49,7 @@ operation creating(const ending& on_error, create_mode mode = create_mode::persi
   return {.name = "create",
           .start = start,
           .applied = [](party& p) { return p.world.count_below("/n", p.token()); },
-          .errors = {errc::connection_loss}};
+          .errors = {errc::connection_loss, errc::throttled}};
 }
 
 void tell_the_truth(party&, handler<void> done, const error& why) { done(why); }

@@ -55,9 +55,6 @@ struct race : counted_world {
     took = now() - began;
     run_for(100ms);  // for the cleanup
     EXPECT_EQ(failed, 0U);
-    if (std::getenv("SHOW"))
-      std::cout << writers.size() << ": " << requests_per_call() << " req " << calls_per_second() << "/s slowest "
-                << slowest / 1ms << " trips " << took / round_trip << "\n";
   }
   void run_steadily() { run(std::numeric_limits<int>::max(), 30s); }
 

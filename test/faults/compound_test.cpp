@@ -44,9 +44,9 @@ TEST_F(compound, tree_of_a_thousand_nodes_is_made_read_and_removed_while_connect
     EXPECT_TRUE(done) << done.error().message();
   }
   const auto session = zk.session().id;
-  for (const auto at : {fault_point::children, fault_point::remove}) {
-    add({.at = at, .action = fault_action::close_before, .session_id = session, .skip = 20});
-    add({.at = at, .action = fault_action::close_after, .session_id = session, .skip = 50});
+  for (const auto& [at, skip] : {std::pair(fault_point::children, 20U), std::pair(fault_point::multi, 1U)}) {
+    add({.at = at, .action = fault_action::close_before, .session_id = session, .skip = skip});
+    add({.at = at, .action = fault_action::close_after, .session_id = session, .skip = 2 * skip});
   }
   const auto read = read_tree(zk, "/t");
   ASSERT_TRUE(read) << read.error().message();

@@ -233,6 +233,19 @@ TEST(busy_value, each_update_returns_what_the_znode_held_at_its_version) {
   EXPECT_THAT(said, ElementsAre("a1", "ab2", "abc3"));
 }
 
+TEST(busy_value, forty_clients_need_few_requests) {
+  race at;
+  for (int i = 0; i < 40; ++i) {
+    at.writers.emplace_back([own = shared_value(at.connect(), {.path = "/v"})](const auto& done) mutable {
+      own.async_update([](const std::string& now) { return now + "x"; },
+                       [done](const result<node>& got) { done(code_of(got)); });
+    });
+  }
+  at.run(5);
+  EXPECT_LE(at.requests_per_call(), 12);
+  EXPECT_EQ(at.find("/v")->data.size(), 200U);
+}
+
 // ---- Publishers ----
 
 TEST(busy_store, forty_publishers_need_few_requests_and_leave_only_the_history) {

@@ -1,5 +1,6 @@
 #include "zkrecipes/recipes/config_store.hpp"
 
+#include "client/retried_read.hpp"
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/moved_from.hpp"
@@ -29,7 +30,8 @@ handler<T> for_user(const follower_pointer& of, handler<T> done) {
 
 void begin_publication(const follower_pointer& of, config_order what, config_store::expectation expected,
                        handler<config_published> done, call_options wait) {
-  std::make_shared<recipes::config_publication>(of, std::move(what), expected, std::move(done))->run(std::move(wait));
+  if (!wait.timeout) wait.timeout = recipes::default_timeout;
+  std::make_shared<recipes::config_publication>(of, std::move(what), expected, std::move(wait))->run(std::move(done));
 }
 
 result<config_published> publish_and_wait(const follower_pointer& of, config_order what,
@@ -62,7 +64,7 @@ void read_index(const follower_pointer& of, handler<index_seen> done, call_optio
     recipes::recover_index(of->client(), of->options().path, *index,
                            recipes::converted<config_index>(std::move(done), with_stat), wait);
   };
-  operations(of->client()).async_get(of->options().path, std::move(seen), {}, std::move(wait));
+  detail::async_retried_get(of->client(), of->options().path, std::move(seen), std::move(wait));
 }
 
 void read_history(const follower_pointer& of, handler<std::vector<config_generation>> done, call_options wait) {

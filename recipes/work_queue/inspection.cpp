@@ -121,10 +121,15 @@ class dead_letters_machine final : public reading_machine<std::vector<dead_lette
   std::size_t unread_ = 0;
 };
 
+/// Removes the dead letter `id`. Those of `followers` share its transaction, up to the first one that the server rejects.
 class dead_letter_removal final : public task_machine {
  public:
-  dead_letter_removal(std::shared_ptr<const queue_setup> setup, std::int64_t id, dead_letter_fate fate)
-      : task_machine(std::move(setup)), id_(id), fate_(fate) {}
+  dead_letter_removal(std::shared_ptr<const queue_setup> setup, std::int64_t id, dead_letter_fate fate,
+                      std::span<const std::int64_t> followers = {})
+      : task_machine(std::move(setup)), id_(id), fate_(fate), followers_(followers.begin(), followers.end()) {}
+
+  /// The number of dead letters that a successful machine has removed.
+  [[nodiscard]] std::size_t count() const { return 1 + followers_.size(); }
 
  private:
   /// A task that fails again gets a dead letter with the same name, so each attempt first compares the czxid.
@@ -132,6 +137,11 @@ class dead_letter_removal final : public task_machine {
     if (delayed_) return end_delay(*delayed_);
     enter("reading");
     fence_off();
+    if (!followers_.empty() && !czxid_) {
+      ask_behind(check_exists{at().dead}, [this](settled<stat_t> directory) {
+        if (directory) newest_czxid_ = directory->pzxid;
+      });
+    }
     ask_behind(check_exists{at().dead_letter(id_)}, [this](settled<stat_t> found) {
       if (!found && !found.is(errc::no_node)) return fail(found.error());
       if (!found && !czxid_ && fate_ == dead_letter_fate::retry) return find_delayed();
@@ -142,6 +152,7 @@ class dead_letter_removal final : public task_machine {
   }
 
   void find_delayed() {
+    followers_.clear();
     ask(list_children{at().later}, [this](settled<child_list> delayed) {
       if (!delayed) return delayed.is(errc::no_node) ? on_gone() : fail(delayed.error());
       for (const auto& name : delayed->names) {
@@ -169,11 +180,13 @@ class dead_letter_removal final : public task_machine {
   void remove() {
     enter("writing");
     transaction writes;
-    writes.remove(at().dead_letter(id_));
-    if (fate_ == dead_letter_fate::retry) {
-      writes.create(at().later + '/' + delay_name{0, {id_, 0}}.text(), {}, mode(create_mode::persistent));
-    } else if (has_task_) {
-      writes.remove(at().task(id_));
+    for (const auto id : all_ids()) {
+      writes.remove(at().dead_letter(id));
+      if (fate_ == dead_letter_fate::retry) {
+        writes.create(at().later + '/' + delay_name{0, {id, 0}}.text(), {}, mode(create_mode::persistent));
+      } else if (has_task_) {
+        writes.remove(at().task(id));
+      }
     }
     send_removal(std::move(writes), [this](settled<committed> results) {
       results.is(errc::quota_exceeded) ? move_to_head() : on_written(results);
@@ -187,9 +200,11 @@ class dead_letter_removal final : public task_machine {
       if (!is_still_on(read_on)) return begin();
       auto longer = head::parse(found->data);
       if (!longer) return fail(damaged(at().taken));
-      longer->retries.push_back({id_, 0});
       transaction writes;
-      writes.remove(at().dead_letter(id_));
+      for (const auto id : all_ids()) {
+        longer->retries.push_back({id, 0});
+        writes.remove(at().dead_letter(id));
+      }
       set_at(writes, at().taken, longer->text(), found->stat.version);
       send_removal(std::move(writes), [this](settled<committed> results) {
         results.is(errc::bad_version) ? begin() : on_written(results);
@@ -207,7 +222,20 @@ class dead_letter_removal final : public task_machine {
   }
   void on_session_over() override { in_doubt_ = czxid_.has_value(); }
 
+  /// After a lost reply, a follower that is still there shows that another client has removed the first dead letter.
   void on_gone() {
+    if (!in_doubt_ || followers_.empty()) return conclude_gone();
+    unread_ = followers_.size();
+    for (const auto id : followers_) {
+      ask(check_exists{at().dead_letter(id)}, [this](settled<stat_t> found) {
+        if (!found && !found.is(errc::no_node)) return fail(interruption(found.error().code()));
+        if (found && found->czxid <= newest_czxid_) in_doubt_ = false;
+        if (--unread_ == 0) conclude_gone();
+      });
+    }
+  }
+
+  void conclude_gone() {
     auto why = own_error(errc::no_node, "task " + std::to_string(id_) + " is not a dead letter of this queue");
     if (!in_doubt_) return fail(std::move(why));
     // Another client may have done the opposite. A retried task that is gone may also have been finished already.
@@ -221,15 +249,30 @@ class dead_letter_removal final : public task_machine {
 
   void on_written(settled<committed> results) {
     if (results) return succeed();
+    const auto rejected = results.error().failed_operation();
+    if (results.is(errc::no_node) && rejected == 0U) return on_gone();
+    if (!followers_.empty()) {
+      // A dead letter has at most two operations, so the followers that remain precede the rejected one.
+      followers_.resize(std::clamp<std::size_t>(rejected.value_or(0) / 2, 1, followers_.size()) - 1);
+      return begin();
+    }
     if (!results.is(errc::no_node)) return fail(results.error());
-    if (results.error().failed_operation() == 0U) return on_gone();
     if (fate_ == dead_letter_fate::retry) return fail(damaged(at().later));
     has_task_ = false;  // an operator has deleted it
     begin();
   }
 
+  [[nodiscard]] std::vector<std::int64_t> all_ids() const {
+    auto ids = followers_;
+    ids.insert(ids.begin(), id_);
+    return ids;
+  }
+
   const std::int64_t id_;
   const dead_letter_fate fate_;
+  std::vector<std::int64_t> followers_;
+  std::int64_t newest_czxid_ = INT64_MAX;  // A follower with a higher one has failed again.
+  std::size_t unread_ = 0;
   std::optional<std::int64_t> czxid_;  // Of the dead letter that the call is about.
   std::optional<delay_name> delayed_;  // If it is about a delayed task instead.
   bool has_task_ = true;
@@ -251,6 +294,15 @@ void start_removal(const std::shared_ptr<const queue_setup>& setup, std::int64_t
                    handler<void> done, call_options wait) {
   run_machine(setup->client, std::make_unique<dead_letter_removal>(setup, id, fate), std::move(done),
               with_default_timeout(std::move(wait)));
+}
+
+void start_removals(const std::shared_ptr<const queue_setup>& setup, std::span<const std::int64_t> ids,
+                    dead_letter_fate fate, handler<std::size_t> done, call_options wait) {
+  const auto count = std::min(ids.size(), most_sharing(setup->remove_bytes + setup->create_bytes, 256));
+  auto removal = std::make_unique<dead_letter_removal>(setup, ids.front(), fate, ids.subspan(1, count - 1));
+  const auto* const running = removal.get();  // the driver owns the machine for as long as it can call `make`
+  run_machine(setup->client, std::move(removal), std::move(done), with_default_timeout(std::move(wait)),
+              [running](const verdict&) { return running->count(); });
 }
 
 }  // namespace zkr::recipes::tasks

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <span>
+
 #include "recipes/work_queue/task_machine.hpp"
 
 // The calls that inspect a queue and deal with dead letters. `done` runs on the client's inner strand, or inside the call.
@@ -12,5 +14,12 @@ void start_dead_letters(const std::shared_ptr<const queue_setup>& setup, std::si
 enum class dead_letter_fate : std::uint8_t { retry, discard };
 void start_removal(const std::shared_ptr<const queue_setup>& setup, std::int64_t id, dead_letter_fate fate,
                    handler<void> done, call_options wait);
+/// Like start_removal() for the first of `ids`, which must not be empty. The same transaction also removes as many of the next
+/// ones as it can, without gaps. `done` receives the number of all that were removed.
+void start_removals(const std::shared_ptr<const queue_setup>& setup, std::span<const std::int64_t> ids,
+                    dead_letter_fate fate, handler<std::size_t> done, call_options wait);
+/// The blocking form of start_removals(), for `zkr queue`. It also checks the options.
+[[nodiscard]] result<std::size_t> remove_next_dead_letters(const queue_setup& setup, std::span<const std::int64_t> ids,
+                                                           dead_letter_fate fate, call_options wait);
 
 }  // namespace zkr::recipes::tasks

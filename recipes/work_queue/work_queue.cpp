@@ -199,6 +199,15 @@ std::vector<std::string> only(std::string data) {
 }
 
 }  // namespace
+
+result<std::size_t> remove_next_dead_letters(const queue_setup& setup, std::span<const std::int64_t> ids,
+                                             dead_letter_fate fate, call_options wait) {
+  if (auto why = why_unusable(setup)) return *std::move(why);
+  return block_on<std::size_t>(setup.client, recipe, [&](auto done) {
+    start_removals(std::make_shared<const queue_setup>(setup), ids, fate, std::move(done), std::move(wait));
+  });
+}
+
 }  // namespace zkr::recipes::tasks
 
 namespace zkr {

@@ -45,6 +45,19 @@ class queue(tool_test):
         self.assertIn(b"1 unfinished task and no worker", self.zkr("doctor", "/q").stdout)
         self.assertEqual(self.drain("--", "cat").stdout, b"3")
 
+    def test_many_dead_letters_are_retried_in_order_and_counted_up_to_a_failure(self):
+        self.succeeds("queue", "put", "/q", *(str(n) for n in range(1, 13)))
+        self.drain("--attempts", "1", "--", "false")
+        run = self.zkr("queue", "discard", "/q", "1", "2", "2", "99", "3")
+        self.assertEqual((run.returncode, run.stdout, run.stderr.count(b"is not a dead letter")), (1, b"discarded 3 dead letters\n", 2))
+        self.succeeds("create", "/q/dead/7/obstacle")
+        run = self.zkr("queue", "retry", "/q", "--all")
+        self.assertEqual((run.returncode, run.stdout), (1, b"retried 3 dead letters\n"))
+        self.assertEqual([one["id"] for one in self.status()["dead_letters"]], list(range(7, 13)))
+        self.succeeds("rm", "/q/dead/7/obstacle")
+        self.assertEqual(self.succeeds("queue", "retry", "/q", "--all"), "retried 6 dead letters\n")
+        self.assertEqual(self.drain("--", "printenv", "ZKR_TASK_ID").stdout.decode().split(), [str(n) for n in range(4, 13)])
+
     def test_the_longest_retry_delay_also_limits_the_first(self):
         self.succeeds("queue", "put", "/q", "x")
         run = self.zkr("queue", "work", "/q", "--retry-delay", "1h", "--max-retry-delay", "10ms", "--max-tasks", "2", "--", "false")

@@ -96,6 +96,7 @@ zkr_add_test(
   change_notifications/change_sim_test.cpp
   common/conditions_sim_test.cpp
   shared_value/value_sim_test.cpp
+  work_queue/dead_letters_sim_test.cpp
   work_queue/hardship_sim_test.cpp
   work_queue/work_queue_sim_test.cpp
   LIBS

@@ -15,6 +15,7 @@
 #include "cli/run/holder.hpp"
 #include "cli/status/queue_status.hpp"
 #include "core/saved_text.hpp"
+#include "recipes/work_queue/inspection.hpp"
 #include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/tree.hpp"
 
@@ -170,18 +171,20 @@ int remove_dead_letters(const connection_settings& with, const queue_arguments& 
   auto options = given.work.queue;
   int status = retries ? prepare_queue(*client, options, queue_wait(with)) : exit_status::ok;
   if (status != exit_status::ok) return status;
-  work_queue queue(*client, options);
   auto ids = given.ids;
   if (given.all) {
-    const auto dead = queue.dead_letters(SIZE_MAX, queue_wait(with));
+    const auto dead = work_queue(*client, options).dead_letters(SIZE_MAX, queue_wait(with));
     if (!dead) return complain(dead.error());
     for (const auto& one : *dead) ids.push_back(one.id);
   }
   std::size_t count = 0;
-  for (const auto id : ids) {
-    const auto done = retries ? queue.retry(id, queue_wait(with)) : queue.discard(id, queue_wait(with));
+  const recipes::tasks::queue_setup queue{*client, options};
+  const auto fate = retries ? recipes::tasks::dead_letter_fate::retry : recipes::tasks::dead_letter_fate::discard;
+  for (std::span<const std::int64_t> left = ids; !left.empty();) {
+    const auto done = recipes::tasks::remove_next_dead_letters(queue, left, fate, queue_wait(with));
+    left = left.subspan(done ? *done : 1);
     const bool is_gone = !done && done.error().code() == errc::no_node;
-    if (done) ++count;
+    if (done) count += *done;
     if (done || (is_gone && given.all)) continue;
     status = complain(done.error());
     if (!is_gone) break;

@@ -7,6 +7,7 @@
 #include <limits>
 #include <map>
 
+#include "cli/bulk/request_window.hpp"
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "recipes/leader_election/ranks.hpp"
@@ -31,10 +32,11 @@ contender_status contender_of(read_node& one, state now, mode wants) {
 }
 
 /// Those who stand in `directory` under one of `markers`, in the order of their turn. Adds the others to `unknown`.
+/// @param listed  The children of `directory`, or null if the caller has not listed them.
 result<std::vector<read_node>> read_queue(client& with, const std::string& directory, std::vector<std::string> markers,
                                           std::vector<std::string>& unknown, const call_options& wait,
-                                          if_private unreadable) {
-  const auto children = with.children(directory, {}, wait);
+                                          if_private unreadable, const child_list* listed = nullptr) {
+  const auto children = listed != nullptr ? result<child_list>(*listed) : with.children(directory, {}, wait);
   if (!children) {
     if (children.error().code() == errc::no_node) return std::vector<read_node>();
     return children.error();
@@ -114,12 +116,13 @@ result<lock_status> of_kazoos_semaphore(client& with, const std::string& path, c
 }
 
 /// The first holds, and where it is a reader, all readers up to the first that is none.
-result<lock_status> of_queue(client& with, const std::string& path, const call_options& wait, if_private unreadable) {
+result<lock_status> of_queue(client& with, const std::string& path, const call_options& wait, if_private unreadable,
+                             const child_list* listed = nullptr) {
   lock_status found;
   std::vector<std::string> markers(mutexes.begin(), mutexes.end());
   markers.insert(markers.end(), readers.begin(), readers.end());
   for (const auto marker : {recipes::writer_marker, recipes::latch_marker}) markers.emplace_back(marker);
-  auto turns = read_queue(with, path, markers, found.unknown, wait, unreadable);
+  auto turns = read_queue(with, path, markers, found.unknown, wait, unreadable, listed);
   if (!turns) return std::move(turns).error();
   if (turns->empty()) return found;
   const auto anybody = [&turns](std::string_view marker) {
@@ -241,7 +244,10 @@ bool contender_status::is_being_broken() const { return detail::is_marked(node);
 
 result<lock_status> read_lock_status(client& with, const std::string& path, const call_options& wait,
                                      if_private unreadable) {
-  const auto own = with.get(path, {}, wait);
+  std::future<result<node>> reading;
+  with.async_get(path, future_handler(reading), {}, wait);
+  const auto children = with.children(path, {}, wait);  // It shares the round trip of the read.
+  const auto own = reading.get();
   if (!own) {
     // A claim election counts its leaders in a sibling znode, which exists even while there is no leader.
     if (own.error().code() != errc::no_node || !with.exists(recipes::default_epoch_path(path), {}, wait))
@@ -253,7 +259,6 @@ result<lock_status> read_lock_status(client& with, const std::string& path, cons
     claim.held_since_joining = true;
     return claim;
   }
-  const auto children = with.children(path, {}, wait);
   if (!children) return children.error();
   const auto& names = children->names;
   if (std::find(names.begin(), names.end(), recipes::semaphore_layout::leases) != names.end() &&
@@ -263,7 +268,7 @@ result<lock_status> read_lock_status(client& with, const std::string& path, cons
   const bool numeric = !own->data.empty() && own->data.find_first_not_of("0123456789") == std::string::npos;
   if (numeric && with.exists(path + "-__lock__", {}, wait))
     return of_kazoos_semaphore(with, path, names, wait, unreadable);
-  auto found = of_queue(with, path, wait, unreadable);
+  auto found = of_queue(with, path, wait, unreadable, &*children);
   if (!found || found->contenders.empty()) return found;
   const auto& stat = children->stat;
   found->created_ms = stat.ctime;

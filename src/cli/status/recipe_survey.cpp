@@ -8,6 +8,8 @@
 #include <map>
 #include <mutex>
 #include <set>
+#include <span>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -149,8 +151,8 @@ struct recipe_candidate {
 };
 
 /// Reads several recipes at a time, because each takes a few round trips. Stops at the first error of the connection.
-result<void> read_candidates(client& with, const std::vector<recipe_candidate*>& candidates) {
-  constexpr std::size_t most_threads = 16;
+result<void> read_candidates(client& with, std::span<recipe_candidate* const> candidates,
+                             std::size_t most_threads = 16) {
   std::atomic<std::size_t> next = 0;
   std::mutex mutex;
   result<void> outcome;  // guarded by mutex
@@ -169,7 +171,11 @@ result<void> read_candidates(client& with, const std::vector<recipe_candidate*>&
   };
   {
     std::vector<std::jthread> threads;
-    while (threads.size() + 1 < std::min(most_threads, candidates.size())) threads.emplace_back(read_some);
+    try {
+      while (threads.size() + 1 < std::min(most_threads, candidates.size())) threads.emplace_back(read_some);
+    } catch (const std::system_error&) {
+      // The process may have no more threads. Those that have started do the work.
+    }
     read_some();
   }
   return outcome;
@@ -181,7 +187,12 @@ result<void> read_all_recipes(client& with, const std::map<std::string, recipe_c
   std::vector<recipe_candidate*> wanted;
   wanted.reserve(clues.size());
   for (const auto& entry : clues) wanted.push_back(&all.emplace_back(recipe_candidate{&entry.first, &entry.second}));
-  auto outcome = read_candidates(with, wanted);
+  // Locks and elections have little data, so more of them can be read at a time without delaying a reply for long.
+  const auto others = std::stable_partition(wanted.begin(), wanted.end(), [](const auto* one) {
+    return one->clues->lock && !one->clues->job && !one->clues->config;
+  });
+  auto outcome = read_candidates(with, {wanted.begin(), others}, 64);
+  if (outcome) outcome = read_candidates(with, {others, wanted.end()});
   std::erase_if(wanted, [](const auto* one) { return !one->status || !one->status->needs_second_look(); });
   if (outcome && !wanted.empty()) {
     std::this_thread::sleep_for(std::chrono::seconds(1));

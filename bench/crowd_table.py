@@ -96,11 +96,11 @@ WORKLOADS = (
     on_tree(3.5, "mirror /tree /copy"),
     on_tree(1.2, "acl set -r /tree world:anyone:cdra"),
     on_tree(0.05, "rm -r /tree"),
-    Workload("held-mutexes callbacks", 100, "locks", "lock", 8, commands=("overview /locks",)),
+    Workload("held-mutexes callbacks", 100, "locks", "lock", 4.5, commands=("overview /locks",)),
     Workload("mutex-waiters callbacks", 100, "contenders", "contender", 2, commands=("who /lock",)),
     Workload("dead-letters threads", 100, "dead letters", "task", 1, commands=("queue status --dead /queue",)),
-    Workload("dead-letters threads", 100, "dead letters", "task", 4, commands=("queue retry --all /queue",)),
-    Workload("dead-letters threads", 100, "dead letters", "task", 4, commands=("queue discard --all /queue",)),
+    Workload("dead-letters threads", 100, "dead letters", "task", 0.3, commands=("queue retry --all /queue",)),
+    Workload("dead-letters threads", 100, "dead letters", "task", 0.3, commands=("queue discard --all /queue",)),
 )
 
 TARGETS = (
@@ -128,6 +128,9 @@ TARGETS = (
     Target("workers clients", 16, "round trips each", 0.5, "16 workers"),
     Target("workers clients", 64, "round trips each", 0.16, "64 workers"),
     Target("burst clients", 100, "round trips", 12, "100 tasks reach 100 idle workers"),
+    Target("zkr overview /locks", 1000, "round trips", 100),
+    Target("zkr queue retry --all /queue", 1000, "round trips", 30),
+    Target("zkr queue discard --all /queue", 1000, "round trips", 30),
     # A proxy that counted too little would meet all other bounds.
     Target("producers clients", 1, "requests each", 1.2, least=1),
     Target("producers clients", 1, "writes each", 1, least=1),

@@ -114,6 +114,12 @@ class bundled(tool_test):
         self.hold("lock", "/app/x")
         self.assertEqual(list(self.acls("/app").values()), [OPEN] * 3)
 
+    def test_credentials_need_no_option_and_lock_no_other_user_out_of_an_open_tree(self):
+        for line in "create -p /apps/ann/x", "lock /apps/ann/lock true", "elect /apps/ann/leader --claim -- true", "queue put /apps/ann/q task":
+            self.succeeds(*line.split(), env=ANN)
+        self.succeeds("lock", "/apps/bob/lock", "true", env=BOB)
+        self.succeeds("doctor", env=ANN)
+
     def test_holders_inherit_the_acl_of_a_protected_tree(self):
         for number, (words, created) in enumerate(HOLDERS.items()):
             with self.subTest(words):

@@ -90,6 +90,12 @@ class without_java(hosts_test):
         (self.member / "data/initialize").unlink()
         self.assertNotIn(GUARD, self.start_first()[0])
 
+    def test_a_local_ensemble_starts_after_its_data_was_deleted(self):
+        self.init()
+        for data in self.folder.glob("member-*/data"):
+            shutil.rmtree(data)
+        self.assertNotIn(GUARD, self.start_first()[0])
+
     def test_a_voter_beside_other_hosts_needs_data_or_the_marker(self):
         self.keep_only_first()
         (self.member / "data/initialize").unlink()

@@ -317,6 +317,12 @@ class unfinished_work(tree_test):
         self.assertEqual(self.start_work().wait(), 0)
         self.assertFalse(self.busy())
 
+    def test_sidecar_of_a_crashed_primary_does_not_delay_the_failover(self):
+        self.verb = "elect"
+        holder = self.run_script(f"{self.WORK} &")
+        self.adopt("work")
+        self.assert_handoff(holder, 128 + signal.SIGKILL, lambda: os.kill(self.command, signal.SIGKILL))
+
     def test_daemon_does_not_keep_the_lock(self):
         self.assertEqual(self.start_work(wrapper="setsid").wait(), 0)
         self.assertFalse(self.busy())

@@ -128,6 +128,14 @@ class histories(data_test):
     def test_tokens_of_a_server_in_memory_stay_small(self):
         self.assertLess(self.token(self.servers), 100)
 
+    def test_tokens_rise_from_a_server_in_memory_to_one_with_a_longer_history(self):
+        before = self.token(self.servers)
+        server = self.serve()
+        self.session(server).call_all([create(f"/{n}") for n in range(20)])
+        self.succeeds("lock", "/app/job", "--once-per", "24h", "--", "true")
+        self.succeeds("cp", "/app", f"{self.address(server)}/app")  # without a warning that tokens can decrease
+        self.assertGreater(self.token(self.address(server)), before)
+
     def test_a_restore_raises_the_tokens_and_keeps_the_sessions(self):
         server = self.serve()
         holder = self.session(server)

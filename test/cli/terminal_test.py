@@ -154,6 +154,13 @@ class terminal(tool_test):
         self.type("\x03")
         self.assertNotIn("ready", self.shows("interrupted"))
 
+    def test_interrupt_reaches_a_script_whose_lock_runs_in_the_background(self):
+        job = self.script("job", "echo ready; exec sleep 600")
+        self.type(self.script("all", f"trap 'kill $!; wait; echo interrupted; exit' INT; $Z lock /j -- {job} & wait") + "\n")
+        self.shows("ready")
+        self.type("\x03")
+        self.shows("interrupted")
+
     def test_interrupt_ends_the_wait_for_background_processes(self):
         self.type("$Z lock /j -- sh -c 'sleep 600 &'\n")
         self.shows("keeping the lock")

@@ -141,6 +141,17 @@ TEST(idempotent_commits, keep_their_marker_under_marker_parent) {
   EXPECT_TRUE(at.world.run_until([&] { return at.world.find("/markers")->stat.cversion == 2; }, 1s));
 }
 
+TEST(idempotent_commits, need_marker_parent_under_a_protected_root) {
+  with_rival at;
+  ASSERT_TRUE(at.create("/app"));
+  ASSERT_TRUE(at.wait<void>([&](auto done) { at.zk.async_set_acl("/", read_acl(), any_version, std::move(done)); }));
+  const auto refused = at.commit(transaction().create("/app/a"));
+  ASSERT_EQ(code_of(refused), errc::no_auth);
+  EXPECT_THAT(refused.error().message(), ::testing::HasSubstr("marker_parent"));
+  EXPECT_FALSE(at.world.find("/app/a"));
+  EXPECT_TRUE(at.commit(transaction().create("/app/a"), {.marker_parent = "/app"}));
+}
+
 TEST(idempotent_commits, reject_bad_input_before_they_write) {
   with_rival at;
   const auto before = at.world.find("/")->stat;

@@ -7,6 +7,7 @@
 #include <random>
 
 #include "recipes/common/cache/member_watch.hpp"
+#include "sim/wait_for.hpp"
 #include "zkrecipes/recipes/membership.hpp"
 #include "zkrecipes/testing/simulation.hpp"
 
@@ -390,6 +391,27 @@ TEST_F(RegistrationsInSimulation, a_persistent_znode_that_is_being_deleted_is_no
     ASSERT_TRUE(until([&] { return one.answers == 1; }));
     EXPECT_FALSE(world.run_until([&] { return !world.find("/n"); }, 2s)) << lost;
   }
+}
+
+// A deletion with a condition on the group's znode would fail whenever another member has left first.
+TEST(MembersThatLeaveTogether, do_not_delay_each_other) {
+  constexpr std::size_t count = 55;
+  constexpr duration round_trip = 20ms;
+  simulation world{{.least_latency = round_trip / 2, .most_latency = round_trip / 2}};
+  std::vector<std::unique_ptr<keeper>> members;
+  for (std::size_t i = 0; i < count; ++i) {
+    auto& one = *members.emplace_back(std::make_unique<keeper>(world));
+    membership group(one.zk, {.path = "/group"});
+    one.kept = wait_for<registration>(world, [&](auto done) {
+                 group.async_join(std::to_string(i), "", std::move(done));
+               }).value();
+  }
+  const auto began = world.now();
+  std::size_t left = 0;
+  for (auto& one : members) one->kept.async_remove([&](const result<void>& gone) { left += gone ? 1U : 0U; });
+  ASSERT_TRUE(world.run_until([&] { return left == count; }));
+  EXPECT_LE(world.now() - began, 5 * round_trip);
+  EXPECT_THAT(world.nodes("/group/"), ::testing::IsEmpty());
 }
 
 }  // namespace registration_sim_test

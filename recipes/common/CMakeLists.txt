@@ -6,9 +6,11 @@ target_sources(
     name_reports.cpp
     terms.cpp
     queue/locking.cpp
+    queue/queue_expiry.cpp
     queue/queue_listing.cpp
     queue/queue_machine.cpp
     queue/queue_waiting.cpp
+    queue/reservation_name.cpp
     queue/sharing.cpp
     queue/survey.cpp
     queue/survey_machine.cpp)

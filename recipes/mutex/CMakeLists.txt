@@ -1,4 +1,14 @@
-target_sources(zkrecipes_locks PRIVATE cohort.cpp lockable_mutex.cpp mutex.cpp revocation.cpp)
+target_sources(
+  zkrecipes_locks
+  PRIVATE
+    cohort.cpp
+    lockable_mutex.cpp
+    mutex.cpp
+    release_machine.cpp
+    reservation.cpp
+    reserve_machine.cpp
+    revocation.cpp
+    step_machine.cpp)
 
 zkr_public_headers(
   zkrecipes

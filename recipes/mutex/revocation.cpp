@@ -1,4 +1,5 @@
 #include "recipes/common/campaign.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 #include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/kit/contender_data.hpp"
 #include "zkrecipes/recipes/mutex.hpp"
@@ -12,6 +13,9 @@ void ask(const operations& client, const mutex_options& at, const lock_contender
          call_options wait) {
   if (parent_path(whom.path) != at.path || whom.fencing_token == 0) {
     return done(error(errc::invalid_argument, name, whom.path, "the znode is not a contender for this mutex"));
+  }
+  if (recipes::is_reservation(whom.path)) {
+    return done(error(errc::invalid_argument, name, whom.path, "a reservation has no process that could be asked"));
   }
   if (client.session().state == session_state::closed) return done(error(errc::closed, name, whom.path));
   if (!wait.timeout) wait.timeout = recipes::default_timeout;

@@ -5,6 +5,7 @@
 ///
 /// See docs/recipes/mutex.md.
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -105,6 +106,62 @@ class mutex {
   /// Asynchronous form of try_acquire(). `done` runs on the client's executor.
   void async_try_acquire(handler<maybe<held_lock>> done, call_options wait = {});
 
+  /// Waits for the lock like acquire(), and keeps it as a *reservation*, which outlasts this client and its process.
+  /// Do the work under acquire_reserved(), and end the reservation with release_reserved(). See docs/recipes/reservations.md.
+  ///
+  /// If the lock is already reserved for `id`, the call restarts the idle time and succeeds. The first limit stays.
+  ///
+  /// @param id Names the owner, such as a pipeline's run. All callers with one ID are one owner. It is no secret.
+  /// @param idle_limit A waiter deletes the reservation after it has had no step for this long. It is rounded up to
+  ///   whole seconds. Pass `duration::max()` for no limit.
+  /// @param wait Timeout (default: no limit) and stop token.
+  /// @return The fencing token, which all steps share.
+  /// @par Errors
+  /// Those of acquire(), and:
+  /// - Any error with outcome::unknown: the lock may be reserved. Repeat the call, or call release_reserved().
+  /// - `no_auth`: mutex_options::parent_acl, which the reservation gets, does not let this client read and write it.
+  /// - `invalid_argument`: `id` is empty, or `idle_limit` is not positive.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` plus 100 ms.
+  [[nodiscard]] result<std::int64_t> reserve(std::string id, duration idle_limit, call_options wait = {});
+  /// Asynchronous form of reserve(). `done` runs on the client's executor.
+  void async_reserve(std::string id, duration idle_limit, handler<std::int64_t> done, call_options wait = {});
+
+  /// Like reserve(), but returns `std::nullopt` if another contender holds the lock or waits for it. The default
+  /// timeout is 15 s.
+  [[nodiscard]] result<maybe<std::int64_t>> try_reserve(std::string id, duration idle_limit, call_options wait = {});
+  /// Asynchronous form of try_reserve(). `done` runs on the client's executor.
+  void async_try_reserve(std::string id, duration idle_limit, handler<maybe<std::int64_t>> done,
+                         call_options wait = {});
+
+  /// Acquires the lock for one *step* of the reservation `id`, after any earlier step has ended. While the step holds the
+  /// lock, the reservation neither expires nor is released.
+  ///
+  /// @param id The ID that was passed to reserve().
+  /// @param wait Timeout (default: no limit) and stop token.
+  /// @return The held lock, with the reservation's fencing token. Destroying it ends the step, and keeps the reservation.
+  /// @par Errors
+  /// Those of acquire(), and `ownership_lost` if the lock is not reserved for `id`.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` plus 100 ms.
+  [[nodiscard]] result<held_lock> acquire_reserved(std::string id, call_options wait = {});
+  /// Asynchronous form of acquire_reserved(). `done` runs on the client's executor.
+  void async_acquire_reserved(std::string id, handler<held_lock> done, call_options wait = {});
+
+  /// Waits until the reservation `id` has no steps, and ends it. A caller that still holds a step waits for itself.
+  ///
+  /// @param id The ID that was passed to reserve().
+  /// @param wait Timeout (default: no limit) and stop token.
+  /// @par Errors
+  /// - `ownership_lost`: the lock is not reserved for `id`.
+  /// - `timed_out`, `cancelled`, `closed`: with outcome::unknown, the reservation may have ended.
+  /// - `no_auth`, `invalid_path`, `invalid_argument`, `would_deadlock`.
+  /// @par Blocking
+  /// The call blocks for at most `wait.timeout` plus 100 ms.
+  result<void> release_reserved(std::string id, call_options wait = {});
+  /// Asynchronous form of release_reserved(). `done` runs on the client's executor.
+  void async_release_reserved(std::string id, handler<void> done, call_options wait = {});
+
   /// Lists the holder and the waiting contenders in queue order. The result comes from the connected server and may be
   /// stale.
   ///
@@ -129,7 +186,7 @@ class mutex {
   /// - `no_node`: the contender is gone.
   /// - `no_auth`: this client may not read and write the contender's znode.
   /// - `timed_out`, `cancelled`, `closed`: the request may or may not have been written.
-  /// - `invalid_argument`: the contender belongs to another lock.
+  /// - `invalid_argument`: the contender belongs to another lock, or is a reservation.
   /// - `would_deadlock`: the function was called from a callback.
   /// @par Blocking
   /// The call blocks for at most `wait.timeout` plus 100 ms.

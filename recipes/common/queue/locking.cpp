@@ -3,6 +3,7 @@
 #include "recipes/common/campaign.hpp"
 #include "recipes/common/converted.hpp"
 #include "recipes/common/per_client.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/common/queue/sharing.hpp"
 #include "recipes/common/queue/survey.hpp"
 #include "zkrecipes/path.hpp"
@@ -13,7 +14,22 @@ namespace {
 
 using maybe_lock = maybe<held_lock>;
 
-std::optional<error> why_refused(const operations& client, const queue_settings& at) {
+/// @tparam Lock  held_lock, or maybe_lock for who may be told that it is taken.
+template <typename Lock, typename Done>
+void begin(const operations& client, queue_settings at, queue_patience patience, Done done, call_options wait) {
+  if (auto refusal = why_no_contender(client, at)) return done(*std::move(refusal));
+  at.patience = patience;
+  at.local = per_client<local_queues>(client);
+  if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
+  const auto make = at.make;
+  auto contends = make != nullptr ? make(std::move(at)) : std::make_unique<queue_machine>(std::move(at));
+  run_machine(client, std::move(contends), std::move(done), std::move(wait),
+              [](verdict end) { return end.held.valid() ? Lock(held_lock(std::move(end.held))) : Lock(); });
+}
+
+}  // namespace
+
+std::optional<error> why_no_contender(const operations& client, const queue_settings& at) {
   if (auto valid = check_path(at.path); !valid) return std::move(valid).error();
   for (const auto& marker : at.markers) {
     if (marker.empty())
@@ -25,21 +41,6 @@ std::optional<error> why_refused(const operations& client, const queue_settings&
   if (client.session().state == session_state::closed) return error(errc::closed, at.recipe, at.path);
   return std::nullopt;
 }
-
-/// @tparam Lock  held_lock, or maybe_lock for who may be told that it is taken.
-template <typename Lock, typename Done>
-void begin(const operations& client, queue_settings at, queue_patience patience, Done done, call_options wait) {
-  if (auto refusal = why_refused(client, at)) return done(*std::move(refusal));
-  at.patience = patience;
-  at.local = per_client<local_queues>(client);
-  if (patience == queue_patience::once && !wait.timeout) wait.timeout = default_timeout;
-  const auto make = at.make;
-  auto contends = make != nullptr ? make(std::move(at)) : std::make_unique<queue_machine>(std::move(at));
-  run_machine(client, std::move(contends), std::move(done), std::move(wait),
-              [](verdict end) { return end.held.valid() ? Lock(held_lock(std::move(end.held))) : Lock(); });
-}
-
-}  // namespace
 
 void start_acquisition(const operations& client, queue_settings at, queue_patience patience, handler<maybe_lock> done,
                        call_options wait) {
@@ -72,11 +73,13 @@ void async_try_acquire(const operations& client, queue_settings at, handler<mayb
 
 void start_contenders(const operations& client, const queue_settings& at, handler<std::vector<lock_contender>> done,
                       call_options wait) {
-  if (auto refusal = why_refused(client, at)) return done(*std::move(refusal));
+  if (auto refusal = why_no_contender(client, at)) return done(*std::move(refusal));
   const auto convert = [](std::vector<participant> found) {
     std::vector<lock_contender> all;
     all.reserve(found.size());
     for (auto& one : found) {
+      if (is_pad(one.path)) continue;
+      if (const auto reserved = reservation_name::parse(node_name(one.path))) one.fencing_token = reserved->token;
       all.push_back({.id = std::move(one.id),
                      .path = std::move(one.path),
                      .fencing_token = one.fencing_token,

@@ -18,6 +18,9 @@ template <typename Held>
   };
 }
 
+/// Returns the error for invalid settings or a closed client.
+[[nodiscard]] std::optional<error> why_no_contender(const operations& client, const queue_settings& at);
+
 /// `done` on the client's inner strand, or within this call.
 void start_acquisition(const operations& client, queue_settings at, queue_patience patience,
                        handler<maybe<held_lock>> done, call_options wait);

@@ -20,13 +20,18 @@ void queue_machine::begin() {
   enter(queue_state::creating);
   has_read_ahead_ = watches_own_znode_ = false;
   mark_version_ = any_version;
+  followed_token_ = 0;
   if (settings_.local && local_ == nullptr) local_ = &settings_.local->join({settings_.path, settings_.markers});
   skips_first_listing_ = shares_listings();
   // The UUID identifies the znode if the reply is lost. Each attempt to join has a new one, so a znode of an earlier
   // attempt or session is never taken for the current one.
   auto name = protected_name(own_uuid(), own_marker());
   if (settings_.has_own_pattern) name.append(zkr::detail::own_pattern_infix).append(settings_.markers.front());
-  create_sequential(join_path(settings_.path, name), &queue_machine::on_created);
+  join(join_path(settings_.path, name));
+}
+
+void queue_machine::join(std::string stem) {
+  create_sequential(std::move(stem), &queue_machine::on_created);
   if (skips_first_listing_) return;
   // The server handles a session's requests in order, so this listing shows our znode without a second round trip.
   ask_behind(read_operation(list_children{settings_.path}),
@@ -50,15 +55,19 @@ void queue_machine::rejoin() {
 }
 
 void queue_machine::create_sequential(std::string stem, on_answer<create_node> then) {
-  const auto parents = settings_.temporary_path ? create_mode::container : create_mode::persistent;
   create_once({std::move(stem), settings_.id, {.mode = create_mode::ephemeral_sequential, .acl = settings_.acl}},
-              std::move(then), directory_options{.mode = parents, .acl = settings_.parent_acl});
+              std::move(then), settings_.creates_parents ? std::optional(parent_options()) : std::nullopt);
+}
+
+directory_options queue_machine::parent_options() const {
+  return {.mode = settings_.temporary_path ? create_mode::container : create_mode::persistent,
+          .acl = settings_.parent_acl};
 }
 
 void queue_machine::on_created(settled<created> made) {
   // The base class has dealt with lost replies, so this error is final, such as `no_auth`. The caller receives it.
   if (!made) return fail(made.error());
-  own_ = own_node{made->path, made->stat.czxid};
+  own_ = own_node{made->path, made->stat.czxid, made->stat.ctime};
   // The lease covers only the current session. A znode of another session could vanish while we hold the grant.
   if (made->stat.ephemeral_owner != session_id()) return rejoin();
   watch_counter(made->path, settings_.markers.front());
@@ -204,11 +213,13 @@ void queue_machine::find_position(const std::vector<contender>& queue) {
   }
   if (count == 0) return on_turn();
   if (settings_.patience == queue_patience::once) {
+    if (follow_reservation(queue.front().name)) return;
     const auto blockers =
         std::count_if(queue.begin(), own, [this](const contender& one) { return is_blocked_by(one); });
     return tries_.allows_another(static_cast<std::size_t>(blockers), own->sequence) ? list() : decline();
   }
   wait_for(std::span(ahead).first(count), ahead.front() == queue.front().name);
+  follow_reservation(queue.front().name);
 }
 
 /// Apache's counter stays at its largest value. A create gets that number, or a negative one while it overlaps with

@@ -66,6 +66,8 @@ struct queue_settings {
   bool has_own_pattern = false;
   /// Whether the recipe's own path is created as a container instead of a persistent znode.
   bool temporary_path = false;
+  /// Whether the contender creates `path` and its ancestors if they are missing.
+  bool creates_parents = true;
   /// Lets the contenders of one client share listings. If it is null, each contender lists for itself.
   std::shared_ptr<local_queues> local = nullptr;
   /// Creates the contender's machine, if the recipe derives its own from queue_machine.
@@ -80,6 +82,7 @@ inline constexpr std::string_view arming = "arming";              ///< A read is
 inline constexpr std::string_view waiting = "waiting";            ///< The watch is set.
 inline constexpr std::string_view reading_mark = "reading_mark";  ///< A release mark may show our position.
 inline constexpr std::string_view granting = "granting";          ///< ask_for_grant() waits for the lease.
+inline constexpr std::string_view expiring = "expiring";  ///< A blocked try-lock checks whether a reservation is idle.
 }  // namespace queue_state
 
 /// One contender, from the creation of its znode to the deletion.
@@ -101,6 +104,7 @@ class queue_machine : public settled_machine {
   struct own_node {
     std::string path;
     std::int64_t czxid = 0;
+    std::int64_t ctime = 0;
   };
 
   void begin() override;
@@ -117,6 +121,9 @@ class queue_machine : public settled_machine {
   [[nodiscard]] virtual std::string own_marker() const {
     return settings_.markers.at(settings_.has_own_pattern ? 1 : 0);
   }
+  /// Creates our znode, whose path is `stem` and a sequence number, and goes on to find its position.
+  virtual void join(std::string stem);
+  virtual void on_created(settled<created> made);
   /// Finds our znode among the sorted contenders, and then waits, takes the turn or gives up.
   virtual void find_position(const std::vector<contender>& queue);
   /// Called when no earlier contender blocks us.
@@ -128,6 +135,9 @@ class queue_machine : public settled_machine {
 
   /// Creates an ephemeral sequential znode of this contender, and any missing parents.
   void create_sequential(std::string stem, on_answer<create_node> then);
+  [[nodiscard]] directory_options parent_options() const;
+  /// Makes the next begin() join the queue of another parent. `queue_settings::local` must be null.
+  void move_to(std::string parent) { settings_.path = std::move(parent); }
   /// Whether the server gave this number after the end of its counter, and the error for that case.
   [[nodiscard]] static bool is_exhausted(std::int32_t sequence) noexcept;
   [[nodiscard]] error counter_exhausted(const std::string& directory) const;
@@ -158,7 +168,6 @@ class queue_machine : public settled_machine {
 
   void on_end() override;
 
-  void on_created(settled<created> made);
   [[nodiscard]] bool shares_listings() const noexcept;
   void find_position_locally();
   void request_listing(listing_for use, const shared_listing* outdated = nullptr);
@@ -185,10 +194,20 @@ class queue_machine : public settled_machine {
   void on_mark(settled<node> parent);
   void release_with_mark();
 
-  const queue_settings settings_;
+  // queue_expiry.cpp
+  struct idle_reservation;
+  /// Starts to follow the first contender, and returns true, if it is a reservation with an idle limit that is new to us.
+  bool follow_reservation(std::string_view first);
+  [[nodiscard]] bool follows(const idle_reservation& one) const;
+  void read_reservation(const idle_reservation& one);
+  void judge_reservation(idle_reservation one, const node& found);
+  void on_expiry_step(const idle_reservation& one, const error* problem);
+
+  queue_settings settings_;
   std::unique_ptr<once_reports> reports_;  // Used only if `settings_.local` is null.
   local_contenders* local_ = nullptr;      // This client's contenders in the same queue, including this one.
   contenders_ahead ahead_;                 // The nearest contenders that blocked us when we last checked.
+  std::int64_t followed_token_ = 0;        // That of the last reservation that we have followed.
   try_listings tries_;
   bool follows_foreigner_ = false;           // The last listing had a foreign contender before ours.
   bool predecessor_is_first_ = false;        // No other contender of any kind is before it.

@@ -1,0 +1,140 @@
+#include "recipes/mutex/reserve_machine.hpp"
+
+#include <algorithm>
+
+#include "zkrecipes/path.hpp"
+
+namespace zkr::recipes {
+
+reserve_machine::reserve_machine(queue_settings queue, duration idle_limit) : queue_machine(std::move(queue)) {
+  name_.key = reservation_key(settings().id);
+  if (idle_limit <= longest_idle_limit) name_.idle_limit = std::chrono::ceil<std::chrono::seconds>(idle_limit);
+}
+
+// ---- joining --------------------------------------------------------------------------------------------------------
+
+/// A waiter may skip its listing on the strength of the three contenders before it. Behind the pads, those are all ours.
+void reserve_machine::join(std::string stem) {
+  if (!std::exchange(lists_later_, true)) list_later();
+  if (needs_parents_) make_directory(path(), parent_options());
+  std::vector<std::string> stems{stem};
+  for (int pad = 1; pad <= pads_per_reservation; ++pad) stems.push_back(with_label(stem, pad_label(pad)));
+  transaction writes;
+  for (const auto& one : stems)
+    writes.create(one, settings().id, {.mode = create_mode::ephemeral_sequential, .acl = settings().acl});
+  send_write(
+      commit{std::move(writes)},
+      late_copy::accepted("The next attempt has a new UUID, and the search for strays deletes the copy's znodes."),
+      [this, stem](settled<committed> made) { on_joined(stem, made); }, [this, stems] { on_join_lost(stems); });
+}
+
+void reserve_machine::list_later() {
+  const auto again = [this] {
+    list_if_waiting();
+    list_later();
+  };
+  after(list_every, again, lasting::session);
+}
+
+void reserve_machine::on_joined(const std::string& stem, settled<committed> made) {
+  if (made.is(errc::no_node) && !is_over()) {
+    const auto reason = std::exchange(needs_parents_, true) ? why_missing(path()) : std::nullopt;
+    return reason ? fail(*reason) : join(stem);
+  }
+  if (!made) return fail(made.error());
+  own_ = own_node{made->front().path};
+  for (auto pad = made->begin() + 1; pad != made->end(); ++pad) pads_.push_back(pad->path);
+  if (is_over()) return leave();
+  watch_counter(own_->path, settings().markers.front());
+  enter("reading_token");  // A transaction does not return the metadata of a sequential znode.
+  ask(check_exists{own_->path}, &reserve_machine::on_own_stat);
+}
+
+void reserve_machine::on_own_stat(settled<stat_t> own) {
+  if (!own) return own.is(errc::no_node) ? rejoin() : leave_with(own.error());
+  own_->czxid = own->czxid;
+  own_->ctime = own->ctime;
+  list();
+}
+
+void reserve_machine::on_join_lost(const std::vector<std::string>& stems) {
+  for (const auto& stem : stems) act(emit_action{.what = emit_disowned, .text = stem, .number = 1});
+  ask(list_children{path()}, [this, stems](settled<child_list> found) {
+    for (const auto& name : found ? found->names : std::vector<std::string>()) {
+      auto child = join_path(path(), name);
+      const auto is_its_stem = [&child](const std::string& stem) { return child.starts_with(stem); };
+      if (std::ranges::any_of(stems, is_its_stem)) discard(std::move(child));
+    }
+    is_over() ? end() : begin();
+  });
+}
+
+// ---- getting the reservation ----------------------------------------------------------------------------------------
+
+void reserve_machine::find_position(const std::vector<contender>& queue) {
+  const auto first = queue.empty() ? std::nullopt : reservation_name::parse(queue.front().name);
+  if (first && first->key == name_.key) return adopt(join_path(path(), queue.front().name), first->token);
+  queue_machine::find_position(queue);
+}
+
+/// The write stops a deletion that is still on its way, from an earlier release or from a waiter that found it idle.
+void reserve_machine::adopt(const std::string& reservation, std::int64_t token) {
+  enter("adopting");
+  const auto then = [this, token](settled<stat_t> touched) {
+    if (touched) return succeed_with(token);
+    touched.is(errc::no_node) ? list() : leave_with(touched.error());
+  };
+  send_write(set_data{reservation, settings().id}, late_copy::accepted("It restarts the reservation's idle time."),
+             then);
+}
+
+/// The reservation keeps our number and our czxid as its token. Its own czxid is higher than those of the waiters.
+void reserve_machine::on_turn() {
+  ZKRECIPES_EXPECT(own_.has_value());
+  enter("converting");
+  name_.token = own_->czxid;
+  const auto reservation = with_label(own_->path, name_.label());
+  transaction writes;
+  writes.create(reservation, settings().id, {.acl = settings().parent_acl});
+  // These fail if the ACL would keep the owner from running a step or from releasing.
+  writes.set(reservation, settings().id).check(reservation);
+  writes.remove(own_->path);
+  for (const auto& pad : pads_) writes.remove(pad);
+  may_have_written();
+  const auto then = [this](settled<committed> converted) {
+    if (!converted) return converted.is(errc::no_node) ? rejoin() : leave_with(converted.error());
+    own_.reset();
+    pads_.clear();
+    succeed_with(name_.token);
+  };
+  send_write(commit{std::move(writes)}, late_copy::use_new_name(own_->path), then, &reserve_machine::stop_conversion);
+}
+
+/// Once our znode is gone, the lost transaction has been applied or never will be. The next listing shows which.
+void reserve_machine::stop_conversion() {
+  send_write(remove_node{own_->path}, late_copy::use_new_name(own_->path), [this] { rejoin(); });
+}
+
+void reserve_machine::succeed_with(std::int64_t token) {
+  conclude({.what = emit_reserved, .number = token});
+  leave();
+}
+
+// ---- leaving --------------------------------------------------------------------------------------------------------
+
+void reserve_machine::withdraw() {
+  queue_machine::withdraw();
+  for (auto& pad : std::exchange(pads_, {})) discard(std::move(pad));
+}
+
+/// The names of our znodes are in the reply to the join, so its reaction has to delete them.
+void reserve_machine::on_cancel() {
+  if (!is_in(queue_state::creating)) leave();
+}
+
+void reserve_machine::on_session_over() {
+  lists_later_ = false;
+  queue_machine::on_session_over();
+}
+
+}  // namespace zkr::recipes

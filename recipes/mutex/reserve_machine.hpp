@@ -1,0 +1,45 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "recipes/common/queue/queue_machine.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
+
+namespace zkr::recipes {
+
+/// Waits in the queue as an ephemeral contender with two *pads* behind it. At its turn, it replaces the three znodes with a
+/// persistent reservation. PROTOCOL.md explains why, and test/models/reservation.pml checks it.
+class reserve_machine final : public queue_machine {
+ public:
+  /// The result of a success. Its `number` is the fencing token.
+  static constexpr int emit_reserved = emit_taken + 1;
+  /// How often a waiter lists the queue, because an earlier call with its ID may get the reservation far ahead of it.
+  static constexpr duration list_every = std::chrono::seconds(5);
+
+  /// @param queue  Its `id` is that of the reservation.
+  reserve_machine(queue_settings queue, duration idle_limit);
+
+ private:
+  void join(std::string stem) override;
+  void find_position(const std::vector<contender>& queue) override;
+  void on_turn() override;
+  void withdraw() override;
+  void on_cancel() override;
+  void on_session_over() override;
+
+  void list_later();
+  void on_joined(const std::string& stem, settled<committed> made);
+  void on_join_lost(const std::vector<std::string>& stems);
+  void on_own_stat(settled<stat_t> own);
+  void adopt(const std::string& reservation, std::int64_t token);
+  void stop_conversion();
+  void succeed_with(std::int64_t token);
+
+  reservation_name name_;
+  std::vector<std::string> pads_;
+  bool lists_later_ = false;
+  bool needs_parents_ = false;
+};
+
+}  // namespace zkr::recipes

@@ -131,8 +131,10 @@ target_sources(
     run/job_arguments.cpp
     run/job_command.cpp
     run/lock_command.cpp
+    run/lock_wait.cpp
     run/register_command.cpp
     run/register_loop.cpp
+    run/reservation_commands.cpp
     shard/checkpoint_files.cpp
     shard/shard_command.cpp
     shard/shard_loop.cpp

@@ -61,7 +61,7 @@ std::vector<command_group> command_groups(const CLI::App& app) {
     return {{"Subcommands", std::move(below)}};
   }
   const std::vector<std::pair<std::string_view, std::vector<std::string>>> tasks{
-      {"Run commands on several hosts", {"lock", "elect", "cron", "queue", "shard", "register"}},
+      {"Run commands on several hosts", {"lock", "reserve", "release", "elect", "cron", "queue", "shard", "register"}},
       {"Inspect and manage locks, elections, jobs and groups",
        {"overview", "who", "history", "job", "partitions", "handoff", "break"}},
       {"Read znodes", {"ls", "tree", "get", "stat", "find", "grep", "watch"}},

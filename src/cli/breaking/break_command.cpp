@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/breaking/break_runner.hpp"
+#include "cli/breaking/tree_removal.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/signals.hpp"
@@ -32,6 +33,8 @@ The command marks the holder's znode. A running holder finds the mark at its nex
 quarter of its session timeout, and loses the lock. The znode of a stopped or partitioned holder is deleted when its
 session expires. The command waits for either, so the next contender never holds the lock at the same time. It needs
 READ and WRITE permission on the znode.
+
+A reservation is deleted, after its steps have been broken in this way. Work outside a step is not stopped.
 
 If the holder's session stays alive and does not respond, the command fails and the holder keeps the lock. That is the
 case with Curator, kazoo and other clients that have no leases: stop the holder's process instead.
@@ -123,7 +126,6 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   }
   const auto found = read_lock_status(*with, given.path, {}, if_private::include);
   if (!found) return complain(found.error());
-  signal_source signals(activity::changing);
   if (found->contenders.empty() && is_work_queue(*with, given.path, found->unknown_names())) {
     return exit_with(
         exit_status::failure,
@@ -136,6 +138,13 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   const auto path = printable(given.path);
   const auto name = holder_name(holder->path, holder->node);
 
+  if (found->reservation) {  // It is deleted like a directory, after its steps have been broken.
+    const auto removed = tree_removal(settings, *with).remove(holder->path);
+    if (!removed && removed.error().code() != errc::no_node) return complain(removed.error());
+    return exit_with(exit_status::ok, "{} is taken from {}", path, name);
+  }
+
+  signal_source signals(activity::changing);
   if (holder->readable && holder->node.stat.ephemeral_owner == 0 && given.node.empty()) {
     return exit_with(
         exit_status::failure,

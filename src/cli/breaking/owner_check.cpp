@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <sstream>
 
 #include "cli/bulk/request_window.hpp"
 #include "cli/status/recognition.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/work_queue/layout.hpp"
 #include "zkrecipes/path.hpp"
@@ -29,19 +31,23 @@ error must_be_asked(const std::string& path) {
 
 }  // namespace
 
-bool runs_under(const std::string& znode) {
-  const auto is_in = [&znode](const char* variable) {
-    const char* const lines = std::getenv(variable);
-    return lines != nullptr && fmt::format("\n{}\n", lines).find('\n' + znode + '\n') != std::string::npos;
-  };
-  return is_in("ZKR_NODE") || is_in("ZKR_OUTER_NODES");
+std::vector<std::string> enclosing_holders() {
+  std::vector<std::string> all;
+  for (const char* variable : {"ZKR_NODE", "ZKR_OUTER_NODES"}) {
+    const char* const value = std::getenv(variable);
+    std::istringstream lines(value != nullptr ? value : "");
+    for (std::string line; std::getline(lines, line);) all.push_back(line);
+  }
+  return all;
 }
+
+bool runs_under(const std::string& znode) { return std::ranges::count(enclosing_holders(), znode) != 0; }
 
 result<void> owner_check::check_single(const std::string& path, const result<stat_t>& stat) {
   // Deleting a znode needs no permission on that znode.
   if (code_of(stat) == errc::no_auth && !may_be_contender(path)) return {};
   if (!stat) return error(stat.error().code(), "remove", path, stat.error().detail());
-  if (stat->ephemeral_owner == 0) return {};
+  if (stat->ephemeral_owner == 0 && !recipes::is_reservation(path)) return {};
   if (may_be_contender(path)) return must_be_asked(path);
   if (stat->version != 0) {  // The leader of a claim election writes its znode once, together with the epoch.
     const auto epoch = on_.exists(recipes::default_epoch_path(path));

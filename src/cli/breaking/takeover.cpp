@@ -12,6 +12,7 @@
 #include "cli/common/text.hpp"
 #include "cli/status/recognition.hpp"
 #include "core/duration_text.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/leader_election/ranks.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/semaphore/layout.hpp"
@@ -141,6 +142,7 @@ result<bool> takeover::advance(const scanned_tree& tree) {
   if (!failure_) take_claims(tree);
   if (!failure_) send_back_waiters();
   if (!failure_) await_answers();
+  if (!has_ended()) delete_reservations();
   if (!failure_ && !has_acted_) take_partitions(tree);
   if (failure_) return *failure_;
   return has_acted_ || stop_.stop_requested();
@@ -195,6 +197,10 @@ void takeover::take_queue(const std::string& directory, std::string_view kind, c
   }
   // The first in a semaphore's queue is asked too, because it looks like the holder of a mutex. It goes on to a permit.
   for (std::size_t i = 0; i < holders; ++i) {
+    if (recipes::is_reservation(ahead[i])) {
+      reservations_.push_back(ahead[i]);
+      continue;
+    }
     if (!can_ask(directory, ahead[i])) return;
     ask(directory, {.path = ahead[i]});
   }
@@ -266,6 +272,28 @@ void takeover::delete_waiters(const std::vector<std::string>& ahead, std::size_t
     const auto deleted = in_time(on_.commit(std::move(writes)));
     has_acted_ = has_acted_ || deleted || deleted.error().code() != errc::no_auth;
     if (!deleted) return;
+  }
+}
+
+/// A reservation goes before the rest of the tree, because the waiter after it takes the lock then, and has to be asked. Its
+/// steps have a queue of their own, and the server refuses the deletion until only our blockers are left there.
+void takeover::delete_reservations() {
+  for (const auto& reservation : std::exchange(reservations_, {})) {
+    if (given_up_.contains(reservation)) {
+      return fail(
+          error(errc::invalid_state, "break", std::string(parent_path(reservation)),
+                "this command runs in a step of that lock, and a waiter would hold it at the same time; run the "
+                "command outside the step"));
+    }
+    has_acted_ = true;
+    const auto children = in_time(on_.children(reservation)).value_or(child_list());
+    transaction writes;
+    for (const auto& name : children.names) {
+      if (is_blocker(name)) writes.remove(join_path(reservation, name));
+    }
+    writes.remove(reservation);
+    if (const auto deleted = in_time(on_.commit(std::move(writes))); code_of(deleted) == errc::no_auth)
+      return fail(deleted.error());
   }
 }
 

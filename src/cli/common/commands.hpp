@@ -19,6 +19,7 @@ void add_write_commands(CLI::App& app, command_line& line);
 void add_access_commands(CLI::App& app, command_line& line);
 void add_elect_command(CLI::App& app, command_line& line);
 void add_lock_command(CLI::App& app, command_line& line);
+void add_reservation_commands(CLI::App& app, command_line& line);
 void add_cron_command(CLI::App& app, command_line& line);
 void add_job_command(CLI::App& app, command_line& line);
 void add_handoff_command(CLI::App& app, command_line& line);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "recipes/claim_election/epoch_path.hpp"
+#include "recipes/mutex/reservation.hpp"
 #include "recipes/scheduled_job/job_history.hpp"
 #include "recipes/semaphore/layout.hpp"
 #include "zkrecipes/path.hpp"
@@ -56,6 +57,17 @@ mutex_options exclusive_lock(const contender_options& contender) {
           .extra_lock_patterns = contender.patterns_beside(others_than(recipes::mutex_marker)),
           .own_lock_pattern = contender.own_pattern,
           .temporary_path = contender.temporary_path};
+}
+
+recipes::queue_patience patience_of(wait_mode mode) {
+  return mode == wait_mode::try_once ? recipes::queue_patience::once : recipes::queue_patience::wait;
+}
+
+/// The words and the permissions of `zkr reserve` and of a step, which both write to the reservation.
+acquisition reserved_lock(const contender_options& contender) {
+  auto lock = lock_acquisition(lock_kind::exclusive, contender, wait_mode::wait);
+  lock.access.needed |= perms::write;
+  return lock;
 }
 
 }  // namespace
@@ -133,6 +145,33 @@ acquisition permit_acquisition(std::int32_t permits, const contender_options& co
           .place = holder_place::leases};
 }
 
+acquisition reservation_acquisition(const contender_options& contender, duration idle_limit, wait_mode mode,
+                                    const std::shared_ptr<std::int64_t>& token) {
+  auto lock = reserved_lock(contender);
+  lock.start = [=](const operations& on, const acl_list& acl, const watchdog& /*health*/, handler<grant> done,
+                   call_options wait) {
+    auto reserved = [token, done = std::move(done)](result<maybe<std::int64_t>> outcome) mutable {
+      if (!outcome.has_value()) return done(std::move(outcome).error());
+      if (!outcome->has_value()) return done(error(errc::cancelled, "try"));
+      *token = **outcome;
+      done(grant());
+    };
+    recipes::start_reserve(on, exclusive_lock(with_acl(contender, acl)), contender.id, idle_limit, patience_of(mode),
+                           recipes::on_handlers<maybe<std::int64_t>>(on, std::move(reserved)), std::move(wait));
+  };
+  return lock;
+}
+
+acquisition step_acquisition(const contender_options& contender, const std::string& id, wait_mode mode) {
+  auto lock = reserved_lock(contender);
+  lock.start = [=](const operations& on, const acl_list& acl, const watchdog& /*health*/, handler<grant> done,
+                   call_options wait) {
+    recipes::start_step(on, exclusive_lock(with_acl(contender, acl)), id, patience_of(mode),
+                        recipes::on_handlers(on, as_grant_if_free<held_lock>(std::move(done))), std::move(wait));
+  };
+  return lock;
+}
+
 acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,
                             recipes::job_wait how, const std::shared_ptr<job_run>& run) {
   auto job = lock_acquisition(lock_kind::exclusive, {.path = options.path}, wait_mode::wait);
@@ -162,7 +201,8 @@ acquisition try_then_wait(const acquisition& trying, const acquisition& waiting,
   both.start = [=](const operations& on, const acl_list& acl, const watchdog& health, handler<grant> done,
                    const call_options& wait) {
     auto tried = [=, until = boot_clock::now() + limit, done = std::move(done)](result<grant> outcome) mutable {
-      if (outcome.has_value() || outcome.error().code() != errc::cancelled) return done(std::move(outcome));
+      if (outcome.has_value() || outcome.error().code() != errc::cancelled || wait.stop.stop_requested())
+        return done(std::move(outcome));
       waiting.start(on, acl, health, std::move(done), {.timeout = until - boot_clock::now(), .stop = wait.stop});
     };
     trying.start(on, acl, health, std::move(tried), wait);

@@ -35,6 +35,11 @@ enum class wait_mode { wait, try_once };
                                                  const candidate_options& candidate);
 [[nodiscard]] acquisition lock_acquisition(lock_kind kind, const contender_options& contender, wait_mode mode);
 [[nodiscard]] acquisition permit_acquisition(std::int32_t permits, const contender_options& contender, wait_mode mode);
+/// Reserves the lock for the contender's ID, and stores the fencing token in `token`. The grant is empty.
+[[nodiscard]] acquisition reservation_acquisition(const contender_options& contender, duration idle_limit,
+                                                  wait_mode mode, const std::shared_ptr<std::int64_t>& token);
+/// Acquires the lock for one step of the reservation `id`.
+[[nodiscard]] acquisition step_acquisition(const contender_options& contender, const std::string& id, wait_mode mode);
 /// Acquires the lock of a job for one run, which it stores in `run`. The grant is empty if no firing is due.
 [[nodiscard]] acquisition job_acquisition(const scheduled_job_options& options, const contender_options& contender,
                                           recipes::job_wait how, const std::shared_ptr<job_run>& run);

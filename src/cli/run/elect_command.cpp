@@ -145,6 +145,15 @@ int run_observe(const connection_settings& connection, const holder_settings& se
       settings.when_lost == after_loss_action::exit);
 }
 
+}  // namespace
+
+void set_default_id(std::string& id) {
+  if (!id.empty()) return;
+  char host[256] = "";
+  gethostname(host, sizeof host - 1);
+  id = fmt::format("{}-{}", host, getpid());
+}
+
 void add_sharing_options(CLI::App& command, contender_options& contender) {
   command
       .add_option("--own-pattern", contender.own_pattern,
@@ -164,15 +173,6 @@ void add_sharing_options(CLI::App& command, contender_options& contender) {
   command.add_flag("--temporary-path", contender.temporary_path,
                    "Create PATH as a container, which the server deletes with its data and ACL\n"
                    "when it is unused; use this if each call has a new PATH");
-}
-
-}  // namespace
-
-void set_default_id(std::string& id) {
-  if (!id.empty()) return;
-  char host[256] = "";
-  gethostname(host, sizeof host - 1);
-  id = fmt::format("{}-{}", host, getpid());
 }
 
 void add_holder_options(CLI::App& command, holder_settings& settings) {

@@ -43,6 +43,9 @@ struct holder_settings : contender_options {
   bool has_period = false;   ///< With --once-per, only a requested retry is behind, whatever the host's clock says.
   bool may_give_up = false;  ///< The job's options can prevent a run although the firing has not succeeded.
   time_limit run_limit;      ///< The job's time limit, for messages.
+  /// For `zkr reserve`, where `acquisition` puts the fencing token. Otherwise null.
+  std::shared_ptr<std::int64_t> reserved_token;
+  bool only_try = false;  ///< --try, which apply_wait_options() turns into `lock_wait`.
   /// The value of --wait, or zero for --try. `connection_settings::timeout` then limits the wait for the server.
   std::optional<duration> lock_wait;
   int not_acquired_status = exit_status::not_elected;  ///< The exit status after a timeout, a signal or a failed --try.
@@ -53,6 +56,8 @@ struct holder_settings : contender_options {
 int run_holder(const connection_settings& connection, const holder_settings& settings,
                const inherited_signals& signals);
 
+/// Adds the options for patterns, and --temporary-path.
+void add_sharing_options(CLI::App& command, contender_options& contender);
 /// Adds the options that `elect`, `lock` and `cron` have in common.
 void add_holder_options(CLI::App& command, holder_settings& settings);
 /// Adds the options that `elect` and `lock` have in common. `restart` receives the value of --restart.

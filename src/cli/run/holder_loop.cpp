@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cli/common/exit_status.hpp"
+#include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/command_loop.hpp"
 #include "cli/run/event_printer.hpp"
@@ -23,6 +24,7 @@ constexpr duration runs_timeout = 10s;
 
 event_printer::style choose_style(const connection_settings& connection, const holder_settings& settings) {
   if (settings.events) return event_printer::style::events;
+  if (settings.reserved_token) return event_printer::style::silent;
   // With a command, standard output belongs to the command.
   return settings.command.empty() || connection.verbose ? event_printer::style::text : event_printer::style::silent;
 }
@@ -127,6 +129,8 @@ class holder_loop final : public command_loop {
   /// The command's exit status. For a job, it is 0 only if the command has done its work.
   [[nodiscard]] int status_of(const command_end& end) const;
   [[nodiscard]] int report_not_acquired(const error& why) const;
+  /// @param why  an error of check_for_rivals().
+  [[nodiscard]] int report_rival(const error& why) const;
   [[nodiscard]] bool holding() const { return term_ && !term_->over; }
 
   const holder_settings& settings_;
@@ -148,16 +152,17 @@ std::string resource_of(const holder_settings& settings) {
 
 holder_loop::holder_loop(const connection_settings& connection, const holder_settings& settings,
                          const inherited_signals& signals)
-    : command_loop(connection, {.command = {settings.command, signals, choose_kind(settings)},
-                                .acl_permissions = settings.acquisition.access.needed,
-                                .warn_before = settings.warn_before,
-                                .uses_output = settings.command.empty() || settings.events,
-                                .is_script_step = !settings.command.empty() && !settings.repeats,
-                                .records_success = settings.job != nullptr,
-                                .cancelled_status = settings.not_acquired_status,
-                                .awaited = settings.command.empty() ? ""
-                                           : settings.repeats       ? "the next firing of " + printable(settings.path)
-                                                                    : resource_of(settings)}),
+    : command_loop(connection,
+                   {.command = {settings.command, signals, choose_kind(settings)},
+                    .acl_permissions = settings.acquisition.access.needed,
+                    .warn_before = settings.warn_before,
+                    .uses_output = settings.command.empty() || settings.events,
+                    .is_script_step = settings.reserved_token || (!settings.command.empty() && !settings.repeats),
+                    .records_success = settings.job != nullptr,
+                    .cancelled_status = settings.not_acquired_status,
+                    .awaited = settings.command.empty() && !settings.reserved_token ? ""
+                               : settings.repeats ? "the next firing of " + printable(settings.path)
+                                                  : resource_of(settings)}),
       settings_(settings),
       resource_(resource_of(settings)),
       printer_(choose_style(connection, settings),
@@ -187,6 +192,10 @@ int holder_loop::begin() {
     print_message("warning: the server has negotiated a session timeout of {} instead of {}; see zkr doctor",
                   format_duration(session.timeout), format_duration(requested));
   }
+  if (settings_.reserved_token) {  // A check after the reservation would leave it behind if it failed.
+    const auto alone = check_for_rivals(client_, settings_, holder_place::queue, request_wait());
+    if (!alone) return report_rival(alone.error());
+  }
   if (check_) health_ = watchdog(client_, duration::max(), watchdog_scope::always);
   has_begun_ = true;
   acquire();
@@ -205,6 +214,8 @@ void holder_loop::acquire() {
 void holder_loop::on_acquired(result<grant> end, time_point at) {
   if (!end) {
     status_ = report_not_acquired(end.error());
+  } else if (const auto& token = settings_.reserved_token) {
+    status_ = print_after_change(fmt::format("{}\n", *token), "the lock is reserved");
   } else if (!end->valid()) {
     report_not_due();
   } else {
@@ -233,10 +244,8 @@ void holder_loop::on_checked(grant granted, time_point at, const result<void>& a
     status_ = settings_.not_acquired_status;
   } else if (was_cut_off) {
     acquire();
-  } else if (alone.error().code() == errc::invalid_state) {
-    status_ = exit_with(exit_status::failure, "cannot use {}: {}", resource_, printable(alone.error().detail()));
   } else {
-    status_ = complain(alone.error());
+    status_ = report_rival(alone.error());
   }
 }
 
@@ -496,8 +505,17 @@ void holder_loop::on_command_end(const command_end& end) {
 
 // ---- failures ----
 
+int holder_loop::report_rival(const error& why) const {
+  if (why.code() != errc::invalid_state) return complain(why);
+  return exit_with(exit_status::failure, "cannot use {}: {}", resource_, printable(why.detail()));
+}
+
 int holder_loop::report_not_acquired(const error& why) const {
+  if (settings_.reserved_token && why.outcome() == outcome::unknown)
+    return complain(why, "the lock may be reserved; run zkr release, or repeat this command");
   switch (why.code()) {
+    case errc::ownership_lost:  // a step without its reservation
+      return exit_with(exit_status::leadership_lost, "{}: {}", printable(settings_.path), printable(why.detail()));
     case errc::cancelled: return settings_.not_acquired_status;
     case errc::timed_out:
       if (settings_.lock_wait == 0s) return complain_about_connecting(why, connection_);

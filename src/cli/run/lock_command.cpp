@@ -6,6 +6,7 @@
 #include "cli/common/text.hpp"
 #include "cli/run/crash_options.hpp"
 #include "cli/run/job_arguments.hpp"
+#include "cli/run/lock_wait.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -15,9 +16,9 @@ struct lock_arguments {
   bool shared = false;
   std::int32_t permits = 0;
   bool restart = false;
-  bool only_try = false;
   bool exclusive = false;
   std::string script;
+  std::string reserved;
   // Each call makes one attempt, and cron has started it by this host's clock.
   job_arguments job = {.options = {.path = {}, .max_attempts = 0, .retry_delay = {}, .max_clock_skew = std::nullopt}};
 
@@ -42,7 +43,8 @@ started), or one of these:
   110  The lock was not acquired, because --timeout passed, a signal arrived, or --try found the
        lock taken. -E selects another status. After Ctrl-C, zkr ends by SIGINT instead.
        If zkr could not connect to a server in time, the status is 1.
-  111  The lock was lost or was about to be lost, so COMMAND was terminated.
+  111  The lock was lost or was about to be lost, so COMMAND was terminated. With --reserved, also:
+       the lock is not reserved for ID, so COMMAND did not run.
   124  The run exceeded --time-limit.
 
 Examples:
@@ -53,9 +55,6 @@ Examples:
   zkr --timeout 10s lock /index --shared -- search word
   zkr lock /licences --permits 3 -- simulate model
   zkr lock /private/job --acl auth::cdrwa -- backup  with credentials in ZKR_AUTH)";
-
-/// However short --wait is, the server has this long to respond.
-constexpr duration least_server_timeout = std::chrono::seconds(5);
 
 void drop_unfit_defaults(lock_arguments& given, const command_line& line) {
   std::erase_if(given.job.given, [&line](const std::string& option) { return !line.is_typed(option); });
@@ -83,54 +82,20 @@ std::string find_lock_usage_error(const lock_arguments& given) {
   return {};
 }
 
-/// Parses a duration. A number without a unit means seconds and may have a fraction, as in flock(1).
-std::optional<duration> span_or_seconds(const std::string& text) {
-  if (text.find_first_not_of("0123456789.") != std::string::npos) return parse_duration(text);
-  const auto point = std::min(text.find('.'), text.size());
-  auto fraction = text.substr(std::min(point + 1, text.size()));
-  if (text.empty() || text == "." || fraction.find('.') != std::string::npos) return std::nullopt;
-  fraction.resize(9, '0');
-  return parse_duration(text.substr(0, point) + fraction + "ns");
-}
-
 result<void> set_acquisition(lock_arguments& given, wait_mode mode) {
   auto& settings = given.settings;
   if (given.is_job()) {
     return set_job(settings, given.job,
                    mode == wait_mode::try_once ? recipes::job_wait::for_nothing : recipes::job_wait::for_lock);
   }
+  if (!given.reserved.empty()) {
+    settings.acquisition = step_acquisition(settings, given.reserved, mode);
+    return {};
+  }
   const auto kind = given.shared ? lock_kind::shared : lock_kind::exclusive;
   settings.acquisition =
       given.permits > 0 ? permit_acquisition(given.permits, settings, mode) : lock_acquisition(kind, settings, mode);
   return {};
-}
-
-/// --try, --wait and --timeout all limit the wait. A typed option beats a default, and otherwise the first of them wins.
-void resolve_wait_limit(lock_arguments& given, const command_line& line) {
-  auto& wait = given.settings.lock_wait;
-  if (given.only_try && (line.is_typed("--try") || !line.is_typed("--wait"))) {
-    if (wait > duration::zero()) line.warn_of_no_effect({"--wait"}, "with --try");
-    wait = duration::zero();
-  }
-  if (wait <= duration::zero()) return;  // Beside a limit of 0, --timeout limits the wait for the server.
-  if (line.is_typed("--wait")) return line.warn_of_no_effect({"--timeout"}, "with a --wait above 0");
-  if (line.is_typed("--timeout")) wait.reset();
-}
-
-/// Applies --try and --wait. They limit the wait for other holders, which is not the same as the wait for the server.
-result<void> set_waiting(lock_arguments& given, connection_settings& connection) {
-  auto& settings = given.settings;
-  if (settings.lock_wait == duration::zero()) {
-    if (!connection.timeout) connection.timeout = default_timeout;
-    return set_acquisition(given, wait_mode::try_once);
-  }
-  if (settings.lock_wait) connection.timeout = std::max(*settings.lock_wait, least_server_timeout);
-  auto set = set_acquisition(given, wait_mode::wait);
-  if (!set || !settings.lock_wait || *settings.lock_wait >= least_server_timeout) return set;
-  const auto waiting = settings.acquisition;
-  set = set_acquisition(given, wait_mode::try_once);
-  settings.acquisition = try_then_wait(settings.acquisition, waiting, *settings.lock_wait);
-  return set;
 }
 
 }  // namespace
@@ -146,14 +111,11 @@ void add_lock_command(CLI::App& app, command_line& line) {
   add_integer(*command, "--permits", given->permits, 1, INT32_MAX,
               "Use a semaphore with at most N holders; if processes give different N, the lowest applies")
       ->excludes(shared);
-  command->add_flag("--try,-n,--nonblock,--nb", given->only_try,
-                    "Do not wait; exit with status 110 if the lock is taken");
-  add_parsed(*command, "-w,--wait", given->settings.lock_wait, span_or_seconds, "a duration, such as 10s",
-             "Wait at most this long for the lock; 0 is the same as --try.\n"
-             "A number without a unit means seconds, as in 0.5")
-      ->type_name("DURATION");
-  add_integer(*command, "-E,--conflict-exit-code", given->settings.not_acquired_status, 0, 255,
-              "Exit with status N instead of 110 if the lock is not acquired");
+  add_wait_options(*command, given->settings);
+  auto* reserved = command
+                       ->add_option("--reserved", given->reserved,
+                                    "Run COMMAND as a step of the reservation that zkr reserve made for ID")
+                       ->type_name("ID");
   command->add_option("-c,--command", given->script, "Run LINE with /bin/sh as the COMMAND")->type_name("LINE");
   auto* schedule = command
                        ->add_option("--schedule", given->job.expression,
@@ -172,6 +134,7 @@ void add_lock_command(CLI::App& app, command_line& line) {
   add_contender_options(*command, given->settings, given->restart);
   for (const char* one : {"--own-pattern", "--extra-pattern"}) command->get_option(one)->excludes("--permits");
   shared->excludes("--own-pattern");
+  for (const char* one : {"--shared", "--permits", "--schedule", "--once-per"}) reserved->excludes(one);
   add_stop_signal(*command, line.signals);
   add_crash_options(*command, line.with);
   command->footer(lock_footer);
@@ -188,8 +151,8 @@ void add_lock_command(CLI::App& app, command_line& line) {
                        "lock: --exclusive allows one holder, but --permits allows {}; give only one", given->permits);
     }
     if (given->permits > 0) line.warn_of_no_effect({"--exclusive"}, "with --permits");
-    resolve_wait_limit(*given, line);
-    if (const auto set = set_waiting(*given, line.with); !set) {
+    const auto set = apply_wait_options(settings, line, [&](wait_mode mode) { return set_acquisition(*given, mode); });
+    if (!set) {
       return exit_with(exit_status::usage, "lock: {}: {}", given->job.once_per ? "--once-per" : "--schedule",
                        printable(set.error().detail()));
     }

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "cli/status/recognition.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/semaphore/layout.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -24,7 +25,7 @@ class rival_search {
     for (const auto& child : children_of(own_.path)) {
       const auto has = [&child](const std::string& marker) { return has_marker(child, marker); };
       if (std::any_of(markers.begin(), markers.end(), has)) {
-        if (place == holder_place::leases && is_live(child, "lock"))
+        if (place == holder_place::leases && (recipes::is_reservation(child) || is_live(child, "lock")))
           reject(child, "it belongs to a lock or an election, so give all processes --permits, or none");
       } else if (child == leases && place == holder_place::queue) {
         look_for_permits(leases);

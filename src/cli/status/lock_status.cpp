@@ -42,7 +42,9 @@ result<std::vector<read_node>> read_queue(client& with, const std::string& direc
   const auto sorted = recipes::sort_contenders(children->names, with_own_patterns(std::move(markers), children->names));
   for (const auto& name : sorted.unknown) unknown.push_back(join_path(directory, name));
   std::vector<std::string> paths;
-  for (const auto& one : sorted.ordered) paths.push_back(join_path(directory, one.name));
+  for (const auto& one : sorted.ordered) {
+    if (!recipes::is_pad(one.name)) paths.push_back(join_path(directory, one.name));
+  }
   return read_nodes(with, paths, wait, unreadable);
 }
 
@@ -136,6 +138,12 @@ result<lock_status> of_queue(client& with, const std::string& path, const call_o
     found.contenders.push_back(
         contender_of(one, holds ? state::holds : state::waits, shares ? mode::shared : mode::exclusive));
   }
+  const auto& first = found.contenders.front();
+  auto reserved = recipes::reservation_name::parse(node_name(first.path));
+  if (!reserved) return found;
+  auto steps = first.readable ? of_queue(with, first.path, wait, unreadable) : lock_status();
+  if (!steps) return steps;
+  found.reservation = {*std::move(reserved), std::move(steps->contenders)};
   return found;
 }
 
@@ -173,6 +181,17 @@ void judge_turnover(const std::string& path, const lock_status& lock, std::int64
   found.push_back({recipe_level::warning, "leader_flapping", path,
                    fmt::format("candidates keep leaving: {} have left in {}", lock.departures, rough_duration(age_ms)),
                    "look in the candidates' logs for crashes, failed health checks and lost sessions"});
+}
+
+void judge_reservation(const std::string& path, const lock_status& lock, std::int64_t now_ms, recipe_findings& found) {
+  if (!lock.reservation || !lock.reservation->steps.empty() || !lock.contenders.front().readable) return;
+  const auto& first = lock.contenders.front();
+  const std::chrono::milliseconds idle(now_ms - first.node.stat.mtime);
+  if (idle < lock.reservation->name.idle_limit.value_or(std::chrono::hours(24))) return;
+  found.push_back({recipe_level::warning, "idle_reservation", first.path,
+                   fmt::format("the reservation of {} was last used {} ago (idle limit: {})", first.node.data,
+                               rough_duration(idle.count()), lock.reservation->limit_text()),
+                   fmt::format("if its owner has finished, run zkr break {}", shell_word(path))});
 }
 
 /// Adds what the epoch znode of a claim election tells.
@@ -239,6 +258,16 @@ std::vector<std::string> lock_status::unknown_names() const {
 
 bool contender_status::is_being_broken() const { return detail::is_marked(node); }
 
+std::int64_t contender_status::fencing_token() const {
+  const auto reserved =
+      recipes::reservation_name::parse(node_name(is_step(path) ? parent_path(path) : std::string_view(path)));
+  return reserved ? reserved->token : node.stat.czxid;
+}
+
+std::string reservation_status::limit_text() const {
+  return name.idle_limit ? format_duration(*name.idle_limit) : "never";
+}
+
 result<lock_status> read_lock_status(client& with, const std::string& path, const call_options& wait,
                                      if_private unreadable) {
   const auto own = with.get(path, {}, wait);
@@ -302,7 +331,7 @@ recipe_findings judge_lock(const std::string& path, const lock_status& lock, std
       found.push_back({recipe_level::warning, "being_broken", one.path, "is being broken by zkr break",
                        "wait until the holder releases it or its session expires, or stop the holder's process"});
     }
-    if (!one.readable || one.node.stat.ephemeral_owner != 0) continue;
+    if (!one.readable || one.node.stat.ephemeral_owner != 0 || recipes::is_reservation(one.path)) continue;
     // An application may name its own znodes lock-0000000001, so that name alone proves no lock.
     const auto is_live = [](const auto& other) {
       return other.node.stat.ephemeral_owner != 0 && is_in_a_queue(other.path);
@@ -322,6 +351,7 @@ recipe_findings judge_lock(const std::string& path, const lock_status& lock, std
                      "processes may hold the lock at once",
                      stranger_advice(*pattern)});
   }
+  judge_reservation(path, lock, now_ms, found);
   judge_names(path, lock, found);
   judge_turnover(path, lock, now_ms, found);
   if (lock.lacks_brokers())

@@ -8,6 +8,7 @@
 #include "cli/status/finding.hpp"
 #include "cli/status/recognition.hpp"
 #include "cli/status/znode_reads.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 
 // The reader of locks, semaphores and elections.
 namespace zkr::cli {
@@ -34,6 +35,16 @@ struct contender_status {
   bool readable = true;   ///< If false, the data is unknown. So is the stat, if the server hides it (`czxid` is 0).
 
   [[nodiscard]] bool is_being_broken() const;
+  [[nodiscard]] std::int64_t fencing_token() const;
+};
+
+/// What a lock's first contender has in addition if it is a reservation.
+struct reservation_status {
+  recipes::reservation_name name;
+  std::vector<contender_status> steps;  ///< The first one runs.
+
+  /// As in "30m" or "never".
+  [[nodiscard]] std::string limit_text() const;
 };
 
 struct pending_handoff {
@@ -56,6 +67,7 @@ struct lock_status {
   bool held_since_joining = false;
   /// The oldest ephemeral sequential znode among `unknown`, if it is older than a contender.
   std::string stranger = {};
+  std::optional<reservation_status> reservation = std::nullopt;
 
   [[nodiscard]] std::size_t holders() const;
   [[nodiscard]] std::vector<std::string> unknown_names() const;

@@ -125,7 +125,8 @@ recipe_level recipe_status::level() const {
 std::optional<std::size_t> recipe_status::members() const {
   if (const auto* const lock = std::get_if<lock_status>(&state)) {
     return std::count_if(lock->contenders.begin(), lock->contenders.end(), [](const contender_status& one) {
-      return one.node.stat.ephemeral_owner != 0 || !one.readable || !may_be_contender(one.path);
+      return one.node.stat.ephemeral_owner != 0 || !one.readable || !may_be_contender(one.path) ||
+             recipes::is_reservation(one.path);
     });
   }
   if (const auto* const group = std::get_if<group_status>(&state)) return group->present_members();

@@ -5,6 +5,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/znode_reads.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/semaphore/layout.hpp"
 #include "recipes/work_queue/layout.hpp"
@@ -81,10 +82,12 @@ std::string stranger_advice(const std::string& pattern) {
          " waits for it, and the manual's page on sharing locks says whether its owner would wait too";
 }
 
+bool is_step(std::string_view contender) { return recipes::is_reservation(parent_path(contender)); }
+
 std::string lock_of(std::string_view contender) {
   constexpr std::string_view kazoos_suffix = "-__lock__";
   auto path = parent_path(contender);
-  if (recipes::parse_sequence(node_name(contender), recipes::lease_marker)) {
+  if (recipes::parse_sequence(node_name(contender), recipes::lease_marker) || is_step(contender)) {
     path = parent_path(path);
   } else if (path.ends_with(kazoos_suffix) && node_name(path) != kazoos_suffix) {
     path.remove_suffix(kazoos_suffix.size());

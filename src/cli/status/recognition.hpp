@@ -36,6 +36,8 @@ enum class certainty { no, possible, certain };
 [[nodiscard]] std::optional<std::string> stranger_pattern(std::string_view path);
 /// Says how to share a queue with the znodes that have this result of stranger_pattern().
 [[nodiscard]] std::string stranger_advice(const std::string& pattern);
+/// Whether a contender is the child of a reservation.
+[[nodiscard]] bool is_step(std::string_view contender);
 /// The path of the lock, semaphore or election of a contender. The waiters of a semaphore count as a lock of their own.
 [[nodiscard]] std::string lock_of(std::string_view contender);
 /// Whether an ephemeral znode with this name belongs to the election beside it.

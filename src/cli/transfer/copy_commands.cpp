@@ -31,8 +31,9 @@ persistent znodes, because a server does not report these types to clients.
 )";
 
 constexpr const char* copy_footer =
-    R"(Ephemeral znodes are skipped. If a znode changes after the command has listed it and before it has read it, the
-command prints a warning. It fails if that change is in a work queue, a configuration store or a partition group.
+    R"(Ephemeral znodes and reservations are skipped.
+If a znode changes after the command has listed it and before it has read it, the command prints a warning. It fails
+if that change is in a work queue, a configuration store or a partition group.
 
 Examples:
   zkr cp /app /backup/app                       Copy, but change nothing if one of the znodes already exists

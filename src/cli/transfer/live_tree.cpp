@@ -7,6 +7,7 @@
 #include "cli/bulk/request_window.hpp"
 #include "cli/common/acl_text.hpp"
 #include "cli/common/stat_text.hpp"
+#include "cli/transfer/ephemeral.hpp"
 #include "cli/trees/tree_listing.hpp"
 #include "kit/acl_inheritance.hpp"
 
@@ -69,7 +70,8 @@ result<live_tree> live_tree::open(const operations& from, std::vector<tree_node>
                                   kinds which, progress& shown) {
   live_tree tree(from, std::move(top), std::move(as), which);
   if (which == kinds::lasting) {
-    tree.ephemerals_ = std::erase_if(nodes, [](const tree_node& one) { return one.stat.ephemeral_owner != 0; });
+    tree.ephemerals_ =
+        std::erase_if(nodes, [](const tree_node& one) { return counts_as_ephemeral(one.path, one.stat); });
   }
   if (!nodes.empty() && nodes.front().path == tree.top_) tree.top_czxid_ = nodes.front().stat.czxid;
   tree.entries_.reserve(nodes.size());
@@ -78,7 +80,7 @@ result<live_tree> live_tree::open(const operations& from, std::vector<tree_node>
     tree.entries_.push_back({.path = moved_path(one.path, tree.top_, tree.as_),
                              .next_sequence = next_sequence_number(one.stat),
                              .has_data = one.stat.data_length > 0});
-    tree.known_.push_back({node_state(one.stat), one.stat.data_length, 0, one.stat.ephemeral_owner != 0});
+    tree.known_.push_back({node_state(one.stat), one.stat.data_length, 0, counts_as_ephemeral(one.path, one.stat)});
     std::string().swap(one.path);  // The next path can use its memory.
   }
   tree.link_parents();
@@ -142,7 +144,7 @@ result<exported_node> live_tree::read(std::size_t which) {
   exported_node node{.path = entries_[which].path, .data = std::move(found->data)};
   if (found->is_null) node.data.reset();
   node.next_sequence = next_sequence_number(found->stat);
-  if (found->stat.ephemeral_owner != 0) node.kind = create_mode::ephemeral;
+  if (counts_as_ephemeral(node.path, found->stat)) node.kind = create_mode::ephemeral;
   // The ACL version starts again at 0 if the znode is deleted and recreated.
   if (now.aversion != as_read.listed.aversion || found->stat.czxid > as_read.listed.mzxid) {
     auto list = whole(from_.get_acl(source_path(which)), source_path(which));

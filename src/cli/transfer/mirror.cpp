@@ -13,6 +13,7 @@
 #include "cli/common/text.hpp"
 #include "cli/common/wakeup.hpp"
 #include "cli/transfer/copy_commands.hpp"
+#include "cli/transfer/ephemeral.hpp"
 #include "cli/transfer/mirror_pass.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "cli/trees/backoff.hpp"
@@ -157,7 +158,7 @@ class follower {
 
 /// Ephemeral znodes and the server's own are left out.
 bool follower::is_mirrored(const std::string& path, const cached_node* one) const {
-  if (one == nullptr || one->node->stat.ephemeral_owner != 0) return false;
+  if (one == nullptr || counts_as_ephemeral(path, one->node->stat)) return false;
   return from_.whole_path() != "/" || !is_at_or_below(path, "/zookeeper");
 }
 

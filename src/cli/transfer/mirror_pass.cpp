@@ -6,6 +6,7 @@
 
 #include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
+#include "cli/transfer/ephemeral.hpp"
 #include "cli/transfer/open_znodes.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "zkrecipes/path.hpp"
@@ -13,7 +14,7 @@
 namespace zkr::cli {
 namespace {
 
-bool is_ephemeral(const tree_node& one) noexcept { return one.stat.ephemeral_owner != 0; }
+bool is_ephemeral(const tree_node& one) { return counts_as_ephemeral(one.path, one.stat); }
 
 /// All but what belongs to the servers themselves: quotas too, which count what is there.
 result<std::vector<tree_node>> list_own(const tree_end& of, progress& shown) {

@@ -9,6 +9,7 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/transfer/copy_commands.hpp"
+#include "cli/transfer/ephemeral.hpp"
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/move_permissions.hpp"
@@ -174,12 +175,14 @@ std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::
   auto& [from, to] = ends;
   auto nodes = list_for_move(from, !how.dry_run, shown);
   if (!nodes) return shown.fail(nodes.error());
-  const auto ephemeral =
-      std::find_if(nodes->begin(), nodes->end(), [](const tree_node& one) { return one.stat.ephemeral_owner != 0; });
+  const auto ephemeral = std::find_if(nodes->begin(), nodes->end(),
+                                      [](const tree_node& one) { return counts_as_ephemeral(one.path, one.stat); });
   if (ephemeral != nodes->end()) {
     shown.end();
-    return refuse_copy("mv",
-                       ephemeral->path + " is an ephemeral znode, which belongs to its session and cannot be moved");
+    return refuse_copy(
+        "mv", ephemeral->path + (ephemeral->stat.ephemeral_owner != 0
+                                     ? " is an ephemeral znode, which belongs to its session and cannot be moved"
+                                     : " is a reservation, which cannot be moved; release it first"));
   }
   auto tree = live_tree::open(from.session, *std::move(nodes), from.path, to.path, live_tree::kinds::lasting, shown);
   if (!tree) return shown.fail(tree.error());

@@ -11,6 +11,7 @@
 #include "cli/status/job_status.hpp"
 #include "cli/status/queue_status.hpp"
 #include "cli/transfer/copying.hpp"
+#include "cli/transfer/ephemeral.hpp"
 #include "cli/trees/tree_changes.hpp"
 #include "cli/trees/tree_listing.hpp"
 #include "recipes/partition_group/group_records.hpp"
@@ -141,7 +142,7 @@ result<std::string> find_lost_data(operations on, const tree_snapshot& before, c
 std::string find_replaced_data(const tree_snapshot& before, const tree_snapshot& now) {
   std::string first;
   for_each_change(before, now, [&first](const std::string& path, const cached_node* was, const cached_node*) {
-    if (first.empty() && was != nullptr && was->node->stat.ephemeral_owner == 0) first = path;
+    if (first.empty() && was != nullptr && !counts_as_ephemeral(path, was->node->stat)) first = path;
   });
   return first;
 }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "cli/common/stat_text.hpp"
+#include "cli/transfer/ephemeral.hpp"
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/trees/node_line.hpp"
 #include "cli/trees/tree_listing.hpp"
@@ -31,7 +32,7 @@ descendants classify_descendants(const std::vector<tree_node>& nodes, const std:
   descendants best = descendants::none;
   for (; one != nodes.end() && is_at_or_below(one->path, path) && best != descendants::plain_leaf; ++one) {
     const bool is_leaf = one + 1 == nodes.end() || !is_at_or_below((one + 1)->path, one->path);
-    best = std::max(best, !is_leaf || one->stat.ephemeral_owner != 0                 ? descendants::ephemeral
+    best = std::max(best, !is_leaf || counts_as_ephemeral(one->path, one->stat)      ? descendants::ephemeral
                           : !one->is_readable || next_sequence_number(one->stat) > 0 ? descendants::used_leaf
                                                                                      : descendants::plain_leaf);
   }

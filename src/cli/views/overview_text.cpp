@@ -49,9 +49,13 @@ struct recipe_summary {
     auto text = holders > 1
                     ? counted(holders, "reader") + " hold"
                     : fmt::format("{} {}", first.readable ? short_id(detail::payload_of(first.node)) : "(unreadable)",
-                                  lock.is_election() ? "leads" : "holds");
+                                  lock.is_election() ? "leads"
+                                  : lock.reservation ? "has reserved it"
+                                                     : "holds");
     if (first.node.stat.czxid != 0)
-      text += fmt::format(" for {}{}", lock.held_since_joining ? "" : "up to ", age(first.node.stat.ctime));
+      text += fmt::format(" for {}{}", lock.held_since_joining || lock.reservation ? "" : "up to ",
+                          age(first.node.stat.ctime));
+    if (lock.reservation && !lock.reservation->steps.empty()) text += ", a step is running";
     return text + waiting + (lock.handoff ? ", handoff to " + short_id(lock.handoff->successor) : "");
   }
 
@@ -114,7 +118,7 @@ struct recipe_fields {
     for (const auto& one : lock.contenders) {
       if (one.now != contender_status::state::holds) continue;
       nlohmann::ordered_json holder{
-          {"node", one.path}, {"since_ms", one.node.stat.ctime}, {"fencing_token", one.node.stat.czxid}};
+          {"node", one.path}, {"since_ms", one.node.stat.ctime}, {"fencing_token", one.fencing_token()}};
       put_data(holder, one.node.data);
       holders.push_back(std::move(holder));
     }

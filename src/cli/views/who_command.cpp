@@ -26,6 +26,7 @@ constexpr const char* who_footer =
     R"(Recognizes the znodes of zkrecipes, Curator and kazoo: locks, semaphores, elections, groups, services, Kafka brokers,
 double barriers, work queues, partition groups, writers of a shared value and publishers of a configuration. PATH is
 the path that the recipe uses.
+For a reservation, further lines show its idle limit and its steps.
 A holder that `zkr break` is working on is also listed as "being broken".
 For a scheduled job, a last line shows its schedule, its last run and when the next one is due.
 
@@ -127,7 +128,7 @@ std::string contender_rows(const lock_status& what) {
     const auto& stat = one.node.stat;
     table.add({std::string(to_string(one.now)), std::string(to_string(one.wants)),
                stat.ephemeral_owner != 0 ? hex(stat.ephemeral_owner) : "-", stat.czxid != 0 ? utc(stat.ctime) : "-",
-               stat.czxid != 0 ? fmt::to_string(stat.czxid) : "-",
+               stat.czxid != 0 ? fmt::to_string(one.fencing_token()) : "-",
                one.node.data.empty() ? "-" : printable(one.node.data), printable(node_name(one.path)),
                one.host.empty() ? "-" : printable(one.host)});
   }
@@ -142,6 +143,13 @@ std::string lock_status_table(const lock_status& what) {
     text += fmt::format("being broken{}: {}\n", one.readable ? "" : ", or its ACL denies READ permission",
                         printable(one.path));
   }
+  if (const auto& reserved = what.reservation) {
+    text += fmt::format("reserved, idle limit: {}\n", reserved->limit_text());
+    for (const auto& step : reserved->steps) {
+      text += fmt::format("{} step: {}  {}\n", step.now == contender_status::state::holds ? "running" : "waiting",
+                          printable(step.node.data), printable(node_name(step.path)));
+    }
+  }
   if (what.handoff) text += fmt::format("handoff pending to: {}\n", printable(what.handoff->successor));
   for (const auto& path : what.unreadable) text += fmt::format("no READ permission: {}\n", printable(path));
   for (const auto& path : what.unknown) text += fmt::format("not a contender: {}\n", printable(path));
@@ -153,23 +161,32 @@ std::string lock_status_table(const lock_status& what) {
                             held == 1 ? "s" : "", waiting, waiting == 1 ? "s" : "");
 }
 
-json lock_status_json(const std::string& path, const lock_status& what) {
+json contenders_json(const std::vector<contender_status>& contenders) {
   json list = json::array();
-  for (const auto& one : what.contenders) {
+  for (const auto& one : contenders) {
     json entry{{"state", to_string(one.now)}, {"mode", to_string(one.wants)}, {"node", one.path}};
     entry["session"] = one.node.stat.ephemeral_owner;
     entry["session_hex"] = hex(one.node.stat.ephemeral_owner);
     entry["since_ms"] = one.node.stat.ctime;
-    entry["fencing_token"] = one.node.stat.czxid;
+    entry["fencing_token"] = one.fencing_token();
     put_data(entry, one.node.data);
     if (one.is_being_broken()) entry["being_broken"] = true;
     if (!one.readable) entry["readable"] = false;
     if (!one.host.empty()) entry["host"] = one.host;
     list.push_back(std::move(entry));
   }
+  return list;
+}
+
+json lock_status_json(const std::string& path, const lock_status& what) {
   json all{{"path", path}};
   all["recipe"] = what.recipe.empty() ? json() : json(what.recipe);
-  all["contenders"] = std::move(list);
+  all["contenders"] = contenders_json(what.contenders);
+  if (const auto& reserved = what.reservation) {
+    const auto& limit = reserved->name.idle_limit;
+    all["reservation"]["idle_limit_ms"] = limit ? json(std::chrono::milliseconds(*limit).count()) : json();
+    all["reservation"]["steps"] = contenders_json(reserved->steps);
+  }
   all["unknown"] = what.unknown;
   if (what.handoff) all["handoff"] = {{"successor", what.handoff->successor}, {"since_ms", what.handoff->since_ms}};
   return all;

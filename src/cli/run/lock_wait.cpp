@@ -1,0 +1,64 @@
+#include "cli/run/lock_wait.hpp"
+
+#include <algorithm>
+
+namespace zkr::cli {
+namespace {
+
+/// However short --wait is, the server has this long to respond.
+constexpr duration least_server_timeout = std::chrono::seconds(5);
+
+/// Parses a duration. A number without a unit means seconds and may have a fraction, as in flock(1).
+std::optional<duration> span_or_seconds(const std::string& text) {
+  if (text.find_first_not_of("0123456789.") != std::string::npos) return parse_duration(text);
+  const auto point = std::min(text.find('.'), text.size());
+  auto fraction = text.substr(std::min(point + 1, text.size()));
+  if (text.empty() || text == "." || fraction.find('.') != std::string::npos) return std::nullopt;
+  fraction.resize(9, '0');
+  return parse_duration(text.substr(0, point) + fraction + "ns");
+}
+
+/// --try, --wait and --timeout all limit the wait. A typed option beats a default, and otherwise the first of them wins.
+void resolve_wait_limit(holder_settings& settings, const command_line& line) {
+  auto& wait = settings.lock_wait;
+  if (settings.only_try && (line.is_typed("--try") || !line.is_typed("--wait"))) {
+    if (wait > duration::zero()) line.warn_of_no_effect({"--wait"}, "with --try");
+    wait = duration::zero();
+  }
+  if (wait <= duration::zero()) return;  // Beside a limit of 0, --timeout limits the wait for the server.
+  if (line.is_typed("--wait")) return line.warn_of_no_effect({"--timeout"}, "with a --wait above 0");
+  if (line.is_typed("--timeout")) wait.reset();
+}
+
+}  // namespace
+
+void add_wait_options(CLI::App& command, holder_settings& settings) {
+  command.add_flag("--try,-n,--nonblock,--nb", settings.only_try,
+                   "Do not wait; exit with status 110 if the lock is taken");
+  add_parsed(command, "-w,--wait", settings.lock_wait, span_or_seconds, "a duration, such as 10s",
+             "Wait at most this long for the lock; 0 is the same as --try.\n"
+             "A number without a unit means seconds, as in 0.5")
+      ->type_name("DURATION");
+  add_integer(command, "-E,--conflict-exit-code", settings.not_acquired_status, 0, 255,
+              "Exit with status N instead of 110 if the lock is not acquired");
+}
+
+// --try and --wait limit the wait for other holders, which is not the same as the wait for the server.
+result<void> apply_wait_options(holder_settings& settings, command_line& line,
+                                const std::function<result<void>(wait_mode)>& set_acquisition) {
+  resolve_wait_limit(settings, line);
+  auto& connection = line.with;
+  if (settings.lock_wait == duration::zero()) {
+    if (!connection.timeout) connection.timeout = default_timeout;
+    return set_acquisition(wait_mode::try_once);
+  }
+  if (settings.lock_wait) connection.timeout = std::max(*settings.lock_wait, least_server_timeout);
+  auto set = set_acquisition(wait_mode::wait);
+  if (!set || !settings.lock_wait || *settings.lock_wait >= least_server_timeout) return set;
+  const auto waiting = settings.acquisition;
+  set = set_acquisition(wait_mode::try_once);
+  settings.acquisition = try_then_wait(settings.acquisition, waiting, *settings.lock_wait);
+  return set;
+}
+
+}  // namespace zkr::cli

@@ -61,8 +61,10 @@ if(TARGET zkr)
                                                 $<TARGET_FILE:zkr>)
   add_test(NAME ensemble.kazoo_migration COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/kazoo_migration.py"
                                                  $<TARGET_FILE:zkr>)
+  add_test(NAME ensemble.reservation_chaos COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/reservation_chaos.py"
+                                                   $<TARGET_FILE:zkr>)
   set_tests_properties(
-    ensemble.failover_chaos ensemble.kazoo_migration
+    ensemble.failover_chaos ensemble.kazoo_migration ensemble.reservation_chaos
     PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2
                ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
 endif()

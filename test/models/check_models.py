@@ -68,7 +68,7 @@ def check(model: str, deep: bool) -> bool:
             output = verify(model, case, options, deep and holds)  # An error within the quick bounds needs no deeper search.
             states = re.search(r"(\S+) states, stored", output)
             if states and re.search(expected, output) and not (holds and re.search(INCOMPLETE, output)):
-                print(f"{model:7} {verdict:13} {float(states[1]):11,.0f} states  {case}", flush=True)
+                print(f"{model:11} {verdict:13} {float(states[1]):11,.0f} states  {case}", flush=True)
             else:
                 print(f"ERROR: Spin does not confirm '{verdict}' for the case '{case}' of {model}:\n{output}", flush=True)
                 all_right = False

@@ -143,6 +143,13 @@ zkr_add_test(
   zkrecipes_testing)
 
 zkr_add_test(
+  recipes_reservation_sim
+  ONE_THREAD
+  mutex/reservation_sim_test.cpp
+  LIBS
+  zkrecipes_testing)
+
+zkr_add_test(
   recipes_failover_sim
   ONE_THREAD
   common/contender_data_sim_test.cpp

@@ -16,6 +16,7 @@ add_library(
   subjects/partition_group.cpp
   subjects/ranked_election.cpp
   subjects/registrations.cpp
+  subjects/reservation.cpp
   subjects/scheduled_job.cpp
   subjects/service_discovery.cpp
   subjects/several_locks.cpp

@@ -13,6 +13,7 @@ add_library(
   rows/partitions.cpp
   rows/queues.cpp
   rows/registrations.cpp
+  rows/reservations.cpp
   rows/rows.cpp
   rows/values.cpp)
 set_target_properties(zkr_sweep PROPERTIES EXCLUDE_FROM_ALL TRUE)

@@ -29,6 +29,8 @@ namespace zkr::testing {
 [[nodiscard]] exploration_subject multi_lock_subject();
 [[nodiscard]] exploration_subject scheduled_job_subject();
 [[nodiscard]] exploration_subject mutex_cohort_subject();
+/// Pipelines that reserve a mutex, beside ordinary contenders.
+[[nodiscard]] exploration_subject mutex_reservation_subject();
 [[nodiscard]] exploration_subject persistent_node_subject();
 [[nodiscard]] exploration_subject membership_subject();
 [[nodiscard]] exploration_subject partition_group_subject();

@@ -6,8 +6,8 @@ namespace zkr::sweep {
 
 table all_rows() {
   table all;
-  for (const auto part : {client_rows, lock_rows, election_rows, value_rows, registration_rows, cache_rows, queue_rows,
-                          job_rows, partition_rows}) {
+  for (const auto part : {client_rows, lock_rows, reservation_rows, election_rows, value_rows, registration_rows,
+                          cache_rows, queue_rows, job_rows, partition_rows}) {
     const auto more = part();
     all.insert(all.end(), more.begin(), more.end());
   }

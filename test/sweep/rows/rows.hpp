@@ -12,6 +12,7 @@ table all_rows();
 
 table client_rows();
 table lock_rows();
+table reservation_rows();
 table election_rows();
 table value_rows();
 table registration_rows();

@@ -1,0 +1,158 @@
+#!/usr/bin/env python3
+"""Tests of `zkr reserve`, `zkr lock --reserved` and `zkr release`, and of the other commands beside a reservation."""
+
+import json
+import signal
+import unittest
+
+from tool import TOOL, tool_test, wait_until
+
+ANN = {"ZKR_AUTH": "digest:ann:secret"}
+
+
+class reservations(tool_test):
+    def reserve(self, path, limit="never", owner="run", **more):
+        return int(self.succeeds("reserve", path, owner, "--idle-limit", limit, **more))
+
+    def who(self, path):
+        return json.loads(self.succeeds("who", path, "--json"))
+
+    def queue_up(self, verb, path, *words):
+        before = len(self.who(path)["contenders"])
+        waiter = self.elect(path, *words, verb=verb)
+        wait_until(lambda: len(self.who(path)["contenders"]) > before, "the waiter to join")
+        return waiter
+
+    def holder(self, path, *options):
+        """Its command keeps a file locked, so that `exclusive()` fails while that command is alive."""
+        holder = self.elect(path, *options, "--", "flock", self.folder / "busy", "sh", "-c", "echo in; exec sleep 600", verb="lock")
+        wait_until(holder.out, "the command to start")
+        return holder
+
+    def exclusive(self):
+        return ["--", "flock", "-n", self.folder / "busy", "printenv", "ZKR_FENCING_TOKEN"]
+
+    def is_free(self, path):
+        return self.zkr("lock", "-n", path, "--", "true").returncode == 0
+
+    def test_steps_share_the_token_and_others_wait_until_the_release(self):
+        token = self.reserve("/l", "1h")
+        for words in (["lock", "-n", "/l", "true"], ["lock", "-n", "-s", "/l", "true"], ["reserve", "-n", "/l", "b", "--idle-limit", "1h"]):
+            self.assertEqual(self.zkr(*words).returncode, 110, words)
+        self.fails(7, "timed out after 100ms", "reserve", "-w", "0.1", "-E", "7", "/l", "b", "--idle-limit", "1h")
+        waiter = self.queue_up("lock", "/l", *self.exclusive())
+        self.assertEqual(int(self.succeeds("lock", "/l", "--reserved", "run", *self.exclusive())), token)
+        self.assertEqual(self.reserve("/l"), token)
+        self.fails(111, 'not reserved for "b"', "lock", "/l", "--reserved", "b", "echo", "ran")
+        self.fails(111, 'not reserved for "b"', "release", "/l", "b")
+        self.assertEqual(waiter.out(), "")
+        self.assertEqual(self.succeeds("release", "/l", "run"), "")
+        self.assertEqual(waiter.wait(), 0)
+        self.assertGreater(int(waiter.out()), token)
+        self.fails(111, "not reserved", "release", "/l", "run")
+
+    def test_a_running_step_holds_back_other_steps_and_the_release(self):
+        self.reserve("/l")
+        self.fails(1, "would wait for itself", "lock", "/l", "--reserved", "run", "--", TOOL, "lock", "/m", "--", TOOL, "release", "/l", "run")
+        step = self.holder("/l", "--reserved", "run")
+        self.assertEqual(self.zkr("lock", "-n", "/l", "--reserved", "run", "true").returncode, 110)
+        self.fails(1, "a step may still be running", "--timeout", "1s", "release", "/l", "run")
+        step.send(signal.SIGKILL)
+        self.succeeds("lock", "/l", "--reserved", "run", *self.exclusive())
+        self.assertFalse(self.is_free("/l"))
+
+    def test_a_waiter_that_is_stopped_or_killed_leaves_nothing(self):
+        self.holder("/l")
+        for number, status in ((signal.SIGTERM, 110), (signal.SIGKILL, -signal.SIGKILL)):
+            waiter = self.queue_up("reserve", "/l", "run", "--idle-limit", "never")
+            self.assertEqual([one["state"] for one in self.who("/l")["contenders"]], ["holds", "waits"])
+            waiter.send(number)
+            self.assertEqual((waiter.wait(), waiter.out()), (status, ""))
+            wait_until(lambda: len(self.succeeds("ls", "/l").split()) == 1, "its znodes to go")
+
+    def test_overview_warns_of_an_overdue_reservation_and_a_try_lock_takes_it(self):
+        self.reserve("/l", "1s")
+        wait_until(lambda: b"idle_reservation" in self.zkr("overview", "--json").stdout, "the warning")
+        wait_until(lambda: self.is_free("/l"), "the lock")
+        self.fails(111, "idle for too long", "lock", "/l", "--reserved", "run", "true")
+
+    def test_who_and_overview_show_one_healthy_lock_with_its_step(self):
+        token = self.reserve("/l", "30m")
+        self.holder("/l", "--reserved", "run", "--id", "migrate")
+        self.queue_up("reserve", "/l", "next", "--idle-limit", "never")
+        shown = self.who("/l")
+        self.assertEqual([one["data"] for one in shown["contenders"]], ["run", "next"])
+        self.assertEqual(shown["reservation"]["idle_limit_ms"], 1_800_000)
+        self.assertEqual([one["fencing_token"] for one in (shown["contenders"][0], *shown["reservation"]["steps"])], [token, token])
+        self.assertRegex(self.succeeds("who", "/l"), r"reserved, idle limit: 30m\nrunning step: migrate .*\nmutex: 1 holds, 1 waits\n$")
+        self.assertRegex(self.succeeds("overview"), r"\nok +lock +/l +run has reserved it for \w+, a step is running, 1 waiting\n+1 recipe,")
+
+    def test_break_stops_the_step_before_the_waiter_runs(self):
+        for has_step in (True, False):
+            self.reserve("/l")
+            step = has_step and self.holder("/l", "--reserved", "run")
+            waiter = self.queue_up("lock", "/l", *self.exclusive())
+            self.assertEqual(self.zkr("break", "/l").returncode, 0)
+            self.assertEqual((step.wait() if step else 111, waiter.wait()), (111, 0))
+
+    def test_rm_stops_the_step_and_asks_the_waiter_that_takes_over(self):
+        for has_step in (True, False):
+            self.reserve("/app/l")
+            self.fails(1, "zkr rm -r", "rm", self.who("/app/l")["contenders"][0]["node"])
+            step = has_step and self.holder("/app/l", "--reserved", "run")
+            waiter = self.queue_up("lock", "/app/l", "--id", "next", "--", "flock", "-n", self.folder / "busy", "sleep", "600")
+            removal = self.zkr("rm", "-r", "/app")
+            self.assertEqual(removal.returncode, 0, removal.stderr)
+            self.assertIn(b"asking next to give up", removal.stderr)
+            self.assertEqual((step.wait() if step else 111, waiter.wait()), (111, 111))
+            self.assertEqual(self.zkr("stat", "/app").returncode, 1)
+
+    def test_rm_in_a_step_refuses_to_let_a_waiter_in(self):
+        self.reserve("/app/l")
+        waiter = self.queue_up("lock", "/app/l", "echo", "ran")
+        removal = self.zkr("lock", "/app/l", "--reserved", "run", "--", TOOL, "rm", "-r", "/app")
+        self.assertEqual((removal.returncode, waiter.out()), (1, ""))
+        self.assertIn(b"outside the step", removal.stderr)
+        self.succeeds("release", "/app/l", "run")
+
+    def test_a_copy_is_not_reserved_and_a_mirror_keeps_its_own_reservation(self):
+        self.reserve("/app/l")
+        self.holder("/app/l", "--reserved", "run")
+        self.assertIn("left out 2 ephemeral", self.succeeds("cp", "/app", "/copy"))
+        self.succeeds("mirror", "/app", "/mirror")
+        exported = self.succeeds("export", "/app")
+        self.assertEqual(exported.count('"kind":"ephemeral"'), 2)
+        as_earlier_release = exported.replace('"kind":"ephemeral"', '"kind":"persistent"', 1)
+        self.succeeds("import", "-", "--under", "/imported", data=as_earlier_release.encode())
+        for path in ("/copy/l", "/mirror/l", "/imported/app/l"):
+            self.assertEqual(self.succeeds("ls", path), "", path)
+        self.reserve("/mirror/l", owner="own")
+        self.succeeds("mirror", "/app", "/mirror")
+        self.fails(1, "is a reservation", "mv", "/mirror", "/moved")
+        self.succeeds("release", "/mirror/l", "own")
+
+    def test_a_reservation_inherits_the_acl_of_its_lock(self):
+        self.succeeds("create", "/private", "--acl", "auth::cdrwa", env=ANN)
+        self.reserve("/private/l", env=ANN)
+        for words in (["release", "/private/l", "run"], ["lock", "/private/l", "--reserved", "run", "true"]):
+            self.fails(1, "no_auth", *words)
+        name = self.succeeds("ls", "/private/l", env=ANN).strip()
+        self.fails(1, "no_auth", "get", f"/private/l/{name}")
+        self.succeeds("lock", "/private/l", "--reserved", "run", "true", env=ANN)
+        self.succeeds("release", "/private/l", "run", env=ANN)
+
+    def test_a_semaphore_and_a_reservation_refuse_each_other(self):
+        self.reserve("/l")
+        self.fails(1, "it belongs to a lock", "lock", "/l", "--permits", "2", "true")
+        self.holder("/s", "--permits", "2")
+        self.fails(1, "it belongs to a semaphore", "reserve", "/s", "run", "--idle-limit", "never")
+
+    def test_usage_errors(self):
+        for words in (["reserve", "/l", "run"], ["reserve", "/l", "run", "--idle-limit", "0s"], ["reserve", "/l", "", "--idle-limit", "1h"],
+                      ["reserve", "/", "run", "--idle-limit", "1h"], ["release", "/l", ""], ["lock", "/l", "--reserved", "", "true"],
+                      *(["lock", "/l", "--reserved", "run", *more, "true"] for more in (["-s"], ["--permits", "2"], ["--once-per", "1h"]))):
+            self.assertEqual(self.zkr(*words).returncode, 2, words)
+
+
+if __name__ == "__main__":
+    unittest.main()

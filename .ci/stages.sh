@@ -97,7 +97,8 @@ long_simulation() {
 }
 long_chaos() {
   ZKR_TEST_FAILOVER_SECONDS=300 ZKR_TEST_QUEUE_SECONDS=300 ZKR_TEST_PARTITION_SECONDS=300 ZKR_TEST_KILLS=100 ZKR_TEST_JOB_SEEDS=60 \
-    ZKR_TEST_STALL_SECONDS=300 with_apache ensemble.{failover,queue,partition,stall}_chaos cli.durability recipes_jobs differential &&
+    ZKR_TEST_STALL_SECONDS=300 ZKR_TEST_RESERVATION_PIPELINES=500 \
+    with_apache ensemble.{failover,queue,partition,stall,reservation}_chaos cli.durability recipes_jobs differential &&
     build_preset check lock_holder &&
     ZKR_TEST_APACHE=1 ZKR_TEST_TICKS='100 2000 10000' PYTHONPATH=test/support \
       python3 -B test/cli/short_sessions_test.py build/check/{zkr,test/support/lock_holder} &&

@@ -67,4 +67,5 @@ if(TARGET zkr)
     ensemble.failover_chaos ensemble.kazoo_migration ensemble.reservation_chaos
     PROPERTIES LABELS ensemble SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2
                ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/test/support;ZKR_TEST_TIME_FACTOR=${ZKRECIPES_TEST_TIME_FACTOR}")
+  set_tests_properties(ensemble.reservation_chaos PROPERTIES TIMEOUT 3600) # for the long form
 endif()

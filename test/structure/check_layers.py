@@ -40,7 +40,7 @@ MAY_INCLUDE["test"] = {layer: "" for layer in [*EVERYTHING, "cli", "test"]}
 MAY_INCLUDE["examples"] = {layer: PUBLIC_ONLY for layer in EVERYTHING} | {"examples": ""}
 MAY_INCLUDE["bench"] = {layer: "" for layer in [*EVERYTHING, "bench"]}
 # The only private headers that a recipe may include from another layer: utilities that send no requests.
-RECIPE_UTILITIES = {"core/ascii.hpp", "core/atomic_file.hpp", "core/descriptor.hpp", "core/duration_text.hpp",
+RECIPE_UTILITIES = {"core/ascii.hpp", "core/atomic_file.hpp", "core/base64.hpp", "core/descriptor.hpp", "core/duration_text.hpp",
                     "core/either_stop.hpp", "core/fork.hpp", "core/per_process.hpp", "core/files/session_file.hpp",
                     "kit/acl_inheritance.hpp", "kit/size_estimate.hpp",
                     "client/session/uuid_layout.hpp"}

@@ -7,7 +7,6 @@
 #include "cli/bulk/request_window.hpp"
 #include "cli/common/acl_text.hpp"
 #include "cli/common/stat_text.hpp"
-#include "cli/transfer/ephemeral.hpp"
 #include "cli/trees/tree_listing.hpp"
 #include "kit/acl_inheritance.hpp"
 

@@ -13,7 +13,6 @@
 #include "cli/common/text.hpp"
 #include "cli/common/wakeup.hpp"
 #include "cli/transfer/copy_commands.hpp"
-#include "cli/transfer/ephemeral.hpp"
 #include "cli/transfer/mirror_pass.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "cli/trees/backoff.hpp"

@@ -6,7 +6,6 @@
 
 #include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
-#include "cli/transfer/ephemeral.hpp"
 #include "cli/transfer/open_znodes.hpp"
 #include "cli/transfer/source_checks.hpp"
 #include "zkrecipes/path.hpp"

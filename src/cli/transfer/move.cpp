@@ -9,7 +9,6 @@
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/transfer/copy_commands.hpp"
-#include "cli/transfer/ephemeral.hpp"
 #include "cli/transfer/guarded_removal.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "cli/transfer/move_permissions.hpp"

@@ -11,7 +11,7 @@
 #include "cli/status/job_status.hpp"
 #include "cli/status/queue_status.hpp"
 #include "cli/transfer/copying.hpp"
-#include "cli/transfer/ephemeral.hpp"
+#include "cli/transfer/node_source.hpp"
 #include "cli/trees/tree_changes.hpp"
 #include "cli/trees/tree_listing.hpp"
 #include "recipes/partition_group/group_records.hpp"

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "cli/common/stat_text.hpp"
-#include "cli/transfer/ephemeral.hpp"
 #include "cli/transfer/guarded_removal.hpp"
+#include "cli/transfer/node_source.hpp"
 #include "cli/trees/node_line.hpp"
 #include "cli/trees/tree_listing.hpp"
 #include "zkrecipes/tree.hpp"

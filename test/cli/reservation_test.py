@@ -123,7 +123,7 @@ class reservations(tool_test):
         exported = self.succeeds("export", "/app")
         self.assertEqual(exported.count('"kind":"ephemeral"'), 2)
         as_earlier_release = exported.replace('"kind":"ephemeral"', '"kind":"persistent"', 1)
-        self.succeeds("import", "-", "--under", "/imported", data=as_earlier_release.encode())
+        self.assertEqual(self.zkr("import", "-", "--under", "/imported", data=as_earlier_release.encode()).returncode, 0)
         for path in ("/copy/l", "/mirror/l", "/imported/app/l"):
             self.assertEqual(self.succeeds("ls", path), "", path)
         self.reserve("/mirror/l", owner="own")

@@ -42,6 +42,7 @@ COPY = " --counters --source-no-tls --target-no-tls --source-no-auth --target-no
 MODES = {
     f"lock /p {SHOW}": LOCK + " --restart",
     f"lock /p --once-per 3650d {SHOW}": LOCK + JOB,
+    "reserve /p run --idle-limit 1h": "--try --wait --conflict-exit-code" + SHARING,
     f"elect /p {SHOW}": "--restart --handoff-grace --http --priority --stop-signal" + SHARING,
     f"elect /p --claim {SHOW}": "--restart --http --stop-signal",
     "elect /p &": "--once --http --priority --session-file --own-pattern" + SHARING,

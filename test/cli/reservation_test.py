@@ -147,6 +147,17 @@ class reservations(tool_test):
         self.holder("/s", "--permits", "2")
         self.fails(1, "it belongs to a semaphore", "reserve", "/s", "run", "--idle-limit", "never")
 
+    def test_reserve_takes_the_options_for_patterns_and_paths(self):
+        server = self.start(TOOL, "server", "--port", "0", "--container-check-interval", "50ms")
+        self.env["ZKR_SERVERS"] = wait_until(server.out, "the address").split()[-1]
+        self.succeeds("reserve", "/app/l", "run", "--idle-limit", "1h", "--own-pattern", "__lock__", "--temporary-path")
+        self.assertRegex(self.succeeds("ls", "/app/l"), r"-3600-lock-as-__lock__0{10}\n$")
+        self.succeeds("lock", "/app/l", "--reserved", "run", "true")
+        self.succeeds("release", "/app/l", "run")
+        wait_until(lambda: self.succeeds("ls", "/app") == "", "the server to delete the container")
+        self.succeeds("create", "-p", "/app/l/turn-", "--mode", "sequential")
+        self.assertEqual(self.zkr("reserve", "-n", "/app/l", "run", "--idle-limit", "1h", "--extra-pattern", "turn-").returncode, 110)
+
     def test_usage_errors(self):
         for words in (["reserve", "/l", "run"], ["reserve", "/l", "run", "--idle-limit", "0s"], ["reserve", "/l", "", "--idle-limit", "1h"],
                       ["reserve", "/", "run", "--idle-limit", "1h"], ["release", "/l", ""], ["lock", "/l", "--reserved", "", "true"],

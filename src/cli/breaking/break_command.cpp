@@ -139,6 +139,7 @@ int break_lock(const connection_settings& given_settings, const break_arguments&
   const auto name = holder_name(holder->path, holder->node);
 
   if (found->reservation) {  // It is deleted like a directory, after its steps have been broken.
+    if (given.lease) print_message("warning: --lease has no effect on a reservation");
     const auto removed = tree_removal(settings, *with).remove(holder->path);
     if (!removed && removed.error().code() != errc::no_node) return complain(removed.error());
     return exit_with(exit_status::ok, "{} is taken from {}", path, name);

@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
-#include <sstream>
 
 #include "cli/bulk/request_window.hpp"
 #include "cli/status/recognition.hpp"
@@ -30,16 +28,6 @@ error must_be_asked(const std::string& path) {
 }
 
 }  // namespace
-
-std::vector<std::string> enclosing_holders() {
-  std::vector<std::string> all;
-  for (const char* variable : {"ZKR_NODE", "ZKR_OUTER_NODES"}) {
-    const char* const value = std::getenv(variable);
-    std::istringstream lines(value != nullptr ? value : "");
-    for (std::string line; std::getline(lines, line);) all.push_back(line);
-  }
-  return all;
-}
 
 bool runs_under(const std::string& znode) { return std::ranges::count(enclosing_holders(), znode) != 0; }
 

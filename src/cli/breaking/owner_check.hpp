@@ -9,8 +9,6 @@
 
 namespace zkr::cli {
 
-/// Returns the znodes of the holders whose COMMAND this process is a part of.
-[[nodiscard]] std::vector<std::string> enclosing_holders();
 /// Whether `znode` belongs to a zkr that runs this process as its command, at any depth.
 [[nodiscard]] bool runs_under(const std::string& znode);
 

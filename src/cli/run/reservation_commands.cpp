@@ -1,11 +1,11 @@
 #include <algorithm>
 #include <memory>
 
-#include "cli/breaking/owner_check.hpp"
 #include "cli/common/command_line.hpp"
 #include "cli/common/exit_status.hpp"
 #include "cli/common/text.hpp"
 #include "cli/run/lock_wait.hpp"
+#include "cli/status/recognition.hpp"
 #include "recipes/common/queue/reservation_name.hpp"
 #include "zkrecipes/path.hpp"
 
@@ -17,7 +17,7 @@ constexpr const char* reserve_footer =
     R"(zkr waits for the lock, prints its fencing token and exits. The lock stays reserved for ID until
 `zkr release`. Run each step with `zkr lock --reserved`. Work outside a step is protected only until
 the idle limit has passed. If the lock is already reserved for ID, zkr prints the same token,
-restarts the idle time and keeps the first limit.
+restarts the idle time and keeps the first limit. --timeout limits the wait (default: no limit).
 
 The exit status is 0 if the lock is reserved, and 110 if it was not acquired. After status 1, the
 lock may be reserved, so run `zkr release` in any case.

@@ -1,6 +1,8 @@
 #include "cli/status/recognition.hpp"
 
 #include <algorithm>
+#include <cstdlib>
+#include <sstream>
 
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
@@ -93,6 +95,16 @@ std::string lock_of(std::string_view contender) {
     path.remove_suffix(kazoos_suffix.size());
   }
   return std::string(path);
+}
+
+std::vector<std::string> enclosing_holders() {
+  std::vector<std::string> all;
+  for (const char* variable : {"ZKR_NODE", "ZKR_OUTER_NODES"}) {
+    const char* const value = std::getenv(variable);
+    std::istringstream lines(value != nullptr ? value : "");
+    for (std::string line; std::getline(lines, line);) all.push_back(line);
+  }
+  return all;
 }
 
 bool is_handoff_request(std::string_view name) {

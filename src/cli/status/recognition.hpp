@@ -40,6 +40,8 @@ enum class certainty { no, possible, certain };
 [[nodiscard]] bool is_step(std::string_view contender);
 /// The path of the lock, semaphore or election of a contender. The waiters of a semaphore count as a lock of their own.
 [[nodiscard]] std::string lock_of(std::string_view contender);
+/// Returns the znodes of the holders whose COMMAND this process is a part of.
+[[nodiscard]] std::vector<std::string> enclosing_holders();
 /// Whether an ephemeral znode with this name belongs to the election beside it.
 [[nodiscard]] bool is_handoff_request(std::string_view name);
 

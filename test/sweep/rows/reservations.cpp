@@ -45,6 +45,7 @@ operation reserves() {
           .waits = true};
 }
 
+/// The limit outlasts every fault. A reservation that expires during the call is rightly reported as not made.
 operation tries_to_reserve() {
   return {.name = "mutex.try_reserve",
           .prepare = [](party& p) { await_free_lock(p.world); },
@@ -53,7 +54,8 @@ operation tries_to_reserve() {
                 const auto inspect = [&p](maybe<std::int64_t>& token) {
                   if (!token) p.decline();
                 };
-                lock_of(p).async_try_reserve(p.token(), idle_limit, p.done<maybe<std::int64_t>>(inspect), p.wait);
+                lock_of(p).async_try_reserve(p.token(), 3 * scene::session_timeout,
+                                             p.done<maybe<std::int64_t>>(inspect), p.wait);
               },
           .applied = own_reservations};
 }

@@ -286,9 +286,11 @@ void takeover::delete_reservations() {
                 "command outside the step"));
     }
     has_acted_ = true;
-    const auto children = in_time(on_.children(reservation)).value_or(child_list());
+    const auto children = in_time(on_.children(reservation));
+    if (code_of(children) == errc::no_auth) return fail(children.error());
+    if (!children) continue;
     transaction writes;
-    for (const auto& name : children.names) {
+    for (const auto& name : children->names) {
       if (is_blocker(name)) writes.remove(join_path(reservation, name));
     }
     writes.remove(reservation);

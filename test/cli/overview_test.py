@@ -234,7 +234,7 @@ class verdicts(fleet_test):
         self.succeeds("config", "set", "/c", "a=2")
         self.assertEqual(self.recipes()["/c"]["findings"], [])
         (piece,) = (one for one in set(self.succeeds("ls", "/c").split()) - first if one.startswith("data-"))
-        self.succeeds("rm", f"/c/{piece}")
+        self.succeeds("rm", "-r", f"/c/{piece}")
         self.assertEqual(self.recipes()["/c"]["findings"], ["config_damaged"])
         self.assert_doctor_agrees("/c")
 

@@ -1,10 +1,13 @@
 #include "cli/status/recognition.hpp"
 
 #include <algorithm>
+#include <cstdlib>
+#include <sstream>
 
 #include "cli/common/stat_text.hpp"
 #include "cli/common/text.hpp"
 #include "cli/status/znode_reads.hpp"
+#include "recipes/common/queue/reservation_name.hpp"
 #include "recipes/partition_group/group_records.hpp"
 #include "recipes/semaphore/layout.hpp"
 #include "recipes/work_queue/layout.hpp"
@@ -81,15 +84,27 @@ std::string stranger_advice(const std::string& pattern) {
          " waits for it, and the manual's page on sharing locks says whether its owner would wait too";
 }
 
+bool is_step(std::string_view contender) { return recipes::is_reservation(parent_path(contender)); }
+
 std::string lock_of(std::string_view contender) {
   constexpr std::string_view kazoos_suffix = "-__lock__";
   auto path = parent_path(contender);
-  if (recipes::parse_sequence(node_name(contender), recipes::lease_marker)) {
+  if (recipes::parse_sequence(node_name(contender), recipes::lease_marker) || is_step(contender)) {
     path = parent_path(path);
   } else if (path.ends_with(kazoos_suffix) && node_name(path) != kazoos_suffix) {
     path.remove_suffix(kazoos_suffix.size());
   }
   return std::string(path);
+}
+
+std::vector<std::string> enclosing_holders() {
+  std::vector<std::string> all;
+  for (const char* variable : {"ZKR_NODE", "ZKR_OUTER_NODES"}) {
+    const char* const value = std::getenv(variable);
+    std::istringstream lines(value != nullptr ? value : "");
+    for (std::string line; std::getline(lines, line);) all.push_back(line);
+  }
+  return all;
 }
 
 bool is_handoff_request(std::string_view name) {

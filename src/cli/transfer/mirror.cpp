@@ -157,7 +157,7 @@ class follower {
 
 /// Ephemeral znodes and the server's own are left out.
 bool follower::is_mirrored(const std::string& path, const cached_node* one) const {
-  if (one == nullptr || one->node->stat.ephemeral_owner != 0) return false;
+  if (one == nullptr || counts_as_ephemeral(path, one->node->stat)) return false;
   return from_.whole_path() != "/" || !is_at_or_below(path, "/zookeeper");
 }
 

@@ -5,6 +5,8 @@ target_sources(
     failure_record.cpp
     inspection.cpp
     layout.cpp
+    line_machine.cpp
+    offers.cpp
     producer_machine.cpp
     queue_service.cpp
     quota.cpp

@@ -9,19 +9,6 @@
 namespace zkr::recipes::tasks {
 namespace {
 
-constexpr std::string_view decimal_digits = "0123456789";
-
-/// Returns the runs of digits. A caller verifies the rest by comparing the text with that of its result.
-std::vector<std::int64_t> numbers_in(std::string_view text) {
-  std::vector<std::int64_t> all;
-  for (auto at = text.find_first_of(decimal_digits); at != std::string_view::npos;) {
-    const auto end = text.find_first_not_of(decimal_digits, at);
-    all.push_back(parse_number(text.substr(at, end - at)).value_or(0));
-    at = text.find_first_of(decimal_digits, end);
-  }
-  return all;
-}
-
 entry entry_of(std::int64_t id, std::int64_t attempts) {
   return {id,
           static_cast<std::int32_t>(std::min<std::int64_t>(attempts, std::numeric_limits<std::int32_t>::max() - 1))};
@@ -41,7 +28,29 @@ layout::layout(const std::string& root)
       dead(root + "/dead"),
       workers(root + "/workers"),
       idle(root + "/idle"),
-      producers(root + "/producers") {}
+      producers(root + "/producers"),
+      offers(root + "/offers") {}
+
+std::vector<std::string> in_line_order(std::vector<std::string> names) {
+  // Earlier releases compare what follows the first hyphen. Only an offer has a hyphen before its last dot.
+  const auto rank = [](std::string_view name) {
+    const auto fields = name.substr(name.rfind('.') + 1);
+    return std::pair(fields.substr(worker_key(fields).size()), name);
+  };
+  std::sort(names.begin(), names.end(), [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  return names;
+}
+
+std::vector<std::int64_t> numbers_in(std::string_view text) {
+  constexpr std::string_view decimal_digits = "0123456789";
+  std::vector<std::int64_t> all;
+  for (auto at = text.find_first_of(decimal_digits); at != std::string_view::npos;) {
+    const auto end = text.find_first_not_of(decimal_digits, at);
+    all.push_back(parse_number(text.substr(at, end - at)).value_or(0));
+    at = text.find_first_of(decimal_digits, end);
+  }
+  return all;
+}
 
 std::optional<std::int64_t> parse_number(std::string_view text) {
   return integer_in<std::int64_t>(text, 0, INT64_MAX / 2 - 1);  // The limit leaves room for additions.

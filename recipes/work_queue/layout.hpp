@@ -22,7 +22,8 @@ struct layout {
 
   [[nodiscard]] std::string task(std::int64_t id) const { return tasks + '/' + std::to_string(id); }
   [[nodiscard]] std::string dead_letter(std::int64_t id) const { return dead + '/' + std::to_string(id); }
-  /// The first four store the tasks and their states.
+  [[nodiscard]] std::string marker(const std::string& name) const { return producers + '/' + name; }
+  /// Those that every queue has. The first four store the tasks and their states.
   [[nodiscard]] std::vector<std::string> directories() const {
     return {taken, tasks, later, dead, workers, idle, producers};
   }
@@ -30,6 +31,7 @@ struct layout {
   [[nodiscard]] transaction creation(std::size_t capacity, const acl_list& acl) const;
 
   std::string tasks, taken, later, dead, workers, idle, producers;
+  std::string offers;  ///< It exists once producers have competed.
 };
 
 /// The data of `tasks`.
@@ -79,6 +81,10 @@ struct delay_name {
 
 /// The key with which the name of a child of `workers` or `idle` begins.
 [[nodiscard]] inline std::string_view worker_key(std::string_view name) { return name.substr(0, name.find('-')); }
+/// Sorts the children of `workers`, `idle` or `offers`. Any order is safe, so an exhausted sequence counter does no harm.
+[[nodiscard]] std::vector<std::string> in_line_order(std::vector<std::string> names);
+/// Returns the runs of digits. A caller verifies the rest by comparing the text with that of its result.
+[[nodiscard]] std::vector<std::int64_t> numbers_in(std::string_view text);
 /// Parses a whole string as a number that is not negative.
 [[nodiscard]] std::optional<std::int64_t> parse_number(std::string_view text);
 

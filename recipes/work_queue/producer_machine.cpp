@@ -1,41 +1,54 @@
+#include <algorithm>
+#include <atomic>
 #include <utility>
 
-#include "recipes/work_queue/queue_service.hpp"
+#include "recipes/work_queue/line_machine.hpp"
+#include "recipes/work_queue/offers.hpp"
 #include "recipes/work_queue/quota.hpp"
+#include "zkrecipes/path.hpp"
 
 namespace zkr::recipes::tasks {
 namespace {
 
-/// Appends tasks, with one transaction in flight at a time.
-class producer_machine final : public serving_machine {
+/// Appends tasks, one batch at a time. If other producers compete, it posts the batch as an offer in their line.
+class producer_machine final : public line_machine {
  public:
   producer_machine(std::shared_ptr<const queue_setup> setup, std::shared_ptr<call_inbox> inbox)
-      : serving_machine(std::move(setup), std::move(inbox)) {}
+      : line_machine(std::move(setup), std::move(inbox)) {}
 
  private:
   static constexpr duration quota_lifetime = std::chrono::seconds(10);
-
-  /// The znode `tasks`. While its version stays the same, the number of tasks can only fall.
-  struct known_tail {
-    std::int64_t next = 0;
-    std::int32_t version = 0;
-    std::size_t stored = 0;
-  };
+  /// A producer that needs no read for its puts checks the line after this many of them.
+  static constexpr std::int32_t puts_per_check = 8;
 
   void serve() override {
+    if (!place_.empty()) return serve_in_line();
     if (waiting_.empty()) return;
     busy_ = true;
     if (now() >= quota_expires_) return read_limits();
     if (!marker_) return create_marker();
-    if (tail_ && !quota_.is_hard() && has_room(tail_->stored, *waiting_.front())) return append(*tail_);
+    const auto& next = *waiting_.front();
+    if (wants_line() && kind_ && has_room(0, next)) return post({});
+    if (tail_ && !wants_line() && !quota_.is_hard() && has_room(tail_->stored, next)) {
+      append(*tail_);
+      if (marker_->version % puts_per_check == 0) check_line();
+      return;
+    }
+    check_line();
     ask(read_node{at().tasks}, &producer_machine::on_tail);
   }
   void forget_session() override {
     tail_.reset();
     marker_.reset();
+    if (forget_place().empty()) return;
+    const auto why = own_error(errc::session_lost, "the session ended while the put was waiting for its answer");
+    for (const auto& call : std::exchange(batch_, {})) call->done(why);
   }
   // A read waits for the connection, and the calls behind it then have a known outcome even if the session expires.
-  void on_suspended() override { tail_.reset(); }
+  void on_suspended() override {
+    tail_.reset();
+    is_crowded_ = false;
+  }
   void on_cancel() override {
     if (marker_) discard(marker_path_);
     end();
@@ -49,6 +62,10 @@ class producer_machine final : public serving_machine {
     std::size_t bytes = 0;
     for (const auto& data : call.data) bytes += data.size();
     return bytes;
+  }
+
+  [[nodiscard]] bool may_share(std::size_t tasks, std::size_t bytes) const {
+    return bytes + tasks * setup_->create_bytes <= most_shared_bytes;
   }
 
   /// A quota that this client may not read counts as none.
@@ -88,7 +105,8 @@ class producer_machine final : public serving_machine {
 
   /// The marker exists before the tail is read. While it exists, the tail is therefore not that of a recreated queue.
   void create_marker() {
-    marker_path_ = at().producers + '/' + uuid();
+    kind_.reset();
+    marker_path_ = at().marker(uuid());
     create_once({marker_path_, {}, mode(create_mode::ephemeral)}, [this](settled<created> made) {
       if (!made) return made.is(errc::no_node) ? repair(at().producers) : fail_calls(own_error(made.error()));
       marker_ = made->stat;
@@ -96,14 +114,24 @@ class producer_machine final : public serving_machine {
     });
   }
 
+  void drop_marker() {
+    if (std::exchange(marker_, std::nullopt)) discard(marker_path_);
+  }
+
+  [[nodiscard]] static std::optional<known_tail> tail_in(settled<node> found) {
+    const auto read = found ? tail::parse(found->data) : std::nullopt;
+    if (!read) return std::nullopt;
+    const auto& stat = found->stat;
+    return known_tail{read->next, stat.version, static_cast<std::size_t>(stat.num_children), stat.aversion};
+  }
+
   void on_tail(settled<node> found) {
     if (found.is(errc::no_node)) return repair(at().tasks);
     if (!found) return fail_calls(found.error());
-    const auto read = tail::parse(found->data);
-    if (!read) return fail_calls(damaged(at().tasks));
-    const known_tail end{read->next, found->stat.version, static_cast<std::size_t>(found->stat.num_children)};
-    if (!quota_.is_hard()) return admit(end);
-    read_usage(end);
+    const auto end = tail_in(found);
+    if (!end) return fail_calls(damaged(at().tasks));
+    if (!quota_.is_hard()) return admit(*end);
+    read_usage(*end);
   }
 
   /// The usage is newer than the tail, so it includes every put that the tail's version does not rule out.
@@ -138,26 +166,26 @@ class producer_machine final : public serving_machine {
                                  std::to_string(end.stored) + " tasks, so there is no " + more +
                                  ", discard dead letters, or raise the quota"));
       } else {
-        return append(end);
+        if (!wants_line()) return append(end);
+        return kind_ == kind_at(end) ? post(end) : prepare_line(end);
       }
     }
     if (is_over_quota) {  // the marker would take the place of a worker's znode, and the quota may have been raised
-      marker_.reset();
-      discard(marker_path_);
+      drop_marker();
       quota_expires_ = time_point::min();
     }
     step_done();
   }
 
-  void append(known_tail end) {
+  /// Moves the calls that can share a transaction into `batch_`, and returns the number of their tasks.
+  std::size_t fill_batch(const known_tail& end) {
     std::size_t bytes = 0;
     std::size_t count = 0;
     while (!waiting_.empty() && !waiting_.front()->abandoned && has_room(end.stored + count, *waiting_.front())) {
       auto& call = *waiting_.front();
       const auto tasks = count + call.data.size();
       bytes += data_bytes(call);
-      const bool fits =
-          bytes + tasks * setup_->create_bytes <= most_shared_bytes && quota_.has_room(end.stored, tasks, bytes);
+      const bool fits = may_share(tasks, bytes) && quota_.has_room(end.stored, tasks, bytes);
       if (!fits && !batch_.empty()) break;
       call.first_id = end.next + static_cast<std::int64_t>(count);
       call.in_flight = true;
@@ -165,6 +193,12 @@ class producer_machine final : public serving_machine {
       batch_.push_back(std::move(waiting_.front()));
       waiting_.pop_front();
     }
+    return count;
+  }
+
+  void append(known_tail end) {
+    must_append_ = false;
+    const auto count = fill_batch(end);
     const tail moved{end.next + static_cast<std::int64_t>(count), static_cast<std::int64_t>(options().capacity)};
     transaction writes;
     writes.check(marker_path_, marker_->version);
@@ -174,7 +208,7 @@ class producer_machine final : public serving_machine {
       for (const auto& data : call->data) writes.create(at().task(id++), data, mode(create_mode::persistent));
     }
     writes.set(marker_path_, {}, marker_->version);
-    const known_tail next{moved.next, version_after(end.version), end.stored + count};
+    const known_tail next{moved.next, version_after(end.version), end.stored + count, end.acl_version};
     tail_.reset();
     commit_once(
         std::move(writes), [this, next](settled<committed> results) { on_appended(results, next); }, *marker_);
@@ -189,7 +223,7 @@ class producer_machine final : public serving_machine {
     }
     const auto& why = results.error();
     if (why.outcome() == outcome::unknown) {
-      if (std::exchange(marker_, std::nullopt)) discard(marker_path_);
+      drop_marker();
       return answer_batch(why);
     }
     for (const auto& call : batch_) call->in_flight = false;
@@ -198,15 +232,189 @@ class producer_machine final : public serving_machine {
     if (results.is(errc::node_exists)) return answer_batch(damaged(at().tasks));
     if (!results.is(errc::bad_version) && !results.is(errc::no_node)) return answer_batch(why);
     unbatch();
-    if (of_marker) {  // another client has written or deleted it
-      marker_.reset();
-      discard(marker_path_);
-    }
+    if (of_marker) drop_marker();  // another client has written or deleted it
+    is_crowded_ = !of_marker && results.is(errc::bad_version);
     back_off(++conflicts_);
   }
 
   void answer_batch(const result<void>& verdict) {
     for (const auto& call : std::exchange(batch_, {})) call->done(verdict);
+    step_done();
+  }
+
+  // ---- joining the line ----
+
+  void check_line() {
+    ask(read_node{.path = at().offers, .is_small = true}, [this](settled<node> line) {
+      if (line && line->stat.num_children > 0) is_crowded_ = true;
+    });
+  }
+
+  /// An offer would use up the part of a hard quota that is reserved for the workers.
+  [[nodiscard]] bool wants_line() const {
+    const auto& next = *waiting_.front();
+    return is_crowded_ && !must_append_ && !quota_.is_hard() && now() >= line_opens_ &&
+           may_share(next.data.size(), data_bytes(next));
+  }
+
+  [[nodiscard]] std::uint32_t kind_at(const known_tail& end) const {
+    return offer_kind(*acl_digest_, options().capacity, end.acl_version);
+  }
+
+  /// Other producers will write with their own permissions, so this one first shows that it could put the tasks itself.
+  void prepare_line(const known_tail& end) {
+    read_own_acl();
+    send_write(create_node{at().offers, {}, mode(create_mode::persistent)},
+               late_copy::accepted("It can only recreate an empty directory."), {});
+    auto probe = permission_probe(*setup_);
+    const auto last = probe.operations().size() - 1;
+    send_write(commit{std::move(probe)}, late_copy::accepted("It fails like the original, and so changes nothing."),
+               [this, end, last](settled<committed> results) {
+                 if (!results.is(errc::node_exists) || results.error().failed_operation() != last) {
+                   line_opens_ = now() + quota_lifetime;
+                 } else if (*acl_digest_ != 0) {
+                   kind_ = kind_at(end);
+                 } else {
+                   must_append_ = true;
+                 }
+                 step_done();
+               });
+  }
+
+  /// The scheme `auth` stands for other users in each client, and the marker's ACL names them.
+  void read_own_acl() {
+    const auto acl = zkr::detail::acl_or_default(setup_->client, options().acl);
+    if (std::none_of(acl.begin(), acl.end(), [](const acl_entry& one) { return one.scheme == "auth"; })) {
+      *acl_digest_ = acl_digest(acl.empty() ? open_acl() : acl);
+      return;
+    }
+    operations(setup_->client).async_get_acl(marker_path_, [digest = acl_digest_](const result<node_acl>& found) {
+      if (found) *digest = acl_digest(found->acl);
+    });
+  }
+
+  void post(known_tail end) {
+    end.next = 0;  // The answer is added to the IDs.
+    offer_name name{std::string(node_name(marker_path_)), version_after(marker_->version), fill_batch(end), 0, *kind_};
+    for (const auto& call : batch_) name.bytes += data_bytes(*call);
+    tail_.reset();
+    transaction guard;
+    set_at(guard, marker_path_, {}, marker_->version);
+    join_line({at().offers + '/' + name.prefix(), offer_data(batch_), std::move(guard), marker_path_, marker_->version},
+              [this](const error& why) {
+                kind_.reset();
+                if (why.code() != errc::no_node) line_opens_ = now() + quota_lifetime;
+                append_instead();
+              });
+  }
+
+  /// The batch was not stored. Its next attempt bypasses the line, and so finds the reason.
+  void append_instead() {
+    for (const auto& call : batch_) call->in_flight = false;
+    unbatch();
+    must_append_ = true;
+    is_crowded_ = false;
+    step_done();
+  }
+
+  // ---- in the line ----
+
+  void serve_in_line() {
+    if (turn_ == turn::gone) return read_answer();
+    if (std::all_of(batch_.begin(), batch_.end(), [](const auto& call) { return call->abandoned; })) return withdraw();
+    if (turn_ != turn::waiting && !line_.empty()) read_offers();
+  }
+
+  void withdraw() {
+    busy_ = true;
+    send_write(remove_node{place_}, late_copy::use_new_name(place_), [this](settled<no_data> removed) {
+      if (removed || removed.is(errc::no_node)) return read_answer();
+      discard(place_);
+      give_up_offer(removed.error().code());
+    });
+  }
+
+  /// The offer is gone, so the marker no longer changes.
+  void read_answer() {
+    busy_ = true;
+    confirm_deletion(place_);
+    ask(read_node{.path = marker_path_, .is_small = true}, [this](settled<node> found) {
+      const auto posted = version_after(marker_->version);
+      const auto first_id =
+          found && found->stat.version == version_after(posted) ? parse_number(found->data) : std::nullopt;
+      if (!first_id && (!found || found->stat.version != posted)) return give_up_offer(errc::connection_loss);
+      forget_place();
+      marker_ = found->stat;
+      if (!first_id) return append_instead();
+      for (const auto& call : batch_) call->first_id += *first_id;
+      conflicts_ = 0;
+      repaired_ = false;
+      answer_batch({});
+    });
+  }
+
+  /// Without the marker, the offer cannot be served any more.
+  void give_up_offer(errc code) {
+    forget_place();
+    drop_marker();
+    answer_batch(own_error(code, "another client has changed or deleted the znodes that show the result of the put"));
+  }
+
+  void read_offers() {
+    busy_ = true;
+    is_crowded_ = line_.size() > 1;
+    const auto offers = std::make_shared<std::vector<offer>>(choose_offers(*setup_, line_, position_, *kind_));
+    const auto end = std::make_shared<std::optional<known_tail>>();
+    unread_ = 1 + offers->size();
+    const auto on_reply = [this, offers, end, read_on = connection()] {
+      if (--unread_ == 0) is_still_on(read_on) ? serve_offers(*offers, *end) : step_done();
+    };
+    for (auto& one : *offers) {
+      ask(read_node{one.path}, [&one, on_reply](settled<node> found) {
+        if (!found.is(errc::no_node)) one.data = found ? found->data : std::string();
+        on_reply();
+      });
+    }
+    ask(read_node{.path = at().tasks, .is_small = true}, [end, on_reply](settled<node> found) {
+      *end = tail_in(found);
+      on_reply();
+    });
+  }
+
+  void serve_offers(const std::vector<offer>& offers, const std::optional<known_tail>& end) {
+    if (turn_ == turn::gone) return step_done();
+    if (!end || kind_ != kind_at(*end)) {
+      kind_.reset();
+      return withdraw();
+    }
+    transaction writes;
+    writes.check(marker_path_);  // It is older than the read of the tail, so the queue is still the same.
+    add_offers(writes, *setup_, offers, *end);
+    send_write(
+        commit{std::move(writes)},
+        late_copy::accepted("It needs the offers and an unchanged tail, and then does what was meant."),
+        [this, offers](settled<committed> results) { on_served(offers, results); }, &producer_machine::check_again);
+  }
+
+  void on_served(const std::vector<offer>& offers, settled<committed> results) {
+    if (results) {
+      const bool has_own =
+          std::any_of(offers.begin(), offers.end(), [this](const offer& one) { return one.path == place_; });
+      return has_own ? read_answer() : check_again();
+    }
+    const auto& culprit = results.error().path();
+    const bool lost_race = results.is(errc::bad_version)
+                               ? culprit == at().tasks
+                               : results.is(errc::no_node) && culprit.starts_with(at().offers + '/');
+    const auto blamed_offer = std::find_if(offers.begin(), offers.end(),
+                                           [&](const offer& one) { return at().marker(one.name.marker) == culprit; });
+    if (!lost_race && blamed_offer == offers.end()) return withdraw();
+    if (!lost_race) discard(blamed_offer->path);  // Its owner finds the reason.
+    check_again();
+  }
+
+  void check_again() {
+    list_line();
     step_done();
   }
 
@@ -218,6 +426,13 @@ class producer_machine final : public serving_machine {
   time_point quota_expires_ = time_point::min();
   std::size_t unread_ = 0;
   std::string missing_;  // A directory that the queue has lost.
+
+  bool is_crowded_ = false;
+  bool must_append_ = false;
+  time_point line_opens_ = time_point::min();  // After the servers have rejected a use of the line.
+  std::optional<std::uint32_t> kind_;          // Set once this producer has shown its permissions.
+  // It is 0 until it is known. The client's executor may set it.
+  const std::shared_ptr<std::atomic<std::uint64_t>> acl_digest_ = std::make_shared<std::atomic<std::uint64_t>>(0);
 };
 
 }  // namespace

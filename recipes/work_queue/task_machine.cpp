@@ -18,29 +18,22 @@ void task_machine::create_layout(const std::function<void(std::optional<error>)>
   });
 }
 
-// Only the number of wake-ups depends on this order, so an exhausted sequence counter does no harm.
 void task_machine::await_first(const std::string& own, const std::function<bool()>& wanted,
                                const std::function<void(std::optional<error>)>& then) {
   if (!wanted()) return;
   ask(list_children{std::string(parent_path(own))}, [this, own, wanted, then](settled<child_list> line) {
     if (!wanted()) return;
     if (!line) return then(line.error());
-    const auto rank = [](std::string_view name) { return std::pair(name.substr(worker_key(name).size()), name); };
-    const auto ours = node_name(own);
-    if (std::find(line->names.begin(), line->names.end(), ours) == line->names.end()) {
-      return then(error(errc::no_node, recipe, own));
-    }
-    const std::string* predecessor = nullptr;
-    for (const auto& name : line->names) {
-      if (rank(name) < rank(ours) && (predecessor == nullptr || rank(*predecessor) < rank(name))) predecessor = &name;
-    }
-    if (predecessor == nullptr) return then(std::nullopt);
+    const auto names = in_line_order(line->names);
+    const auto place = std::find(names.begin(), names.end(), node_name(own));
+    if (place == names.end()) return then(error(errc::no_node, recipe, own));
+    if (place == names.begin()) return then(std::nullopt);
     const auto again = [this, own, wanted, then] { await_first(own, wanted, then); };
     const auto on_read = [again, wanted, then](settled<node> found) {
       if (found.is(errc::no_node)) return again();
       if (!found && wanted()) then(found.error());
     };
-    ask(read_node{join_path(parent_path(own), *predecessor), true}, on_read, again);
+    ask(read_node{join_path(parent_path(own), *std::prev(place)), true}, on_read, again);
   });
 }
 

@@ -120,7 +120,7 @@ def prepare(root, copy):
 # What exploration plays for a piece of code, by the beginning of its file's name; the first that fits.
 PLAYED = {
     "recipes/semaphore/": ["semaphore"],
-    "recipes/work_queue/": ["work_queue"],
+    "recipes/work_queue/": ["work_queue", "work_queue_crowd"],
     "recipes/claim_election/": ["claim_election"],
     "recipes/common/claim_register": ["claim_election"],
     "recipes/common/registration/kept_node": ["broker_registry", "persistent_node"],

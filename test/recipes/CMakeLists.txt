@@ -97,6 +97,7 @@ zkr_add_test(
   common/conditions_sim_test.cpp
   shared_value/value_sim_test.cpp
   work_queue/hardship_sim_test.cpp
+  work_queue/many_producers_sim_test.cpp
   work_queue/work_queue_sim_test.cpp
   LIBS
   zkrecipes_testing)

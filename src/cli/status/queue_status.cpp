@@ -102,8 +102,11 @@ std::int64_t queue_status::stalled_ms(std::int64_t now_ms) const {
 }
 
 result<queue_status> read_queue_status(client& with, const std::string& path) {
-  const auto all = recipes::tasks::layout(path).directories();
+  const recipes::tasks::layout at(path);
+  auto all = at.directories();
+  all.push_back(at.offers);
   auto directories = read_nodes(with, all, {}, if_private::include);
+  all.pop_back();  // A queue does not need it.
   if (!directories) return std::move(directories).error();
   queue_status queue{.counts = work_queue(with, {.path = path}).status(operation_wait(with))};
   std::copy_if(all.begin(), all.end(), std::back_inserter(queue.missing), [&](const std::string& one) {
@@ -113,6 +116,7 @@ result<queue_status> read_queue_status(client& with, const std::string& path) {
 
   for (const auto& one : *directories)
     queue.most_created = std::max(queue.most_created, next_sequence_number(one.node.stat));
+  if (directories->back().path == at.offers) directories->pop_back();
   const auto& taken = directories->front().node;
   queue.head_moved_ms = taken.stat.mtime;
   if (const auto head = recipes::tasks::head::parse(taken.data); head && queue.counts->ready > 0) {

@@ -117,7 +117,9 @@ class recipe_search {
     if (has_child(recipes::semaphore_layout::leases) && has_child(recipes::semaphore_layout::locks))
       semaphore_queues_.insert(recipes::semaphore_layout::locks_of(path));
     if (is_queue) {
-      for (const auto& part : recipes::tasks::layout(path).directories()) std::erase(names, node_name(part));
+      const recipes::tasks::layout queue(path);
+      for (const auto& part : queue.directories()) std::erase(names, node_name(part));
+      std::erase(names, node_name(queue.offers));
     }
     for (const auto part : recipes::partitions::group_children) {
       // `zkr doctor` checks the sessions and the counter of a planner's election.

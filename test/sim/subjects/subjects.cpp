@@ -27,12 +27,12 @@ std::vector<exploration_subject> grant_subjects() {
 }
 
 std::vector<exploration_subject> work_subjects() {
-  return {multi_lock_subject(),      mutex_cohort_subject(),      counter_subject(),
-          shared_value_subject(),    barrier_subject(),           double_barrier_subject(),
-          persistent_node_subject(), membership_subject(),        partition_group_subject(),
-          broker_registry_subject(), service_discovery_subject(), change_notifications_subject(),
-          work_queue_subject(),      node_cache_subject(),        tree_cache_subject(),
-          config_value_subject(),    config_store_subject(),      scheduled_job_subject()};
+  return {
+      multi_lock_subject(),      mutex_cohort_subject(),    counter_subject(),           shared_value_subject(),
+      barrier_subject(),         double_barrier_subject(),  persistent_node_subject(),   membership_subject(),
+      partition_group_subject(), broker_registry_subject(), service_discovery_subject(), change_notifications_subject(),
+      work_queue_subject(),      node_cache_subject(),      tree_cache_subject(),        config_value_subject(),
+      config_store_subject(),    scheduled_job_subject(),   work_queue_crowd_subject()};
 }
 
 std::vector<exploration_subject> own_subjects() {

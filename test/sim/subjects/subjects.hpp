@@ -23,6 +23,7 @@ namespace zkr::testing {
 [[nodiscard]] exploration_subject node_lease_subject();
 [[nodiscard]] exploration_subject counter_subject();
 [[nodiscard]] exploration_subject work_queue_subject();
+[[nodiscard]] exploration_subject work_queue_crowd_subject();
 [[nodiscard]] exploration_subject shared_value_subject();
 [[nodiscard]] exploration_subject barrier_subject();
 [[nodiscard]] exploration_subject double_barrier_subject();

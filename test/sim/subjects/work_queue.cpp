@@ -11,7 +11,6 @@
 namespace zkr::testing {
 namespace {
 
-constexpr std::size_t queue_capacity = 6;
 constexpr std::int32_t queue_attempts = 2;
 
 /// Puts tasks and works on them.
@@ -31,8 +30,9 @@ struct queue_member {
 /// Each finish creates a znode /done-DATA-N, so the servers' tree shows how often a task was finished.
 class work_queue_work final : public exploration_work {
  public:
-  work_queue_work(const simulation& world, const exploration_schedule& in)
+  work_queue_work(const simulation& world, const exploration_schedule& in, std::size_t objects = 1)
       : world_(world),
+        objects_(objects),
         random_(in.world.seed),
         where_(in.where),
         in_peace_(is_peaceful(in)),
@@ -42,21 +42,30 @@ class work_queue_work final : public exploration_work {
     has_broken_worker_ = random_.below(3) == 0;
     const bool keeps_quota = !has_step(in, step_kind::restore) && !has_step(in, step_kind::quota);
     if (random_.below(5) == 0 && keeps_quota)
-      quota_ = static_cast<std::int64_t>(12 + 3 * in.contenders + random_.below(4));
+      quota_ = static_cast<std::int64_t>(12 + 3 * objects_ * in.contenders + random_.below(4));
   }
 
   void join(const work_place& at) override {
-    auto& one = all_.join(at, options_);
-    if (random_.below(2) == 0) put(one, {});
-    take(one, {});
+    auto place = at;
+    for (place.number = at.number * objects_; place.number / objects_ == at.number; ++place.number) {
+      auto& one = all_.join(place, options_);
+      if (random_.below(2) == 0) put(one, {});
+      take(one, {});
+    }
   }
   void left(std::size_t who) override {
-    all_[who].has_left = true;
-    all_[who].tasks.clear();
+    for (auto i = who * objects_; i / objects_ == who; ++i) {
+      all_[i].has_left = true;
+      all_[i].tasks.clear();
+    }
   }
 
   bool act(std::size_t who, const step& what, const call_options& wait) override {
-    auto& one = all_[who];
+    bool has_acted = false;
+    for (auto i = who * objects_; i / objects_ == who; ++i) has_acted = act_as(all_[i], what, wait) || has_acted;
+    return has_acted;
+  }
+  bool act_as(queue_member& one, const step& what, const call_options& wait) {
     const bool ends_a_task = !one.tasks.empty() && what.kind != step_kind::write;
     if (ends_a_task) end_task(one, random_.below(8), wait);
     while (ends_a_task && !one.tasks.empty() && random_.below(3) == 0) end_task(one, plain, wait);
@@ -162,7 +171,7 @@ class work_queue_work final : public exploration_work {
         if (first) name_task(*first + static_cast<std::int64_t>(i), data[i]);
       }
       const auto stored = world_.find("/q/tasks");
-      if (stored && static_cast<std::size_t>(stored->stat.num_children) > queue_capacity)
+      if (stored && static_cast<std::size_t>(stored->stat.num_children) > options_.capacity)
         broken("bounded", "the queue has " + std::to_string(stored->stat.num_children) + " tasks");
     };
     one.queue.async_put_many(data, counted<std::int64_t>(one, "put", judge), wait);
@@ -281,12 +290,13 @@ class work_queue_work final : public exploration_work {
   }
 
   const simulation& world_;
+  const std::size_t objects_;  ///< The work_queue objects of each process, which all act at once.
   dice random_;
   const regime where_;
   const bool in_peace_;
   const bool may_be_half_deleted_;
   work_queue_options options_{.path = "/q",
-                              .capacity = queue_capacity,
+                              .capacity = 6 * objects_,
                               .max_attempts = queue_attempts,
                               .max_retry_delay = std::chrono::seconds(1)};
   bool has_broken_worker_ = false;
@@ -308,10 +318,19 @@ exploration_subject work_queue_subject() {
   auto events = with_wrong_clocks(common_events());
   events.push_back(step_kind::quota);
   return {.name = "work_queue",
-          .own_nodes = {"/q/workers/", "/q/idle/", "/q/producers/"},
+          .own_nodes = {"/q/workers/", "/q/idle/", "/q/producers/", "/q/offers/"},
           .work = begin_work<work_queue_work>,
           .rare_events = std::move(events),
           .trees = {"/q"}};
+}
+
+exploration_subject work_queue_crowd_subject() {
+  auto subject = work_queue_subject();
+  subject.name = "work_queue_crowd";
+  subject.work = [](const simulation& world, const exploration_schedule& in) {
+    return std::make_unique<work_queue_work>(world, in, 3);
+  };
+  return subject;
 }
 
 }  // namespace zkr::testing

@@ -152,10 +152,10 @@ void work_off(scene& world) {
 
 table queue_rows() {
   using namespace of_queues;
-  const recipe on{
-      .remains = {"/q/tasks", "/q/taken", "/q/later", "/q/dead", "/q/workers", "/q/idle", "/q/producers", "/done/*"},
-      .set_up = [](scene& world) { world.ensure("/done"); },
-      .wind_up = work_off};
+  const recipe on{.remains = {"/q/tasks", "/q/taken", "/q/later", "/q/dead", "/q/workers", "/q/idle", "/q/producers",
+                              "/q/offers", "/done/*"},
+                  .set_up = [](scene& world) { world.ensure("/done"); },
+                  .wind_up = work_off};
   const auto puts_one = putting("put", of_queues::put);
   const auto supply_two = [](party& p) {
     supply(p);

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "recipes/work_queue/queue_service.hpp"
+
+namespace zkr::recipes::tasks {
+
+/// A machine that can wait in a line, whose first member writes for the others. A *place* is an ephemeral sequential znode, and
+/// the transaction that serves a place deletes it. The class calls resume() whenever `turn_` or `line_` has changed.
+class line_machine : public serving_machine {
+ protected:
+  using serving_machine::serving_machine;
+
+  enum class turn : std::uint8_t {
+    waiting,
+    late,   ///< The line has not moved for so long that this machine may serve it too.
+    first,  ///< No place is ahead, or the line cannot be read.
+    gone    ///< The place has been deleted, or was never created. It may have been served.
+  };
+
+  /// What creates a place.
+  struct new_place {
+    std::string prefix;  ///< Of its path. It ends with a hyphen, and is never used again.
+    std::string data;
+    transaction guard;  ///< Expects `version` of `own_znode`.
+    std::string own_znode;
+    std::int32_t version = 0;
+    bool is_patient = false;  ///< If true, the turn never becomes `late`.
+  };
+
+  /// A step that ends when the line has been listed, or that calls `on_rejected`.
+  void join_line(new_place place, const std::function<void(const error&)>& on_rejected);
+  /// Lists the line again. `line_` is empty until the reply arrives.
+  void list_line();
+  /// Makes sure that the machine notices the deletion of its place. That is automatic while other places are ahead.
+  void watch_place();
+  /// Forgets the place without deleting it, and returns its path.
+  std::string forget_place();
+  /// Reads a place that another client has deleted, so that it no longer counts towards `max_ephemeral_bytes`. Call it next to
+  /// other reads, whose request it then shares.
+  void confirm_deletion(const std::string& place);
+
+  std::string place_;  ///< Empty outside the line.
+  turn turn_ = turn::waiting;
+  std::vector<std::string> line_;  ///< The names of the places as last listed, the first one first.
+  std::size_t position_ = 0;       ///< Of this machine's place in `line_`.
+
+ private:
+  [[nodiscard]] on_answer<list_children> next_listing();
+  void on_line(settled<child_list> found);
+  void await_turn();
+  void change_turn(turn next);
+
+  std::string predecessor_;     // The place that is watched.
+  std::uint64_t listings_ = 0;  // Only the latest listing counts.
+  tag timer_ = 0;
+  bool is_joining_ = false;
+  bool is_patient_ = false;
+  bool watches_place_ = false;
+};
+
+}  // namespace zkr::recipes::tasks

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "recipes/work_queue/queue_service.hpp"
+
+// The line of producers. PROTOCOL.md describes its znodes.
+namespace zkr::recipes::tasks {
+
+/// The name of a child of `offers`, without its sequence number.
+struct offer_name {
+  std::string marker;        ///< The name of the owner's znode in `producers`.
+  std::int32_t version = 0;  ///< Of that marker, for as long as the offer exists.
+  std::size_t tasks = 0;
+  std::size_t bytes = 0;   ///< Of the tasks' data.
+  std::uint32_t kind = 0;  ///< See offer_kind().
+
+  [[nodiscard]] std::string prefix() const;
+  [[nodiscard]] static std::optional<offer_name> parse(std::string_view name);
+};
+
+/// Returns a digest of an ACL that leaves out password hashes. It is never 0.
+[[nodiscard]] std::uint64_t acl_digest(const acl_list& acl);
+/// Producers of one kind would store a task in the same way, so they may serve each other.
+/// @param acl The acl_digest() of the znodes that the producer creates.
+/// @param acl_version That of `tasks` when the producer last showed that it may put tasks.
+[[nodiscard]] std::uint32_t offer_kind(std::uint64_t acl, std::size_t capacity, std::int32_t acl_version);
+/// Returns the data of the offer for these calls.
+[[nodiscard]] std::string offer_data(const queue_calls& calls);
+/// Returns a transaction that always fails. It gets as far as its last operation only if the client may put tasks and use the line.
+[[nodiscard]] transaction permission_probe(const queue_setup& setup);
+
+/// An offer that a producer is about to serve.
+struct offer {
+  std::string path;
+  offer_name name;
+  std::optional<std::string> data = {};  ///< Unset if the znode is gone, and empty if it cannot be read.
+};
+
+/// Returns the offers that the producer at `position` serves in one transaction. They begin with its predecessor, which
+/// may be paused. Those further ahead are left out, because the oldest offers are the most likely to be withdrawn meanwhile.
+[[nodiscard]] std::vector<offer> choose_offers(const queue_setup& setup, const std::vector<std::string>& line,
+                                               std::size_t position, std::uint32_t kind);
+
+/// The znode `tasks`. While its version stays the same, the number of tasks can only fall.
+struct known_tail {
+  std::int64_t next = 0;
+  std::int32_t version = 0;
+  std::size_t stored = 0;
+  std::int32_t acl_version = 0;
+};
+
+/// Adds the writes that delete the offers, create their tasks, and write each one's first ID into its marker. An offer that
+/// is malformed or exceeds the capacity gets no answer.
+void add_offers(transaction& writes, const queue_setup& setup, const std::vector<offer>& offers, known_tail end);
+
+}  // namespace zkr::recipes::tasks

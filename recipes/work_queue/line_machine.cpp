@@ -80,7 +80,9 @@ void line_machine::await_turn() {
   stop(timer_);
   if (is_patient_) return;
   timer_ = after(patience_at(position_), [this] {
-    if (turn_ == turn::waiting) change_turn(turn::late);
+    if (turn_ != turn::waiting) return;
+    list_line();  // Others have joined meanwhile.
+    change_turn(turn::late);
   });
 }
 

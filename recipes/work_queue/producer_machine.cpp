@@ -322,7 +322,8 @@ class producer_machine final : public line_machine {
   void serve_in_line() {
     if (turn_ == turn::gone) return read_answer();
     if (std::all_of(batch_.begin(), batch_.end(), [](const auto& call) { return call->abandoned; })) return withdraw();
-    if (turn_ != turn::waiting && !line_.empty()) read_offers();
+    // A closing client has no time to wait for a paused producer.
+    if ((turn_ != turn::waiting || setup_->is_closed()) && !line_.empty()) read_offers();
   }
 
   void withdraw() {

@@ -88,7 +88,8 @@ void begin_put(const service_ptr& service, std::vector<std::string> data, handle
   }
   const auto call = std::make_shared<queue_call>();
   call->data = std::move(data);
-  auto answer = [call, done = std::move(done), open = keep_open(setup.client)](const result<void>& verdict) mutable {
+  auto open = keep_open(setup.client, [service, call] { service->wake(*call); });
+  auto answer = [call, done = std::move(done), open = std::move(open)](const result<void>& verdict) mutable {
     verdict ? done(call->first_id) : done(verdict.error());
   };
   begin_call(service, call, std::move(answer), with_default_timeout(std::move(wait)));

@@ -1,6 +1,7 @@
 target_sources(
   zkrecipes
   PRIVATE
+    assignments.cpp
     claimed_task.cpp
     failure_record.cpp
     inspection.cpp

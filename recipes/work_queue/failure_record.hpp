@@ -25,6 +25,7 @@ class failure_record {
   /// @param task Includes the attempt that has failed.
   void note_failure(const entry& task, time_point now);
 
+  [[nodiscard]] bool has_failed_latest() const noexcept { return failures_ > 0; }
   /// Returns true if this worker should not take a retry while other workers may want it.
   [[nodiscard]] bool is_for_others(const entry& retry) const;
   /// Returns true if it may take one such retry all the same, to find out whether it has recovered.

@@ -121,7 +121,7 @@ std::optional<delay_name> delay_name::parse(std::string_view text) {
 }
 
 duration delay_after(std::int32_t attempts, const work_queue_options& options) {
-  auto delay = options.retry_delay;
+  auto delay = attempts == 0 ? duration::zero() : options.retry_delay;
   for (int i = 1; i < std::min(attempts, 64) && delay < options.max_retry_delay; ++i) delay *= 2;
   return std::min(delay, options.max_retry_delay);
 }

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "zkrecipes/path.hpp"
 #include "zkrecipes/recipes/run_machine.hpp"
 
 namespace zkr::recipes::tasks {
@@ -49,17 +50,29 @@ class sweeper_machine final : public task_machine {
       go_on("sweeping");
       return next_step();
     }
-    await_first(
-        worker_path_, [] { return true; },
-        [this](const std::optional<error>& problem) {
-          if (problem) return restart(*problem);
-          go_on("sweeping");
-          next_step();
-        });
+    await_first();
   }
   void on_session_over() override { end(); }
   /// The server may have been restored from a backup, and no watch reports that a znode has become older.
   void on_reconnected() override { begin(); }
+
+  /// Waits until this worker is the oldest one, and watches only its predecessor meanwhile.
+  void await_first() {
+    ask(list_children{at().workers}, [this](settled<child_list> workers) {
+      if (!workers) return restart(workers.error());
+      const auto names = in_line_order(workers->names);
+      const auto own = std::find(names.begin(), names.end(), node_name(worker_path_));
+      if (own == names.end()) return end();
+      if (own == names.begin()) {
+        go_on("sweeping");
+        return next_step();
+      }
+      const auto on_read = [this](settled<node> found) {
+        if (!found) found.is(errc::no_node) ? await_first() : restart(found.error());
+      };
+      ask(read_node{join_path(at().workers, *std::prev(own)), true}, on_read, &sweeper_machine::await_first);
+    });
+  }
 
   void restart(const error& why) {
     if (why.code() == errc::no_node && why.path() != at().later && why.path() != at().taken) return end();

@@ -1,7 +1,5 @@
 #include "recipes/work_queue/task_machine.hpp"
 
-#include <algorithm>
-
 #include "zkrecipes/path.hpp"
 
 namespace zkr::recipes::tasks {
@@ -15,25 +13,6 @@ void task_machine::create_layout(const std::function<void(std::optional<error>)>
     if (!made.is(errc::no_node)) return then(made.error());
     if (auto why = why_missing(path())) return then(std::move(why));
     create_layout(then);
-  });
-}
-
-void task_machine::await_first(const std::string& own, const std::function<bool()>& wanted,
-                               const std::function<void(std::optional<error>)>& then) {
-  if (!wanted()) return;
-  ask(list_children{std::string(parent_path(own))}, [this, own, wanted, then](settled<child_list> line) {
-    if (!wanted()) return;
-    if (!line) return then(line.error());
-    const auto names = in_line_order(line->names);
-    const auto place = std::find(names.begin(), names.end(), node_name(own));
-    if (place == names.end()) return then(error(errc::no_node, recipe, own));
-    if (place == names.begin()) return then(std::nullopt);
-    const auto again = [this, own, wanted, then] { await_first(own, wanted, then); };
-    const auto on_read = [again, wanted, then](settled<node> found) {
-      if (found.is(errc::no_node)) return again();
-      if (!found && wanted()) then(found.error());
-    };
-    ask(read_node{join_path(parent_path(own), *std::prev(place)), true}, on_read, again);
   });
 }
 

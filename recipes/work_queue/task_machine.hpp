@@ -51,11 +51,6 @@ class task_machine : public settled_machine {
   /// Creates the queue's directories, unless they exist. `then` receives an error if that is not possible.
   void create_layout(const std::function<void(std::optional<error>)>& then);
 
-  /// Waits until the sequential znode `own` is the first in its directory, and watches only its predecessor meanwhile.
-  /// `then` receives `no_node` if the znode is gone. It is not called once `wanted` has returned false.
-  void await_first(const std::string& own, const std::function<bool()>& wanted,
-                   const std::function<void(std::optional<error>)>& then);
-
   /// A claim that ends without finishing its task.
   struct failed_claim {
     claim_name name;

@@ -1,23 +1,27 @@
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
+#include "recipes/work_queue/assignments.hpp"
 #include "recipes/work_queue/claim.hpp"
+#include "recipes/work_queue/line_machine.hpp"
 #include "recipes/work_queue/sweeper_machine.hpp"
+#include "zkrecipes/path.hpp"
 
 namespace zkr::recipes::tasks {
 namespace {
 
 /// Owns a worker's znode, waits for tasks and claims them. Each claim then has a machine of its own.
-class worker_machine final : public serving_machine {
+class worker_machine final : public line_machine {
  public:
   worker_machine(std::shared_ptr<const queue_setup> setup, std::shared_ptr<call_inbox> inbox)
-      : serving_machine(std::move(setup), std::move(inbox)) {}
+      : line_machine(std::move(setup), std::move(inbox)) {}
   [[nodiscard]] bool seeks_grant() const noexcept final { return true; }
 
  private:
-  /// After this many lost races in a row, the worker joins the line, which bounds the number of racers.
-  static constexpr int most_conflicts = 3;
+  /// A worker does not race against a line of this length, but joins it.
+  static constexpr std::size_t crowd = 6;
   static constexpr std::size_t key_length = 16;
   /// How often a worker reads the head while it leaves retries to others.
   static constexpr duration poll_interval = std::chrono::milliseconds(250);
@@ -35,21 +39,31 @@ class worker_machine final : public serving_machine {
   void serve() override {
     claiming_ = {};
     if (worker_is_gone_) forget_worker();
-    if (std::exchange(has_reconnected_, false) && !worker_path_.empty()) return clear_restored();
+    if (std::exchange(has_strays_, false) && !worker_path_.empty()) return clear_strays();
     if (waiting_.empty()) return leave_line();
-    const bool all_wait = std::all_of(waiting_.begin(), waiting_.end(), [](const auto& call) { return call->waits; });
     if (worker_path_.empty()) return join_workers();
-    if (!all_wait) return *is_sweeping_ ? void() : look(false);
+    if (!line_.empty()) is_crowded_ = line_.size() >= crowd;
+    if (turn_ == turn::gone) return collect();
+    if (!all_wait()) return *is_sweeping_ ? void() : look(false);
     if (is_polling_) return;
-    if (place_.empty()) return saw_nothing_ || conflicts_ >= most_conflicts ? join_line() : look(false);
-    if (!is_first_) return;
+    if (place_.empty()) return saw_nothing_ || conflicts_ > 0 || is_crowded_ ? join_idle() : look(false);
+    repaired_ = false;
+    if (turn_ == turn::late && saw_nothing_) turn_ = turn::waiting;  // Only the first one waits for new tasks.
+    if (turn_ == turn::waiting) return;
+    keep_warm(turn_ == turn::first);
     if (!saw_nothing_) return look(false);
+    watch_place();
     if (!watches_[0] || !watches_[1]) look(true);
+  }
+
+  [[nodiscard]] bool all_wait() const {
+    return std::all_of(waiting_.begin(), waiting_.end(), [](const auto& call) { return call->waits; });
   }
 
   void forget_session() override {
     claiming_ = {};
-    place_.clear();
+    forget_place();
+    withdrawing_.clear();
     watches_ = {};
     is_polling_ = false;
     claimers_.clear();
@@ -66,13 +80,15 @@ class worker_machine final : public serving_machine {
   }
   /// The server may have been restored from a backup, and no watch reports that a znode has become older.
   void on_reconnected() override {
-    has_reconnected_ = true;
+    has_strays_ = true;
     saw_nothing_ = false;
     state_->failures.restart_wait();
     resume();
   }
   void on_cancel() override {
     if (!worker_path_.empty()) discard(worker_path_);
+    if (!place_.empty()) discard(forget_place());
+    for (const auto& place : withdrawing_) discard(place);
     forget_worker();
     end();
   }
@@ -92,6 +108,7 @@ class worker_machine final : public serving_machine {
                 [this](settled<created> made) {
                   if (!made) return made.is(errc::no_node) ? repair(at().workers) : on_rejected(made.error());
                   worker_path_ = made->path;
+                  worker_version_ = made->stat.version;
                   start_sweeper(setup_, worker_path_, session_id(), memory_, sweeper_.get_token());
                   watch_worker(worker_path_);
                   step_done();
@@ -109,26 +126,47 @@ class worker_machine final : public serving_machine {
     ask(read_node{own, true}, on_read, [this, own] { watch_worker(own); });
   }
 
-  /// A backup can contain claims and places in the line that this worker has given up since. No other client deletes them
-  /// while the worker lives.
-  void clear_restored() {
+  /// Gives up the places, assignments and claims that this worker does not use, because no other client does so while it lives.
+  /// A backup can contain them, and a place can be served just before it is withdrawn.
+  void clear_strays() {
     busy_ = true;
     ask(list_children{at().idle}, [this](settled<child_list> line) {
       if (!line) return;
       for (const auto& name : line->names) {
-        auto place = at().idle + '/' + name;
-        if (name.starts_with(key_ + '.') && place != place_) discard(std::move(place));
+        const auto place = at().idle + '/' + name;
+        if (name.starts_with(key_ + '.') && place != place_) withdraw(place);
       }
     });
     ask_behind(list_children{at().taken}, [this](settled<child_list> claims) {
-      if (!claims) return step_done();
-      for (const auto& name : claims->names) {
-        const auto claim = claim_name::parse(name);
-        if (!claim || claim->worker != key_ || state_->attended.contains(name)) continue;
-        end_attempt({*claim, {after_failure::put_back, {}}, 0, worker_path_});
+      if (!claims && !claims.is(errc::no_node)) after(pause_after_rejection, &worker_machine::suspect_strays);
+      for (const auto& claim : own_names(claims)) {
+        if (state_->attended.contains(claim.text()) || (!place_.empty() && claim.serial == place_serial_)) continue;
+        give_up(claim);
       }
       step_done();
     });
+  }
+
+  void suspect_strays() {
+    has_strays_ = true;
+    resume();
+  }
+
+  /// Returns this worker's claims and assignments in a listing of `taken`.
+  [[nodiscard]] std::vector<claim_name> own_names(settled<child_list> taken) const {
+    std::vector<claim_name> own;
+    if (!taken) return own;
+    for (const auto& name : taken->names) {
+      auto claim = name.ends_with(key_) ? claim_name::parse(name) : std::nullopt;
+      if (claim && claim->worker == key_) own.push_back(*std::move(claim));
+    }
+    return own;
+  }
+
+  /// Returns a task without a delay, and counts no attempt. The name of an assignment does not include one.
+  void give_up(const claim_name& unused) {
+    end_attempt(
+        {unused, {is_assignment(unused) ? after_failure::retry : after_failure::put_back, {}}, 0, worker_path_});
   }
 
   /// At a quota, workers that cannot claim a task give their own znodes up in turn, which makes room for the claims of others.
@@ -150,39 +188,110 @@ class worker_machine final : public serving_machine {
     after(std::chrono::milliseconds(100 + random_number(setup_->client) % 400), [this] { step_done(); });
   }
 
-  // ---- the line of idle workers ----
+  // ---- the line ----
 
-  void join_line() {
-    busy_ = true;
-    const auto name = key_ + '.' + std::to_string(++serial_) + '-';
-    create_once({at().idle + '/' + name, {}, mode(create_mode::ephemeral_sequential)}, [this](settled<created> made) {
-      if (!made) return made.is(errc::no_node) ? repair(at().idle) : on_rejected(made.error());
-      place_ = made->path;
-      repaired_ = false;
-      await_first(
-          place_, [this, place = place_] { return place == place_; },
-          [this](const std::optional<error>& problem) { on_first(problem); });
+  void join_idle() {
+    claiming_.service = waiting_.front()->service;  // The machine must not end before it knows the name of its place.
+    known_.reset();
+    place_serial_ = serial_ += 2;
+    const auto most = most_sharing(setup_->create_bytes + setup_->remove_bytes, wanted());
+    const place_name name{std::string(node_name(worker_path_)), place_serial_,
+                          state_->failures.has_failed_latest() ? 0 : most};
+    transaction guard;
+    guard.check(worker_path_, worker_version_);
+    join_line({at().idle + '/' + name.prefix(),
+               {},
+               std::move(guard),
+               worker_path_,
+               worker_version_,
+               std::exchange(saw_nothing_, false)},
+              [this](const error& why) { on_not_joined(why); });
+  }
+
+  void on_not_joined(const error& why) {
+    if (why.failed_operation() != 0U || why.code() == errc::no_auth) {
+      return why.code() == errc::no_node ? repair(at().idle) : on_rejected(why);
+    }
+    ask(check_exists{worker_path_}, [this](settled<stat_t> own) {  // The sweeper writes this znode too.
+      if (own) worker_version_ = own->version;
+      if (own.is(errc::no_node)) forget_worker();
       step_done();
     });
   }
 
-  void on_first(const std::optional<error>& problem) {
-    if (problem) {
-      leave_line();
-      if (problem->code() != errc::no_node && !busy_) return fail_calls(*problem);
-    } else {
-      is_first_ = true;
-      saw_nothing_ = false;
-      keep_warm(true);
-    }
-    resume();
+  /// The read shares a request with those that are next to it.
+  void check_line() {
+    ask(read_node{.path = at().idle, .is_small = true},
+        [this](settled<node> line) { is_crowded_ = line && std::cmp_greater_equal(line->stat.num_children, crowd); });
   }
 
   void leave_line() {
-    if (!place_.empty()) discard(std::exchange(place_, {}));
-    is_first_ = saw_nothing_ = false;
+    if (const auto place = forget_place(); !place.empty()) withdraw(place);
+    saw_nothing_ = serves_alone_ = false;
     conflicts_ = 0;
     keep_warm(false);
+  }
+
+  void withdraw(const std::string& place) {
+    if (!withdrawing_.insert(place).second) return;
+    send_write(remove_node{place}, late_copy::use_new_name(place), [this, place](settled<no_data> removed) {
+      withdrawing_.erase(place);
+      if (removed.is(errc::no_node)) return suspect_strays();
+      if (!removed) discard(place);
+    });
+  }
+
+  /// Looks for the assignments of a place that is gone.
+  void collect() {
+    busy_ = true;
+    ask(list_children{at().taken}, [this](settled<child_list> taken) {
+      const auto place = forget_place();
+      leave_line();
+      auto assigned = own_names(taken);
+      std::erase_if(assigned, [this](const claim_name& one) { return one.serial != place_serial_; });
+      std::sort(assigned.begin(), assigned.end(), [](const auto& a, const auto& b) { return a.task.id < b.task.id; });
+      for (const auto most = setup_->is_closed() ? 0 : wanted(); assigned.size() > most; assigned.pop_back()) {
+        give_up(assigned.back());
+      }
+      if (!assigned.empty()) accept(assigned);
+      confirm_deletion(place);
+      if (!assigned.empty()) return;
+      has_strays_ = has_strays_ || !taken;
+      is_crowded_ = false;
+      step_done();
+    });
+  }
+
+  /// Replaces assignments by claims. The first claim has the token, and shows whether a retried transaction was applied.
+  void accept(const std::vector<claim_name>& assigned) {
+    serial_ += 2;
+    claims_.clear();
+    transaction writes;
+    writes.check(worker_path_);
+    for (const auto& one : assigned) {
+      writes.remove(at().taken + '/' + one.text());
+      add_claim(one.task);
+    }
+    begin_claims(writes);
+    send_write(commit{std::move(writes)}, late_copy::use_new_name(at().taken + '/' + assigned.front().text()),
+               [this](settled<committed> results) {
+                 written_ = results ? error(errc::no_node) : results.error();
+                 written_at_ = results ? now() : sent_at_;
+               });
+    ask_behind(read_node{.path = path_of(claims_.front()), .is_small = true}, [this](settled<node> found) {
+      if (found) written_ = found->stat;
+      if (--unread_ == 0) on_accepted();
+    });
+    read_ahead(claims_.size(), &worker_machine::on_accepted);
+  }
+
+  void on_accepted() {
+    if (written_) return on_claimed();
+    has_strays_ = true;
+    const auto why = written_.error();
+    if (why.code() == errc::no_node) return resolve_claim();
+    claimed_nothing();
+    on_rejected(why);
   }
 
   // ---- taking ----
@@ -191,8 +300,13 @@ class worker_machine final : public serving_machine {
   void look(bool watch) {
     busy_ = true;
     for (const auto& call : waiting_) call->in_flight = true;
-    if (!watch && can_claim_without_look()) return take_from(*std::exchange(known_, std::nullopt), false);
+    if (!watch && can_claim_without_look()) {
+      take_from(*std::exchange(known_, std::nullopt), false);
+      return check_line();
+    }
     read_on_ = connection();
+    if (place_.empty()) check_line();
+    if (!watch && turn_ != turn::waiting && line_.empty()) list_line();
     saw_nothing_ = true;  // until a watch fires, or the replies show otherwise
     read_end(0, watch, [this](settled<node> found) { head_ = found ? result<node>(*found) : found.error(); });
     read_end(1, watch, &worker_machine::on_ends);
@@ -229,6 +343,7 @@ class worker_machine final : public serving_machine {
     if (!head_ || !tail_node) {
       const auto why = head_ ? tail_node.error() : head_.error();
       watches_ = {};
+      is_crowded_ = false;
       leave_line();
       return why.code() == errc::no_node ? repair(why.path()) : fail_calls(why);
     }
@@ -242,8 +357,7 @@ class worker_machine final : public serving_machine {
     const auto own_claims = state_->attended.size() - state_->giving_up;
     const failure_record::sighting others{static_cast<std::size_t>(head_->stat.num_children) > own_claims,
                                           end->next - 1 - tail_node->stat.num_children};
-    const bool tries = std::any_of(waiting_.begin(), waiting_.end(), [](const auto& call) { return !call->waits; });
-    if (!state_->failures.waits_for_others(*first, others, tries, now())) return take_from(seen, false);
+    if (!state_->failures.waits_for_others(*first, others, !all_wait(), now())) return take_from(seen, false);
     ask(check_exists{at().workers},
         [this, seen](settled<stat_t> workers) { take_from(seen, workers && workers->num_children > 1); });
   }
@@ -261,12 +375,14 @@ class worker_machine final : public serving_machine {
   /// @param defers Whether to leave the retries that are for others in the head.
   void take_from(known_ends ends, bool defers) {
     if (setup_->is_closed()) return fail_calls(own_error(errc::closed));
-    if (!is_still_on(read_on_)) {
+    choose(ends.first, ends.end, wanted(), defers);
+    const bool must_join = !claims_.empty() && place_.empty() && is_crowded_ && all_wait();
+    if (!is_still_on(read_on_) || turn_ == turn::gone || must_join) {
       saw_nothing_ = false;
       return step_done();
     }
-    choose(ends.first, ends.end, wanted(), defers);
     if (!claims_.empty()) return claim(std::move(ends));
+    line_.clear();  // It will be stale when a task arrives.
     rejections_ = 0;
     if (defers) poll_later();
     for (const auto& call : std::exchange(waiting_, {})) {
@@ -304,41 +420,62 @@ class worker_machine final : public serving_machine {
   /// Fills `claims_`, and advances the head past them.
   void choose(head& first, std::int64_t end, std::size_t most, bool defers) {
     claims_.clear();
-    ++serial_;
-    const auto add = [this](entry task) {
-      claims_.emplace_back().name = {{task.id, task.attempts + 1}, key_, serial_};
-    };
+    serial_ += 2;
     const auto& record = state_->failures;
     for (const auto& retry : std::exchange(first.retries, {})) {
       const bool may_take =
           !defers || !record.is_for_others(retry) || (claims_.empty() && record.may_probe(retry, now()));
       if (may_take && claims_.size() < most) {
-        add(retry);
+        add_claim(retry);
       } else {
         first.retries.push_back(retry);
       }
     }
-    while (claims_.size() < most && first.next < end) add({first.next++, 0});
+    while (claims_.size() < most && first.next < end) add_claim({first.next++, 0});
   }
+
+  void add_claim(entry task) { claims_.emplace_back().name = {{task.id, task.attempts + 1}, key_, serial_ - 1}; }
 
   [[nodiscard]] std::string path_of(const claim_record& one) const { return at().taken + '/' + one.name.text(); }
 
-  /// The reads of the tasks follow the transaction at once, unless a competitor may make many of them useless.
-  void claim(known_ends advanced) {
-    saw_nothing_ = false;
+  /// Adds the creation of `claims_` to the transaction that is about to be sent.
+  void begin_claims(transaction& writes) {
     claiming_ = {waiting_.front()->service, keep_open(setup_->client)};
     claimers_ = waiting_;
     for (const auto& call : claimers_) ++call->claims_sent;
     sent_at_ = now();
+    unread_ = 1;
+    for (const auto& one : claims_) writes.create(path_of(one), {}, mode(create_mode::persistent));
+  }
+
+  /// Reads the first tasks of `claims_` right after their transaction.
+  void read_ahead(std::size_t count, void (worker_machine::*then)()) {
+    read_ahead_.assign(claims_.size(), std::nullopt);
+    unread_ += count;
+    for (std::size_t i = 0; i < count; ++i) {
+      ask_behind(read_node{at().task(claims_[i].name.task.id)}, [this, i, then](settled<node> found) {
+        if (found) read_ahead_[i] = found->data;
+        if (--unread_ == 0) (this->*then)();
+      });
+    }
+  }
+
+  /// The transaction deletes this worker's place, so it fails if another worker has served that place.
+  void claim(known_ends advanced) {
+    saw_nothing_ = false;
+    std::vector<assignment> others;
+    if (turn_ != turn::waiting && !serves_alone_) {
+      others = assign_tasks(*setup_, line_, position_, advanced.first, advanced.end, claims_.size());
+    }
+    serves_others_ = !others.empty();
     transaction writes;
     writes.check(worker_path_);  // It is older than the read of the head, so the queue is still the same.
     head_result_ = set_at(writes, at().taken, advanced.first.text(), advanced.version);
-    for (const auto& one : claims_) writes.create(path_of(one), {}, mode(create_mode::persistent));
+    begin_claims(writes);
+    add_assignments(writes, *setup_, others);
+    if (!place_.empty()) writes.remove(place_);
     const auto version = std::exchange(advanced.version, version_after(advanced.version));
     known_ = std::move(advanced);
-    const auto reads = claims_.size() == 1 || !has_competitor_ ? claims_.size() : 0;
-    read_ahead_.assign(claims_.size(), std::nullopt);
-    unread_ = 1 + reads;
     const auto on_written = [this](settled<committed> results) {
       written_ = results ? result<stat_t>(results->at(head_result_).stat) : results.error();
       written_at_ = now();
@@ -348,12 +485,8 @@ class worker_machine final : public serving_machine {
     send_write(commit{std::move(writes)},
                late_copy::raise_version(at().taken, version, transaction().check(worker_path_)), on_written,
                &worker_machine::resolve_claim);
-    for (std::size_t i = 0; i < reads; ++i) {
-      ask_behind(read_node{at().task(claims_[i].name.task.id)}, [this, i](settled<node> found) {
-        if (found) read_ahead_[i] = found->data;
-        if (--unread_ == 0) on_claimed();
-      });
-    }
+    // A competitor may make many reads useless.
+    read_ahead(claims_.size() == 1 || !has_competitor_ ? claims_.size() : 0, &worker_machine::on_claimed);
   }
 
   void claimed_nothing() {
@@ -379,18 +512,23 @@ class worker_machine final : public serving_machine {
     known_.reset();
     read_ahead_.clear();
     claimed_nothing();
+    line_.clear();
     if (why.code() == errc::bad_version) {
       has_competitor_ = true;
-      return back_off(is_first_ ? 0 : ++conflicts_);
+      return back_off(turn_ == turn::first ? 0 : ++conflicts_);
     }
-    if (why.code() != errc::no_node) return on_rejected(why);
-    if (why.failed_operation() == 0U) forget_worker();  // another client has deleted the worker's znode
+    serves_alone_ = serves_others_;  // The place of another worker may be the reason.
+    if (why.code() != errc::no_node && !serves_alone_) return on_rejected(why);
+    if (why.code() == errc::no_node && why.path() == place_) turn_ = turn::gone;
+    if (why.code() == errc::no_node && why.failed_operation() == 0U)
+      forget_worker();  // another client has deleted the worker's znode
     step_done();
   }
 
   void read_tasks(std::int64_t token, const leader_clock& clock) {
     repaired_ = false;
     rejections_ = 0;
+    forget_place();  // The transaction has deleted it.
     leave_line();
     unread_ = 0;
     auto known = std::exchange(read_ahead_, {});
@@ -430,6 +568,7 @@ class worker_machine final : public serving_machine {
   /// Gives up a claim that has no machine.
   void end_attempt(const failed_claim& one) {
     store_failure(one, [this, one](const std::optional<error>& problem, bool is_gone) {
+      if (is_gone && is_assignment(one.name)) suspect_strays();  // A late copy may have replaced it by a claim.
       if (!is_gone && problem->code() != errc::no_node) after(pause_after_rejection, [this, one] { end_attempt(one); });
     });
   }
@@ -460,17 +599,21 @@ class worker_machine final : public serving_machine {
   std::string key_;
   std::string worker_path_;
   std::stop_source sweeper_;
-  std::uint64_t serial_ = 0;
+  std::int32_t worker_version_ = 0;
+  std::uint64_t serial_ = 0;  // It is even; see is_assignment().
   const std::shared_ptr<worker_state> state_ = std::make_shared<worker_state>(options().max_attempts);
   const std::shared_ptr<sweeper_memory> memory_ = std::make_shared<sweeper_memory>();
   const std::shared_ptr<bool> is_sweeping_ = std::make_shared<bool>(false);  // For calls that do not wait.
   bool worker_is_gone_ = false;
-  bool has_reconnected_ = false;
+  bool has_strays_ = false;  // Or may have; see clear_strays().
   bool has_warned_of_counter_ = false;
   std::int64_t rejections_ = 0;  // By a quota, in a row.
 
-  std::string place_;  // The znode in `idle`, if there is one.
-  bool is_first_ = false;
+  std::uint64_t place_serial_ = 0;
+  std::set<std::string> withdrawing_;  // The places whose deletion is in flight.
+  bool is_crowded_ = false;
+  bool serves_others_ = false;  // With the current transaction.
+  bool serves_alone_ = false;   // Until this worker leaves the line.
   bool saw_nothing_ = false;
   bool is_polling_ = false;           // A timer runs until the next read of the head.
   std::array<bool, 2> watches_ = {};  // On the head, and on the tail.

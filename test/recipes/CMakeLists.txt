@@ -98,6 +98,7 @@ zkr_add_test(
   shared_value/value_sim_test.cpp
   work_queue/hardship_sim_test.cpp
   work_queue/many_producers_sim_test.cpp
+  work_queue/many_workers_sim_test.cpp
   work_queue/work_queue_sim_test.cpp
   LIBS
   zkrecipes_testing)

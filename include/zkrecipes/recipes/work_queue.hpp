@@ -135,7 +135,7 @@ class [[nodiscard]] claimed_task : public grant {
 /// The numbers of tasks and workers of a work_queue. They are not one atomic snapshot.
 struct work_queue_status {
   std::size_t ready = 0;         ///< Tasks that a worker can take now.
-  std::size_t running = 0;       ///< Tasks that are claimed, possibly by a worker that has died.
+  std::size_t running = 0;       ///< Tasks that are claimed or assigned. Their worker may have died.
   std::size_t delayed = 0;       ///< Tasks that wait for their next attempt.
   std::size_t dead = 0;          ///< Dead letters.
   std::size_t stored = 0;        ///< All tasks that count towards the capacity.

@@ -277,6 +277,7 @@ void add_queue_command(CLI::App& app, command_line& line) {
       add("status", "Count a queue's tasks and workers", [&line, given] { return show_queue(line.with, *given); });
   status->add_flag("--dead", given->dead, "Also list the dead letters, with their data and why they failed");
   status->add_flag("--json", given->json, "Print JSON");
+  status->footer("A task counts as running once it is assigned to a worker, even if that worker has died.");
 
   for (const bool retries : {true, false}) {
     auto* command =

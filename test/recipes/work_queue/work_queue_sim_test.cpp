@@ -240,7 +240,7 @@ TEST(WorkQueue, a_task_wakes_the_first_idle_worker_and_its_successor_only) {
   ASSERT_TRUE(at.put("a"));
   at.world.run_for(2s);
   EXPECT_EQ(taken.size(), 1U);
-  EXPECT_LE(steps->wake_ups, 3);  // the first worker also sees its own change of the head
+  EXPECT_LE(steps->wake_ups, 4);  // the first worker also sees its own changes of the head and of its place
   for (auto& one : at.others) one.close();
   at.world.run_for(1s);
 }

@@ -34,6 +34,13 @@ void put_many(party& p) { queue_of(p).async_put_many({p.token(), "second"}, puts
 
 void supply(party& p) { p.world.who("x").run({"work_queue.put", {}, put}); }
 
+/// An offer that is never served keeps the producers in their line.
+void open_line(party& p) {
+  if (p.world.exists("/q/offers/stuck-0")) return;
+  supply(p);
+  p.world.ensure("/q/offers/stuck-0");
+}
+
 // ---- Workers ----
 
 void hold_task(party& p, claimed_task& task) {
@@ -65,6 +72,18 @@ void try_take(party& p) {
 
 operation taking(step prepare = supply) {
   return {.name = "work_queue.take", .prepare = std::move(prepare), .start = take, .waits = true};
+}
+
+/// Another worker waits first in line, and serves the call when the rival puts two tasks.
+void queue_behind_a_worker(party& p) {
+  if (p.index != 0) {
+    supply(p);
+    return supply(p);
+  }
+  queue_of(p.world.who("y")).async_take([](result<claimed_task> task) {
+    if (task) task->async_finish({}, [](const result<void>& /*stored*/) {});
+  });
+  p.world.pass(scene::moment);
 }
 
 void take_a_task(party& p) {
@@ -153,10 +172,12 @@ void work_off(scene& world) {
 table queue_rows() {
   using namespace of_queues;
   const recipe on{.remains = {"/q/tasks", "/q/taken", "/q/later", "/q/dead", "/q/workers", "/q/idle", "/q/producers",
-                              "/q/offers", "/done/*"},
+                              "/q/offers", "/q/offers/stuck-0", "/done/*"},
                   .set_up = [](scene& world) { world.ensure("/done"); },
                   .wind_up = work_off};
   const auto puts_one = putting("put", of_queues::put);
+  auto posts = named("work_queue.put/line", puts_one);
+  posts.prepare = open_line;
   const auto supply_two = [](party& p) {
     supply(p);
     supply(p);
@@ -168,8 +189,10 @@ table queue_rows() {
   return {
       {on, accepting(puts_one), {puts_one}},
       {on, accepting(putting("put_many", put_many)), {puts_one}},
+      {on, accepting(posts), {puts_one}},
       {on, taking(), {taking()}},
       {on, idles, {puts_one}},
+      {on, named("work_queue.take/assigned", taking(queue_behind_a_worker)), {putting("put_many", put_many)}},
       {on, {"work_queue.take_many", supply_two, take_many}, {taking()}},
       {on, {"work_queue.try_take", supply, try_take}, {taking()}},
       {on, accepting(finish()), {taking()}},

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "recipes/work_queue/task_machine.hpp"
+
+// The line of workers. PROTOCOL.md describes its znodes.
+namespace zkr::recipes::tasks {
+
+/// The name of a child of `idle`, without its sequence number.
+struct place_name {
+  std::string worker;  ///< The name of the owner's znode in `workers`.
+  std::uint64_t serial = 0;
+  std::size_t wanted = 0;  ///< How many tasks others may assign to it.
+
+  [[nodiscard]] std::string prefix() const;
+  /// Returns nothing for a place that takes no assignments.
+  [[nodiscard]] static std::optional<place_name> parse(std::string_view name);
+};
+
+/// An assignment has the even serial of its place, and a claim has an odd one. That does not hold for workers of earlier releases.
+[[nodiscard]] inline bool is_assignment(const claim_name& own) { return own.serial % 2 == 0; }
+
+/// The tasks that are set aside for one place. Their names count only the earlier attempts.
+struct assignment {
+  std::string place;   ///< Its path.
+  std::string worker;  ///< The path of its owner's znode.
+  std::vector<claim_name> tasks;
+};
+
+/// Assigns tasks to the places of a line, and advances the head past them. It leaves out the place at `position`, which serves
+/// the line, and the first place, which may be paused.
+/// @param end The tail.
+/// @param claims How many claims share the transaction.
+[[nodiscard]] std::vector<assignment> assign_tasks(const queue_setup& setup, const std::vector<std::string>& line,
+                                                   std::size_t position, head& first, std::int64_t end,
+                                                   std::size_t claims);
+
+/// Adds the writes that create the assignments and delete their places.
+void add_assignments(transaction& writes, const queue_setup& setup, const std::vector<assignment>& all);
+
+}  // namespace zkr::recipes::tasks

@@ -1,0 +1,266 @@
+#include <map>
+
+#include "recipes/work_queue/crowd.hpp"
+#include "sim/late_write.hpp"
+
+namespace zkr::testing::of_crowded_queues {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::StartsWith;
+
+struct workers : crowd {
+  using crowd::crowd;
+  workers(const workers&) = delete;
+  workers& operator=(const workers&) = delete;
+  ~workers() {
+    for (auto& one : all) one.zk.close();
+    world.run_for(1s);
+  }
+
+  /// Keeps the tasks of one take in `held`.
+  void take(member& by, std::size_t most = 1, const call_options& wait = {}) {
+    const auto keep = [this, &by](result<std::vector<claimed_task>> tasks) {
+      if (!tasks) return;
+      for (auto& task : *tasks) {
+        EXPECT_TRUE(attempts.emplace(task.id(), task.attempt()).second) << "task " << task.id() << " is held twice";
+        held.push_back({&by, std::move(task), world.now()});
+      }
+    };
+    by.queue.async_take_many(most, keep, wait);
+  }
+  /// Adds workers that wait in the line in this order.
+  std::vector<member*> add_idle(std::size_t count, const work_queue_options& options = {.path = "/q"},
+                                std::size_t most = 1) {
+    std::vector<member*> added;
+    while (added.size() < count) {
+      take(*added.emplace_back(&add(options)), most);
+      world.run_for(15 * round_trip);
+    }
+    return added;
+  }
+  [[nodiscard]] bool await_tasks(std::size_t count, duration limit = 5s) {
+    return world.run_until([&] { return attempts.size() == count; }, limit);
+  }
+  /// Like work_queue::run() with tasks of two round trips, until `count` tasks have been taken.
+  void work_off(std::size_t count) {
+    const auto step = [&] {
+      while (!held.empty() && world.now() >= held.front().since + 2 * round_trip) {
+        held.front().task.async_finish({}, [](const result<void>& done) { EXPECT_TRUE(done); });
+        take(*held.front().by);
+        held.pop_front();
+      }
+      return attempts.size() >= count;
+    };
+    for (const auto end = world.now() + 1min; !world.run_until(step, 1ms);) ASSERT_LT(world.now(), end);
+  }
+  void expect_first_attempts() const {
+    for (const auto& [id, attempt] : attempts) EXPECT_EQ(attempt, 1) << "task " << id;
+  }
+  /// Puts tasks, and returns as soon as the first worker has claimed one.
+  void start_round(std::size_t tasks) {
+    admin.queue.async_put_many({tasks, "task"}, {});
+    ASSERT_TRUE(world.run_until([&] { return !below("taken").empty(); }));
+  }
+
+  struct holding {
+    member* by;
+    claimed_task task;
+    time_point since;
+  };
+  std::deque<holding> held;
+  std::map<std::int64_t, std::int32_t> attempts;
+};
+
+TEST(many_workers, a_burst_reaches_a_hundred_idle_ones_in_twelve_round_trips) {
+  workers at;
+  at.add_idle(100);
+  at.world.run_for(10s);
+  at.admin.queue.async_put_many({100, "task"}, {});
+  ASSERT_TRUE(at.world.run_until([&] { return !at.below("tasks").empty(); }));
+  EXPECT_TRUE(at.await_tasks(100, 12 * round_trip));
+  at.expect_first_attempts();
+  EXPECT_THAT(at.below("idle"), IsEmpty());
+}
+
+TEST(many_workers, need_fewer_round_trips_for_a_task_the_more_there_are) {
+  struct target {
+    std::size_t workers;
+    double round_trips;
+    double requests;
+  };
+  for (const auto limit : {target{1, 1.1, 3.1}, {4, 1.2, 10}, {16, 0.5, 10}, {64, 0.16, 10}}) {
+    workers at;
+    at.add_idle(limit.workers);
+    const auto tasks = std::min<std::size_t>(1000, 100 * limit.workers);
+    ASSERT_TRUE(at.put(at.admin, 1000) && at.put(at.admin, 100));
+    at.requests = 0;
+    const auto began = at.world.now();
+    at.work_off(tasks);
+    const auto working = 2 * round_trip * static_cast<int>(tasks / limit.workers);
+    const auto round_trips = static_cast<double>((at.world.now() - began - working) / round_trip);
+    EXPECT_LE(round_trips / static_cast<double>(tasks), limit.round_trips) << limit.workers;
+    EXPECT_LE(static_cast<double>(at.requests) / static_cast<double>(tasks), limit.requests) << limit.workers;
+    at.expect_first_attempts();
+  }
+}
+
+TEST(many_workers, get_as_many_tasks_as_they_want_in_the_order_of_the_line) {
+  workers at;
+  const auto all = at.add_idle(4, {.path = "/q"}, 3);
+  ASSERT_TRUE(at.put(at.admin, 8));
+  ASSERT_TRUE(at.await_tasks(8));
+  for (const auto& one : at.held) EXPECT_EQ(one.by, all[static_cast<std::size_t>(one.task.id() - 1) / 3]);
+  EXPECT_EQ(at.below("idle").size(), 1U);
+}
+
+TEST(many_workers, a_dead_idle_one_costs_no_task_an_attempt) {
+  workers at;
+  const work_queue_options options{.path = "/q", .max_attempts = 1, .retry_delay = 1min};
+  at.add_idle(4, options)[1]->process.crash();
+  ASSERT_TRUE(at.put(at.admin, 3));
+  ASSERT_TRUE(at.await_tasks(2));
+  EXPECT_THAT(at.below("taken"), ::testing::Contains(StartsWith("/q/taken/2-0-")));
+  EXPECT_TRUE(at.await_tasks(3, 12s));
+  at.expect_first_attempts();
+}
+
+TEST(many_workers, nothing_is_assigned_to_one_whose_znode_is_gone) {
+  workers at;
+  at.add_idle(3)[1]->process.pause();
+  for (const auto& path : at.below("workers")) {
+    if (path.ends_with('1')) at.commit(transaction().remove(path));
+  }
+  at.world.run_for(10 * round_trip);
+  ASSERT_TRUE(at.put(at.admin, 2));
+  ASSERT_TRUE(at.await_tasks(1));
+  EXPECT_EQ(at.below("taken").size(), 1U);
+}
+
+TEST(many_workers, busy_ones_pass_a_paused_first_one) {
+  workers at;
+  at.add_idle(8)[0]->process.pause();
+  ASSERT_TRUE(at.put(at.admin, 8));
+  at.take(at.add());
+  EXPECT_TRUE(at.await_tasks(8, 1s));
+}
+
+TEST(many_workers, a_take_that_ends_during_a_round_costs_no_attempt) {
+  for (duration after = 0ms; after < 8 * round_trip; after += round_trip / 4) {
+    for (const bool is_destroyed : {false, true}) {
+      workers at;
+      at.add_idle(1);
+      auto& leaves = at.add();
+      std::stop_source stop;
+      leaves.queue.async_take([](result<claimed_task> task) { task ? may_be_discarded(*task) : void(); },
+                              {.stop = stop.get_token()});
+      at.world.run_for(15 * round_trip);
+      at.add_idle(2);
+      ASSERT_TRUE(at.put(at.admin, 3));
+      at.world.run_for(after);
+      stop.request_stop();
+      if (is_destroyed) leaves.queue = {leaves.zk, leaves.options};
+      ASSERT_TRUE(at.await_tasks(3, 500ms)) << after.count();
+      at.expect_first_attempts();
+      EXPECT_THAT(at.below("idle"), IsEmpty());
+    }
+  }
+}
+
+TEST(many_workers, a_queue_object_that_is_destroyed_as_it_joins_leaves_no_place_behind) {
+  workers at;
+  at.add_idle(1);
+  for (duration after = 0ms; after < 8 * round_trip; after += round_trip / 2) {
+    work_queue(at.admin.zk, {.path = "/q"}).async_take({}, {.timeout = after});
+    at.world.run_for(20 * round_trip);
+    EXPECT_EQ(at.below("idle").size(), 1U) << after.count();
+  }
+}
+
+TEST(many_workers, a_retry_is_assigned_unless_it_is_a_last_attempt) {
+  workers at;
+  const work_queue_options options{.path = "/q", .max_attempts = 3};
+  ASSERT_TRUE(at.put(at.admin, 3));
+  at.commit(transaction().set("/q/taken", "next=4"));
+  for (auto* const one : at.add_idle(4, options)) {
+    if (one != &at.all[1]) one->process.pause();
+  }
+  at.commit(transaction().set("/q/taken", "next=4 1:1 2:1 3:2"));
+  ASSERT_TRUE(at.await_tasks(1));
+  EXPECT_THAT(at.below("taken"), ElementsAre(StartsWith("/q/taken/1-2-"), StartsWith("/q/taken/2-1-")));
+  at.all[2].process.resume();
+  ASSERT_TRUE(at.await_tasks(2));
+  EXPECT_EQ(at.attempts[2], 2);
+}
+
+TEST(many_workers, one_that_has_just_failed_and_one_of_an_earlier_release_get_no_assignment) {
+  workers at;
+  auto& failing = *at.add_idle(1, {.path = "/q", .retry_delay = 1min}).front();
+  ASSERT_TRUE(at.put(at.admin) && at.await_tasks(1));
+  ASSERT_TRUE(wait_for<void>(at.world, [&](auto done) { at.held[0].task.async_fail("no luck", {}, std::move(done)); }));
+  at.add_idle(1);
+  at.take(failing);
+  at.world.run_for(15 * round_trip);
+  failing.process.pause();
+  at.commit(transaction().create("/q/idle/0123456789abcdef.1-", "", {.mode = create_mode::ephemeral_sequential}));
+  at.add_idle(1);
+  ASSERT_TRUE(at.put(at.admin, 4));
+  ASSERT_TRUE(at.await_tasks(3));
+  EXPECT_EQ(at.below("taken").size(), 2U);
+  EXPECT_EQ(at.below("idle").size(), 2U);
+}
+
+TEST(many_workers, an_assignment_that_a_restore_brings_back_keeps_its_attempts) {
+  workers at;
+  const auto all = at.add_idle(2);
+  at.start_round(2);
+  const auto backup = at.world.take_snapshot();
+  ASSERT_TRUE(at.await_tasks(2));
+  for (auto& one : at.held)
+    ASSERT_TRUE(wait_for<void>(at.world, [&](auto done) { one.task.async_finish({}, std::move(done)); }));
+  at.attempts.clear();
+  at.world.restore_snapshot(backup);
+  for (auto* const one : all) at.take(*one);
+  ASSERT_TRUE(at.await_tasks(2));
+  at.expect_first_attempts();
+}
+
+TEST(many_workers, each_task_is_taken_once_whatever_is_lost) {
+  for (std::size_t run = 0; run < 2 * 3 * 20; ++run) {
+    SCOPED_TRACE(run);
+    workers at;
+    auto& victim = at.add_idle(3)[run / 2 % 3]->process;
+    run % 2 == 0 ? at.world.lose_next_reply(victim, run / 6) : at.world.lose_next_request(victim, run / 6);
+    ASSERT_TRUE(at.put(at.admin, 12));
+    at.work_off(12);
+    at.expect_first_attempts();
+  }
+}
+
+TEST(many_workers, the_late_copy_of_a_place_is_not_applied) {
+  workers at(patient_ensemble_with_observer());
+  auto& one = at.add();
+  late_write late(at.world, one.process, one.zk, {.containing = ".1.0000000000-"});
+  at.take(one);
+  at.world.run_for(5s);
+  const auto before = at.below("idle");
+  EXPECT_EQ(before.size(), 1U);
+  late.deliver();
+  at.world.run_for(5 * round_trip);
+  EXPECT_EQ(at.below("idle"), before);
+}
+
+TEST(many_workers, a_round_fits_into_the_smallest_request_whatever_the_acl) {
+  workers at;
+  work_queue_options options{.path = "/q", .acl = open_acl()};
+  while (options.acl.size() < 60) {
+    options.acl.push_back({perms::all, "digest", std::string(200, 'u') + std::to_string(options.acl.size()) + ":h"});
+  }
+  for (int i = 0; i < 30; ++i) at.take(at.add(options, {.max_request_bytes = 256 * 1024}));
+  at.world.run_for(2s);
+  ASSERT_TRUE(at.put(at.admin, 30));
+  EXPECT_TRUE(at.await_tasks(30, 30 * round_trip));
+}
+
+}  // namespace
+}  // namespace zkr::testing::of_crowded_queues

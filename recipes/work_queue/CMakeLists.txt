@@ -1,10 +1,13 @@
 target_sources(
   zkrecipes
   PRIVATE
+    assignments.cpp
     claimed_task.cpp
     failure_record.cpp
     inspection.cpp
     layout.cpp
+    line_machine.cpp
+    offers.cpp
     producer_machine.cpp
     queue_service.cpp
     quota.cpp

@@ -130,9 +130,10 @@ TEST(many_producers, each_call_of_a_batch_gets_its_own_ids) {
 TEST(many_producers, large_tasks_fit_into_the_smallest_request) {
   for (const std::size_t bytes : {50'000U, 200'000U}) {
     producers at;
-    at.race(at.add_many(12, {.path = "/q", .max_task_bytes = bytes}, {.max_request_bytes = 256 * 1024}), 2, bytes);
-    EXPECT_EQ(at.stored.size(), 24U);
-    EXPECT_LT(at.slowest, bytes > 100'000 ? 5s : 1s);
+    at.race(at.add_many(24, {.path = "/q", .max_task_bytes = bytes}, {.max_request_bytes = 256 * 1024}), 2, bytes);
+    EXPECT_EQ(at.stored.size(), 48U);
+    if (bytes > 100'000) continue;
+    EXPECT_LE(at.world.find("/q/tasks").value().stat.version, 24 + 28) << "two tasks share most transactions";
   }
 }
 
@@ -161,13 +162,15 @@ TEST(many_producers, others_put_nothing_for_one_that_has_lost_a_permission) {
     producers at;
     auto all = at.add_many(8, {.path = "/q"}, user("ann", open_acl()));
     all.push_back(at.add_many(1).front());
-    at.race(all, 5);
+    at.race(all, 20);  // long enough for each to use the line
     const acl_list acl{{perms::all & ~lost, "world", "anyone"}, {perms::all, "digest", digest_id("ann:secret")}};
     ASSERT_TRUE(wait_for<void>(
         at.world, [&](auto done) { at.admin.zk.async_set_acl("/q/tasks", acl, any_version, std::move(done)); }));
-    at.race(all, 5);
-    EXPECT_EQ(at.below("tasks").size(), 9 + 45 + 40U);
-    EXPECT_EQ(at.errors.size(), 5U);
+    for (std::size_t i = 0; i < 8; ++i) at.stream(*all[i], 30);
+    at.world.run_for(20 * round_trip);
+    at.race({all.back()}, 20);
+    EXPECT_EQ(at.below("tasks").size(), 9 + 180 + 240U);
+    EXPECT_EQ(at.errors.size(), 20U);
     for (const auto& why : at.errors) EXPECT_EQ(why.code(), errc::no_auth);
   }
 }

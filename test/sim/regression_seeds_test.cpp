@@ -97,5 +97,17 @@ TEST(regression_seeds, a_lease_through_an_observer_behind_a_follower_is_outside_
   expect_seeds_pass("mutex", {940000895}, {.rare_events = {step_kind::stall_follower, step_kind::hold_write}});
 }
 
+/// A cancelled registration is applied between the next one's reads of the generation and of the broker's znode.
+TEST(regression_seeds, a_broker_that_adopts_a_late_znode_has_its_generation) {
+  expect_seeds_pass("broker_registry", {2101586, 2103897},
+                    {.rare_events = {step_kind::stall_follower, step_kind::hold_write}});
+}
+
+/// A candidate reads the late copy of a handoff request, while the create of the next request has lost its reply.
+TEST(regression_seeds, a_late_handoff_request_is_deleted_beside_a_lost_one) {
+  expect_seeds_pass("leader_election_ranked_operated", {2111732},
+                    {.rare_events = {step_kind::stall_follower, step_kind::hold_write}});
+}
+
 }  // namespace
 }  // namespace zkr::testing

@@ -51,7 +51,16 @@ void kept_node::see_generation(settled<reply_value> found) {
   if (!found) return;
   const auto* read = std::get_if<node>(&*found);
   generation_ = read != nullptr ? integer_in<std::int64_t>(read->data, 0, INT64_MAX - 1).value_or(0) : 0;
-  generation_version_ = (read != nullptr ? read->stat : std::get<stat_t>(*found)).version;
+  const auto& stat = read != nullptr ? read->stat : std::get<stat_t>(*found);
+  generation_version_ = stat.version;
+  generation_zxid_ = std::max(generation_zxid_, stat.mzxid);
+}
+
+bool kept_node::has_outdated_generation(const stat_t& found, std::int64_t session) {
+  if (!guarded() || found.ephemeral_owner != session || czxid_ == found.czxid) return false;
+  if (found.czxid <= generation_zxid_) return false;
+  generation_zxid_ = found.czxid;
+  return true;
 }
 
 operation kept_node::creation(const std::string& data, std::int64_t session, std::optional<std::int32_t> replaced) {

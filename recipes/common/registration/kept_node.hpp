@@ -65,6 +65,9 @@ class kept_node {
   /// Unset where there is no generation node.
   [[nodiscard]] std::optional<std::int64_t> generation() const { return generation_; }
   [[nodiscard]] std::int32_t generation_version() const { return generation_version_; }
+  /// Whether a late copy of this session has created `found` since the generation was read. It is true only once for a
+  /// znode, because a znode that did not raise the generation looks the same.
+  [[nodiscard]] bool has_outdated_generation(const stat_t& found, std::int64_t session);
 
   /// A change or a deletion at the current version may arrive late. A later znode with this path would repeat the
   /// version, so the writes of this client step over it, within their transaction.
@@ -97,6 +100,7 @@ class kept_node {
   std::int32_t version_ = 0;
   std::optional<std::int64_t> generation_;
   std::int32_t generation_version_ = 0;
+  std::int64_t generation_zxid_ = 0;    // The generation is known to be current for znodes up to this czxid.
   std::size_t written_at_ = 0;          // which result of the latest transaction has the new version
   std::vector<std::int64_t> sessions_;  // in which a node of ours may have been made, the latest last
 };

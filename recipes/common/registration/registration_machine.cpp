@@ -194,6 +194,7 @@ void registration_machine::on_looked(settled<node> found) {
   // The wait is limited, because the server may reject that deletion.
   const bool would_adopt = node_.persistent() && !was_present_ && !is_over() && found->stat.ephemeral_owner == 0;
   if (would_adopt && !wait_.is_over && node_.is_being_removed(found->stat)) return await(found->stat, pause);
+  if (node_.has_outdated_generation(found->stat, session_id())) return look();
   if (node_.claim(found->stat, session_id())) return take(*found);
   if (is_over()) return end();
   lose_claim();

@@ -120,11 +120,17 @@ void ephemeral_ledger::on_reply(call& one, const call_reply& reply, std::int64_t
   }
   const auto& operations = std::get<wire::multi_request>(request).operations;
   const auto* applied = reply.success<wire::multi_reply>();
+  const auto* last = operations.empty() ? nullptr : std::get_if<wire::create_request>(&operations.back());
+  const bool needs_marker = applied == nullptr && expects_late_copy_ && last != nullptr &&
+                            has_mode(*last, wire::create_flags::ephemeral) && recipe_znodes_.is_marked(last->path);
   for (std::size_t i = 0; i < operations.size(); ++i) {
     const auto* outcome = applied != nullptr && i < applied->results.size() ? &applied->results[i] : nullptr;
     if (const auto* create = std::get_if<wire::create_request>(&operations[i])) {
       const bool is_of_recipe = one.internal && i >= one.of_application;
+      const bool is_doubtful = needs_marker && create != last && !budget_.may_own(create->path);
       count_create(*create, is_of_recipe, std::get_if<wire::create_reply>(outcome), last_zxid);
+      if (const auto lost = unresolved_.find(create->path); is_doubtful && lost != unresolved_.end())
+        lost->second.marker = last->path;
     } else if (const auto* removal = std::get_if<wire::remove_request>(&operations[i])) {
       resolve(removal->path);
       outcome != nullptr ? count_deletion(one, removal->path, errc::ok) : strays_.deletion_in_doubt(removal->path);
@@ -155,7 +161,7 @@ void ephemeral_ledger::count_create(const wire::create_request& create, bool is_
   }
   budget_.add(path);
   if (made != nullptr || !is_of_recipe) return resolve(path);
-  ++unresolved_[std::string(path)];
+  ++unresolved_[std::string(path)].count;
 }
 
 void ephemeral_ledger::resolve(std::string_view path) {
@@ -165,7 +171,7 @@ void ephemeral_ledger::resolve(std::string_view path) {
 void ephemeral_ledger::disown(std::string_view name, std::int64_t creates) {
   if (budget_.remove_unnamed(name)) recipe_znodes_.sequential_create_lost(name);
   const auto found = unresolved_.find(name);
-  if (found == unresolved_.end() || (found->second -= creates) > 0) return;
+  if (found == unresolved_.end() || (found->second.count -= creates) > 0) return;
   unresolved_.erase(found);
   budget_.remove(name);
   recipe_znodes_.deleted(name);
@@ -194,7 +200,9 @@ void ephemeral_ledger::count_read(const call& one, const call_reply& reply) {
       if (!unresolved_.contains(path)) count_deletion(one, path, errc::no_node);
       return;
     }
-    resolve(path);
+    std::erase_if(unresolved_, [path](const auto& entry) {
+      return path == (entry.second.marker.empty() ? entry.first : entry.second.marker);
+    });
     recipe_znodes_.seen(path, stat.czxid);
   };
   if (one.type != wire::opcode::multi_read) return count(one.path, reply.body);

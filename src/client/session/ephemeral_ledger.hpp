@@ -55,6 +55,13 @@ class ephemeral_ledger {
  private:
   using answer_receiver = unique_function<void(const ephemeral_question&, const ephemeral_answer&)>;
 
+  struct lost_creates {
+    std::int64_t count = 0;
+    /// A znode with a unique name from the same transaction. If it is set, a znode at the path may be the late copy of
+    /// an earlier create, so only a read of the marker shows that this create was applied.
+    std::string marker;
+  };
+
   void count_create(const wire::create_request& create, bool is_of_recipe, const wire::create_reply* made,
                     std::int64_t last_zxid);
   void count_deletion(const call& by, std::string_view path, errc code);
@@ -74,7 +81,7 @@ class ephemeral_ledger {
   bool creates_in_doubt_ = false;   ///< An ephemeral create has lost its reply since the last commit.
   bool expects_late_copy_ = false;  ///< A recipe's create has lost its reply in this session.
   /// The lost creates of each path whose znode a recipe would still adopt. A read that misses such a znode proves nothing.
-  std::map<std::string, std::int64_t, std::less<>> unresolved_;
+  std::map<std::string, lost_creates, std::less<>> unresolved_;
 };
 
 }  // namespace zkr::detail

@@ -489,6 +489,14 @@ TEST_F(RegistrationMachine, guarded_lost_commit_is_looked_for_behind_a_fence) {
   claiming_guarded();
   EXPECT_EQ(m.lose("commit"), lines{"read /g/n"});
   EXPECT_EQ(m.answer("read /g", generation(4)), (lines{"fence /d/n", "read /g/n", read}));
+  EXPECT_EQ(m.answer("read /g", node{"14", stat_of(0, 10, 4, zxid)}), lines{});
+  EXPECT_EQ(m.answer("read /d", us()), (lines{"emit 1 500 '14'", stored_0}));
+}
+
+TEST_F(RegistrationMachine, guarded_reads_the_generation_again_if_a_late_copy_came_between_the_reads) {
+  looking_guarded();
+  EXPECT_EQ(m.answer("read /g", generation(3)), lines{});
+  EXPECT_EQ(m.answer("read /d", us()), look_guarded);
   EXPECT_EQ(m.answer("read /g", generation(4)), lines{});
   EXPECT_EQ(m.answer("read /d", us()), (lines{"emit 1 500 '14'", stored_0}));
 }

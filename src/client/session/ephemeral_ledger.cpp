@@ -200,9 +200,11 @@ void ephemeral_ledger::count_read(const call& one, const call_reply& reply) {
       if (!unresolved_.contains(path)) count_deletion(one, path, errc::no_node);
       return;
     }
-    std::erase_if(unresolved_, [path](const auto& entry) {
-      return path == (entry.second.marker.empty() ? entry.first : entry.second.marker);
-    });
+    if (const auto lost = unresolved_.find(path); lost != unresolved_.end() && lost->second.marker.empty()) {
+      unresolved_.erase(lost);
+      if (recipe_znodes_.is_marked(path))
+        std::erase_if(unresolved_, [path](const auto& entry) { return entry.second.marker == path; });
+    }
     recipe_znodes_.seen(path, stat.czxid);
   };
   if (one.type != wire::opcode::multi_read) return count(one.path, reply.body);

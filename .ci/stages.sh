@@ -44,7 +44,7 @@ tests() { ZKR_TEST_STATES=10000 ZKR_TEST_BOOTS=2 ZKR_TEST_CHAOS_RUNS=1 ZKR_TEST_
 demo() {
   scripts/demo && scripts/demo --claim --server apache && configure_and_build check zkr && scripts/demo --tool build/check/zkr
 }
-# Each seed runs for each of 35 subjects: first on the default profiles, then on all eight.
+# Each seed runs for each subject: first on the default profiles, then on all eight.
 simulation() { scripts/simulate --coverage --seeds 9001-11500 && scripts/simulate --compat all --seeds 1-48; }
 package() { configure_and_build check && test/package/run build/check; }
 tests_asan() {

@@ -2,8 +2,6 @@
 #include <chrono>
 #include <future>
 #include <iostream>
-#include <string>
-#include <utility>
 #include <zkrecipes/recipes/config_value.hpp>
 
 using namespace std::chrono_literals;
@@ -24,15 +22,22 @@ int main(int argc, char** argv) try {
   // end
 
   // If the parser rejects a value, the handler gets the error and the last valid value stays in effect.
-  std::promise<void> seen_200;
-  bool done = false;
+  std::promise<void> seen_error, seen_200;
+  int seen = 0;
   const zkr::subscription watching = limit.observe([&](const zkr::config_snapshot<int>& now) {
-    if (*now.value == 200 && !std::exchange(done, true)) seen_200.set_value();
+    const bool is_rejected = now.problem && now.problem->code() != zkr::errc::no_node;
+    if (seen == 0 && is_rejected) {
+      ++seen;
+      seen_error.set_value();
+    } else if (seen == 1 && !now.problem) {
+      ++seen;
+      seen_200.set_value();
+    }
   });
-  for (const std::string data : {"many", "200"}) {
-    const auto created = client.create("/example-limit", data);
-    if (!created && created.error().code() == zkr::errc::node_exists) client.set("/example-limit", data).value();
-  }
+  const auto created = client.create("/example-limit", "many");
+  if (!created && created.error().code() == zkr::errc::node_exists) client.set("/example-limit", "many").value();
+  if (seen_error.get_future().wait_for(30s) != std::future_status::ready) return 1;
+  client.set("/example-limit", "200").value();
   if (seen_200.get_future().wait_for(30s) != std::future_status::ready) return 1;
   std::cout << "limit " << *limit.value() << '\n';
 } catch (const std::exception& problem) {

@@ -15,7 +15,6 @@ reserve_machine::reserve_machine(queue_settings queue, duration idle_limit) : qu
 
 /// A waiter may skip its listing on the strength of the three contenders before it. Behind the pads, those are all ours.
 void reserve_machine::join(std::string stem) {
-  if (!std::exchange(lists_later_, true)) list_later();
   if (needs_parents_) make_directory(path(), parent_options());
   std::vector<std::string> stems{stem};
   for (int pad = 1; pad <= pads_per_reservation; ++pad) stems.push_back(with_label(stem, pad_label(pad)));
@@ -30,10 +29,12 @@ void reserve_machine::join(std::string stem) {
 
 void reserve_machine::list_later() {
   const auto again = [this] {
+    lists_later_ = is_behind_a_call_;
+    if (!lists_later_) return;
     list_if_waiting();
     list_later();
   };
-  after(list_every, again, lasting::session);
+  after(pause_, again, lasting::session);
 }
 
 void reserve_machine::on_joined(const std::string& stem, settled<committed> made) {
@@ -74,6 +75,12 @@ void reserve_machine::on_join_lost(const std::vector<std::string>& stems) {
 void reserve_machine::find_position(const std::vector<contender>& queue) {
   const auto first = queue.empty() ? std::nullopt : reservation_name::parse(queue.front().name);
   if (first && first->key == name_.key) return adopt(join_path(path(), queue.front().name), first->token);
+  // Our own pads follow our znode, so any earlier pad is another call's.
+  const auto is_own = [this](const contender& one) { return own_ && one.name == node_name(own_->path); };
+  is_behind_a_call_ = std::any_of(queue.begin(), std::ranges::find_if(queue, is_own),
+                                  [this](const contender& one) { return is_pad(join_path(path(), one.name)); });
+  pause_ = std::max(least_pause, pause_per_contender * std::ssize(queue));
+  if (is_behind_a_call_ && !std::exchange(lists_later_, true)) list_later();
   queue_machine::find_position(queue);
 }
 

@@ -14,8 +14,10 @@ class reserve_machine final : public queue_machine {
  public:
   /// The result of a success. Its `number` is the fencing token.
   static constexpr int emit_reserved = emit_taken + 1;
-  /// How often a waiter lists the queue, because an earlier call with its ID may get the reservation far ahead of it.
-  static constexpr duration list_every = std::chrono::seconds(5);
+  /// A waiter behind another call lists the queue repeatedly, because that call may have its ID, and may get the
+  /// reservation far ahead of it. The pause grows with the queue, so that the traffic does not grow with its square.
+  static constexpr duration least_pause = std::chrono::milliseconds(500);
+  static constexpr duration pause_per_contender = std::chrono::milliseconds(20);
 
   /// @param queue  Its `id` is that of the reservation.
   reserve_machine(queue_settings queue, duration idle_limit);
@@ -38,6 +40,8 @@ class reserve_machine final : public queue_machine {
 
   reservation_name name_;
   std::vector<std::string> pads_;
+  duration pause_ = least_pause;
+  bool is_behind_a_call_ = false;
   bool lists_later_ = false;
   bool needs_parents_ = false;
 };

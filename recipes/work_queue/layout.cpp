@@ -128,7 +128,7 @@ duration delay_after(std::int32_t attempts, const work_queue_options& options) {
 
 bool is_final(const entry& task, const failure& why, const work_queue_options& options) {
   return why.next == after_failure::dead_letter ||
-         (why.next == after_failure::retry && task.attempts >= options.max_attempts);
+         (why.next == after_failure::retry && why.has_run && task.attempts >= options.max_attempts);
 }
 
 transaction::create_op place_after(const layout& at, const work_queue_options& options, entry task, const failure& why,

@@ -102,6 +102,7 @@ struct leader_clock {
 struct failure {
   after_failure next = after_failure::retry;
   std::string reason;
+  bool has_run = true;  ///< False for an unused assignment, which never becomes a dead letter.
 };
 
 /// Returns the delay after this many failed attempts.

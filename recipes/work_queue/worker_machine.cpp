@@ -166,7 +166,7 @@ class worker_machine final : public line_machine {
   /// Returns a task without a delay, and counts no attempt. The name of an assignment does not include one.
   void give_up(const claim_name& unused) {
     end_attempt(
-        {unused, {is_assignment(unused) ? after_failure::retry : after_failure::put_back, {}}, 0, worker_path_});
+        {unused, {is_assignment(unused) ? after_failure::retry : after_failure::put_back, {}, false}, 0, worker_path_});
   }
 
   /// At a quota, workers that cannot claim a task give their own znodes up in turn, which makes room for the claims of others.

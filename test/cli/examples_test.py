@@ -160,8 +160,8 @@ class examples(tool_test):
     def test_membership(self):
         first = self.start(str(FOLDER / "example_membership"), self.servers, "a")
         wait_until(lambda: first.out() == "a joined\n", "the first member")
-        self.succeeds("create", "/example-workers/b", "10.0.0.8:8080")
-        self.assertEqual((first.wait(), first.out(), first.err()), (0, "a joined\nb joined\n", ""))
+        self.start(TOOL, "register", "/example-workers/b", env=self.env)
+        self.assertEqual((first.wait(), first.out().splitlines()[:2], first.err()), (0, ["a joined", "b joined"], ""))
 
     def test_broker_registry(self):
         status, out, err = self.run_example("broker_registry", self.servers, "7")

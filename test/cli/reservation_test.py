@@ -110,10 +110,20 @@ class reservations(tool_test):
     def test_rm_in_a_step_refuses_to_let_a_waiter_in(self):
         self.reserve("/app/l")
         waiter = self.queue_up("lock", "/app/l", "echo", "ran")
-        removal = self.zkr("lock", "/app/l", "--reserved", "run", "--", TOOL, "rm", "-r", "/app")
-        self.assertEqual((removal.returncode, waiter.out()), (1, ""))
-        self.assertIn(b"outside the step", removal.stderr)
+        for words in ("rm", "-r", "/app"), ("break", "/app/l"), ("rm", "-r", self.who("/app/l")["contenders"][0]["node"]):
+            removal = self.zkr("lock", "/app/l", "--reserved", "run", "--", TOOL, *words)
+            self.assertEqual((removal.returncode, waiter.out()), (1, ""), words)
+            self.assertIn(b"at the same time; run the command outside the", removal.stderr)
         self.succeeds("release", "/app/l", "run")
+
+    def test_a_second_call_of_the_owner_does_not_wait_behind_another_run(self):
+        holder = self.holder("/app/l")
+        calls = []
+        for run in "one", "two", "one":
+            calls.append(self.start(TOOL, "reserve", "/app/l", run, "--idle-limit", "never", env=self.env))
+            wait_until(lambda: len(self.succeeds("ls", "/app/l").split()) == 1 + 3 * len(calls), "the call to queue")
+        holder.send(signal.SIGTERM)
+        self.assertEqual((calls[0].wait(), calls[2].wait(), calls[2].out(), calls[1].running()), (0, 0, calls[0].out(), True))
 
     def test_a_copy_is_not_reserved_and_a_mirror_keeps_its_own_reservation(self):
         self.reserve("/app/l")

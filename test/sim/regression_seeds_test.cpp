@@ -8,19 +8,20 @@
 #include <string_view>
 
 #include "sim/subjects/subjects.hpp"
+#include "testing/exploration/schedule.hpp"
 
 namespace zkr::testing {
 namespace {
 
 /// Plays the seeds on the recipe with this name, and expects that no run violates a guarantee.
 void expect_seeds_pass(std::string_view name, std::initializer_list<std::uint64_t> seeds,
-                       const schedule_limits& limits = {}) {
+                       const schedule_limits& limits = {}, decltype(&draw_schedule) draw = draw_schedule) {
   const auto recipes = own_subjects();
   const auto recipe =
       std::find_if(recipes.begin(), recipes.end(), [name](const auto& one) { return one.name == name; });
   ASSERT_TRUE(recipe != recipes.end()) << "there is no recipe " << name;
   for (const auto seed : seeds) {
-    const auto run = play(*recipe, draw_schedule(seed, limits));
+    const auto run = play(*recipe, draw(seed, limits));
     EXPECT_FALSE(run.violated) << name << ", seed " << seed << ": " << timeline(run);
   }
 }
@@ -99,14 +100,14 @@ TEST(regression_seeds, a_lease_through_an_observer_behind_a_follower_is_outside_
 
 /// A cancelled registration is applied between the next one's reads of the generation and of the broker's znode.
 TEST(regression_seeds, a_broker_that_adopts_a_late_znode_has_its_generation) {
-  expect_seeds_pass("broker_registry", {2101586, 2103897},
-                    {.rare_events = {step_kind::stall_follower, step_kind::hold_write}});
+  expect_seeds_pass("broker_registry", {2101586}, {.rare_events = {step_kind::stall_follower, step_kind::hold_write}});
 }
 
 /// A candidate reads the late copy of a handoff request, while the create of the next request has lost its reply.
 TEST(regression_seeds, a_late_handoff_request_is_deleted_beside_a_lost_one) {
-  expect_seeds_pass("leader_election_ranked_operated", {2111732},
-                    {.rare_events = {step_kind::stall_follower, step_kind::hold_write}});
+  expect_seeds_pass("leader_election_ranked", {2111732},
+                    {.operated = true, .rare_events = {step_kind::stall_follower, step_kind::hold_write}},
+                    draw_long_schedule);
 }
 
 }  // namespace

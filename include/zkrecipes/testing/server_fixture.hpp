@@ -43,7 +43,8 @@ class server_fixture : public Test {
   }
   /// Lets a client's session expire as in production: partitions the client with server::cut_off(), and waits until the
   /// server has expired the session. That takes about one session timeout. The client's locks and leaderships end before
-  /// another client can acquire them, and the client then starts a new session.
+  /// another client can acquire them, and the client then starts a new session. Until it has learned of the expiry, its
+  /// calls can fail with `session_lost`.
   void expire_session(const zkr::client& whose) {
     const auto session = whose.session();
     if (!server_.cut_off(session.id))

@@ -482,15 +482,20 @@ bool takeover::can_ask(const std::string& lock, const std::string& holder) {
 
 /// This command would be killed if it took a lock under which it runs. So it deletes that lock only if no other process uses it.
 void takeover::leave_own_lock(const std::string& lock, const std::string& holder) {
-  const auto children = on_.children(lock);
-  if (!children) return fail(children.error());
-  for (const auto& name : children->names) {
-    const auto other = join_path(lock, name);
-    if (!may_be_contender(other) || runs_under(other)) continue;
-    return fail(error(errc::invalid_state, "break", std::string(without_leases(lock)),
-                      fmt::format("this command runs under that lock, and {} would hold it at the same time; run the "
-                                  "command outside the lock, or under a lock outside the tree",
-                                  name_of(other))));
+  // Other steps wait below a reservation, and the waiters for its lock wait beside it.
+  std::vector<std::string> queues{lock};
+  if (recipes::is_reservation(lock)) queues.emplace_back(parent_path(lock));
+  for (const auto& queue : queues) {
+    const auto children = on_.children(queue);
+    if (!children) return fail(children.error());
+    for (const auto& name : children->names) {
+      const auto other = join_path(queue, name);
+      if (other == lock || !may_be_contender(other) || runs_under(other)) continue;
+      return fail(error(errc::invalid_state, "break", std::string(without_leases(queue)),
+                        fmt::format("this command runs under that lock, and {} would hold it at the same time; run the "
+                                    "command outside the lock, or under a lock outside the tree",
+                                    name_of(other))));
+    }
   }
   given_up_.insert(lock);
   print_message(

@@ -14,7 +14,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// One term as the controller.
+// sample
+// One term as the controller.
 void control(zkr::client& client, zkr::broker_registry& registry, const zkr::leadership& term) {
   std::cout << "controller, epoch " << term.epoch() << std::endl;
   {
@@ -30,6 +31,7 @@ void control(zkr::client& client, zkr::broker_registry& registry, const zkr::lea
   const bool drains = term.held() && term.cause() == zkr::grant_cause::signal;
   std::cout << (drains ? "draining: " : "aborting: ") << to_string(term.cause()) << std::endl;
 }
+// end
 
 }  // namespace
 

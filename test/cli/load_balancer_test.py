@@ -3,6 +3,7 @@
 
 import os
 import re
+import shlex
 import tempfile
 import unittest
 
@@ -19,7 +20,9 @@ class load_balancer(unittest.TestCase):
             self.skipTest("this process may not create namespaces")
         server = background(TOOL, "server", "--address", OWN_ADDRESS, "--port", "0", "--tick-time", f"{SESSION_MS // 10}ms")
         env = {"ZKR_SERVERS": wait_until(server.out, "the server").split()[-1]}
-        words = re.search(r"^zkr (elect .*)", TUTORIAL.read_text("utf-8"), re.MULTILINE)[1].split()
+        line = re.search(r"^zkr (elect .*)", TUTORIAL.read_text("utf-8"), re.MULTILINE)[1]
+        words = shlex.split(line)
+        words[words.index("--check") + 1] = "true"  # The hosts' service does not speak HTTP.
         candidates = {host: background(*host.prefix, TOOL, *words, "--events", env=env) for host in map(Host, (1, 2, 3))}
         self.processes = start_load_balancer(candidates, self.enterContext(tempfile.TemporaryDirectory()))
 

@@ -40,6 +40,7 @@ ARGUMENTS = {
     "examples/broker_registry.cpp": ["7"],
     "examples/brokers.cpp": ["7", "9092", "{folder}/session"],
     "examples/cluster.cpp": ["broker", "7", "9092"],
+    "examples/controller.cpp": ["7"],
     "examples/double_barrier.cpp": ["1", "a"],
     "examples/fenced_writer.cpp": ["100"],
     "examples/membership.cpp": ["a"],
@@ -55,6 +56,7 @@ ZNODES = {
 LAST_OUTPUT = {
     "examples/brokers.cpp": r"fencing token \d+\n",
     "examples/cluster.cpp": r"broker 7: joined\n",
+    "examples/controller.cpp": r"controller, epoch \d+\n",
     "examples/coroutine_election.cpp": r"fencing token \d+\n",
     "examples/primary.cpp": r"fencing token \d+\n",
 }

@@ -50,7 +50,7 @@ TEST(large_tree, takes_few_round_trips_and_about_one_request_per_znode_whatever_
     SCOPED_TRACE(directories);
     forest at;
     at.plant(directories, count, 100);
-    const auto znodes = static_cast<std::size_t>(directories * (count + 1) + 1);
+    const auto znodes = static_cast<std::size_t>(directories) * (static_cast<std::size_t>(count) + 1) + 1;
     const auto expect_cheap = [&] {
       EXPECT_LE(at.round_trips(), 60);
       EXPECT_LE(at.requests(), znodes + znodes / 20);

@@ -19,10 +19,12 @@
 
 namespace zkr {
 
+/// @cond
 namespace recipes {
 template <typename Record>
 class member_reader;
 }
+/// @endcond
 
 /// An address on which a broker listens. Kafka's JSON has it as `LISTENER://host:port`, with the protocol in a separate
 /// map.

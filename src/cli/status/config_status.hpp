@@ -35,9 +35,6 @@ struct config_history {
 [[nodiscard]] result<config_history> read_config_history(client& with, const std::string& path,
                                                          const call_options& wait);
 
-/// Whether `name` has the form of a znode that holds a piece of a generation.
-[[nodiscard]] bool is_config_piece(std::string_view name);
-
 /// Returns the path of the store whose index or piece `path` is. Returns nothing for other znodes, and after an error.
 [[nodiscard]] std::optional<std::string> config_store_of(client& with, const std::string& path);
 

@@ -62,6 +62,7 @@ struct pollers : ::testing::TestWithParam<polled> {
   /// Takes all that is free.
   std::vector<grant> fill(const poller& by) {
     std::vector<grant> held;
+    held.reserve(crowd);
     for (int i = 0; i < (GetParam() == polled::last_permit ? crowd : 1); ++i) held.push_back(attempt(by));
     EXPECT_TRUE(held.back().held());
     return held;

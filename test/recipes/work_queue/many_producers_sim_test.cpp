@@ -130,7 +130,8 @@ TEST(many_producers, each_call_of_a_batch_gets_its_own_ids) {
 TEST(many_producers, large_tasks_fit_into_the_smallest_request) {
   for (const std::size_t bytes : {50'000U, 200'000U}) {
     producers at;
-    at.race(at.add_many(24, {.path = "/q", .max_task_bytes = bytes}, {.max_request_bytes = 256 * 1024}), 2, bytes);
+    at.race(at.add_many(24, {.path = "/q", .max_task_bytes = bytes}, {.max_request_bytes = std::size_t{256} * 1024}), 2,
+            bytes);
     EXPECT_EQ(at.stored.size(), 48U);
     if (bytes > 100'000) continue;
     EXPECT_LE(at.world.find("/q/tasks").value().stat.version, 24 + 28) << "two tasks share most transactions";
@@ -223,7 +224,7 @@ TEST(many_producers, an_offer_that_is_malformed_or_has_lost_its_marker_stops_no_
 }
 
 TEST(many_producers, each_put_is_stored_once_whatever_is_lost) {
-  for (std::size_t run = 0; run < 2 * 3 * 24; ++run) {
+  for (std::size_t run = 0; run < std::size_t{2} * 3 * 24; ++run) {
     SCOPED_TRACE(run);
     producers at;
     const auto all = at.add_many(3);

@@ -226,7 +226,7 @@ TEST(many_workers, an_assignment_that_a_restore_brings_back_keeps_its_attempts) 
 }
 
 TEST(many_workers, each_task_is_taken_once_whatever_is_lost) {
-  for (std::size_t run = 0; run < 2 * 3 * 20; ++run) {
+  for (std::size_t run = 0; run < std::size_t{2} * 3 * 20; ++run) {
     SCOPED_TRACE(run);
     workers at;
     auto& victim = at.add_idle(3)[run / 2 % 3]->process;
@@ -256,7 +256,7 @@ TEST(many_workers, a_round_fits_into_the_smallest_request_whatever_the_acl) {
   while (options.acl.size() < 60) {
     options.acl.push_back({perms::all, "digest", std::string(200, 'u') + std::to_string(options.acl.size()) + ":h"});
   }
-  for (int i = 0; i < 30; ++i) at.take(at.add(options, {.max_request_bytes = 256 * 1024}));
+  for (int i = 0; i < 30; ++i) at.take(at.add(options, {.max_request_bytes = std::size_t{256} * 1024}));
   at.world.run_for(2s);
   ASSERT_TRUE(at.put(at.admin, 30));
   EXPECT_TRUE(at.await_tasks(30, 30 * round_trip));

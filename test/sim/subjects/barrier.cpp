@@ -74,7 +74,7 @@ class barrier_work final : public exploration_work {
       const auto since = *std::exchange(one.set, std::nullopt);
       const bool lifted =
           std::any_of(all_.begin(), all_.end(), [&](auto* each) { return each->lifts || each->lifted >= since; });
-      if (!lifted && lifted_ < since)
+      if (!lifted && std::max(lifted_, *last_success_) < since)
         broken("nobody passes early", "a client passed a barrier that had not been lifted");
     });
     one.gate.async_wait(std::move(done), wait);
@@ -87,12 +87,19 @@ class barrier_work final : public exploration_work {
       one.lifted = world_.now();
       if (!how) failed(how.error(), {errc::connection_loss, errc::session_moved});
     });
-    one.gate.async_lift(std::move(done), wait);
+    // A client that is being closed finishes its lift, so that call can end after its participant has left.
+    one.gate.async_lift(
+        [done = std::move(done), &world = world_, ended = last_success_](const result<void>& how) mutable {
+          if (how) *ended = world.now();
+          done(how);
+        },
+        wait);
   }
 
   const simulation& world_;
   crew<waiter> all_;
   time_point lifted_{};  ///< By those who have left, at the latest.
+  const std::shared_ptr<time_point> last_success_ = std::make_shared<time_point>();  ///< Of any lift.
 };
 
 }  // namespace

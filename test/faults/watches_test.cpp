@@ -27,11 +27,11 @@ std::string long_path(int number) {
 }
 
 struct kept_watches : ::testing::Test {
-  server zookeeper = server::start({.tick_time = 200ms}).value();
+  server zookeeper = server::start({.tick_time = 1s}).value();
   client writer = connect();
 
   [[nodiscard]] client connect(const std::string& chroot = {}) const {
-    return client::connect({.hosts = zookeeper.connect_string() + chroot, .session_timeout = 4s}).value();
+    return client::connect({.hosts = zookeeper.connect_string() + chroot, .session_timeout = 20s}).value();
   }
   template <typename Write>
   void each(int count, Write write) {

@@ -34,7 +34,8 @@ TEST_F(compound, tree_of_a_thousand_nodes_is_made_read_and_removed_while_connect
   for (int i = 0; i < 40; ++i) {
     made.push_back(std::async(std::launch::async, [this, i]() -> result<void> {
       for (int j = 0; j < 25; ++j) {
-        if (auto one = ensure_path(zk, "/t/" + std::to_string(i) + "/" + std::to_string(j)); !one) return one.error();
+        const auto path = "/t/" + std::to_string(i % 2) + "/" + std::to_string(i) + "/" + std::to_string(j);
+        if (auto one = ensure_path(zk, path); !one) return one.error();
       }
       return {};
     }));
@@ -44,18 +45,21 @@ TEST_F(compound, tree_of_a_thousand_nodes_is_made_read_and_removed_while_connect
     EXPECT_TRUE(done) << done.error().message();
   }
   const auto session = zk.session().id;
-  for (const auto& [at, skip] : {std::pair(fault_point::children, 20U), std::pair(fault_point::multi, 1U)}) {
-    add({.at = at, .action = fault_action::close_before, .session_id = session, .skip = skip});
-    add({.at = at, .action = fault_action::close_after, .session_id = session, .skip = 2 * skip});
-  }
+  add({.at = fault_point::children, .action = fault_action::close_before, .session_id = session, .skip = 10});
+  add({.at = fault_point::children, .action = fault_action::close_after, .session_id = session, .skip = 30});
   const auto read = read_tree(zk, "/t");
   ASSERT_TRUE(read) << read.error().message();
-  EXPECT_EQ(read->size(), 1U + 40 + 1000);
+  EXPECT_EQ(read->size(), 1U + 2 + 40 + 1000);
   EXPECT_EQ((*read)[1].path, "/t/0");
   EXPECT_EQ((*read)[2].path, "/t/0/0");
-  const auto removed = remove_tree(zk, "/t");
-  ASSERT_TRUE(removed) << removed.error().message();
-  EXPECT_EQ(other.exists("/t").error().code(), errc::no_node);
+  // The 500 leaves of each half need two transactions. The number of further ones depends on the timing of the reconnect.
+  for (const auto& [half, action] :
+       {std::pair("/t/0", fault_action::close_before), std::pair("/t/1", fault_action::close_after)}) {
+    add({.at = fault_point::multi, .action = action, .session_id = session, .skip = 1});
+    const auto removed = remove_tree(zk, half);
+    ASSERT_TRUE(removed) << removed.error().message();
+  }
+  EXPECT_EQ(other.exists("/t").value().num_children, 0);
   for (const auto& rule : zookeeper.faults().rules()) EXPECT_EQ(rule.fired, 1U);
   EXPECT_EQ(zk.session().id, session);
 }

@@ -440,7 +440,11 @@ void cache_machine::on_missing(const question& asked) {
 
 void cache_machine::on_gone(const std::string& path) {
   forget(path);
-  if (is_root(path) && watch_by_ == cache_watch::one_shots && !of_nodes_.contains(path)) want(kind::exists, path);
+  if (!is_root(path) || watch_by_ != cache_watch::one_shots || of_nodes_.contains(path)) return;
+  // A second request would delay the wave, and with it the report of the deletion.
+  const bool is_queued = std::ranges::any_of(
+      wanted_, [&](const question& one) { return one.what == kind::exists && one.path == path && one.wave <= cause_; });
+  if (!is_queued) want(kind::exists, path);
 }
 
 // ---- changes --------------------------------------------------------------------------------------------------------

@@ -128,6 +128,17 @@ TEST_F(CacheMachine, a_change_is_one_whatever_becomes_of_the_version) {
   EXPECT_THAT(flat(view->shown), ElementsAre("/n=same version"));
 }
 
+TEST_F(CacheMachine, sends_one_exists_if_a_read_and_a_comparison_both_find_a_deletion) {
+  m.restart(make("/n", 0, 100, 1));
+  known();
+  ASSERT_EQ(m.fire("read", watch_event_type::data_changed), (lines{"read /n watch"}));
+  m.message(cache_machine::compare_all{});
+  ASSERT_EQ(m.answer("read", errc::no_node), (lines{"read /n watch"}));
+  ASSERT_EQ(m.answer("read", errc::no_node), (lines{"exists /n watch"}));
+  EXPECT_EQ(m.answer("exists", errc::no_node), (lines{"emit 1 7 'fresh'"}));
+  EXPECT_EQ(view->shown.root, nullptr);
+}
+
 TEST_F(CacheMachine, a_reconnect_suspends_it_until_it_has_compared) {
   known();
   EXPECT_EQ(m.tell(suspended{}), (lines{"emit 1 7 'suspended'"}));

@@ -137,13 +137,10 @@ class cache_work final : public exploration_work {
   void look() override {
     if (!freshness_.is_due()) return;
     for (const auto* const one : all_) {
-      freshness_.check(
-          one->at,
-          [this, one] {
-            const auto expected = there();
-            return one->cached.shown_if_fresh(expected) != expected;
-          },
-          [one] { return one->busy && one->started; });
+      freshness_.check(one->at, [this, one] {
+        const auto expected = there();
+        return one->cached.shown_if_fresh(expected) != expected;
+      });
       neighbours_.check(one->at, [this, one] {
         const auto expected = there();
         return one->neighbour && whole_tree::fresh_contents(*one->neighbour, expected) != expected;

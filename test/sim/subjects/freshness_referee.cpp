@@ -12,7 +12,6 @@ struct freshness_referee::inquiry {
   std::function<bool()> differs;
   session_info session;
   tree_version version;
-  std::function<bool()> is_comparing;
 };
 
 freshness_referee::freshness_referee(const simulation& world, int dependent_reads,
@@ -25,11 +24,11 @@ bool freshness_referee::is_due() {
   return true;
 }
 
-void freshness_referee::check(const work_place& at, std::function<bool()> differs, std::function<bool()> is_comparing) {
+void freshness_referee::check(const work_place& at, std::function<bool()> differs) {
   if (busy_.contains(at.number) || at.client.session().state != session_state::connected || !differs()) return;
   busy_.insert(at.number);
-  const auto one = std::make_shared<inquiry>(inquiry{at.number, at.client, std::move(differs), at.client.session(),
-                                                     current_version(), std::move(is_comparing)});
+  const auto one = std::make_shared<inquiry>(
+      inquiry{at.number, at.client, std::move(differs), at.client.session(), current_version()});
   transaction barrier;
   barrier.check("/");
   one->client.async_commit(std::move(barrier), [this, one](const result<std::vector<transaction_result>>& passed) {
@@ -46,8 +45,6 @@ void freshness_referee::wait(const std::shared_ptr<inquiry>& one, int round_trip
       busy_.erase(one->participant);
     });
   }
-  if (const auto is_comparing = std::exchange(one->is_comparing, nullptr); is_comparing && is_comparing())
-    return wait(one, 1);
   busy_.erase(one->participant);
   const auto now = one->client.session();
   const bool same_connection = now.generation == one->session.generation && now.connection == one->session.connection;

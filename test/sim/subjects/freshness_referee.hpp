@@ -32,9 +32,7 @@ class freshness_referee {
   /// Whether it is time to call check() for every view. Call it after every event.
   [[nodiscard]] bool is_due();
   /// Checks the view of a participant. `differs` returns true if the view is fresh and differs from the servers' state.
-  /// @param is_comparing  Returns true during a refresh(). A comparison that finds a change can read
-  ///                      the znode again with a watch, which adds one request to the chain.
-  void check(const work_place& at, std::function<bool()> differs, std::function<bool()> is_comparing = nullptr);
+  void check(const work_place& at, std::function<bool()> differs);
 
  private:
   struct inquiry;

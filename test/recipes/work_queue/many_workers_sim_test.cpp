@@ -193,6 +193,28 @@ TEST(many_workers, a_retry_is_assigned_unless_it_is_a_last_attempt) {
   EXPECT_EQ(at.attempts[2], 2);
 }
 
+TEST(many_workers, an_unused_assignment_is_no_dead_letter_for_one_that_allows_fewer_attempts) {
+  workers at;
+  const work_queue_options options{.path = "/q", .max_attempts = 3};
+  ASSERT_TRUE(at.put(at.admin, 2));
+  at.commit(transaction().set("/q/taken", "next=3"));
+  at.add_idle(1, options);
+  auto& strict = at.add({.path = "/q", .max_attempts = 1});
+  std::stop_source stop;
+  at.take(strict, 1, {.stop = stop.get_token()});
+  at.world.run_for(15 * round_trip);
+  strict.process.pause();
+  stop.request_stop();
+  at.commit(transaction().set("/q/taken", "next=3 1:1 2:1"));
+  ASSERT_TRUE(at.await_tasks(1));
+  ASSERT_THAT(at.below("taken"), ElementsAre(StartsWith("/q/taken/1-2-"), StartsWith("/q/taken/2-1-")));
+  strict.process.resume();
+  at.take(at.add(options));
+  EXPECT_TRUE(at.await_tasks(2));
+  EXPECT_EQ(at.attempts[2], 2);
+  EXPECT_THAT(at.below("dead"), IsEmpty());
+}
+
 TEST(many_workers, one_that_has_just_failed_and_one_of_an_earlier_release_get_no_assignment) {
   workers at;
   auto& failing = *at.add_idle(1, {.path = "/q", .retry_delay = 1min}).front();

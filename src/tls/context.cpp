@@ -197,7 +197,9 @@ owned<SSL_CTX> context::read_files(std::string& problem) const {
     problem = file + ": " + what + ": " + cause;
     return owned<SSL_CTX>();
   };
-  SSL_CTX_set_min_proto_version(made.get(), TLS1_2_VERSION);
+  // The system's openssl.cnf may require a later version.
+  if (SSL_CTX_get_min_proto_version(made.get()) < TLS1_2_VERSION)
+    SSL_CTX_set_min_proto_version(made.get(), TLS1_2_VERSION);
   SSL_CTX_set_mode(made.get(), SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_ENABLE_PARTIAL_WRITE |
                                    SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_options(made.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);

@@ -23,10 +23,10 @@ class security(tool_test):
     def file(self, name):
         return str(self.folder / name)
 
-    def serve(self, *words, lines=2):
+    def serve(self, *words, lines=2, **more):
         """@return the port for TLS."""
         server = self.start(TOOL, "server", "--tls-certificate", self.file("server.pem"), "--tls-clients", self.file("ca.pem"),
-                            "--sasl-users", self.file("users"), *words)
+                            "--sasl-users", self.file("users"), *words, **more)
         said = wait_until(lambda: server.out().count("\n") == lines and server.out(), "its addresses")
         return int(said.splitlines()[-1].removesuffix(", by TLS").replace(":", " ").split()[-1])
 
@@ -60,6 +60,17 @@ class security(tool_test):
         for status, more in ((0, {}), (1, {"SSL_CERT_FILE": self.file("other.pem")})):
             done = subprocess.run(words, env=environment | more, capture_output=True, text=True, timeout=60 * FACTOR, check=False)
             self.assertEqual((done.returncode, "was rejected" in done.stderr), (status, status == 1), done.stderr)
+
+    def test_a_higher_minimum_version_of_the_system_applies(self):
+        def system(option):
+            file = self.folder / option
+            file.write_text(f"openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\n{option}\n", encoding="ascii")
+            return {"OPENSSL_CONF": str(file)}
+
+        port = self.serve("--port", "0", "--tls-port", "0", env=system("MaxProtocol=TLSv1.2"))
+        words = ("--servers", f"localhost:{port}", "--cacert", self.file("ca.pem"), "--cert", self.file("alice.pem"))
+        self.succeeds(*words, "ls", "/", env=system("MinProtocol=TLSv1"))
+        self.fails(1, "protocol version", *words, "--timeout", f"{FACTOR}s", "ls", "/", env=system("MinProtocol=TLSv1.3"))
 
     def test_who_we_are(self):
         port = self.serve("--port", "0", "--tls-port", "0")

@@ -189,6 +189,7 @@ target_sources(
     transfer/queue_merges.cpp
     transfer/sequence_counters.cpp
     transfer/source_checks.cpp
+    transfer/store_overwrites.cpp
     transfer/target_types.cpp
     trees/edit.cpp
     trees/find.cpp

@@ -589,6 +589,28 @@ class live_applications(transfer_test):
                 self.assertEqual(status, expected, said)
                 self.assertIn(says, said)
 
+    def test_only_a_store_overwrites_a_store(self):
+        self.succeeds("config", "set", "/app/store", "key=1")
+        self.succeeds("cp", "/app", "/backup")
+        self.here.write({"/plain": znode(b"top"), "/plain/store": znode(b"text"), "/plain/a": znode(b"first")})
+        piece = "/app/store/" + self.succeeds("ls", "/app/store").strip()
+        before = self.succeeds("export", "/app")
+        for source, target in (("/plain/store", "/app/store"), ("/plain", "/app"), ("/plain/store", piece)):
+            self.fails(1, "use zkr config set /app/store", "cp", source, target, "--replace")
+            self.fails(1, "nothing was done", "mv", source, target, "--replace")
+        self.fails(1, "use zkr config set /app/store", "mv", piece, "/elsewhere")
+        file = self.folder / "plain.jsonl"
+        file.write_bytes(json_lines({"path": "/app/store"}))
+        self.fails(1, "use zkr config set /app/store", "import", str(file), "--replace")
+        self.assertEqual(self.succeeds("export", "/app"), before)
+
+        self.succeeds("cp", "/plain", "/app", "--keep")
+        self.succeeds("config", "set", "/app/store", "key=2")
+        self.warnings("cp", "/backup", "/app", "--replace")
+        self.assertEqual(self.succeeds("config", "get", "/app/store", "key"), "1")
+        self.warnings("cp", "/backup", "/plain", "--replace")
+        self.assertEqual(self.succeeds("config", "get", "/plain/store", "key"), "1")
+
     def test_the_history_of_a_job_is_not_left_behind(self):
         self.here.write({"/job": znode(), "/job-runs": znode(HISTORY.encode())})
         self.fails(1, "move the history to /new-runs first", "mv", "/job", "/new")

@@ -66,15 +66,20 @@ result<config_history> read_config_history(client& with, const std::string& path
 
 bool is_config_piece(std::string_view name) { return !recipes::uuid_of_part(name).empty(); }
 
-std::optional<std::string> config_store_of(client& with, const std::string& path) {
-  std::string store(is_config_piece(node_name(path)) ? parent_path(path) : std::string_view(path));
-  // The stat spares reading the data of most other znodes.
+bool may_be_config_index(const stat_t& stat) noexcept {
   constexpr auto most_index_bytes = 128 * recipes::config_limits::most_history;
+  return stat.num_children > 0 && stat.data_length > 0 &&
+         static_cast<std::size_t>(stat.data_length) <= most_index_bytes;
+}
+
+bool is_config_index(std::string_view data) { return !data.empty() && recipes::parse_index(data).has_value(); }
+
+std::optional<std::string> config_store_of(operations with, const std::string& path) {
+  std::string store(is_config_piece(node_name(path)) ? parent_path(path) : std::string_view(path));
   const auto stat = with.exists(store);
-  if (!stat || stat->num_children == 0 || stat->data_length == 0) return std::nullopt;
-  if (static_cast<std::size_t>(stat->data_length) > most_index_bytes) return std::nullopt;
+  if (!stat || !may_be_config_index(*stat)) return std::nullopt;
   const auto index = with.get(store);
-  if (!index || index->data.empty() || !recipes::parse_index(index->data)) return std::nullopt;
+  if (!index || !is_config_index(index->data)) return std::nullopt;
   return store;
 }
 

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/status/lock_status.hpp"
@@ -35,7 +36,11 @@ struct config_history {
 [[nodiscard]] result<config_history> read_config_history(client& with, const std::string& path,
                                                          const call_options& wait);
 
+/// Whether a znode with this stat can be the index of a store. It spares reading the data of most other znodes.
+[[nodiscard]] bool may_be_config_index(const stat_t& stat) noexcept;
+[[nodiscard]] bool is_config_index(std::string_view data);
+
 /// Returns the path of the store whose index or piece `path` is. Returns nothing for other znodes, and after an error.
-[[nodiscard]] std::optional<std::string> config_store_of(client& with, const std::string& path);
+[[nodiscard]] std::optional<std::string> config_store_of(operations with, const std::string& path);
 
 }  // namespace zkr::cli

@@ -9,6 +9,7 @@
 #include "cli/common/text.hpp"
 #include "cli/transfer/open_znodes.hpp"
 #include "cli/transfer/queue_merges.hpp"
+#include "cli/transfer/store_overwrites.hpp"
 
 namespace zkr::cli {
 namespace {
@@ -119,6 +120,7 @@ std::optional<int> make_nodes(importer& work, const copy_wishes& how, const copy
   }
   auto checked = work.check_lock_parents();
   if (checked) checked = check_queue_merges(work);
+  if (checked) checked = check_store_overwrites(work);
   if (checked) checked = check_open_znodes(work);
   if (checked) checked = check_counters_and_tokens(work, how.counters);
   if (!checked) return stop_before_writing(purpose.verb, checked.error(), shown);

@@ -11,6 +11,7 @@
 #include "cli/common/acl_text.hpp"
 #include "cli/common/signals.hpp"
 #include "cli/common/stat_text.hpp"
+#include "cli/status/config_status.hpp"
 #include "cli/transfer/live_tree.hpp"
 #include "client/core/access.hpp"
 #include "client/null_data.hpp"
@@ -72,6 +73,7 @@ result<void> importer::note_existing(std::size_t which, const stat_t& stat) {
   }
   found_.emplace_back(which, stat);
   if (entry(which).has_data && !entry(which).has_descendants && is_bare_parent(stat)) bare_parents_.push_back(which);
+  if (may_be_config_index(stat)) possible_stores_.push_back(which);
   counters_[which] = next_sequence_number(stat);
   states_[which] = state::exists;
   return {};

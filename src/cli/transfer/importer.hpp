@@ -49,6 +49,8 @@ class importer {
   result<void> require_persistent_leaves(bool may_write);
   /// Fails if the data of a childless source would go into a znode that is probably a container; see `check_lock_parent`.
   [[nodiscard]] result<void> check_lock_parents() const;
+  /// Returns the entries whose existing targets may be the indexes of configuration stores.
+  [[nodiscard]] const std::vector<std::size_t>& possible_stores() const noexcept { return possible_stores_; }
   /// Whether `write` creates or overwrites the znode with this index.
   [[nodiscard]] bool is_to_be_written(std::size_t which) const;
   [[nodiscard]] bool is_missing(std::size_t which) const { return states_[which] == state::missing; }
@@ -131,6 +133,7 @@ class importer {
   std::vector<std::pair<std::size_t, stat_t>> found_;    ///< The existing znodes whose metadata is readable, in order.
   std::optional<std::vector<existing_leaf>> recreated_;  ///< Set by `require_persistent_leaves`.
   std::vector<std::size_t> bare_parents_;                ///< The znodes for `check_lock_parents`.
+  std::vector<std::size_t> possible_stores_;
   /// The znodes that were overwritten with data and get no children. Those that have never had children are not containers
   /// that the server would delete.
   node_tally used_leaves_;

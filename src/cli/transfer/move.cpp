@@ -14,6 +14,7 @@
 #include "cli/transfer/move_permissions.hpp"
 #include "cli/transfer/queue_merges.hpp"
 #include "cli/transfer/source_checks.hpp"
+#include "cli/trees/config_guard.hpp"
 
 // `zkr mv`: a copy, a check that neither end has changed, and then the deletion of the source.
 namespace zkr::cli {
@@ -172,6 +173,9 @@ std::optional<int> write_copies(tree_end& to, live_tree& tree, const copy_wishes
 std::optional<int> copy_unchanged(tree_ends& ends, const copy_wishes& how, std::vector<seen_node>& sources,
                                   move_facts& facts, progress& shown) {
   auto& [from, to] = ends;
+  if (is_config_piece(node_name(from.path))) {
+    if (const int status = reject_config_store(from.session, from.path); status != exit_status::ok) return status;
+  }
   auto nodes = list_for_move(from, !how.dry_run, shown);
   if (!nodes) return shown.fail(nodes.error());
   const auto ephemeral = std::find_if(nodes->begin(), nodes->end(),
